@@ -273,7 +273,11 @@ class PigPaxosReplica(JPaxosReplica):
             self._replace_missing_votes(awaited, message.voters)
 
     def _replace_missing_votes(self, awaited: Awaited, _: Sequence[ReplicaId]) -> None:
-        """Ask the others directly if no relay can still bring the votes that are missing."""
+        """Ask the others directly if no relay can still bring the votes that are missing.
+
+        Unlike a copy of the log, this one also goes to replicas that have just voted for earlier
+        proposals. Those may have come directly, so their votes say nothing about a relay's links.
+        """
         view, instance = awaited.proposal.view, awaited.proposal.instance
         entry = self.ordering.log.find(instance)
         if entry is None or entry.decided or view != self.ordering.view:
@@ -282,8 +286,8 @@ class PigPaxosReplica(JPaxosReplica):
         if relays <= self._silent:  # These have probably failed.
             missing = [
                 each
-                for each in self.ordering.missing_voters(instance, entry, awaited.sent_at)
-                if each.number not in self._silent
+                for each in self._others
+                if each.number not in entry.votes and each.number not in self._silent
             ]
             if missing:
                 self._send_directly(awaited._replace(instead=missing))

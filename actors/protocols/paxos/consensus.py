@@ -362,12 +362,12 @@ class Consensus:
             if entry is None or entry.decided:
                 del self._proposals[instance]  # Catch-up has fetched it.
             elif proposal.is_due(now):
-                missing = self.missing_voters(instance, entry, now - proposal.delay_s)
+                missing = self._missing_voters(instance, entry, now - proposal.delay_s)
                 if missing:
                     self._out.broadcast(missing, self._proposal(instance, entry.value))
                     self._proposals[instance] = self._resend_delay.resend(proposal, now)
 
-    def missing_voters(self, instance: Instance, entry: Entry, sent_at: float) -> list[NodeId]:
+    def _missing_voters(self, instance: Instance, entry: Entry, sent_at: float) -> list[NodeId]:
         """Return the replicas that have probably not received an open proposal.
 
         Links keep the order of messages. So if a replica has voted for an earlier proposal after

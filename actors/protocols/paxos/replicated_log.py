@@ -41,7 +41,6 @@ from actors.protocols.paxos.lagging.catch_up import CATCH_UP, CatchUp
 from actors.protocols.paxos.lagging.recovery import RECOVER, IncarnationVector, Recovery
 from actors.protocols.paxos.lagging.snapshot_transfer import SNAPSHOT, SnapshotTransfer
 from actors.protocols.paxos.leadership import Leadership
-from actors.protocols.paxos.log import Entry
 from actors.protocols.paxos.paxos import Paxos
 from actors.protocols.paxos.quorums import Majority, Quorums
 from actors.protocols.paxos.reads import LeaderLease, LocalReads
@@ -204,10 +203,6 @@ class ReplicatedLog(StoredLog):
     def record_resent(self, instance: Instance, now: float) -> None:
         """Record that a protocol has sent an open proposal again by itself."""
         self._consensus.record_resent(instance, now)
-
-    def missing_voters(self, instance: Instance, entry: Entry, sent_at: float) -> list[NodeId]:
-        """Return the replicas that have probably not received an open proposal."""
-        return self._consensus.missing_voters(instance, entry, sent_at)
 
     def proposed_values(self) -> list[bytes]:
         """Return the undecided values that this leader has proposed."""

@@ -109,6 +109,32 @@ def test_a_lagging_replica_leads_if_only_it_reaches_a_majority(
     assert silence_s < 2 * SUSPECT_S
 
 
+@pytest.mark.parametrize("protocol", ["pigpaxos", "pigraft"])
+@pytest.mark.parametrize(("replicas", "options"), [(5, "relay_groups=1"), (7, "")])
+@pytest.mark.parametrize("hub", [0, 2])
+def test_a_full_window_flows_on_if_relays_reach_no_members(
+    protocol: str, replicas: int, options: str, hub: int
+) -> None:
+    """Votes for direct copies of earlier proposals do not mean that a relayed one will arrive."""
+    config = WorkloadConfig(
+        protocol=protocol,
+        replicas=replicas,
+        protocol_options=options,
+        clients=6,
+        requests_per_frame_max=1,
+        batch_bytes_max=20,
+        window=5,
+    )
+    system = System(config, Network(delay_min_s=0.008, delay_max_s=0.01))
+    system.world.run(1)
+    per_second = system.completed
+    cut(system, only(hub, replicas))
+    system.world.run(3 * SUSPECT_S)
+    before = system.completed
+    system.world.run(1)
+    assert system.completed - before > 0.8 * per_second
+
+
 def test_two_replicas_that_do_not_hear_each_other_do_not_both_replace_the_leader() -> None:
     """The others tell the second one of the new leader before its turn, not at a heartbeat."""
     system = system_of("jpaxos", 5, clients=5, heartbeat_interval_ms=SUSPECT_S * 1e3 / 2)
