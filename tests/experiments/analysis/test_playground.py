@@ -10,6 +10,7 @@ import pytest
 from actors.checker.mutant import find_failing_seed
 from actors.checker.mutants import MUTANTS
 from actors.checker.scenarios import Case, run_case
+from actors.protocols.registry import PROTOCOLS, replicated_protocols
 from dashboards.lessons import LESSONS
 from experiments.analysis.case_options import case_settings, read_case
 from experiments.analysis.playground import (
@@ -63,6 +64,19 @@ def test_no_request_is_answered_until_a_new_leader_is_elected() -> None:
         assert answered(each, elected_ms) == answered(each, until_ms=14.0)
         assert answered(each) > answered(each, elected_ms)
         assert each["safety"] == "ok"
+
+
+@pytest.mark.parametrize("protocol", replicated_protocols())
+@pytest.mark.parametrize("link", ["host 0 from host 2", "host 1 from host 2"])
+def test_replies_go_on_under_the_same_leader_if_one_link_is_cut(protocol: str, link: str) -> None:
+    """After the time in which relays are replaced, only fetching batches costs throughput."""
+    whole, cut = (
+        play(protocol, Script(duration_ms=160, faults=faults))
+        for faults in ("", f"0.01 cut {link}")
+    )
+    assert {state.view for *_, state in cut["states"] if state} == {0}
+    before, after = (answered(each) - answered(each, until_ms=80) for each in (whole, cut))
+    assert after >= (0.6 if PROTOCOLS.find(protocol).coordinator else 0.95) * before
 
 
 def test_a_play_is_json_and_reproducible() -> None:
