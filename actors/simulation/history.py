@@ -74,8 +74,7 @@ from actors.protocols.types import (
     View,
 )
 from actors.services.registry import SERVICES
-from actors.simulation.disk import Disk
-from actors.simulation.process import DrainObserver
+from actors.simulation.process import DrainObserver, Process
 
 FrameIndex = int
 
@@ -460,19 +459,19 @@ class Recorder:
         self._replicas[host].append(recorded)
         return recorded
 
-    def watch(self, host: ReplicaId, node: ReplicaNode, disk: Disk) -> DrainObserver:
+    def watch(self, host: ReplicaId, node: ReplicaNode, process: Process) -> DrainObserver:
         """Return the drain observer of the replica that uses the newest service of a host."""
         recorded = self._replicas[host][-1]
         recorded.node = node
         self._log_type = type(node.ordering)
         journal = node.ordering.journal
         if journal.persists_votes:
-            disk.observer = lambda record: self._note_step(host, node, *decode([record]))
+            process.disk.observer = lambda record: self._note_step(host, node, *decode([record]))
         else:
             journal.observer = lambda record: self._note_step(host, node, record)
         if node.ordering.is_recovering:
             self._steps.append(LogStep(self._clock(), host, StartRecord(journal.epoch)))
-        elif journal.epoch == 1:  # A former incarnation, if there was one, has sent nothing.
+        elif not (process.has_sent or process.disk.records):  # Nothing before has left a trace.
             self._steps = [step for step in self._steps if step.host != host]
         return partial(self._observe, host, recorded, node.ordering)
 

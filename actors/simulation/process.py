@@ -55,6 +55,11 @@ class Process:
     _offset_s: float = 0.0
     _rate: float = 1.0
 
+    @property
+    def has_sent(self) -> bool:
+        """Whether any incarnation has sent a message over `routes`."""
+        return bool(self.routes)
+
     def clock_s(self, world_s: float, at_least_s: float = 0.0) -> float:
         """Return the time of this clock at a simulated time. It never goes back."""
         clock_s = self._offset_s + self._rate * world_s

@@ -60,12 +60,12 @@ class System:
 
     def _add(self, address: NodeId) -> None:
         """Start or restart a node of a host."""
-        host, recorder, disk = address.number, self._recorder, self.world.process(address).disk
-        records = tuple(disk.records)
+        host, recorder, process = address.number, self._recorder, self.world.process(address)
+        records = tuple(process.disk.records)
         if address.role == "replica":
             service = recorder.service(host) if recorder else self._kind.service()
             replica = self._protocol.replica(host, self.config, service, records)
-            watch = recorder.watch(host, replica, disk) if recorder else None
+            watch = recorder.watch(host, replica, process) if recorder else None
             self.world.add(address, replica, watch)
         else:
             assert self._protocol.coordinator is not None

@@ -10,6 +10,7 @@ from actors.checker import scenarios
 from actors.checker.scenarios import SCENARIOS, SCENARIOS_IN_TURN, Case, run_case
 from actors.protocols.execution.client_sessions import ClientSessions
 from actors.protocols.messages import Message, Requests
+from actors.protocols.paxos.durable_state import DurableState
 from actors.protocols.paxos.log import Log
 from actors.protocols.paxos.paxos import Paxos
 from actors.protocols.paxos.replicated_log import ReplicatedLog
@@ -293,3 +294,16 @@ def test_some_attacks_cause_ids_to_be_ordered_twice() -> None:
 def test_a_lease_counts_only_if_the_replica_could_send_it_before_it_crashed() -> None:
     """It was the first incarnation, of which nothing was on disk, so nothing had left."""
     assert run_case(Case(2048963, "multipaxos", 7, "reads")).problems == []
+
+
+def test_a_lease_counts_if_the_replica_forgets_that_it_was_up_before(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """Whether it has sent anything is up to the simulator, not to the code under test."""
+    monkeypatch.setattr(DurableState, "start", lambda _: None)
+    problems = run_case(Case(127, "jpaxos", 3, "reads")).problems
+    assert any("has granted a lease to another one" in problem for problem in problems)
+
+
+def test_a_deposed_leader_may_keep_the_instances_that_it_had_opened() -> None:
+    assert run_case(Case(14798, "mandator", 5, "views")).problems == []

@@ -25,7 +25,6 @@ from actors.protocols.types import BatchId, Instance, NodeId, RemoteProtocolErro
 from actors.services import kv
 from actors.services.kv import KvService, KvWorkload
 from actors.services.null import NullService, NullWorkload
-from actors.simulation.disk import Disk
 from actors.simulation.history import (
     History,
     Invocation,
@@ -39,7 +38,7 @@ from actors.simulation.history import (
     untag_command,
 )
 from actors.simulation.network import Network
-from actors.simulation.process import DrainObserver
+from actors.simulation.process import DrainObserver, Process
 from actors.simulation.simulator import Simulator
 from actors.simulation.system import System
 from tests.actors.protocols.manual_network import columns
@@ -263,7 +262,8 @@ def observe(
 ) -> None:
     if replica.watch is None:
         recorder.service(host)
-        replica.watch = recorder.watch(host, cast(ReplicaNode, replica), Disk())
+        process = Process(NodeId("replica", host))
+        replica.watch = recorder.watch(host, cast(ReplicaNode, replica), process)
     replica.watch(effects, True)
 
 
