@@ -239,3 +239,10 @@ def backoff_without_limit(self: ExponentialBackoff, *, between_ticks: bool = Fal
     """The time between two queries doubles without a limit."""
     self._ticks_left = 2**self.attempts + between_ticks
     self.attempts += 1
+
+
+@mutant(FailureDetector.record_message, "outages", protocols=BOTH)
+def timeout_never_reset(self: FailureDetector, replica: ReplicaId, now: float) -> None:
+    """The suspicion timeout grows to the longest silence so far, and stays there."""
+    self._suspect_s = max(self._suspect_s, now - self._heard_at[replica])
+    timeout_never_reset.original(self, replica, now)

@@ -11,6 +11,7 @@ from actors.checker.mutants import MUTANTS
 from actors.checker.scenarios import Case, run_case
 from actors.protocols.paxos.log import Entry
 from actors.protocols.paxos.quorums import Quorums
+from experiments.cli import check
 
 pytestmark = pytest.mark.slow
 
@@ -70,6 +71,36 @@ def test_a_mutant_is_found_and_its_cases_pass_without_it(name: str) -> None:
     assert catch.case == next(itertools.islice(cases(mutant), catch.seeds - 1, None))
     for case in itertools.islice(cases(mutant), catch.seeds):
         assert run_case(case).problems == []
+
+
+@pytest.mark.parametrize(
+    ("name", "protocol"),
+    [
+        ("read-after-a-column", "compartmentalized"),
+        ("lease-since-its-grant", "jpaxos"),
+        ("read-at-a-new-leader", "jpaxos"),
+        ("late-read-index", "jpaxos"),
+        ("promises-not-replayed", "jpaxos"),
+        ("checkpoint-ends-at-a-gap", "pigpaxos"),
+        ("backoff-without-limit", "spaxos"),
+        ("timeout-never-reset", "jpaxos"),
+        ("rows-and-columns-mixed-up", "compartmentalized"),
+        ("collections-kept", "pigpaxos"),
+        ("awaited-relays-kept", "pigpaxos"),
+        ("leader-replaced-by-one", "spaxos"),
+        ("accepted-told-as-decided", "raft"),
+        ("former-holder-counted", "spaxos"),
+    ],
+)
+def test_the_default_check_finds_a_mutant(name: str, protocol: str) -> None:
+    """To save time, only those of its cases run that have a scenario of the mutant."""
+    mutant = _named(name)
+    default = check.cases([protocol], (), range(1, 501), "all")
+    likely = (case for case in default if case.scenario in mutant.scenarios)
+    with mutant.patched():
+        failed = next((case for case in likely if run_case(case).problems), None)
+    assert failed is not None
+    assert run_case(failed).problems == []
 
 
 def test_execution_after_a_gap_is_found_in_the_log_before_a_snapshot() -> None:

@@ -29,6 +29,14 @@ def test_requests_that_clients_repeat_do_not_stop_the_replies_to_others(protocol
         assert system.completed > before, system.world.now
 
 
+def test_a_full_network_does_not_change_the_leader() -> None:
+    """Heartbeats and votes do not wait behind the requests of all clients."""
+    system = overloaded(protocol="jpaxos", clients=4000)
+    system.world.run(20.0)
+    assert {replica.ordering.view for replica in system.replicas.values()} == {0}
+    assert system.completed > 213 * 20
+
+
 @pytest.mark.parametrize("protocol", ["jpaxos", "raft"])
 def test_a_large_window_is_no_slower_on_a_slow_network(protocol: str) -> None:
     """Copies of proposals, and the queue before the replies, once took two thirds of it."""

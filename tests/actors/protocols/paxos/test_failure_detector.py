@@ -315,6 +315,8 @@ def test_reports_of_replicas_that_have_fallen_silent_do_not_count() -> None:
     nodes.now += 1.1
     nodes.give(R3, R1, Alive(0, 0, 0, has_leader=False))
     assert nodes.on_wire(Prepare) == []
+    nodes.give(R4, R1, Alive(0, 0, 0, silent=[2]))
+    assert nodes.on_wire(Prepare) == [], "it has enough links, but replica 2 may hear the leader"
 
 
 @pytest.mark.parametrize(
