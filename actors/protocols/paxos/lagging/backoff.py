@@ -71,8 +71,9 @@ class ResendDelay:
     may have been slow. So the next message begins with the delay that this one has reached, as in
     Karn's algorithm for TCP.
 
-    If answers take long, copies are at most `factor_max` times the shortest delay apart. Who serves
-    clients needs a low one. Otherwise an outage would last much longer than its cause.
+    If answers take long, copies are at most `factor_max` times the shortest delay apart, unless the
+    last answer took longer. Who serves clients needs a low factor. Otherwise an outage would last
+    much longer than its cause.
     """
 
     def __init__(self, min_s: float, factor_max: int = 2) -> None:
