@@ -93,6 +93,9 @@ __all__ = [
 
 _OF_REGION = "latency_ms_p50"
 
+_NAMED_MAX = 3
+"""How many protocols a sentence lists with their times. The figure shows all."""
+
 
 class Findings(NamedTuple):
     """A summary of results, as plain text."""
@@ -352,9 +355,13 @@ def _new_leader(comparison: Comparison) -> str:
 
 
 def _times_s(comparison: Comparison, measure: str) -> str:
-    """Return a time for each protocol, the shortest first."""
+    """Return a time for each protocol, the shortest first. Of many, return only the range."""
     points = [compared_point(curve, comparison.along) for curve in comparison.curves]
-    return each_of(sorted(points, key=lambda each: float(each[measure])), measure, "s")
+    points.sort(key=lambda each: float(each[measure]))
+    ends = points[0], points[-1]
+    if len(points) <= _NAMED_MAX or len({theme.measured(each, measure, "s") for each in ends}) == 1:
+        return each_of(points, measure, "s")
+    return f"between {each_of(ends, measure, 's')}"
 
 
 def read_regions(folder: Path, runs: pd.DataFrame) -> pd.DataFrame:

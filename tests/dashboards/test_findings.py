@@ -332,6 +332,18 @@ def test_after_faults_the_waits_of_clients_are_compared() -> None:
     assert fact[:2] == ("After a silent crash", "0.700 s with each protocol")
 
 
+def test_the_waits_of_many_protocols_are_given_as_a_range() -> None:
+    one = runs_of(clients=(10,)).query("protocol == 'jpaxos'")
+    one = one.assign(faults="1 kill host leader", leaderless_s=0.2)
+    waits_s = {"jpaxos": 0.5, "spaxos": 0.3, "raft": 0.6, "pigpaxos": 0.4}
+    runs = [one.assign(protocol=name, unavailability_s=wait_s) for name, wait_s in waits_s.items()]
+    found = findings_of(pd.concat(runs, ignore_index=True))
+    assert found.sentence == (
+        "After a crash, clients wait between 0.300 s with S-Paxos and 0.600 s with Raft."
+    )
+    assert found.reason == "A new leader is active after 0.200 s with each protocol."
+
+
 def test_waits_after_faults_name_what_differs_between_them() -> None:
     """Large requests may wait for reasons of their own."""
     runs = runs_of(clients=(10,)).assign(faults="1 kill host leader", leaderless_s=0.2)
