@@ -40,7 +40,7 @@ class PigRaftReplica(PigPaxosReplica):
         super().__init__(me, config, service, records)
         self._silent_for: list[Collection[ReplicaId]] = [()] * config.replicas
         """The replicas that each one does not hear, by its latest report to this leader."""
-        self._last_relays = {group[0]: me for group in self._groups}
+        self._last_relays = {group[0]: me for group in self._groups if group}
         """Who has passed the last entry on to each group, by the first member of the group."""
 
     def _on_alive(self, replica: ReplicaId, message: Alive) -> None:
