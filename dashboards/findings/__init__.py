@@ -94,7 +94,7 @@ __all__ = [
 _OF_REGION = "latency_ms_p50"
 
 _NAMED_MAX = 3
-"""How many protocols a sentence lists with their times. The figure shows all."""
+"""How many protocols a sentence lists with their times."""
 
 
 class Findings(NamedTuple):
@@ -361,7 +361,7 @@ def _times_s(comparison: Comparison, measure: str) -> str:
     ends = points[0], points[-1]
     if len(points) <= _NAMED_MAX or len({theme.measured(each, measure, "s") for each in ends}) == 1:
         return each_of(points, measure, "s")
-    return f"between {each_of(ends, measure, 's')}"
+    return " and up to ".join(each_of([end], measure, "s") for end in ends)
 
 
 def read_regions(folder: Path, runs: pd.DataFrame) -> pd.DataFrame:

@@ -339,7 +339,7 @@ def test_the_waits_of_many_protocols_are_given_as_a_range() -> None:
     runs = [one.assign(protocol=name, unavailability_s=wait_s) for name, wait_s in waits_s.items()]
     found = findings_of(pd.concat(runs, ignore_index=True))
     assert found.sentence == (
-        "After a crash, clients wait between 0.300 s with S-Paxos and 0.600 s with Raft."
+        "After a crash, clients wait 0.300 s with S-Paxos and up to 0.600 s with Raft."
     )
     assert found.reason == "A new leader is active after 0.200 s with each protocol."
 
