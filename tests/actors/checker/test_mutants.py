@@ -2,10 +2,12 @@
 
 import itertools
 import math
+from inspect import signature
 from pkgutil import resolve_name
 
 import pytest
 
+import paxoscope
 from actors.checker.mutant import JPAXOS, Mutant, cases, find_failing_seed
 from actors.checker.mutants import MUTANTS
 from actors.checker.scenarios import Case, run_case
@@ -95,7 +97,8 @@ def test_a_mutant_is_found_and_its_cases_pass_without_it(name: str) -> None:
 def test_the_default_check_finds_a_mutant(name: str, protocol: str) -> None:
     """To save time, only those of its cases run that have a scenario of the mutant."""
     mutant = _named(name)
-    default = check.cases([protocol], (), range(1, 501), "all")
+    seeds = signature(paxoscope.check).parameters["seeds"].default
+    default = check.cases([protocol], (), seeds, "all")
     likely = (case for case in default if case.scenario in mutant.scenarios)
     with mutant.patched():
         failed = next((case for case in likely if run_case(case).problems), None)
