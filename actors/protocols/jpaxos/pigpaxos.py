@@ -275,8 +275,8 @@ class PigPaxosReplica(JPaxosReplica):
     def _replace_missing_votes(self, awaited: Awaited, _: Sequence[ReplicaId]) -> None:
         """Ask the others directly if no relay can still bring the votes that are missing.
 
-        Unlike a copy of the log, this one also goes to replicas that have just voted for earlier
-        proposals. Those may have come directly, so their votes say nothing about a relay's links.
+        This includes replicas that have just voted for earlier proposals. Those may have come
+        directly, so the votes say nothing about the links of a relay.
         """
         view, instance = awaited.proposal.view, awaited.proposal.instance
         entry = self.ordering.log.find(instance)

@@ -1,7 +1,7 @@
 """PigRaft: Raft whose leader sends entries to relays, as PigPaxos does with proposals.
 
 One rule is added, because a replica of Raft votes for an entry only if it has the one before. A
-member that does not hear the last relay of its group lacks that entry. So it is not the next relay.
+member that does not hear the last relay of its group lacks that entry. So the leader avoids it.
 """
 
 from collections.abc import Collection, Sequence
@@ -41,7 +41,7 @@ class PigRaftReplica(PigPaxosReplica):
         self._silent_for: list[Collection[ReplicaId]] = [()] * config.replicas
         """The replicas that each one does not hear, by its latest report to this leader."""
         self._last_relays = {group[0]: me for group in self._groups if group}
-        """Who has passed the last entry on to each group, by the first member of the group."""
+        """The last relay of each group, by the first member of the group."""
 
     def _on_alive(self, replica: ReplicaId, message: Alive) -> None:
         super()._on_alive(replica, message)

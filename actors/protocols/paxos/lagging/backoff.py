@@ -72,8 +72,8 @@ class ResendDelay:
     Karn's algorithm for TCP.
 
     If answers take long, copies are at most `factor_max` times the shortest delay apart, unless the
-    last answer took longer. Who serves clients needs a low factor. Otherwise an outage would last
-    much longer than its cause.
+    last answer took longer. Nodes that serve clients need a low factor. Otherwise an outage would
+    last much longer than its cause.
     """
 
     def __init__(self, min_s: float, factor_max: int = 2) -> None:
