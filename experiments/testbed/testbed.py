@@ -20,7 +20,7 @@ from pathlib import Path
 
 from experiments.errors import InputError, RunFailed
 from experiments.runner.signals import signals_ignored
-from experiments.testbed import network
+from experiments.testbed import network, ray_start
 from experiments.testbed.network import Limits, Network
 
 FOLDERS = Path("/run")
@@ -129,8 +129,7 @@ class Testbed:
             options |= {"include-dashboard": True, "dashboard-host": self._ip(HEAD)}
         else:
             options |= {"address": self.address}
-        start = [sys.executable, "-m", "ray.scripts.scripts", "start"]
-        start += ["--head"] if host == HEAD else []
+        start = [*ray_start.COMMAND, *(["--head"] if host == HEAD else [])]
         start += [f"--{option}={value}" for option, value in options.items()]
         # Jobs run `python3`, which must be the one that has Ray.
         path = os.pathsep.join([str(Path(sys.executable).parent), os.environ.get("PATH", "")])

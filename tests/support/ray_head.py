@@ -17,6 +17,7 @@ from typing import Any, NamedTuple
 
 import psutil
 
+from experiments.testbed import ray_start
 from tests.support.on_ray import TIMEOUT_S
 
 BIN = Path(sys.executable).parent
@@ -116,9 +117,9 @@ def further_node(head: Head) -> Iterator[None]:
 
 @contextmanager
 def _started(*options: str, token: str = "") -> Iterator[subprocess.Popen[bytes]]:
-    common = ("--block", "--disable-usage-stats", "--node-ip-address=127.0.0.1", "--num-cpus=64")
+    common = ("--block", "--node-ip-address=127.0.0.1", "--num-cpus=64")
     process = subprocess.Popen(
-        [str(BIN / "ray"), "start", *common, *options],
+        [*ray_start.COMMAND, *common, *options],
         env=environment(token),
         stdout=subprocess.DEVNULL,
         stderr=subprocess.DEVNULL,
