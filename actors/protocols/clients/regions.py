@@ -6,7 +6,7 @@ i, and the next one after the last region is in the first again.
 """
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from functools import cache
 from itertools import combinations
 
@@ -56,6 +56,10 @@ class Regions:
         """Return the hosts that are nearest to a client actor."""
         delays = [self.delay_ms(client_actor, host) for host in range(replicas)]
         return [host for host, delay in enumerate(delays) if delay == min(delays)]
+
+    def by_distance(self, origin: ReplicaId, hosts: Iterable[ReplicaId]) -> list[ReplicaId]:
+        """Return hosts from the nearest to the farthest, whatever the order of the regions."""
+        return sorted(hosts, key=lambda host: (self.delay_ms(origin, host), self.name(host), host))
 
 
 @cache

@@ -5,6 +5,7 @@ The rules follow the paper (VLDB 2021):
 - The leader sends each proposal to a proxy leader.
 - The replicas form a grid. The proxy passes the proposal on to one column, collects the votes and
   sends the decision to all replicas. A new leader needs the promises of one row.
+- In several regions, the grid and the turns of the proxies follow the distance between hosts.
 - The leader does not answer its clients. The proxy does, as soon as it has executed the requests.
 
 In the paper each task has machines of its own. Here the hosts take turns, so that all protocols can
@@ -20,7 +21,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from actors.protocols.clients.client_pool import client_actors
-from actors.protocols.config import WorkloadConfig
+from actors.protocols.clients.regions import parse
+from actors.protocols.config import Config, WorkloadConfig
 from actors.protocols.execution.service import Service
 from actors.protocols.jpaxos.pigpaxos import (
     SET_ASIDE_S,
@@ -47,17 +49,38 @@ class Decision(Message, frozen=True, tag=53):
     value: bytes
 
 
+class RegionalGrid(Grid):
+    """A grid that is filled in the order of the distance from the first leader.
+
+    So the farthest replicas only execute. All replicas must use the same grid in all views.
+    """
+
+    def __init__(self, config: Config) -> None:
+        super().__init__(config.replicas)
+        hosts = parse(config.regions).by_distance(LEADER, range(config.replicas))
+        self.columns = [[hosts[place] for place in column] for column in self.columns]
+        self._columns = [*map(bits, self.columns)]
+        self._rows = [
+            bits(host for place, host in enumerate(hosts) if row >> place & 1) for row in self._rows
+        ]
+
+
+def _grid(config: Config) -> Grid:
+    return RegionalGrid(config) if config.regions else Grid(config.replicas)
+
+
 class CompartmentalizedReplica(PigPaxosReplica):
     """A replica: leader, proxy, or member of a column."""
 
-    _quorums = Grid
     _avoids_late_relays = False  # Proxies send the decisions, too. So good ones are often late.
 
     def __init__(
         self, me: ReplicaId, config: WorkloadConfig, service: Service, records: Sequence[bytes] = ()
     ) -> None:
         super().__init__(me, config, service, records)
-        self._grid = Grid(config.replicas)
+        self._grid = _grid(config)
+        nearest = parse(config.regions).by_distance(me, (each.number for each in self._others))
+        self._proxies = [NodeId("replica", each) for each in nearest]
         self._sessions.client_actors[:] = client_actors(config)
         self._repliers: dict[Instance, ReplicaId] = {}
         """The proxies that answer the requests of instances which are not executed here."""
@@ -66,6 +89,9 @@ class CompartmentalizedReplica(PigPaxosReplica):
         self._lag_s = 2 * config.heartbeat_interval_ms / 1e3
         self._executed_before: tuple[Instance, Instance] = 0, 0
         """What was executed here two heartbeats ago, and one. Who lags more becomes no proxy."""
+
+    def _create_quorums(self, config: Config) -> Grid:
+        return _grid(config)
 
     def on_message(self, sender: NodeId, message: Message, now: float) -> None:
         """Handle a message of a replica or a client actor."""
@@ -112,7 +138,7 @@ class CompartmentalizedReplica(PigPaxosReplica):
         # Each proxy gets another column in its next turn.
         turn = sum(divmod(self._turn, len(self._others)))
         column = [NodeId("replica", i) for i in columns[turn % len(columns)]]
-        proxy = self._next_relay(self._others, slow)
+        proxy = self._next_relay(self._proxies, slow)
         members = [each for each in column if each.number not in (self._me, proxy.number)]
         self._send_relay(proxy, members, proposal, instead=self._others)
 
@@ -196,7 +222,7 @@ def _cost(round_: Round, config: WorkloadConfig) -> None:
     if config.replicas == 1:
         cost(round_, config)
         return
-    batch, columns = round_.batch(config.batch_bytes_max), Grid(config.replicas).columns
+    batch, columns = round_.batch(config.batch_bytes_max), _grid(config).columns
     proposal, vote = Propose(0, NUMBER, batch, NUMBER), Accept(0, NUMBER)
     followers = range(1, config.replicas)
     for proxy in followers:

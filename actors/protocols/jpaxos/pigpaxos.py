@@ -5,6 +5,7 @@ The rules follow the PigPaxos paper (SIGMOD 2021):
 - The other replicas form groups, and each member takes its turn as the relay of its group. The
   leader sends a proposal to one relay in each group. The relay passes it on to the other members,
   collects the votes of the group and sends them to the leader in one message.
+- In several regions, replicas that are near each other form a group.
 - A relay answers as soon as the votes decide. It does not wait long for others, and not at all for
   members that were silent before. Late votes go to the leader one by one.
 - If a relay does not answer in time, the leader sends the proposal directly to the members of its
@@ -23,6 +24,7 @@ import msgspec
 from msgspec import Meta
 from msgspec.structs import replace
 
+from actors.protocols.clients.regions import Regions, parse
 from actors.protocols.config import Config, ReadsFrom, WorkloadConfig
 from actors.protocols.execution.service import Service
 from actors.protocols.jpaxos.replica import JPaxosReplica, cost
@@ -37,6 +39,7 @@ from actors.protocols.types import (
     ReplicaId,
     View,
     leader_of,
+    other_replicas,
 )
 
 
@@ -77,10 +80,39 @@ SET_ASIDE_S = 10.0
 """How often slow replicas are tried again."""
 
 
-def split(others: Sequence[NodeId], groups: int) -> list[Sequence[NodeId]]:
-    """Split the other replicas into groups of at least two members, if there are so many."""
+def split(leader: ReplicaId, config: Config, groups: int) -> list[Sequence[NodeId]]:
+    """Split the other replicas into groups of at least two members, if there are so many.
+
+    In several regions, the fastest group is formed first, because a quorum does not wait for the
+    slow ones. The groups then do not depend on the order of the regions.
+    """
+    others, regions = other_replicas(leader, config.replicas), parse(config.regions)
     groups = min(groups, max(1, len(others) // 2))
-    return [others[first::groups] for first in range(groups)]
+    in_turns: list[Sequence[NodeId]] = [others[first::groups] for first in range(groups)]
+    if not (config.regions and others):
+        return in_turns
+    left = regions.by_distance(leader, (each.number for each in others))
+    nearby: list[Sequence[NodeId]] = []
+    for size in map(len, in_turns):
+        group = _fastest_group(leader, left, size, regions)
+        nearby.append([NodeId("replica", each) for each in left if each in group])
+        left = [each for each in left if each not in group]
+    return nearby
+
+
+def _fastest_group(
+    leader: ReplicaId, hosts: Sequence[ReplicaId], size: int, regions: Regions
+) -> Sequence[ReplicaId]:
+    """Return the host and its nearest neighbours whose votes reach the leader first on average."""
+
+    def total_delay_ms(group: Sequence[ReplicaId]) -> float:
+        return math.fsum(
+            regions.delay_ms(leader, relay) + max(regions.delay_ms(relay, each) for each in group)
+            for relay in group
+        )
+
+    centres = {regions.name(host): host for host in hosts}.values()
+    return min((regions.by_distance(each, hosts)[:size] for each in centres), key=total_delay_ms)
 
 
 class Awaited(NamedTuple):
@@ -123,7 +155,7 @@ class PigPaxosReplica(JPaxosReplica):
     ) -> None:
         super().__init__(me, config, service, records)
         options = parse_options(config.protocol_options, self._options_type)
-        self._groups = split(self._others, options.relay_groups)
+        self._groups = split(me, config, options.relay_groups)
         self._turn = 0  # Number of relayed proposals, so that members take turns.
         self._awaited: dict[tuple[View, Instance, ReplicaId], Awaited] = {}
         """Relays that have not answered, by proposal and relay."""
@@ -323,9 +355,8 @@ class PigPaxosReplica(JPaxosReplica):
 def _cost(round_: Round, config: WorkloadConfig) -> None:
     """Order as many batches as a group has members, since these take turns as relays."""
     options = parse_options(config.protocol_options, PigPaxosOptions)
-    others = [NodeId("replica", host) for host in range(1, config.replicas)]
-    groups = split(others, options.relay_groups)
-    if not (others and groups):
+    groups = split(LEADER, config, options.relay_groups)
+    if not any(groups):
         cost(round_, replace(config, accept_to="leader"))
         return
     batch = round_.batch(config.batch_bytes_max)

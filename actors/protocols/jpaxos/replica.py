@@ -43,7 +43,7 @@ class JPaxosReplica(RoutedReplica):
             config = replace(config, accept_to="leader")
         self.executor = Executor(service, config.clients)
         journal = DurableState(config, self._out, records)
-        quorums = type(self)._quorums(config.replicas)
+        quorums = self._create_quorums(config)
         self.ordering = self._log_type(
             me, config, journal, self._out, self.executor, quorums=quorums
         )
@@ -54,6 +54,9 @@ class JPaxosReplica(RoutedReplica):
         self._has_lease = config.reads_from == "leader"
         self._admitting_view = 0  # The view in which requests were last admitted.
         self._batch_timer_at: float | None = None
+
+    def _create_quorums(self, config: Config) -> Quorums:
+        return type(self)._quorums(config.replicas)
 
     def on_message(self, sender: NodeId, message: Message, now: float) -> None:
         """Handle a message of a replica or a client actor."""
