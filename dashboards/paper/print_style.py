@@ -21,6 +21,7 @@ _SYMBOLS = (
     *("circle", "square-open", "triangle-up", "diamond-open", "x", "triangle-down-open"),
     *("square", "circle-open", "diamond", "cross", "star", "triangle-up-open"),
 )
+_FILLED = ("circle", "square", "triangle-up", "diamond", "triangle-down", "star", "cross", "x")
 _DASHES = ("solid", "6px,2px", "2px,2px", "8px,2px,2px,2px", "12px,3px", "8px,2px,2px,2px,2px,2px")
 _PLAIN, _HATCHED = ("", ".", "-", "|"), ("/", "x", "\\", "+")
 """Patterns of bars. A caption may call some bars hatched."""
@@ -37,7 +38,7 @@ def style(figure: go.Figure) -> None:
     figure.for_each_trace(_shrink_scatter, {"type": "scatter"})
     figure.for_each_trace(_shrink_error_bars, lambda trace: trace.type in {"scatter", "bar"})
     figure.update_traces(textfont_size=SMALL_TEXT, showscale=False, selector={"type": "heatmap"})
-    figure.update_shapes(line_width=_THIN)
+    figure.update_shapes(line_width=_THIN, selector={"type": "line"})
 
 
 def _entries(figure: go.Figure, kind: str) -> list[_Entry]:
@@ -54,7 +55,12 @@ def _distinguish_curves(entries: Sequence[_Entry]) -> None:
     marked = [entry for entry in entries if any("markers" in trace.mode for trace in entry)]
     for number, entry in enumerate(marked):
         for trace in entry:
-            if trace.marker.symbol != "circle-open":  # A ring around a point.
+            if isinstance(trace.marker.symbol, tuple):  # Hollow points have a meaning.
+                shape = _FILLED[number % len(_FILLED)]
+                trace.marker.symbol = [
+                    each.replace("circle", shape) for each in trace.marker.symbol
+                ]
+            elif trace.marker.symbol != "circle-open":  # A ring around a point.
                 trace.marker.symbol = _SYMBOLS[number % len(_SYMBOLS)]
     plain = [entry for entry in entries if entry not in marked]
     if len({entry[0].line.dash for entry in plain}) < len(plain):

@@ -60,9 +60,10 @@ def latency_at_equal_load(points: pd.DataFrame) -> go.Figure:
         for curve in split_into_curves(offered, "arrival_rate_rps"):
             figure.add_trace(_load_line(curve, measure), row=1, col=column)
     figure.update_traces(showlegend=True, col=1)
-    hollow = {"color": theme.MUTED, "size": 9, "symbol": "circle-open", "line": {"width": 2}}
-    entry = go.Scatter(x=[None], y=[None], mode="markers", name="overloaded", marker=hollow)
-    figure.add_trace(entry, row=1, col=1)
+    if not offered["kept_up"].all():
+        hollow = {"color": theme.MUTED, "size": 9, "symbol": "circle-open", "line": {"width": 2}}
+        entry = go.Scatter(x=[None], y=[None], mode="markers", name="overloaded", marker=hollow)
+        figure.add_trace(entry, row=1, col=1)
     figure.update_xaxes(theme.linear_axis("Offered load (requests/s)"))
     figure.update_yaxes(
         theme.log_axis("Latency (ms)", offered[list(LOAD_PANELS)], theme.PLAIN_TICKS)
