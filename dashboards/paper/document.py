@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pandas as pd
 
-from dashboards import theme
 from dashboards.findings import accepted_p99_ms
 from dashboards.markup import latex_text, markdown_text
-from dashboards.paper import images, references
-from dashboards.paper.methods import LATEX, MARKDOWN, cited, methods, title_of_table
+from dashboards.paper import captions, images, references
+from dashboards.paper.methods import cited, methods
+from dashboards.paper.references import LATEX, MARKDOWN
 from dashboards.paper.tables import result_table, to_latex, to_markdown
 from dashboards.report import figures
 from experiments.errors import InputError
@@ -21,7 +21,6 @@ from experiments.results.table_files import digest
 
 LATEX_FILE, MARKDOWN_FILE, REFERENCES_FILE = "results.tex", "results.md", "references.bib"
 
-_ABOUT_INTERVALS = "Medians, with their intervals over the repeats in parentheses."
 _PACKAGES = "% Needs \\usepackage{booktabs,graphicx,siunitx}, and references.bib.\n"
 
 
@@ -49,45 +48,43 @@ def write(folder: Path, out: Path, width_cm: float) -> None:
     """
     runs = store.runs(folder)
     points = statistics.aggregate_repeats(runs)
-    plots = [*figures.of_report(points, accepted_p99_ms(folder))]
+    plots = [*figures.of_paper(points, accepted_p99_ms(folder))]
     if not plots:
         raise InputError(f"{folder}: no run is valid, so there is nothing to write")
     make_folder(out)
-    drawn = {out / f"{plot.__name__}.pdf": figures.draw(plot, folder, runs) for plot in plots}
-    images.save(drawn, width_cm)
-    has_intervals = points["repeats"].max() > 1
-    about_table = f"{title_of_table(runs)}. {_ABOUT_INTERVALS if has_intervals else ''}".strip()
-    captions = {plot.__name__: caption(plot, has_intervals=has_intervals) for plot in plots}
+    drawn = {plot: figures.draw(plot, folder, runs) for plot in plots}
+    images.save({out / f"{plot.__name__}.pdf": drawn[plot] for plot in plots}, width_cm)
+    about = {plot.__name__: captions.of_figure(plot, drawn[plot], runs) for plot in plots}
     head = f"{_PACKAGES}% Made for columns of {width_cm:g}cm, {_source(folder)}.\n"
     texts = {
-        LATEX_FILE: f"{head}\n{_latex(runs, about_table, captions)}",
-        MARKDOWN_FILE: _markdown(runs, about_table, captions),
+        LATEX_FILE: f"{head}\n{_latex(folder, runs, about)}",
+        MARKDOWN_FILE: _markdown(folder, runs, about),
         REFERENCES_FILE: references.bibtex(cited(runs)),
     }
     replace_files({out / name: text.encode() for name, text in texts.items()}, out)
 
 
-def _latex(runs: pd.DataFrame, about_table: str, captions: Mapping[str, str]) -> str:
-    """Return the methods, the table and the figures, whose captions are given by name."""
+def _latex(folder: Path, runs: pd.DataFrame, about: Mapping[str, str]) -> str:
+    """Return the methods, the table and the figures, whose captions `about` has by name."""
     return "\n".join(
         [
-            f"{methods(runs, LATEX)}\n",
-            _float("table*", to_latex(result_table(runs)), about_table),
+            f"{methods(runs, LATEX, folder)}\n",
+            _float("table*", to_latex(result_table(runs)), captions.of_table(runs)),
             *(
                 _float("figure", f"\\includegraphics{{{name}}}\n", text)
-                for name, text in captions.items()
+                for name, text in about.items()
             ),
         ]
     )
 
 
-def _markdown(runs: pd.DataFrame, about_table: str, captions: Mapping[str, str]) -> str:
+def _markdown(folder: Path, runs: pd.DataFrame, about: Mapping[str, str]) -> str:
     """Return the same as `_latex`, for Pandoc."""
     return "\n".join(
         [
-            f"{methods(runs, MARKDOWN)}\n",
-            f"{to_markdown(result_table(runs))}\n: {markdown_text(about_table)}\n",
-            *(f"![{markdown_text(text)}]({name}.pdf)\n" for name, text in captions.items()),
+            f"{methods(runs, MARKDOWN, folder)}\n",
+            f"{to_markdown(result_table(runs))}\n: {markdown_text(captions.of_table(runs))}\n",
+            *(f"![{markdown_text(text)}]({name}.pdf)\n" for name, text in about.items()),
         ]
     )
 
@@ -95,12 +92,6 @@ def _markdown(runs: pd.DataFrame, about_table: str, captions: Mapping[str, str])
 def _source(folder: Path) -> str:
     """Name the state of the results that the files were made from."""
     return f"from {store.RUNS_FILE} {digest((folder / store.RUNS_FILE).read_bytes())}"
-
-
-def caption(plot: theme.Plot[...], *, has_intervals: bool) -> str:
-    """Return the title of a figure, and how to read it on paper."""
-    text = f"{plot.title}. {plot.describe(has_intervals=has_intervals)}"
-    return re.sub(r"Point at [^.]*\. ?", "", text).strip()
 
 
 def _float(kind: str, content: str, caption: str) -> str:

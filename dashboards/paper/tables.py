@@ -9,7 +9,7 @@ import pandas as pd
 
 from dashboards import setting_labels, theme
 from dashboards.markup import latex_text, markdown_text
-from dashboards.plots.curves import SETTINGS, distinguishing_settings
+from dashboards.plots.curves import SETTINGS, distinguishing_settings, size_name
 from dashboards.plots.time_series.events import has_faults
 from experiments.results.statistics import (
     ENDS,
@@ -50,7 +50,10 @@ def result_table(runs: pd.DataFrame) -> pd.DataFrame:
     points = points.assign(protocol=points["protocol"].map(theme.protocol_name))
     rates = [f"throughput_rps{end}" for end in ENDS]
     points[rates] /= 1e3
-    settings = points[keys].rename(columns=setting_labels.title)
+    titles = {key: setting_labels.title(key) for key in keys}
+    settings = points[keys].rename(
+        columns=titles | {"request_bytes": f"{size_name(valid)} (bytes)"}
+    )
     return settings.assign(**{_MEASURES[key]: intervals(points, key) for key in shown})
 
 

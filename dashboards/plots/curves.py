@@ -150,13 +150,11 @@ def hover_text(
 
     It lists the results, then the lines in `further`, then the settings that are not default.
     """
-    mbit_s = row["throughput_rps"] * row["request_bytes"] * 8e-6  # Without protocol overhead.
     facts = {
         "Replicas": f"{row['replicas']}",
         "Clients": f"{row['clients']:,.0f}",
         "Throughput": theme.measured(row, "throughput_rps", "requests/s"),
-        "Request size": f"{row['request_bytes']:,.0f} bytes",
-        "Bandwidth of requests": f"{theme.format_significant(mbit_s)} Mbit/s",
+        **_size(row),
         **_capacity(row),
         **{
             f"Latency {percentile}": theme.measured(row, measure, "ms")
@@ -166,6 +164,23 @@ def hover_text(
         "Repeats": f"{row['repeats']:.0f}",
     }
     return theme.hover(name, {**facts, **further, **setting_labels.hover_lines(row)})
+
+
+def _size(row: Mapping[Hashable, Any]) -> dict[str, str]:
+    size = f"{row['request_bytes']:,.0f} bytes"
+    if row["service"] == "kv":
+        return {} if row["kv_trace"] else {"Record size": size}
+    mbit_s = row["throughput_rps"] * row["request_bytes"] * 8e-6  # Without protocol overhead.
+    bandwidth = f"{theme.format_significant(mbit_s)} Mbit/s"
+    return {"Request size": size, "Bandwidth of requests": bandwidth}
+
+
+def size_name(points: pd.DataFrame) -> str:
+    """Return what `request_bytes` is the size of: in a key-value store, it is that of a record."""
+    is_store = points["service"] == "kv"
+    if is_store.all():
+        return "Record size"
+    return "Request or record size" if is_store.any() else "Request size"
 
 
 def cpu_per_request(row: Mapping[Hashable, Any]) -> str:

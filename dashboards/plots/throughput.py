@@ -14,6 +14,7 @@ from dashboards.plots.curves import (
     groups_layout,
     measure_axis,
     measured_line,
+    size_name,
     split_into_curves,
 )
 
@@ -60,7 +61,7 @@ def throughput_by_replicas(points: pd.DataFrame) -> go.Figure:
 def throughput_by_request_size(points: pd.DataFrame) -> go.Figure:
     """Plot the median throughput and the computed limit against the size of a request."""
     sizes = sorted(points["request_bytes"].unique())
-    axis = theme.log_axis("Request size (bytes)", sizes)
+    axis = theme.log_axis(f"{size_name(points)} (bytes)", sizes)
     figure = theme.figure(
         throughput_by_request_size.title,
         xaxis=axis | {"tickvals": sizes, "ticktext": [f"{size:,}" for size in sizes]},

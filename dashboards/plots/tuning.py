@@ -239,14 +239,14 @@ def readers(points: pd.DataFrame) -> go.Figure:
 
 @theme.plot(
     "Latency of reads and of writes",
-    "The median with the fewest clients. Writes are hatched. A read that the leader answers alone "
-    f"takes fewer round trips than a write. {theme.ERROR_BARS}",
+    f"The median with the fewest clients. Writes are hatched. {theme.ERROR_BARS}",
 )
 def reads_and_writes(points: pd.DataFrame) -> go.Figure:
     """Plot the median latency of reads and of writes, side by side."""
-    idle = points[points["clients"] == points["clients"].min()]
-    curves = sorted(split_into_curves(idle), key=lambda curve: curve.rank)
+    curves = sorted(split_into_curves(with_fewest_clients(points)), key=lambda curve: curve.rank)
     rows = pd.concat([curve.rows.assign(group=curve.settings) for curve in curves])
+    if has_readers(points):
+        rows = rows.assign(group=rows["reads_from"].map(READERS))
     figure = theme.figure(reads_and_writes.title, **groups_layout(rows))
     both = [_with_latency_of(operation, rows) for operation in ("read", "write")]
     for operation, bars in zip(("reads", "writes"), both, strict=True):
@@ -260,6 +260,13 @@ def reads_and_writes(points: pd.DataFrame) -> go.Figure:
     title = "Median latency (ms)"
     axis = measure_axis(pd.concat(both), "latency_ms_p50", title, theme.PLAIN_TICKS)
     return figure.update_yaxes(axis)
+
+
+def with_fewest_clients(points: pd.DataFrame) -> pd.DataFrame:
+    """Return the points or runs with the fewest clients, of those that tell reads from writes."""
+    known = points[points["read_ms_p50"].notna() | points["write_ms_p50"].notna()]
+    idle: pd.DataFrame = known[known["clients"] == known["clients"].min()]
+    return idle
 
 
 def _with_latency_of(operation: str, rows: pd.DataFrame) -> pd.DataFrame:

@@ -134,9 +134,26 @@ def of_report(points: pd.DataFrame, p99_ms_max: float) -> Iterator[theme.Plot[..
     if math.isfinite(p99_ms_max) or _has_only_many_settings(points):
         special.append(best_settings)
     yield from special
-    if not special or special == [transport_costs]:
-        yield from (throughput_by_clients, latency_by_clients, latency_by_throughput)
-        yield usage_of_hosts
+    # Figures of faults do not show the runs without any.
+    fault_free = points[~has_faults(points)]
+    is_left_out = 0 < len(fault_free) < len(points) and _has_curves_by_clients(fault_free)
+    if {*special} <= _BESIDE_CLIENTS or is_left_out:
+        yield from (*_BY_CLIENTS, usage_of_hosts)
+
+
+def of_paper(points: pd.DataFrame, p99_ms_max: float) -> list[theme.Plot[...]]:
+    """Return the figures for a paper: those of `of_report`, along the settings that were swept.
+
+    A paper has no headline, which in a report shows the throughput along other settings.
+    """
+    plots = [*of_report(points, p99_ms_max)]
+    if throughput_by_clients not in plots or _has_curves_by_clients(points):
+        return plots
+    swept = [
+        plot for plot in (throughput_by_replicas, throughput_by_request_size) if SUITS[plot](points)
+    ]
+    swept = [landscape] if _is_landscape(points) else swept
+    return [*swept, *(plot for plot in plots if plot not in _BY_CLIENTS)] if swept else plots
 
 
 # --- Which figures suit the points --------------------------------------------------------------
@@ -189,7 +206,12 @@ _SPECIAL: Mapping[theme.Plot[...], Callable[[pd.DataFrame], bool]] = {
     reads_and_writes: statistics.has_own_latencies,
     latency_at_equal_load: has_offered_loads,
 }
-"""Figures that replace those about clients in a report."""
+"""Figures that a report shows if they suit its points. Most replace those about clients."""
+
+_BY_CLIENTS = (throughput_by_clients, latency_by_clients, latency_by_throughput)
+
+_BESIDE_CLIENTS = {transport_costs, reads_and_writes}
+"""Special figures that show one aspect of the points, so that those about clients are needed."""
 
 SUITS: Mapping[theme.Plot[...], Callable[[pd.DataFrame], bool]] = {
     **_SPECIAL,

@@ -10,7 +10,8 @@ import plotly.graph_objects as go
 from dashboards import findings, theme
 from dashboards.findings import Findings
 from dashboards.paper import images
-from dashboards.paper.methods import MARKDOWN, methods
+from dashboards.paper.methods import methods
+from dashboards.paper.references import MARKDOWN
 from dashboards.paper.tables import result_table, to_latex
 from dashboards.plots.curves import varying_settings
 from dashboards.report import figures, html, suite_report
@@ -89,7 +90,7 @@ class Results:
 
     def methods(self) -> str:
         """Return the paragraph that describes in a paper how the runs were made, as Markdown."""
-        return methods(self._described(), MARKDOWN)
+        return methods(self._described(), MARKDOWN, self.folder)
 
     def _described(self) -> pd.DataFrame:
         if self.points.empty:

@@ -18,7 +18,8 @@ from dashboards.findings import (
     listed,
 )
 from dashboards.markup import shorten
-from dashboards.paper.methods import PLAIN, methods
+from dashboards.paper.methods import methods
+from dashboards.paper.references import PLAIN
 from dashboards.paper.tables import intervals, to_latex
 from dashboards.plots import headline
 from dashboards.plots.curves import busiest
@@ -93,7 +94,7 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
         figures=figures,
         has_intervals=not points.empty and points["repeats"].max() > 1,
         runs=run_table(runs, warnings),
-        methods="" if points.empty else methods(runs, PLAIN),
+        methods="" if points.empty else methods(runs, PLAIN, folder),
         latex=_latency_in_latex(main["found"].regions),
         settings=constant_settings(runs),
         environment=environment(runs),

@@ -12,7 +12,7 @@ from dashboards.plots.time_series.events import events_in_window
 from experiments.results import statistics
 from experiments.run_config import BIN_S
 
-_AFTER_S = 2.0
+AFTER_S = 2.0
 """The end of the measured window in which clients should have what they had before."""
 
 _ROWS = {
@@ -33,7 +33,7 @@ def has_partitions(points: pd.DataFrame) -> bool:
     "What broken links cost",
     "A leader that still reaches a majority should stay, and clients should hardly notice. Top: "
     "how often another replica became leader. Middle: the longest time that a client waited for a "
-    f"reply. Bottom: the throughput in the last {_AFTER_S:g} s, compared with that before the "
+    f"reply. Bottom: the throughput in the last {AFTER_S:g} s, compared with that before the "
     "first fault. Medians of the repeats.",
 )
 def costs_of_broken_links(
@@ -80,4 +80,4 @@ def _throughput_after(
     faults_s = [event.time_s for event in events_in_window(run, events) if event.is_fault]
     before = replies[: round(min(faults_s, default=0.0) / BIN_S)]
     usual = before.mean() if len(before) else float("nan")
-    return float(replies[-round(_AFTER_S / BIN_S) :].mean() / usual)
+    return float(replies[-round(AFTER_S / BIN_S) :].mean() / usual)

@@ -6,11 +6,13 @@ from pathlib import Path
 import plotly.graph_objects as go
 import pytest
 
+from actors.services.workloads import WORKLOADS
 from dashboards.paper import document, images
-from dashboards.plots.throughput import throughput_by_request_size
 from experiments.suite import Suite
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import counters_of, runs_of
+
+READS_ARE_SLOWER = {"read_ms_p50": 2.0, "write_ms_p50": 1.0}
 
 
 @pytest.fixture(autouse=True)
@@ -49,7 +51,7 @@ def test_the_caption_of_the_table_names_the_protocols_that_were_run(tmp_path: Pa
     described = Suite(name="synthetic", description="JPaxos and S-Paxos under growing load")
     write_results(tmp_path, runs_of(("jpaxos", "multipaxos"), replicas=(3, 5)), suite=described)
     document.write(tmp_path, tmp_path / "paper", 8.4)
-    caption = "Throughput and latency of JPaxos and MultiPaxos with 3 or 5 replicas. Medians"
+    caption = "Throughput and latency of JPaxos and MultiPaxos. Setup: 3 or 5 hosts"
     for file in ("results.tex", "results.md"):
         text = (tmp_path / "paper" / file).read_text()
         assert caption in text
@@ -68,9 +70,20 @@ def test_files_are_written_again_with_their_width_once_there_are_new_results(
     assert drawn == [17.0, 17.0]
 
 
-def test_a_caption_says_only_what_holds_on_paper() -> None:
-    assert "Point at" in throughput_by_request_size.description
-    assert "Error bars" in throughput_by_request_size.description
-    caption = document.caption(throughput_by_request_size, has_intervals=False)
-    assert "Point at" not in caption
-    assert "Error bars" not in caption
+def test_a_paper_about_ycsb_has_a_figure_of_throughput_and_no_lease(tmp_path: Path) -> None:
+    """Reads of whole records are slower than small updates, which is no reason to show no more."""
+    runs = runs_of().assign(**WORKLOADS["ycsb-a"], workload="ycsb-a", **READS_ARE_SLOWER)
+    write_results(tmp_path, runs)
+    document.write(tmp_path, tmp_path / "paper", 8.4)
+    drawn = {path.stem for path in (tmp_path / "paper").glob("*.pdf")}
+    assert {"throughput_by_clients", "reads_and_writes"} <= drawn
+    text = (tmp_path / "paper" / "results.md").read_text()
+    assert "lease" not in text
+    assert "leader answers" not in text
+
+
+def test_a_sweep_of_replicas_is_drawn_by_replicas(tmp_path: Path) -> None:
+    write_results(tmp_path, runs_of(replicas=(3, 5), clients=(100,)))
+    document.write(tmp_path, tmp_path / "paper", 8.4)
+    drawn = {path.stem for path in (tmp_path / "paper").glob("*.pdf")}
+    assert drawn == {"throughput_by_replicas", "usage_of_hosts"}

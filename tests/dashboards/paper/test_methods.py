@@ -1,9 +1,15 @@
-"""The methods paragraph says what readers and reviewers ask."""
+"""The methods paragraph says what the runs did, and nothing that they did not."""
+
+import re
+from pathlib import Path
 
 import pandas as pd
 import pytest
 
-from dashboards.paper.methods import LATEX, MARKDOWN, cited, methods
+import paxoscope
+from actors.services.workloads import WORKLOADS
+from dashboards.paper.methods import cited, methods
+from dashboards.paper.references import LATEX, MARKDOWN, PLAIN
 from tests.dashboards.result_set import failed, runs_of
 
 
@@ -11,103 +17,195 @@ def runs(**settings: object) -> pd.DataFrame:
     return runs_of(clients=(10, 100)).assign(**settings)
 
 
+def ycsb(letter: str, **settings: object) -> pd.DataFrame:
+    name = f"ycsb-{letter}"
+    return runs(**{**WORKLOADS[name], "workload": name, **settings})
+
+
+def text_of(*parts: pd.DataFrame) -> str:
+    return methods(pd.concat(parts, ignore_index=True), PLAIN)
+
+
+def about(word: str, *parts: pd.DataFrame) -> str:
+    """Return the sentences that contain a word."""
+    return " ".join(each for each in re.split(r"(?<=\.) ", text_of(*parts)) if word in each)
+
+
 def test_protocols_and_paxoscope_are_cited() -> None:
-    text = "We measured JPaxos [@jpaxos] and S-Paxos [@spaxos] with Paxoscope 0.1.0 [@paxoscope]"
-    assert methods(runs(), MARKDOWN).startswith(text)
-    assert methods(runs(), LATEX).startswith(r"We measured JPaxos~\cite{jpaxos} and S-Paxos~\cite")
-    assert cited(runs(workload="ycsb-a")) == ["jpaxos", "spaxos", "ycsb", "paxoscope"]
+    assert "JPaxos [@jpaxos] and S-Paxos [@spaxos] " in methods(runs(), MARKDOWN)
+    assert r"S-Raft~\cite{raft,spaxos} " in methods(runs(protocol="sraft"), LATEX)
+    assert cited(ycsb("a")) == ["jpaxos", "spaxos", "paxoscope", "ycsb"]
+    assert "@" not in text_of(runs()).replace("CPU @", "")
 
 
 def test_a_protocol_of_the_user_has_no_citation() -> None:
-    text = methods(runs(protocol="my_paxos"), LATEX)
-    assert text.startswith(r"We measured my\_paxos with Paxoscope")
+    assert r"We measured my\_paxos with" in methods(runs(protocol="my_paxos"), LATEX)
+
+
+# --- Workload -----------------------------------------------------------------------------------
+
+
+def test_sizes_of_requests_and_replies_are_measured(tmp_path: Path) -> None:
+    """In YCSB A, half of the requests have 7 bytes and half 107; half of the replies a record."""
+    suite = tmp_path / "suite.toml"
+    suite.write_text('[base]\nbackend = "simulation"\nnetwork_delay_ms = 1\nworkload = "ycsb-a"\n')
+    settings = {"clients": 50, "kv_keys": 500, "warmup_s": 0.1, "duration_s": 0.1, "cooldown_s": 0}
+    text = paxoscope.run(suite, out=tmp_path / "results", parallel=1, **settings).methods()
+    found = re.search(r"requests averaged (\d+) bytes and replies (\d+) bytes", text)
+    assert found
+    headers = 12
+    assert [*map(int, found.groups())] == pytest.approx([57 + headers, 501 + headers], rel=0.1)
+    assert re.findall(r"(\w+) of 1,000 bytes", text) == ["records"]
+
+
+def test_without_counters_no_size_is_made_up(tmp_path: Path) -> None:
+    assert "averaged" not in methods(ycsb("a"), PLAIN, tmp_path)
+
+
+def test_the_mix_and_the_skew_are_those_of_the_settings() -> None:
+    assert "50% reads and 50% updates" in about("YCSB A", ycsb("a"))
+    assert "95% scans" in about("YCSB E", ycsb("e"))
+    assert "0.99" in about("Zipf", ycsb("a"))
+    assert "latest" in about("Zipf", ycsb("d"))
+    assert "40% puts, 5% compare-and-sets and 5% deletes" in text_of(runs(service="kv"))
+    changed = ycsb("a", kv_get_fraction=0.9, kv_zipf_skew=0.0)
+    assert "90% reads and 10% updates" in about("variant of YCSB A", changed)
+    assert "Zipf" not in text_of(changed)
+
+
+def test_a_trace_has_neither_a_drawn_mix_nor_a_path() -> None:
+    text = text_of(ycsb("a", kv_trace="/home/someone/cache.csv"))
+    assert "cache.csv" in text
+    assert not re.search("someone|% reads|Zipf|YCSB|1,000 bytes", text)
+
+
+def test_a_lease_is_named_only_if_a_run_had_one() -> None:
+    assert "lease" not in text_of(ycsb("b"), ycsb("b", reads_from="any_replica"))
+    assert "lease" in text_of(ycsb("b"), ycsb("b", reads_from="leader"))
+    assert "Reads" not in text_of(runs())
+
+
+def test_an_open_loop_has_its_rate() -> None:
+    assert "2,000 requests/s" in about("Poisson", runs(arrival_rate_rps=2000.0))
+    assert "closed" not in text_of(runs(arrival_rate_rps=2000.0))
+
+
+# --- Hosts --------------------------------------------------------------------------------------
+
+
+def test_regions_have_their_places_and_round_trips() -> None:
+    spread = runs(regions="aws-2020", network_delay_ms=0.1, client_actors=5, replicas=5)
+    assert "21.1 to 204.4 ms" in about("Virginia, California, Oregon, Ireland and Tokyo", spread)
+    assert "0.1 ms" not in text_of(spread)
+
+
+def test_regions_without_hosts_and_clients_do_not_count() -> None:
+    text = text_of(runs(regions="aws-2020"))
+    assert "21.1 to 72.5 ms" in text
+    assert "Tokyo" not in text
+
+
+def test_a_round_trip_is_twice_the_delay() -> None:
+    assert "10 ms" in about("round trip", runs(network_delay_ms=5.0))
+
+
+def test_a_sentence_names_its_cases_unless_it_holds_for_all() -> None:
+    limits = {"near": 10.0, "far": 10.0, "free": 0.0}
+    each = [runs(case=case, egress_mbit_s=limit) for case, limit in limits.items()]
+    assert re.findall("near|far|free", about("10 Mbit/s", *each)) == ["far", "near"]
+    assert "case" not in text_of(*each[:2])
+
+
+def test_a_setting_of_some_runs_is_not_claimed_for_all() -> None:
+    assert about("killed", runs(), runs(faults="1 kill host leader")).startswith("In some runs")
+
+
+@pytest.mark.parametrize("backend", ["simulation", "ray"])
+def test_disks_are_named_only_if_requests_are_written(backend: str) -> None:
+    for crash_model in ("crash_stop", "epoch"):
+        assert "disk" not in text_of(runs(backend=backend, crash_model=crash_model))
+    text = about("disk", runs(backend=backend, crash_model="full"))
+    assert text
+    assert ("0 to 2 ms" in text) == (backend == "simulation")
+
+
+def test_faults_are_in_words_with_the_timeouts() -> None:
+    crash = runs(faults="3 kill host leader", suspect_timeout_ms=500.0)
+    assert "3 s" in about("killed", crash)
+    assert "500 ms" in about("suspecting", crash)
+    assert "kill host" not in text_of(crash)
+    assert "timeout" not in text_of(runs())
+
+
+def test_a_cluster_is_not_taken_for_the_machine_that_started_the_runs() -> None:
+    assert "The machine that started the runs had" in text_of(runs(nodes=3))
+    assert "The machine had" in text_of(runs(nodes=1))
+
+
+def test_a_simulation_is_called_one() -> None:
+    assert "simulator" not in text_of(runs())
+    assert "Ray" not in text_of(runs(backend="simulation"))
+    assert re.search("Ray 2.60.0.* simulator", text_of(runs(), runs(backend="simulation")))
+
+
+def test_a_simulation_without_a_modelled_cpu_claims_none() -> None:
+    assert "not model" in about("CPU", runs(backend="simulation"))
+    with_cpu = about("CPU", runs(backend="simulation", cpu_us_per_message=5.0))
+    assert "5 µs" in with_cpu
+    assert "not model" not in with_cpu
+
+
+def test_only_real_time_is_slowed_down() -> None:
+    assert "factor of 2 " in about("slowed", runs(dilation=2.0))
+    assert not about("slowed", runs(dilation=2.0, backend="simulation"))
+    assert about("slowed", runs(), runs(dilation=8.0)).startswith("Some runs")
+
+
+def test_changed_settings_and_key_settings_are_listed() -> None:
+    text = text_of(runs(ack_delay_ms=5.0))
+    assert "window = 2, batch_bytes_max = 65,507 and ack_delay_ms = 5" in text
+
+
+# --- Measurement --------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(
     ("repeats", "expected"),
     [
-        (1, "We measured each point once, for 1 s after a warm-up of 2 s."),
-        (3, "each point 3 times, in random order"),
-        (3, "medians, with the range of all repeats"),
-        (7, "medians, with their 95% confidence interval from order statistics."),
+        (1, "once, for 1 s after a warm-up of 2 s."),
+        (3, "3 times, in random order"),
+        (3, "their range"),
+        (7, "95% confidence interval from order statistics"),
     ],
 )
 def test_repeats_and_intervals_are_explained(repeats: int, expected: str) -> None:
-    measured = runs_of(clients=(10,), repeats=repeats)
-    assert expected in methods(measured, MARKDOWN)
+    assert expected in text_of(runs_of(clients=(10,), repeats=repeats))
 
 
-def test_a_precision_and_its_procedures_are_named() -> None:
-    text = methods(runs(precision=50.0, run_length="as_needed"), MARKDOWN)
-    assert "The warm-up ended by the marginal standard error rule (White, 1997)" in text
-    assert "until it was within 50%, by the procedure of Chow and Robbins (1965), and went" in text
-    assert "run_length" not in text
-    assert "in random order" not in text
+def test_the_stopping_rule_is_an_adaptation_of_one_for_a_mean() -> None:
+    assert re.search("adapted.*for a mean", about("Chow and Robbins", runs(precision=50.0)))
+    assert "in random order" not in text_of(runs(precision=50.0))
+
+
+def test_statistical_methods_are_cited_exactly_if_they_were_used() -> None:
+    def used(measured: pd.DataFrame) -> set[str]:
+        return {*cited(measured)} & {"chow1965", "white1997"}
+
+    steady = {"run_length": "as_needed", "window_start_s": 0.5, "window_s": 0.6}
+    assert used(runs()) == set()
+    assert used(runs(precision=2.0)) == {"chow1965"}
+    assert used(runs(precision=10.0, **steady)) == {"chow1965", "white1997"}
+    assert used(runs_of(repeats=1).assign(precision=10.0, **steady)) == {"white1997"}
+    assert used(runs(run_length="as_needed")) == set(), "no run became steady"
 
 
 def test_points_that_are_less_exact_than_asked_are_counted() -> None:
-    text = methods(runs(precision=0.5), MARKDOWN)
-    assert "; it stayed wider at 4 of 4 points." in text
-    given = methods(runs(precision=1, arrival_rate_rps=1.0), MARKDOWN)
-    assert "wider at 1 of 4" in given, "a given throughput does not count"
+    assert "4 of 4" in about("wider", runs(precision=0.5))
+    given = runs(precision=1, arrival_rate_rps=1.0)
+    assert "1 of 4" in about("wider", given), "a given throughput does not count"
 
 
-def test_modelled_limits_are_listed_for_each_case() -> None:
-    slow, fast = runs(case="slow", egress_mbit_s=10.0), runs(case="fast")
-    text = methods(pd.concat([slow, fast], ignore_index=True), MARKDOWN)
-    assert "\N{LEFT DOUBLE QUOTATION MARK}slow\N{RIGHT DOUBLE QUOTATION MARK}, a model" in text
-    assert "a model gave each host 10 Mbit/s out." in text
-    assert "hosts had no modelled limits" in text
-
-
-def test_cases_with_the_same_limits_share_a_sentence() -> None:
-    limits = {"near": 10.0, "far": 10.0, "free": 0.0}
-    each = [runs(case=case, egress_mbit_s=limit) for case, limit in limits.items()]
-    text = methods(pd.concat(each, ignore_index=True), MARKDOWN)
-    assert " and \N{LEFT DOUBLE QUOTATION MARK}far\N{RIGHT DOUBLE QUOTATION MARK}, a model" in text
-    assert "0 or 10 Mbit" not in text
-
-
-def test_a_cluster_is_not_taken_for_the_machine_that_started_the_runs() -> None:
-    assert "The machine that started the runs had" in methods(runs(nodes=3), MARKDOWN)
-    assert "The machine had" in methods(runs(nodes=1), MARKDOWN)
-
-
-def test_a_simulation_is_called_one() -> None:
-    simulated = runs(backend="simulation")
-    assert " Runs were simulated in virtual time" in methods(simulated, MARKDOWN)
-    assert "simulated" not in methods(runs(), MARKDOWN)
-    both = pd.concat([runs(), simulated], ignore_index=True)
-    assert "Ray 2.60.0. Other runs were simulated in virtual time" in methods(both, MARKDOWN)
-
-
-def test_a_simulation_without_a_modelled_cpu_claims_none() -> None:
-    in_no_time = "Hosts without a modelled CPU processed messages in no time."
-    text = methods(runs(backend="simulation"), MARKDOWN)
-    assert f"the network and the disks were modelled. {in_no_time}" in text
-    with_cpu = methods(runs(backend="simulation", cpu_us_per_message=5.0), MARKDOWN)
-    assert "the network, the disks and the CPU time were modelled." in with_cpu
-    assert in_no_time not in with_cpu
-
-
-def test_only_real_time_is_slowed_down() -> None:
-    assert "time was slowed down 2 times" in methods(runs(dilation=2.0), MARKDOWN)
-    assert "slowed" not in methods(runs(dilation=2.0, backend="simulation"), MARKDOWN)
-    some = pd.concat([runs(), runs(dilation=8.0)], ignore_index=True)
-    assert "time was slowed down up to 8 times" in methods(some, MARKDOWN)
-
-
-def test_changed_settings_and_key_settings_are_listed() -> None:
-    text = methods(runs(ack_delay_ms=5.0), MARKDOWN)
-    assert "We set window = 2, batch_bytes_max = 65,507, crash_model = crash_stop and ack" in text
-
-
-def test_a_setting_that_only_some_runs_have_is_none_for_the_others() -> None:
-    each = [runs(faults=faults) for faults in ("", "1 kill host leader")]
-    text = methods(pd.concat(each, ignore_index=True), MARKDOWN)
-    assert "faults = none or 1 kill host leader" in text
-
-
-def test_excluded_runs_are_counted() -> None:
-    measured = failed(runs(), 0, outcome="no quorum", safety="")
-    assert "We left out 1 of 12 runs, which failed or were invalid." in methods(measured, MARKDOWN)
+def test_failed_and_unsafe_runs_are_counted_apart() -> None:
+    measured = failed(failed(runs(), 0, outcome="no quorum", safety=""), 1, safety="diverged")
+    assert "1 of 12" in about("failed", measured)
+    assert "1 of 12" in about("violating safety", measured)

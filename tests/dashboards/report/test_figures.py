@@ -1,5 +1,6 @@
 """The figures of a result folder are found by their names."""
 
+import math
 from collections.abc import Callable
 from pathlib import Path
 
@@ -9,6 +10,7 @@ import pytest
 
 from dashboards.plots.throughput import throughput_by_clients
 from dashboards.report import figures, suite_report
+from experiments.results.statistics import aggregate_repeats
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import (
     failed,
@@ -43,6 +45,15 @@ def test_a_sweep_of_clients_in_both_backends_is_drawn_by_clients(tmp_path: Path)
     names = figures.names(tmp_path)
     assert "throughput_by_clients" in names
     assert "capacity_and_throughput" not in names
+
+
+def test_a_fault_in_some_runs_does_not_hide_the_sweep_of_the_others() -> None:
+    runs = runs_of(clients=(1, 100))
+    points = aggregate_repeats(
+        pd.concat([runs, runs.assign(faults="0.5 kill host 0")]).reset_index()
+    )
+    names = {plot.__name__ for plot in figures.of_report(points, math.inf)}
+    assert {"runs_with_faults", "throughput_by_clients"} <= names
 
 
 def results_of_clients() -> tuple[pd.DataFrame, dict[str, pd.DataFrame]]:

@@ -1,0 +1,97 @@
+"""Turns columns of runs into phrases, and says for which runs a sentence holds."""
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from numbers import Real
+from typing import Any
+
+import pandas as pd
+
+from dashboards import theme
+from dashboards.findings import listed
+
+_VALUES_MAX = 3
+"""More numbers are given as a range."""
+
+
+def values(column: Iterable[Any]) -> str:
+    """Return the different values as alternatives, or many numbers as their range."""
+    found = sorted({*column})
+    texts = [f"{each:,.12g}" if isinstance(each, Real) else str(each) or "none" for each in found]
+    if len(found) > _VALUES_MAX and isinstance(found[0], Real):
+        return f"{texts[0]} to {texts[-1]}"
+    return either(texts)
+
+
+def span(numbers: Sequence[float]) -> str:
+    """Return the lowest and the highest number, or one if they are equal."""
+    return " to ".join(f"{each:,.12g}" for each in sorted({min(numbers), max(numbers)}))
+
+
+def count(column: "pd.Series[Any]", noun: str) -> str:
+    """Return the `values` of a column with a noun, such as "3 or 5 replicas"."""
+    return f"{values(column)} {noun}{'' if {*column} == {1} else 's'}"
+
+
+def percent(shares: Iterable[float]) -> str:
+    """Return the `values` of shares from 0 to 1 in percent."""
+    return f"{values(round(100 * each, 6) for each in shares)}%"
+
+
+def either(words: Iterable[str]) -> str:
+    """Join different words by commas and "or"."""
+    *others, last = dict.fromkeys(words)
+    return f"{', '.join(others)} or {last}" if others else last
+
+
+def protocol_names(runs: pd.DataFrame) -> str:
+    """Return the names of the protocols of some runs."""
+    return listed(map(theme.protocol_name, sorted(runs["protocol"].unique())))
+
+
+def sentence(clause: str) -> str:
+    """Return a clause with a capital and a full stop."""
+    return f"{clause[0].upper()}{clause[1:]}."
+
+
+def for_each(
+    runs: pd.DataFrame,
+    keys: Sequence["str | pd.Series[Any]"],
+    describe: Callable[[pd.DataFrame], str],
+) -> Iterator[str]:
+    """Yield a sentence for each group of runs that have the same `keys`, such as columns.
+
+    `describe` returns a clause about a group, or "" if there is nothing to say. Groups with equal
+    clauses share a sentence. Unless it holds for all runs, it begins with those that it is about.
+    """
+    parts: dict[str, list[pd.DataFrame]] = {}
+    for _, group in runs.groupby([*keys]):
+        parts.setdefault(describe(group), []).append(group)
+    groups = {clause: pd.concat(each) for clause, each in parts.items() if clause}
+    left, unnamed = len(runs), "some"
+    # The group with the most cases comes last, so that they need not be named.
+    for clause, some in sorted(groups.items(), key=lambda item: _order(item[1])):
+        left -= len(some)
+        if len(some) == len(runs):
+            yield sentence(clause)
+        elif not (cases := _cases(some, runs)):
+            yield f"In {unnamed} runs, {clause}."
+            unnamed = "other"
+        elif not left and some["case"].nunique() > 2:
+            yield f"In the other cases, {clause}."
+        else:
+            yield f"In {cases}, {clause}."
+
+
+def _order(runs: pd.DataFrame) -> tuple[int, str]:
+    return runs["case"].nunique(), runs["case"].min()
+
+
+def _cases(some: pd.DataFrame, runs: pd.DataFrame) -> str:
+    """Return the names of the cases that consist of exactly `some` of the runs, or ""."""
+    names = sorted(some["case"].unique())
+    if "" in names or runs["case"].isin(names).sum() > len(some):
+        return ""
+    quoted = (
+        f"\N{LEFT DOUBLE QUOTATION MARK}{name}\N{RIGHT DOUBLE QUOTATION MARK}" for name in names
+    )
+    return f"the case{'' if len(names) == 1 else 's'} {listed(quoted)}"

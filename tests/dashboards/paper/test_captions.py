@@ -1,0 +1,83 @@
+"""A caption reports what its figure shows, and nothing that the runs did not have."""
+
+from pathlib import Path
+
+import pandas as pd
+import pytest
+
+from dashboards import theme
+from dashboards.paper import captions
+from dashboards.paper.images import for_paper
+from dashboards.plots.latency import latency_by_throughput
+from dashboards.plots.open_loop import latency_at_equal_load
+from dashboards.plots.throughput import throughput_by_clients, throughput_by_request_size
+from dashboards.plots.time_series.faults import runs_with_faults
+from dashboards.plots.tuning import readers, reads_and_writes
+from dashboards.report import figures
+from experiments.results.statistics import aggregate_repeats
+from tests.dashboards.result_set import results_with_faults, runs_of
+
+
+def caption(plot: theme.Plot[...], runs: pd.DataFrame) -> str:
+    return captions.of_figure(plot, figures.draw(plot, Path(), runs), runs)
+
+
+def offered(*served_shares: float) -> pd.DataFrame:
+    runs = runs_of(clients=(100,), repeats=1).assign(service_ms_p99=1.0)
+    each = [
+        runs.assign(arrival_rate_rps=1e5 * at, throughput_rps=1e5 * at * share)
+        for at, share in enumerate(served_shares, 1)
+    ]
+    return pd.concat(each, ignore_index=True)
+
+
+def test_only_the_marks_that_a_figure_has_are_explained() -> None:
+    plain = caption(throughput_by_clients, runs_of(repeats=1))
+    assert "capacity" not in plain
+    assert "error bars" not in plain
+    full = caption(throughput_by_clients, runs_of().assign(capacity_rps=2e6))
+    assert "capacity" in full
+    assert "error bars show their range" in full
+    assert "knee" in caption(latency_by_throughput, runs_of())
+    assert "knee" not in caption(latency_by_throughput, runs_of(clients=(1, 10)))
+    assert "hollow" in caption(latency_at_equal_load, offered(1, 0.5))
+    assert "hollow" not in caption(latency_at_equal_load, offered(1, 1))
+
+
+def test_on_paper_exactly_the_overloaded_points_are_hollow() -> None:
+    figure = for_paper(latency_at_equal_load(aggregate_repeats(offered(1, 0.5))), 8.4)
+    lines = [*figure.select_traces({"mode": "lines+markers"})]
+    assert {tuple("open" in each for each in line.marker.symbol) for line in lines} == {
+        (False, True)
+    }
+    assert len({line.marker.symbol for line in lines}) == 2
+
+
+@pytest.mark.parametrize("plot", [readers, reads_and_writes])
+def test_a_lease_is_named_only_if_a_run_had_one(plot: theme.Plot[...]) -> None:
+    runs = runs_of(clients=(10, 100)).assign(read_ms_p50=1.0, write_ms_p50=2.0)
+    for other, has_lease in (("any_replica", False), ("leader", True)):
+        both = pd.concat([runs, runs.assign(reads_from=other)], ignore_index=True)
+        assert ("lease" in caption(plot, both)) == has_lease
+
+
+def test_the_setup_is_that_of_the_runs_that_are_shown() -> None:
+    runs = runs_of(clients=(10, 100)).assign(read_ms_p50=1.0, write_ms_p50=2.0, regions="aws-2020")
+    text = caption(reads_and_writes, runs.assign(client_actors=5, replicas=5))
+    assert "; 10 closed-loop clients" in text
+    assert "21.1 to 204.4 ms" in text
+
+
+def test_a_caption_over_time_names_the_fault_and_no_repeats_that_are_missing() -> None:
+    results = results_with_faults("2 kill host leader")
+    text = captions.of_figure(runs_with_faults, runs_with_faults(*results), results.runs)
+    assert "killed at 2 s" in text
+    assert "repeats" not in text
+
+
+def test_the_size_of_a_record_is_not_called_that_of_a_request() -> None:
+    runs = runs_of(clients=(10,)).assign(service="kv")
+    runs = pd.concat([runs, runs.assign(request_bytes=1000)], ignore_index=True)
+    figure = figures.draw(throughput_by_request_size, Path(), runs)
+    assert "record size" in captions.of_figure(throughput_by_request_size, figure, runs)
+    assert "Request size" not in figure.to_json()
