@@ -22,6 +22,7 @@ from actors.services.workloads import WORKLOADS
 from actors.spelling import UNITS, did_you_mean, find_name, is_number, parse_number, plain
 from actors.transport.codec import FrameDecoder
 from actors.user_code import digest_file
+from experiments import region_file
 from experiments.errors import InputError
 
 SEEDS = 1 << 63
@@ -230,7 +231,7 @@ def _normal_form(key: str, value: Value) -> Value:
         case "protocol_options":
             value = " ".join(sorted(re.sub(r"\s*=\s*", "=", plain(value)).split()))
         case "regions":
-            value = regions.normal_form(value)
+            value = regions.normal_form(region_file.expand(value))
         case "kv_trace":
             largest_value(value)
             value = str(Path(value).resolve())

@@ -78,7 +78,7 @@ def parse(text: str) -> Regions:
         if not match or match[1] == match[2]:
             wrong = rest.splitlines()[0][:60]
             right = "two regions, a word each, and a round trip in ms, as in paris tokyo 220.5"
-            raise ValueError(f"{wrong!r} must be {right}, or {', '.join(TABLES)}")
+            raise ValueError(f"{wrong!r} must be {right}, or {', '.join(TABLES)}, or a CSV file")
         one, other, number = match.groups()
         ends = frozenset({one, other})
         if ends in round_trips:
