@@ -1,30 +1,40 @@
 """The requests of a trace, as commands for the key-value store."""
 
+from collections.abc import Callable
+
 import numpy as np
 from numpy.typing import NDArray
 
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.execution.linearizability import INITIAL, NOTHING
 from actors.protocols.request_batch import U32s
-from actors.services.kv_commands import HAS_VALUE, NUMBER_BYTES, Commands, Operation
+from actors.services.kv_commands import HAS_VALUE, NUMBER_BYTES, Commands, Operation, Sizes
 from actors.services.kv_workload import DrawnWorkload, count_requests
 from actors.services.trace_file import Trace, read_trace
+
+_Rows = NDArray[np.int64]
 
 
 class KvTrace(DrawnWorkload):
     """Replays a file again and again. Its rows are the requests of all clients, in turns.
 
+    If the trace records the sizes that gets have read, a get without one was a miss. It reads a key
+    that nobody writes, so that it also misses when the trace is repeated.
+
     The first requests insert the keys that the trace expects in the store: those that it uses
-    before it puts them. Their values have the size in that row, or else `request_bytes`.
+    before it puts them, other than by a miss.
     """
 
     def __init__(self, config: WorkloadConfig) -> None:
         self._clients = np.uint64(config.clients)
         self._trace = trace = read_trace(config.kv_trace)
-        self._expected = _expected_rows(trace)
+        self._keys = int(trace.keys.max()) + 1
+        self._records_misses = bool(trace.value_bytes[trace.operations == Operation.GET].any())
+        first = self._first_rows(lambda rows: ~self._is_miss(rows))
+        first = first[first != _NO_ROW]
+        self._expected = np.sort(first[trace.operations[first] != Operation.PUT])
         self.loading = np.uint64(len(self._expected))
-        sizes = trace.value_bytes[self._expected].astype(np.int64)
-        self._expected_bytes = np.where(sizes, sizes, config.request_bytes)
+        self._expected_bytes = self._sizes(config.request_bytes)[trace.keys[self._expected]]
         is_short = HAS_VALUE[trace.operations] & (trace.value_bytes < NUMBER_BYTES)
         self._has_numbers = not (is_short.any() or (self._expected_bytes < NUMBER_BYTES).any())
         # A deleted key looks like one that nobody has written.
@@ -36,21 +46,39 @@ class KvTrace(DrawnWorkload):
         rows = (requests - self.loading) % np.uint64(len(self._trace.keys))
         is_first = requests < self.loading
         rows[is_first] = self._expected[requests[is_first]]
-        operations, keys, value_bytes = (column[rows] for column in self._trace)
-        operations[is_first] = Operation.PUT
-        value_bytes = value_bytes.astype(np.int64)
+        drawn = self._trace.take(rows)
+        keys = drawn.keys + self._is_miss(drawn) * np.uint64(self._keys)
+        drawn.operations[is_first] = Operation.PUT
+        value_bytes = drawn.value_bytes.astype(np.int64)
         value_bytes[is_first] = self._expected_bytes[requests[is_first]]
         numbers = requests + np.uint64(1) if self._has_numbers else None
-        return Commands(operations, keys.astype(np.uint64), requests, value_bytes, numbers)
+        return Commands(drawn.operations, keys, requests, value_bytes, numbers)
+
+    def _is_miss(self, rows: Trace) -> NDArray[np.bool_]:
+        has_no_value: NDArray[np.bool_] = (rows.operations == Operation.GET) & (
+            rows.value_bytes == 0
+        )
+        return has_no_value & self._records_misses
+
+    def _sizes(self, default_bytes: int) -> Sizes:
+        """Return the first recorded size of each key, or else the median of the other keys."""
+        first = self._first_rows(lambda rows: rows.value_bytes > 0)
+        is_known = first != _NO_ROW
+        known = self._trace.value_bytes[first[is_known]]
+        median = np.quantile(known, 0.5, method="lower") if len(known) else default_bytes
+        sizes = np.full(self._keys, median, np.int64)
+        sizes[is_known] = known
+        return sizes
+
+    def _first_rows(self, counts: Callable[[Trace], NDArray[np.bool_]]) -> _Rows:
+        """Return for each key its first row that counts, or `_NO_ROW`."""
+        first = np.full(self._keys, _NO_ROW, np.int64)
+        for start in reversed(range(0, len(self._trace.keys), _ROWS_AT_ONCE)):
+            some = self._trace.take(slice(start, start + _ROWS_AT_ONCE))
+            backwards = np.flatnonzero(counts(some))[::-1]
+            first[some.keys[backwards]] = start + backwards  # The last assignment stays.
+        return first
 
 
-def _expected_rows(trace: Trace) -> NDArray[np.int64]:
-    """Return the first row of each key that is not put there, in order."""
-    first = np.empty(int(trace.keys.max()) + 1, np.int64)
-    for end in range(len(trace.keys), 0, -_ROWS_AT_ONCE):
-        start = max(0, end - _ROWS_AT_ONCE)
-        first[trace.keys[start:end][::-1]] = np.arange(end - 1, start - 1, -1)  # The last counts.
-    return np.sort(first[trace.operations[first] != Operation.PUT])
-
-
+_NO_ROW = -1
 _ROWS_AT_ONCE = 1 << 20

@@ -22,6 +22,8 @@ from actors.user_code import file_version
 
 FILE_BYTES_MAX = 2_000_000_000
 """About 100 million requests."""
+REPEATED_REQUESTS_MAX = 200_000_000
+"""Limits the memory of a trace whose rows stand for several requests each."""
 SHARED_BYTES_MIN = 10_000_000
 """Smaller files are read in less than a second."""
 
@@ -34,9 +36,15 @@ class Trace(NamedTuple):
     """Numbers from 0; equal keys have equal numbers."""
     value_bytes: U32s
 
+    def take(self, rows: slice | NDArray[np.uint64]) -> "Trace":
+        """Return some rows. They are a copy unless `rows` is a slice."""
+        return Trace(self.operations[rows], self.keys[rows], self.value_bytes[rows])
+
 
 _ROW = np.dtype([("operation", np.uint8), ("key", U32), ("value_bytes", U32)])
 _Table = NDArray[Any]
+_FORMAT = 2
+"""Raise it when a file becomes another table than before, so that shared tables are not reused."""
 
 
 def read_trace(path: str) -> Trace:
@@ -67,7 +75,8 @@ def _read(path: str, size: int, modified_ns: int) -> Trace:
     if size < SHARED_BYTES_MIN:
         table = _parse(path, size)
     else:
-        table = _share(f"{Path(path).resolve()} {size} {modified_ns}", lambda: _parse(path, size))
+        name = f"{_FORMAT} {Path(path).resolve()} {size} {modified_ns}"
+        table = _share(name, lambda: _parse(path, size))
     return Trace(table["operation"], table["key"], table["value_bytes"])
 
 
@@ -78,6 +87,7 @@ def _parse(path: str, size: int) -> _Table:
     # Memory that is never written takes no space.
     table = np.empty(size // ROW_BYTES_MIN + 1, _ROW)
     hashes = np.empty(len(table), np.uint64)
+    counts: list[U32s] = []
     rows = 0
     try:
         for block in read_blocks(path):
@@ -85,14 +95,29 @@ def _parse(path: str, size: int) -> _Table:
             table["operation"][some] = block.operations
             table["value_bytes"][some] = block.value_bytes
             hashes[some] = block.keys
+            if block.counts is not None:
+                counts.append(block.counts)
             rows = some.stop
     except OSError as error:
         raise ValueError(f"cannot be read: {error.strerror}") from error
-    if not rows:
-        raise ValueError("must have at least one request")
     table = table[:rows]
     _number(hashes[:rows], table["key"])
+    del hashes  # The repeated rows need its memory.
+    if counts:
+        table = _repeat(table, np.concatenate(counts))
+    if not len(table):
+        raise ValueError("must have at least one request")
     return table
+
+
+def _repeat(table: _Table, counts: U32s) -> _Table:
+    requests = int(counts.sum(dtype=np.uint64))
+    if requests > REPEATED_REQUESTS_MAX:
+        raise ValueError(
+            f"has {requests:,} requests by its column op_count: must have at most "
+            f"{REPEATED_REQUESTS_MAX:,}; replay a part of it"
+        )
+    return np.repeat(table, counts)
 
 
 def _number(hashes: Hashes, numbers: U32s) -> None:

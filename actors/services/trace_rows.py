@@ -8,7 +8,7 @@ import csv
 import io
 import re
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from itertools import islice
 from typing import NamedTuple
@@ -34,6 +34,8 @@ class Block(NamedTuple):
     keys: Hashes
     """64 random bits for each key. Of 10 million keys, two are equal with probability 3e-6."""
     value_bytes: U32s
+    counts: U32s | None
+    """How many requests each row stands for, if the file has a column for that."""
 
 
 def read_blocks(path: str) -> Iterator[Block]:
@@ -53,7 +55,7 @@ def read_blocks(path: str) -> Iterator[Block]:
                 invalid_row_handler=lambda row: "error" if row.text.strip() else "skip",
             ),
             ConvertOptions(
-                include_columns=_COLUMNS, column_types=dict.fromkeys(_COLUMNS, pa.string())
+                include_columns=layout.used, column_types=dict.fromkeys(layout.used, pa.string())
             ),
         )
         for block in reader:
@@ -69,7 +71,17 @@ def read_blocks(path: str) -> Iterator[Block]:
 
 # --- Layout ---------------------------------------------------------------------------------------
 
-_COLUMNS = ("operation", "key", "size")
+_COLUMNS = {
+    "operation": ("op", "op_name", "op_type", "operation_type", "command", "cmd"),
+    "key": ("key_name", "key_id", "anonymized_key"),
+    "size": ("value_size", "value_bytes", "value_length", "value_len", "size_bytes"),
+    "op_count": (),
+}
+"""The columns that are read, and their other names."""
+_REQUIRED = ("operation", "key", "size")
+_TWITTER_COLUMNS = ["time", "key", "key_size", "size", "client", "operation", "ttl"]
+_TWITTER_ROW = re.compile(r"\d+,[^,]+,\d+,\d+,\d+,[a-z]+,\d+\s*")
+"""The cache traces of Twitter have no header."""
 _HEADER_LINE_MAX = 50
 _HEAD_BYTES = 1 << 16
 
@@ -82,7 +94,12 @@ class _Layout(NamedTuple):
     columns: list[str]
     """The names in `_COLUMNS`, and others for all other columns."""
     header_line: int
-    """Number of the line with the names, from 1."""
+    """Number of the line with the names, from 1; 0 if there is none."""
+
+    @property
+    def used(self) -> list[str]:
+        """The columns that are read, in the order of `_COLUMNS`."""
+        return [name for name in _COLUMNS if name in self.columns]
 
 
 def _find_header(path: str) -> _Layout:
@@ -91,28 +108,63 @@ def _find_header(path: str) -> _Layout:
         head = file.read(_HEAD_BYTES)
     encoding = "utf-16" if head.startswith((b"\xff\xfe", b"\xfe\xff")) else "utf-8-sig"
     lines = io.StringIO(head.decode(encoding, "replace"), newline=None)
+    problem, most = _NO_HEADER, 0
     for number, line in zip(range(1, _HEADER_LINE_MAX + 1), lines, strict=False):
+        if number == 1 and _TWITTER_ROW.fullmatch(line):
+            return _Layout(encoding, ",", _TWITTER_COLUMNS, 0)
         for delimiter in ",;\t|":
             cells = next(csv.reader([line], delimiter=delimiter, skipinitialspace=True), [])
-            names = [cell.strip().lower() for cell in cells]
-            if set(_COLUMNS) <= set(names):
-                for name in _COLUMNS:
-                    if (count := names.count(name)) > 1:
-                        raise ValueError(f"line {number}: must have one column {name}, not {count}")
-                columns = [n if n in _COLUMNS else f"other {at}" for at, n in enumerate(names)]
+            columns = _name_columns(cells)
+            missing = [name for name in _REQUIRED if name not in columns]
+            if not missing:
+                _check_distinct(cells, columns, number)
                 return _Layout(encoding, delimiter, columns, number)
-    raise ValueError(
-        "must be a CSV file that begins with the column names operation,key,size; "
-        "a spreadsheet must be saved as CSV UTF-8"
-    )
+            if len(cells) > 1 and (found := len(_REQUIRED) - len(missing)) > most:
+                most = found
+                problem = (
+                    f"line {number}: has no column {' and no column '.join(missing)}; "
+                    f"rename the right one of {_quote(', '.join(cells))}, or add it"
+                )
+    raise ValueError(problem)
+
+
+_NO_HEADER = (
+    "must be a CSV file that begins with the column names operation,key,size; "
+    "a spreadsheet must be saved as CSV UTF-8"
+)
+
+
+def _name_columns(cells: Sequence[str]) -> list[str]:
+    """Return the name of each column in `_COLUMNS`, or another. Its own name goes before others."""
+    names = [re.sub(r"[ _-]", "", cell.strip().lower()) for cell in cells]
+    meanings: dict[str, str] = {}
+    for name, others in _COLUMNS.items():
+        own, *aliases = (each.replace("_", "") for each in (name, *others))
+        meanings |= dict.fromkeys([own] if own in names else aliases, name)
+    return [meanings.get(name, f"other {at}") for at, name in enumerate(names)]
+
+
+def _check_distinct(cells: Sequence[str], columns: Sequence[str], line: int) -> None:
+    for name in _COLUMNS:
+        same = [cell.strip() for cell, each in zip(cells, columns, strict=True) if each == name]
+        if len(same) > 1:
+            raise ValueError(
+                f"line {line}: must have one column {name}, not {len(same)}: {', '.join(same)}"
+            )
 
 
 # --- Rows -----------------------------------------------------------------------------------------
 
 
-def _convert(operations: pa.StringArray, keys: pa.StringArray, sizes: pa.StringArray) -> Block:
+def _convert(
+    operations: pa.StringArray,
+    keys: pa.StringArray,
+    sizes: pa.StringArray,
+    counts: pa.StringArray | None = None,
+) -> Block:
     codes = _translate(operations, _operation).astype(np.uint8)
-    return Block(codes, _hash(_normalize(keys)), _value_bytes(sizes, codes))
+    repeats = None if counts is None else _translate(counts, _count).astype(U32)
+    return Block(codes, _hash(_normalize(keys)), _value_bytes(sizes, codes), repeats)
 
 
 def _value_bytes(sizes: pa.StringArray, codes: Bytes) -> U32s:
@@ -142,9 +194,14 @@ def _without_empty_rows(block: pa.RecordBatch) -> pa.RecordBatch:
 # --- Cells ----------------------------------------------------------------------------------------
 
 _REPLAYED = {
-    each.name.lower(): each
-    for each in (Operation.GET, Operation.PUT, Operation.DELETE, Operation.EXCHANGE)
+    **dict.fromkeys(("get", "gets", "get_lease", "read"), Operation.GET),
+    **dict.fromkeys(("put", "set", "set_lease", "write", "insert", "update"), Operation.PUT),
+    # A trace does not record whether their conditions held.
+    **dict.fromkeys(("add", "replace", "cas"), Operation.PUT),
+    **dict.fromkeys(("delete", "del", "remove"), Operation.DELETE),
+    **dict.fromkeys(("exchange", "getset"), Operation.EXCHANGE),
 }
+"""The operations by their names in memcached, Redis, CacheLib and YCSB."""
 _WRITES = (Operation.PUT, Operation.EXCHANGE)
 _NO_SIZE = -1
 _AMBIGUOUS_SIZE = re.compile(r"[1-9][0-9]{0,2}[.,][0-9]{3}")
@@ -155,8 +212,19 @@ def _operation(text: str) -> int:
     """Return the code of an operation."""
     name = text.strip(_AROUND_TEXT).lower()
     if name not in _REPLAYED:
-        raise ValueError(f"operation = {_quote(text)} must be get, put, delete or exchange")
+        raise ValueError(
+            f"operation = {_quote(text)} must be get, put, delete or exchange; "
+            "replace it by one of these, or remove its rows"
+        )
     return _REPLAYED[name]
+
+
+def _count(text: str) -> int:
+    """Return how many requests a row stands for."""
+    match = re.fullmatch(r"([0-9]{1,9})(?:[.,]00?)?", text.strip(_AROUND_TEXT))
+    if not match:
+        raise ValueError(f"op_count = {_quote(text)} must be a whole number of requests")
+    return int(match[1])
 
 
 def _size(text: str) -> int:
@@ -239,12 +307,13 @@ def _check_row(cells: list[str], layout: _Layout) -> None:
         return
     columns = layout.columns
     if len(cells) != len(columns):
-        count = f"must have {len(columns)} cells like line {layout.header_line}, not {len(cells)}"
+        first = max(1, layout.header_line)
+        count = f"must have {len(columns)} cells like line {first}, not {len(cells)}"
         raise ValueError(_OPEN_QUOTE if "\n" in cells[-1] else count)
     row = dict(zip(columns, cells, strict=True))
     if "\n" in row["key"]:
         raise ValueError(_OPEN_QUOTE)
-    for name in _COLUMNS:
+    for name in layout.used:
         try:
             row[name].encode()
         except UnicodeEncodeError:
@@ -255,3 +324,5 @@ def _check_row(cells: list[str], layout: _Layout) -> None:
     operation, size = _operation(row["operation"]), _size(row["size"])
     if operation in _WRITES and size == _NO_SIZE:
         raise ValueError("size = '' must be the size of the value in bytes")
+    if "op_count" in row:
+        _count(row["op_count"])

@@ -467,7 +467,7 @@ def test_clients_share_the_rows_of_a_trace_and_repeat_them(tmp_path: Path) -> No
     first, put, *others = kv.SERVICE.workload(config).commands(clients, sequences).values()
     b, a = (number.to_bytes(4, "little") for number in kv.read_trace(str(path)).keys[:2].tolist())
     assert {a, b} == {bytes(4), b"\x01\0\0\0"}
-    assert (first[:7], len(first)) == (store.put(a, b""), 7 + 9)  # It must exist to be exchanged.
+    assert (first[:7], len(first)) == (store.put(a, b""), 7 + 5)  # It must exist to be exchanged.
     assert (put[:7], len(put)) == (store.put(b, b""), 7 + 5)
     assert others[:2] == [store.exchange(a, b""), store.get(b)]
     assert others[2][:7] == put[:7]
@@ -485,6 +485,43 @@ def test_the_keys_that_a_trace_reads_are_inserted_first(tmp_path: Path) -> None:
     replies = execute(KvService(), list(commands.values()))
     assert {reply.status for reply in replies} == {Status.OK}
     assert [len(reply.value) for reply in replies] == [0, 0, 0, 300, 0, 10, 20, 0]
+
+
+def replayed(folder: Path, rows: str, requests: int) -> list[int | None]:
+    """Return the size that each get of a trace reads, or None if it misses."""
+    path = folder / "trace.csv"
+    path.write_text("\n".join(["operation,key,size,op_count", *rows.split()]))
+    config = WorkloadConfig(clients=1, kv_trace=str(path), request_bytes=15_000)
+    workload = kv.SERVICE.workload(config)
+    sequences = np.arange(1, 1 + int(workload.loading) + requests, dtype=U32)
+    commands = list(workload.commands(np.zeros_like(sequences), sequences).values())
+    return [
+        len(reply.value) if reply.status == Status.OK else None
+        for command, reply in zip(commands, execute(KvService(), commands), strict=True)
+        if command[0] == kv.Operation.GET
+    ]
+
+
+@pytest.mark.parametrize(
+    ("rows", "sizes"),
+    [
+        pytest.param("put,big,15000,1 get,a,50,1 get,b,0,1", [50, None], id="a miss"),
+        pytest.param("get,a,0,1 put,a,50,1 get,a,50,1", [None, 50], id="a miss that is filled"),
+        pytest.param("get,a,,1 get,a,50,1", [None, 50], id="filled outside of the trace"),
+        pytest.param("get,a,50,1 get,a,0,1", [50, None], id="an expired key"),
+        pytest.param("put,big,15000,1 get,a,0,1 put,a,50,1", [50], id="the size of a later put"),
+        pytest.param(
+            "put,big,15000,1 put,b,40,1 put,c,50,1 get,a,0,1", [50], id="the median of other keys"
+        ),
+        pytest.param("get,a,0,1", [15_000], id="no sizes at all"),
+        pytest.param("get,a,9,0 get,b,9,0 get,c,50,1", [50], id="keys without requests"),
+    ],
+)
+def test_gets_read_what_the_trace_recorded_each_time_it_is_replayed(
+    tmp_path: Path, rows: str, sizes: list[int | None]
+) -> None:
+    requests = sum(int(row.rpartition(",")[2]) for row in rows.split())
+    assert replayed(tmp_path, rows, 2 * requests) == 2 * sizes
 
 
 def test_commands_survive_encoding_in_a_request_batch() -> None:

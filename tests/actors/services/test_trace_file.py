@@ -67,6 +67,11 @@ FORMS = {
     "numbers with a decimal comma": PLAIN.replace(",", ";").replace("1000", "1000,00"),
     "numbers with an exponent": PLAIN.replace("1000", "1.000E+03"),
     "no size of reads": PLAIN.replace(",0\n", ",\n"),
+    "other names of columns": PLAIN.replace("operation,key,size", "op,key_name,Value Size"),
+    "a column op beside operation": PLAIN.replace("\n", ",7\n").replace(",7", ",op", 1),
+    "the operations of Redis": PLAIN.replace("put", "SET")
+    .replace("delete", "DEL")
+    .replace("exchange", "GETSET"),
     "no newline at the end": PLAIN.rstrip(),
 }
 
@@ -84,13 +89,32 @@ def test_a_trace_may_be_unicode_text_of_excel(tmp_path: Path) -> None:
     assert requests(path) == REQUESTS
 
 
+def test_a_row_of_a_meta_trace_stands_for_op_count_requests(tmp_path: Path) -> None:
+    path = tmp_path / "trace.csv"
+    rows = ["1,aa,2,GET,3,40", "1,bb,2,SET,1,60", "2,cc,2,DELETE,0,0", "2,bb,2,GET_LEASE,2,60"]
+    path.write_text("\n".join(["op_time,key,key_size,op,op_count,size", *rows]))
+    assert requests(path) == [*[(GET, 0, 40)] * 3, (PUT, 1, 60), *[(GET, 1, 60)] * 2]
+
+
+def test_a_twitter_trace_needs_no_header(tmp_path: Path) -> None:
+    path = tmp_path / "cluster001"
+    path.write_text("0,q:a,3,0,7,get,0\n0,q:a,3,250,7,add,60\n1,q:b,3,90,8,gets,0\n")
+    assert requests(path) == [(GET, 0, 0), (PUT, 0, 250), (GET, 1, 90)]
+
+
 HEADER = "operation,key,size\n"
 ERRORS = {
     "": "must be a CSV file that begins with the column names operation,key,size",
     "get,a,1\n": "must be a CSV file that begins with the column names",
     HEADER: "must have at least one request",
     "key,key,operation,size\na,b,get,1\n": "line 1: must have one column key, not 2",
-    HEADER + "read,a,1\n": "line 2: operation = 'read' must be get, put, delete or exchange",
+    "op,cmd,key,size\nget,get,a,1\n": "line 1: must have one column operation, not 2: op, cmd",
+    "op,key,key_size\nget,a,1\n": "line 1: has no column size; rename the right one of 'op, key,",
+    HEADER + "incr,a,1\n": "line 2: operation = 'incr' must be get, put, delete or exchange",
+    "0,a,1,8,7,get,0\n0,a,1,8,7,append,0\n": "line 2: operation = 'append' must be",
+    "op,key,size,op_count\nget,a,1,1\nget,a,1,many\n": "line 3: op_count = 'many' must be",
+    "op,key,size,op_count\nget,a,1,0\n": "must have at least one request",
+    "op,key,size,op_count\nget,a,1,999999999\n": "has 999,999,999 requests by its column op_count",
     HEADER + "get,a,-1\n": "line 2: size = '-1' must be a whole number from 0 to 1,048,576",
     HEADER + "get,a,1\n\nget,a\n": "line 4: must have 3 cells like line 1, not 2",
     HEADER + "put,a,100000000\n": "line 2: size = '100000000' must be a whole number from 0 to",
