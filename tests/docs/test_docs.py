@@ -126,7 +126,7 @@ def test_every_command_that_runs_a_suite_is_valid(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "trace.csv").write_text("operation,key,size\nget,user1,0\n")
-    (tmp_path / "pings.csv").write_text("from,a,b,c\na,0,70,152\nb,71,0,204\n")
+    (tmp_path / "pings.csv").write_text("from,a,b,c\na,0,70,152\nb,71,0,204\nc,152,205,0\n")
     (tmp_path / "primary_backup.py").write_text(*blocks(TUTORIAL_PAGE, "python"))
     (tmp_path / "chain.py").write_text(*blocks(SECOND_TUTORIAL_PAGE, "python"))
     (tmp_path / "replicas.toml").write_text(blocks(SUITES_PAGE, "toml")[0])
