@@ -1,13 +1,13 @@
 """How exactly repeats determine a measure, if their number depends on what they measured.
 
 A sweep that looks after each run stops when the scatter happens to look small. So a plain interval
-is too narrow then. This follows the sequential procedure of Chow and Robbins (1965, On the
+is too narrow then. Our stopping rule is adapted from that of Chow and Robbins (1965, On the
 asymptotic theory of fixed-width sequential confidence intervals for the mean, Annals of
-Mathematical Statistics 36, 457-462): repeat until the interval is as narrow as asked. Their proof
-holds for many repeats. For few, the interval has Student's t and is wider by `WIDENING`. Its middle
-is the median, which a single disturbed run does not move. But if half of the runs are slow, it may
-be that of the fast ones. So from `REPEATS_FOR_CONFIDENCE` repeats on, the interval also covers the
-one from order statistics.
+Mathematical Statistics 36, 457-462): repeat until the interval is as narrow as asked. Their rule is
+for a mean and for many repeats, so their proof does not cover ours. Our interval has Student's t
+and is wider by `WIDENING`. Its middle is the median, which a single disturbed run does not move.
+But if half of the runs are slow, it may be that of the fast ones. So from `REPEATS_FOR_CONFIDENCE`
+repeats on, the interval also covers the one from order statistics.
 
 Two protocols are different if their intervals do not overlap. A sweep goes on until that is clear,
 unless their medians differ by less than asked.
