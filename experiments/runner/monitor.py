@@ -80,8 +80,8 @@ METRICS = {
 """All metrics by name. Ray adds the prefix `ray_`."""
 
 _BUCKETS_PER_BOUND = 16
-_LAST_BELOW_BOUND = np.arange(_BUCKETS_PER_BOUND - 1, BUCKETS, _BUCKETS_PER_BOUND)
-# The last bucket also has all longer latencies.
+_BOUNDS = 64  # Each is a time series of its own.
+_LAST_BELOW_BOUND = np.append(np.arange(1, _BOUNDS) * _BUCKETS_PER_BOUND, BUCKETS) - 1
 BOUNDS = (*(f"{end_s:.4g}" for end_s in bucket_end_s(_LAST_BELOW_BOUND[:-1])), "+Inf")
 """Values of `le`, in seconds: eight a decade, from 1.3 microseconds to 75 seconds."""
 

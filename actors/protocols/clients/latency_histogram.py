@@ -1,8 +1,9 @@
 """Latency histograms that can be added. Every percentile is within 1% of the exact one.
 
-There are 1024 logarithmic buckets from 1 microsecond to 100 seconds. Each is 1.8% wider than the
-one before. The geometric middle of a bucket represents its latencies, with an error of at most
-0.91%. Latencies outside the range count in the first or last bucket.
+There are 128 logarithmic buckets a decade, from 1 microsecond to 100,000 seconds, which is longer
+than any run. Each is 1.8% wider than the one before. The geometric middle of a bucket represents
+its latencies, with an error of at most 0.91%. Latencies outside the range count in the first or
+last bucket. Results store the numbers of buckets, so new ones can only be added at the end.
 """
 
 from typing import NamedTuple
@@ -11,10 +12,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 LATENCY_MIN_S = 1e-6
-LATENCY_MAX_S = 100.0
-BUCKETS = 1024
+LATENCY_MAX_S = 100_000.0
+_BUCKETS_PER_DECADE = 128
+BUCKETS = 11 * _BUCKETS_PER_DECADE
 
-_BUCKETS_PER_E = BUCKETS / float(np.log(LATENCY_MAX_S / LATENCY_MIN_S))
+_BUCKETS_PER_E = _BUCKETS_PER_DECADE / float(np.log(10))
 BUCKET_WIDTH = 1 / _BUCKETS_PER_E
 """Width of a bucket, as a logarithm: the precision of a ratio of percentiles."""
 

@@ -21,7 +21,7 @@ from actors.protocols.clients.latency_histogram import (
 
 ERROR_MAX = 0.01
 
-in_range = st.floats(-6, 2).map(lambda exponent: 10.0**exponent)
+in_range = st.floats(-6, 5).map(lambda exponent: 10.0**exponent)
 any_latency = st.floats(-1.0, 1e6)
 
 
@@ -53,6 +53,12 @@ def test_every_bucket_edge_is_within_one_percent_of_its_value() -> None:
     assert np.max(np.abs(values_s - latencies_s) / latencies_s) <= ERROR_MAX
 
 
+def test_the_buckets_of_stored_results_keep_their_values() -> None:
+    """Releases stored 1,024 buckets from 1 microsecond to 100 seconds."""
+    ends_s = np.geomspace(1e-6, 100, 1025)[1:]
+    assert bucket_end_s(np.arange(1024)) == pytest.approx(ends_s, rel=1e-9)
+
+
 def test_the_value_of_a_bucket_lies_in_that_bucket() -> None:
     buckets = np.arange(BUCKETS)
     assert (buckets_of(bucket_value_s(buckets)) == buckets).all()
@@ -65,7 +71,7 @@ def test_a_bucket_ends_where_the_next_begins() -> None:
 
 
 def test_latencies_out_of_range_count_in_the_first_or_last_bucket() -> None:
-    outside = np.array([-1.0, 0.0, 1e-9, 100.1, 1e9, math.inf])
+    outside = np.array([-1.0, 0.0, 1e-9, 100_001.0, 1e9, math.inf])
     assert buckets_of(outside).tolist() == [0, 0, 0, BUCKETS - 1, BUCKETS - 1, BUCKETS - 1]
 
 
