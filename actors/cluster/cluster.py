@@ -5,6 +5,7 @@ them if the driver dies.
 """
 
 import asyncio
+import math
 from collections import defaultdict
 from collections.abc import Coroutine, Iterable
 from contextlib import AsyncExitStack, suppress
@@ -28,12 +29,14 @@ from actors.faults.schedule import FaultSchedule
 from actors.protocols.clients.answer_log import Answers
 from actors.protocols.clients.client_pool import client_range
 from actors.protocols.clients.latency_histogram import LatencyTable
+from actors.protocols.clients.loading import LOADING_S_MAX, loading_requests
 from actors.protocols.clients.run_verdict import check_run
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.execution.safety_check import ExecutionSummary
+from actors.protocols.execution.service import Workload
 from actors.protocols.types import NodeId
 from actors.runtime.machine import CpuInterval, background_cpu_share, cpu_used
-from actors.runtime.metrics import EnoughRule, EventRow, MetricsTable, RunMetrics
+from actors.runtime.metrics import EnoughRule, EventRow, MetricsTable, RunMetrics, end_of_bin_s
 from actors.services.registry import SERVICES
 
 SETTLE_TIMEOUT_S = 10.0
@@ -65,6 +68,7 @@ class Cluster:
         """The latest measurements of each incarnation of an actor, by its process."""
         self._results: dict[NodeId, ClientResults] = {}
         self._events: list[EventRow] = []
+        self._postponed_start_s = math.nan
 
     async def __aenter__(self) -> Self:
         async with AsyncExitStack() as starting:
@@ -85,13 +89,16 @@ class Cluster:
         window_start_s: float = 0.0,
         live: LiveMetrics | None = None,
         is_enough: EnoughRule | None = None,
+        *,
+        load_store_first: bool = False,
     ) -> None:
         """Load the system for `load_s` seconds, and wait until every request is answered.
 
         The load ends earlier if `is_enough` says so. The times of `faults` count from
-        `window_start_s` seconds after the load begins. `live` receives the metrics of the run while
-        it runs. Raise ClusterError if a request is not answered, or if a replica still lags in the
-        end.
+        `window_start_s` seconds after the load begins. With `load_store_first`, the window, its
+        faults and the end of the load are postponed until the workload has loaded its store. `live`
+        receives the metrics of the run while it runs. Raise ClusterError if loading is too slow, a
+        request is not answered, or a replica still lags in the end.
         """
         if live is not None:
             live.events = self._events
@@ -102,10 +109,15 @@ class Cluster:
         self._cpu_used_before = cpu_used()
         # At the same time as the load, so that the clocks of hosts and clients start together.
         hosts = self._group.with_role("replica", "coordinator")
-        work: list[Coroutine[Any, Any, object]] = [
-            self._group.call_all(hosts, "start_measuring"),
-            self._load(load_s, is_enough),
-        ]
+        work: list[Coroutine[Any, Any, object]] = [self._group.call_all(hosts, "start_measuring")]
+        loaded_s = 0.0
+        if load_store_first and loading_requests(self._workload()):
+            _, loaded_s = await asyncio.gather(work.pop(), self._load_store())
+        if end_of_bin_s(loaded_s) > window_start_s:
+            self._postponed_start_s = end_of_bin_s(loaded_s)
+            load_s += self._postponed_start_s - window_start_s
+            window_start_s = self._postponed_start_s
+        work.append(self._load(load_s, is_enough, end_of_bin_s(loaded_s)))
         if faults:
             injector = FaultInjector(
                 self._lifecycle,
@@ -115,7 +127,7 @@ class Cluster:
                 collect=self._collect,
                 events=self._events,
             )
-            work.append(injector.run(load_s))
+            work.append(injector.run(load_s, ago_s=loaded_s))
         await asyncio.gather(*work)
         await self._settle()
 
@@ -132,7 +144,7 @@ class Cluster:
         safety, checked = check_run(
             summaries,
             *self._answered_per_client(summaries),
-            SERVICES.find(self._config.service).workload(self._config),
+            self._workload(),
             list(by_clock.values()),
         )
         return RunMetrics(
@@ -147,14 +159,25 @@ class Cluster:
                 [used for _, used in self._measured.values()], (self._cpu_used_before, cpu_used())
             ),
             [results.operations for results in self._results.values()],
+            self._postponed_start_s,
         )
+
+    def _workload(self) -> Workload:
+        return SERVICES.find(self._config.service).workload(self._config)
 
     # --- Running ---
 
-    async def _load(self, load_s: float, is_enough: EnoughRule | None) -> None:
+    async def _load_store(self) -> float:
+        """Start the clients; return after how many seconds the last one has loaded the store."""
+        clients = self._group.with_role("client_actor")
+        work_s = LOADING_S_MAX * self._config.dilation
+        loaded_s = await self._group.call_all(clients, "load_store", work_s=work_s)
+        return float(max(loaded_s.values()))
+
+    async def _load(self, load_s: float, is_enough: EnoughRule | None, loaded_s: float) -> None:
         run_s = (load_s + drain_timeout_s(self._config)) * self._config.dilation
         clients = self._group.with_role("client_actor")
-        judging = asyncio.ensure_future(self._end_load_when(is_enough)) if is_enough else None
+        judging = is_enough and asyncio.ensure_future(self._end_load_when(is_enough, loaded_s))
         try:
             answered = await self._group.call_all(clients, "run", load_s, work_s=run_s)
         finally:
@@ -164,11 +187,11 @@ class Cluster:
             if not all_answered:
                 raise ClusterError(f"{client} still waits for replies after the run")
 
-    async def _end_load_when(self, is_enough: EnoughRule) -> None:
+    async def _end_load_when(self, is_enough: EnoughRule, loaded_s: float) -> None:
         clients = self._group.with_role("client_actor")
         tables: dict[NodeId, LatencyTable] = {}
         with suppress(ClusterError):  # Then the load fails, too.
-            while not tables or not is_enough([*tables.values()]):
+            while not tables or not is_enough([*tables.values()], loaded_s):
                 await asyncio.sleep(POLL_INTERVAL_S)
                 tables = await self._group.call_all(clients, "latency_table")
             await self._group.call_all(clients, "end_load")

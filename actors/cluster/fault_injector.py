@@ -48,9 +48,9 @@ class FaultInjector:
 
     # --- Time ---
 
-    async def run(self, load_s: float) -> None:
-        """Inject the faults that are due in a load that begins now and lasts `load_s` seconds."""
-        self._began_at = time.monotonic()
+    async def run(self, load_s: float, ago_s: float = 0.0) -> None:
+        """Inject the faults that are due in a load of `load_s` seconds that began `ago_s` ago."""
+        self._began_at = time.monotonic() - ago_s * self.config.dilation
         self._end_at = self._began_at + load_s * self.config.dilation
         self._planned = asyncio.Event()
         for replica in self._group.with_role("replica"):

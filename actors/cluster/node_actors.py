@@ -26,6 +26,7 @@ from actors.host_limits.resource_budget import BUDGET_SUFFIX, HostResources
 from actors.protocols.clients.answer_log import Answers
 from actors.protocols.clients.client_pool import ClientPool
 from actors.protocols.clients.latency_histogram import Counts, LatencyTable
+from actors.protocols.clients.loading import loading_failure
 from actors.protocols.clients.operation_latency import OperationLatencies
 from actors.protocols.clients.regions import parse
 from actors.protocols.config import WorkloadConfig
@@ -289,22 +290,41 @@ class ClientActor(NodeActor):
     _role = "client_actor"
     _node: ClientPool
     _pool = ClientPool
+    _began_at: float | None = None
 
     def _build(self, records: Sequence[bytes]) -> ClientPool:  # noqa: ARG002 # It stores nothing.
         workload = SERVICES.find(self._config.service).workload(self._config)
         role = PROTOCOLS.find(self._config.protocol).client_facing_role
         return self._pool(self._me.number, self._config, workload, role)
 
+    async def load_store(self) -> float:
+        """Begin the load, and return after how many seconds its store was loaded.
+
+        The clients keep sending until `run` stops them. Raise ClusterError if loading is too slow.
+        """
+        began_at, second_s = await self._begin(), self._config.dilation
+        while not await self._runner.wait_for(lambda: self._node.loaded_share == 1, second_s):
+            if reason := loading_failure(self._node.loaded_share, self._clock.now() - began_at):
+                raise ClusterError(reason)
+        return self._clock.now() - began_at
+
+    async def _begin(self) -> float:
+        """Start the clients unless they run already; return when they started."""
+        if self._began_at is None:
+            self._is_enough = asyncio.Event()
+            await self.start_measuring()
+            await self.start()
+            self._began_at = self._clock.now()
+        return self._began_at
+
     async def run(self, load_s: float) -> bool:
         """Load the system for `load_s` seconds; return whether every request was answered then.
 
-        `end_load` ends the load earlier.
+        They include the time of `load_store`. `end_load` ends the load earlier.
         """
-        self._is_enough = asyncio.Event()
-        await self.start_measuring()
-        await self.start()
+        left_s = await self._begin() + load_s - self._clock.now()
         with suppress(TimeoutError):
-            await asyncio.wait_for(self._is_enough.wait(), load_s * self._config.dilation)
+            await asyncio.wait_for(self._is_enough.wait(), left_s * self._config.dilation)
         self._node.stop()
         timeout_s = drain_timeout_s(self._config) * self._config.dilation
         return await self._runner.wait_for(lambda: not self._node.outstanding, timeout_s)

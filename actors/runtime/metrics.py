@@ -37,8 +37,10 @@ EventRow = tuple[float, str, str, str]
 """Seconds from the start of the load to when it took effect; the event; its target; details."""
 
 
-EnoughRule = Callable[[Sequence[LatencyTable]], bool]
-"""Returns whether a run may end, given the latencies that each client actor has measured."""
+EnoughRule = Callable[[Sequence[LatencyTable], float], bool]
+"""Returns whether a run may end, given the latencies of each client actor so far, and the
+seconds that loading a store took.
+"""
 
 
 class RunMetrics(NamedTuple):
@@ -60,6 +62,13 @@ class RunMetrics(NamedTuple):
     """Share of a machine's cores that other work kept busy; nan where not measured."""
     operations: Sequence[OperationLatencies] = ()
     """The latencies of reads and of writes, of each client actor."""
+    window_start_s: float = math.nan
+    """When loading a store ended, if that was after the warm-up; otherwise nan."""
+
+
+def end_of_bin_s(time_s: float) -> float:
+    """Return the first boundary between two bins at or after a time."""
+    return round(math.ceil(round(time_s / BIN_S, 6)) * BIN_S, 6)
 
 
 class ActorMetrics:

@@ -3,11 +3,14 @@
 It is the counterpart of `actors.cluster.cluster`.
 """
 
+import math
+
 from actors.faults.schedule import FaultSchedule
+from actors.protocols.clients.loading import loading_failure
 from actors.protocols.clients.run_verdict import check_run
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.types import NodeId, describe_error
-from actors.runtime.metrics import BIN_S, EnoughRule, RunMetrics
+from actors.runtime.metrics import BIN_S, EnoughRule, RunMetrics, end_of_bin_s
 from actors.services.registry import SERVICES
 from actors.simulation.fault_injector import FaultInjector
 from actors.simulation.host_simulator import HostSimulator
@@ -31,27 +34,38 @@ def simulate_run(
     faults: FaultSchedule | None = None,
     window_start_s: float = 0.0,
     is_enough: EnoughRule | None = None,
+    *,
+    load_store_first: bool = False,
 ) -> RunMetrics:
     """Load a system for `load_s` seconds, and wait until every request is answered.
 
     The load ends earlier if `is_enough` says so. The times of `faults` count from `window_start_s`
-    seconds after the load begins. Raises SimulationError if a node fails, a request is not
-    answered, or a replica lags in the end.
+    seconds after the load begins. With `load_store_first`, the window, its faults and the end of
+    the load are postponed until the workload has loaded its store. Raises SimulationError if a node
+    fails, loading is too slow, a request is not answered, or a replica lags in the end.
     """
     with gc_disabled():
         world = HostSimulator(config)
         try:
             system = System(config, world=world)
-            injector = FaultInjector(system, faults, window_start_s, load_s) if faults else None
+            loaded_s = _load_store(system) if load_store_first else 0.0
+            postponed_s = max(0.0, loaded_s - window_start_s)
+            to_window_s = max(0.0, window_start_s - loaded_s)
+            left_s = load_s + postponed_s - loaded_s
+            injector = FaultInjector(system, faults, to_window_s, left_s) if faults else None
             if is_enough is None:
-                world.run(load_s)
+                world.run(left_s)
             else:
                 pools, enough = system.clients, is_enough
                 world.wait(
-                    lambda: enough([each.latencies.table() for each in pools]), load_s, BIN_S
+                    lambda: enough([each.latencies.table() for each in pools], loaded_s),
+                    left_s,
+                    BIN_S,
                 )
             settle_s = SETTLE_S + 2 * config.client_timeout_ms / 1e3
             is_settled = system.settle(settle_s)
+        except SimulationError:
+            raise
         except Exception as error:
             raise SimulationError(describe_failure(error)) from error
         if not is_settled:
@@ -72,9 +86,21 @@ def simulate_run(
         service_times if config.arrival_rate_rps else {},
         safety,
         checked,
-        injector.events if injector else (),
+        [(loaded_s + row[0], *row[1:]) for row in injector.events] if injector else (),
         operations=[each.operation_latencies() for each in system.clients],
+        window_start_s=loaded_s if postponed_s else math.nan,
     )
+
+
+def _load_store(system: System) -> float:
+    """Run whole bins until the store is loaded; return their seconds, or raise SimulationError."""
+    loaded_s = 0.0
+    while (share := min(clients.loaded_share for clients in system.clients)) < 1:
+        if reason := loading_failure(share, loaded_s):
+            raise SimulationError(reason)
+        system.world.run(BIN_S)
+        loaded_s = end_of_bin_s(loaded_s + BIN_S)
+    return loaded_s
 
 
 def _unsettled(system: System) -> str:

@@ -117,10 +117,13 @@ def _warm_up(folder: Path, runs: pd.DataFrame) -> Iterator[str]:
     with suppress(ResultsError):  # Figures need the same tables, and report it.
         timelines = dict([*store.timeline(folder, measured["run_id"]).groupby("run_id")])
         rows = [run for run in measured.to_dict("records") if run["run_id"] in timelines]
-        found = [enough_warmup_s(run, timelines[run["run_id"]]) for run in rows]
-        enough_s = [seconds for seconds in found if seconds is not None]
-        if enough_s:
-            took_s, needed_s = measured["warmup_s"].min(), max(enough_s)
+        found = [
+            (statistics.measured_window(run)[0], needed_s)
+            for run in rows
+            if (needed_s := enough_warmup_s(run, timelines[run["run_id"]])) is not None
+        ]
+        if found:
+            took_s, needed_s = max(found, key=lambda pair: pair[1] - pair[0])
             is_enough = needed_s <= took_s
             yield (
                 f"The warm-up of {took_s:g} s was {'long enough' if is_enough else 'too short'}: "

@@ -331,6 +331,7 @@ def _with_facts(runs: pd.DataFrame) -> pd.DataFrame:
     # Scans take much longer than the inserts before them.
     is_loaded = (runs["kv_writes"] != "mixed") & (runs["kv_reads"] != "scan")
     is_loaded &= (runs["service"] == "kv") & (runs["kv_trace"] == "")
+    is_loaded &= runs["loading_share"].isna()  # Only older results need this estimate.
     code = runs["commit"].replace("", "unknown")
     facts: dict[str, Any] = {
         "code": code,

@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from experiments.results.statistics import replies_by_bin
+from experiments.results.statistics import measured_window, replies_by_bin
 from experiments.run_config import BIN_S
 
 STEADY_SHARE = 0.05
@@ -24,7 +24,7 @@ def enough_warmup_s(run: Mapping[Any, Any], timeline: pd.DataFrame) -> float | N
     batches. Return None if the run has fewer than two such steps. `run` is a row of the table of
     runs, and `timeline` has only that run.
     """
-    replies = replies_by_bin(timeline, 0.0, run["warmup_s"] + run["duration_s"])
+    replies = replies_by_bin(timeline, 0.0, sum(measured_window(run)))
     bins = max(1, math.ceil(np.nan_to_num(run["latency_ms_p99"]) / 1e3 / BIN_S))
     steps = len(replies) // bins
     if steps < 2:

@@ -212,10 +212,14 @@ def _in_flight(config: RunConfig, timeline: pd.DataFrame) -> dict[str, float]:
 def measured_window(run: Mapping[Any, Any]) -> tuple[float, float]:
     """Return when the measured window of a run began, and its length, in seconds under load.
 
-    `run` is a row of the table of runs. Only a run that took as long as needed has its own window.
+    `run` is a row of the table of runs. A run that took as long as needed has its own window. One
+    that loaded its store for longer than its warm-up has its own start.
     """
     start_s, length_s = run.get("window_start_s", math.nan), run.get("window_s", math.nan)
-    return (run["warmup_s"], run["duration_s"]) if math.isnan(length_s) else (start_s, length_s)
+    return (
+        run["warmup_s"] if math.isnan(start_s) else start_s,
+        run["duration_s"] if math.isnan(length_s) else length_s,
+    )
 
 
 def in_window(table: pd.DataFrame, warmup_s: float, duration_s: float) -> pd.DataFrame:

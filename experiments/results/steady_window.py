@@ -20,7 +20,6 @@ from actors.protocols.clients.latency_histogram import (
     LatencyTable,
     percentile_s,
 )
-from actors.services.registry import SERVICES
 from experiments.results.capacity import open_batches
 from experiments.run_config import BIN_S, WINDOW_ERROR_MAX, RunConfig
 
@@ -77,35 +76,34 @@ class SteadyWindow:
         """Return what judges a run, or None if it has a fixed length."""
         if config.run_length == "fixed":
             return None
-        workload = SERVICES.find(config.service).workload(config.workload_config())
         return cls(
-            loading=int(getattr(workload, "loading", 0)),
             bins_min=_BINS_MIN if config.backend == "simulation" else _BINS_MIN_ON_RAY,
             batch_requests=max(0, open_batches(config)[0]),
         )
 
-    def is_enough(self, tables: Sequence[LatencyTable]) -> bool:
-        """Return whether the run may end."""
-        bins = max(len(table.completed) for table in tables) - 1  # The last one may not be over.
-        is_due = max(1, GROWTH * self._judged) <= bins <= BINS_MAX
+    def is_enough(self, tables: Sequence[LatencyTable], loaded_s: float = 0.0) -> bool:
+        """Return whether the run may end, if loading its store took `loaded_s` seconds."""
+        # The last bins of loading serve as the shortest warm-up.
+        first = max(0, round(loaded_s / BIN_S) - WARMUP_BINS_MIN)
+        end = max(len(table.completed) for table in tables) - 1  # The last one may not be over.
+        is_due = max(1, GROWTH * self._judged) <= end - first <= BINS_MAX
         if self.found is None and is_due:
-            self._judged = bins
-            self.found = steady_window(_histograms(tables, bins), **self._needs)
+            self._judged = end - first
+            if found := steady_window(_histograms(tables, first, end), **self._needs):
+                self.found = found._replace(start_s=round(first * BIN_S + found.start_s, 1))
         return self.found is not None
 
 
 def steady_window(
     histograms: NDArray[np.int64],
     *,
-    loading: int = 0,
     bins_min: int = _BINS_MIN,
     batch_requests: int = 0,
 ) -> Window | None:
     """Return the steady part of a run, or None if it should take longer.
 
-    `histograms` has the latencies of each bin since the clients began; shape (bins, `BUCKETS`). The
-    first `loading` requests fill a store, and up to `batch_requests` are answered together. The
-    window has at least `bins_min` bins.
+    `histograms` has the latencies of each bin; shape (bins, `BUCKETS`). Up to `batch_requests` are
+    answered together. The window has at least `bins_min` bins.
     """
     latest_s = percentile_s(histograms[len(histograms) // 2 :].sum(axis=0), 99)
     if math.isnan(latest_s):
@@ -118,8 +116,7 @@ def steady_window(
     if first is None:
         return None
     started = math.ceil(ROUND_TRIPS_MIN * latest_s / (bins * BIN_S))
-    loaded = int(np.searchsorted(replies.cumsum(), loading)) + 1 if loading else 0
-    first = max(first, started, loaded, math.ceil(WARMUP_BINS_MIN / bins))
+    first = max(first, started, math.ceil(WARMUP_BINS_MIN / bins))
     length = (count - first) // PARTS
     window = steps[count - length * PARTS :]
     answered = window.sum(axis=0)
@@ -161,10 +158,11 @@ def _steady_from(observations: Floats) -> int | None:
     return best if best < half else None
 
 
-def _histograms(tables: Sequence[LatencyTable], bins: int) -> NDArray[np.int64]:
-    """Return the latencies of all client actors; shape (bins, `BUCKETS`)."""
-    histograms = np.zeros((bins, BUCKETS), np.int64)
+def _histograms(tables: Sequence[LatencyTable], first: int, end: int) -> NDArray[np.int64]:
+    """Return the latencies of all client actors in these bins; shape (end - first, `BUCKETS`)."""
+    histograms = np.zeros((end - first, BUCKETS), np.int64)
     for table in tables:
-        inside = table.bins < bins
-        np.add.at(histograms, (table.bins[inside], table.buckets[inside]), table.counts[inside])
+        inside = (first <= table.bins) & (table.bins < end)
+        cells = table.bins[inside] - first, table.buckets[inside]
+        np.add.at(histograms, cells, table.counts[inside])
     return histograms

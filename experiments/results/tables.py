@@ -13,6 +13,7 @@ from actors.protocols.clients.operation_latency import OperationLatencies
 from actors.protocols.execution.service import OUTCOMES
 from actors.protocols.types import NodeId
 from actors.runtime.metrics import BIN_S, RunMetrics
+from experiments.results.statistics import measured_window
 from experiments.results.steady_window import SteadyWindow
 from experiments.results.store import COUNTERS_COLUMNS, EVENTS_COLUMNS, LATENCY_COLUMNS, TABLES
 from experiments.run_config import RunConfig
@@ -56,9 +57,9 @@ class RunResult(NamedTuple):
 
     def measured_config(self, config: RunConfig) -> RunConfig:
         """Return the configuration of the run, with the times of its measured window."""
-        if math.isnan(self.window_s):
-            return config
-        return replace(config, warmup_s=self.window_start_s, duration_s=self.window_s)
+        planned = {"warmup_s": config.warmup_s, "duration_s": config.duration_s}
+        warmup_s, duration_s = measured_window(planned | self._asdict())
+        return replace(config, warmup_s=warmup_s, duration_s=duration_s)
 
     @classmethod
     def failed(cls, reason: str) -> "RunResult":
@@ -88,7 +89,7 @@ def to_tables(measurements: RunMetrics, steady: SteadyWindow | None = None) -> R
         linearizability_checked=measurements.linearizability_checked,
         nodes=measurements.nodes,
         background_cpu_share=measurements.background_cpu_share,
-        window_start_s=window.start_s if window else math.nan,
+        window_start_s=window.start_s if window else measurements.window_start_s,
         window_s=window.length_s if window else math.nan,
     )
 

@@ -132,6 +132,7 @@ class RayBackend:
                 config.warmup_s,
                 self._telemetry,
                 steady.is_enough if steady else None,
+                load_store_first=True,
             )
             return await cluster.measurements()
 

@@ -60,7 +60,9 @@ def simulate(config: RunConfig) -> RunResult:
         load, faults = config.workload_config(), config.fault_schedule()
         steady = SteadyWindow.of(config)
         is_enough = steady.is_enough if steady else None
-        measured = simulate_run(load, config.load_s, faults, config.warmup_s, is_enough)
+        measured = simulate_run(
+            load, config.load_s, faults, config.warmup_s, is_enough, load_store_first=True
+        )
         return to_tables(measured, steady)
     except (SimulationError, FaultError) as error:
         raise RunFailed(str(error)) from error

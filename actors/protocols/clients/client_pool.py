@@ -24,6 +24,7 @@ from actors.protocols.clients.arrivals import ArrivalProcess, ClosedLoop, Floats
 from actors.protocols.clients.host_choice import HostChoice
 from actors.protocols.clients.latency_histogram import LatencyTimeline
 from actors.protocols.clients.leader_choice import LeaderChoice
+from actors.protocols.clients.loading import loading_requests
 from actors.protocols.clients.operation_latency import OperationLatencies, operation_latencies
 from actors.protocols.clients.retry_timeouts import COPIES_MIN, RetryTimeouts
 from actors.protocols.config import WorkloadConfig
@@ -145,6 +146,14 @@ class ClientPool:
     def outstanding(self) -> int:
         """Requests sent and not answered."""
         return int(np.count_nonzero(self._outstanding))
+
+    @property
+    def loaded_share(self) -> float:
+        """The answered share of this pool's requests that load a store; 1 if it has none."""
+        from_first = loading_requests(self._workload) - self._ids.astype(np.int64)
+        needed = np.maximum(0, -(-from_first // self._clients))
+        answered = np.minimum(self.completed_per_client(), needed)
+        return float(answered.sum() / needed.sum()) if needed.any() else 1.0
 
     def completed_per_client(self) -> U32s:
         """Return the number of answered requests of each client in this pool."""

@@ -9,7 +9,7 @@ import pandas as pd
 from dashboards.markup import figure_text
 from dashboards.plots.curves import SETTINGS, split_into_curves
 from dashboards.setting_labels import repeat_name
-from experiments.results.statistics import FAULTS, is_valid
+from experiments.results.statistics import FAULTS, is_valid, measured_window
 
 MAX_RUNS = 12
 """Maximum number of runs in a figure."""
@@ -78,11 +78,11 @@ def _name(curve: str, row: Mapping[Hashable, Any], runs: pd.DataFrame) -> str:
 def events_in_window(run: Mapping[Any, Any], events: pd.DataFrame) -> list[Event]:
     """Return the events in the window of a run, in order. `events` may contain other runs.
 
-    Of the row `run`, only `run_id`, `warmup_s` and `duration_s` are used.
+    Of the row `run`, only `run_id` and the columns of its window are used.
     """
     of_run = events[events["run_id"] == run["run_id"]].sort_values("time_s", kind="stable")
     rows = of_run.to_dict("records")
-    warmup_s, duration_s = run["warmup_s"], run["duration_s"]
+    warmup_s, duration_s = measured_window(run)
     found = []
     leader = "0"  # Of the first view.
     for index, row in enumerate(rows):

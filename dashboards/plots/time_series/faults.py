@@ -11,7 +11,7 @@ import plotly.graph_objects as go
 from dashboards import setting_labels, theme
 from dashboards.plots.curves import PERCENTILES
 from dashboards.plots.time_series.events import Event, FaultyRun, events_in_window, select_runs
-from experiments.results.statistics import over_time
+from experiments.results.statistics import measured_window, over_time
 from experiments.run_config import BIN_S
 
 _DASHES = {"p50": "solid", "p99": "dash"}
@@ -63,7 +63,7 @@ def runs_with_faults(
     for row, run in enumerate(rows, start=1):
         found = events_in_window(run.row, events)
         own = [each[each["run_id"] == run.row["run_id"]] for each in (timeline, latency)]
-        bins = over_time(own[0], own[1], run.row["warmup_s"], run.row["duration_s"])
+        bins = over_time(own[0], own[1], *measured_window(run.row))
         _draw_bins(figure, row, run, bins, found)
         name = runs.index[runs["run_id"] == run.row["run_id"]][0]
         for trace in figure.select_traces(row=row):

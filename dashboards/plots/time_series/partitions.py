@@ -76,7 +76,7 @@ def _throughput_after(
 ) -> float:
     """Return the throughput at the end of the window, as a share of that before the first fault."""
     of_run = timeline[timeline["run_id"] == run["run_id"]]
-    replies = statistics.replies_by_bin(of_run, run["warmup_s"], run["duration_s"])
+    replies = statistics.replies_by_bin(of_run, *statistics.measured_window(run))
     faults_s = [event.time_s for event in events_in_window(run, events) if event.is_fault]
     before = replies[: round(min(faults_s, default=0.0) / BIN_S)]
     usual = before.mean() if len(before) else float("nan")

@@ -80,7 +80,8 @@ def run_over_time(
     for row, pair in enumerate(zip(of_clients, of_hosts, strict=True), start=1):
         for column, panel in enumerate(pair, start=1):
             _add_panel(figure, panel, row, column, end_s)
-    found = events_in_window(run.to_dict() | {"warmup_s": 0.0, "duration_s": end_s}, events)
+    whole_run = {"run_id": run["run_id"], "warmup_s": 0.0, "duration_s": end_s}
+    found = events_in_window(whole_run, events)
     figure.add_trace(event_markers(found, figure.layout.yaxis.range[1]), row=1, col=1)
     for text in event_texts(found, end_s, gap_pixels=_LEGEND_PIXELS):
         figure.add_annotation(text)

@@ -98,7 +98,9 @@ def run(config: WorkloadConfig, faults: str = "") -> tuple[RunMetrics, LiveMetri
     async def test() -> RunMetrics:
         async with Cluster(config, placement.DEFAULT_PLACEMENT, "a run", None, CLASSES) as cluster:
             schedule = FaultSchedule(parse(faults), window_s=load_s, replicas=config.replicas)
-            await cluster.run(load_s, schedule if faults else None, live=live)
+            await cluster.run(
+                load_s, schedule if faults else None, live=live, load_store_first=True
+            )
             measurements = await cluster.measurements()
             members = list(cluster._group.members.values())
         for member in members:  # An actor that stops during a run has failed.
@@ -131,3 +133,12 @@ def test_faults_of_links_and_leaders_are_injected_and_recorded() -> None:
     assert events == ["suspect", "cut", "heal", "pause", "resume"]
     assert len(metrics.actor_metrics) == 3 + 1, "an actor that was paused has one table"
     assert {target for _, event, target, _ in metrics.events if event == "view"} >= {"replica-1"}
+
+
+def test_the_window_and_its_faults_wait_until_the_store_is_loaded() -> None:
+    config = WorkloadConfig(clients=20, client_actors=2, service="kv", kv_writes="put", kv_keys=500)
+    metrics, _ = run(config, "0.1 suspect replica 1")
+    first = round(metrics.window_start_s / 0.1)
+    for each in metrics.operations:
+        assert each.bins[each.operations == 0].max() < first <= each.bins.max()
+    assert min(time_s for time_s, *_ in metrics.events) >= metrics.window_start_s + 0.1 - 1e-6

@@ -11,6 +11,8 @@ from experiments.run_config import RunConfig
 FAST, SLOW = 400, 700
 """Buckets of 1.3 ms and of 0.3 s."""
 
+AS_NEEDED = RunConfig(run_length="as_needed", backend="simulation")
+
 
 def _run(replies: Sequence[int], bucket: int = FAST) -> NDArray[np.int64]:
     """Return the histograms of a run with these replies in each tenth of a second."""
@@ -50,11 +52,21 @@ def test_slow_requests_need_longer_steps() -> None:
     assert found.start_s >= 3 * 0.3
 
 
-def test_the_warm_up_is_not_shorter_than_the_loading_of_a_store() -> None:
-    found = steady_window(_run([1000] * 40), loading=10_000)
-    assert found
-    assert found.start_s >= 1.0
-    assert steady_window(_run([1000] * 40), loading=100_000) is None
+def _judge(steady: SteadyWindow | None, loaded_s: float = 0.0, bins: int = 300) -> Window | None:
+    """Return the window of a run in which two client actors each get 5,000 replies a second."""
+    assert steady
+    actors = LatencyTimeline(), LatencyTimeline()
+    for number in range(bins):
+        for actor in actors:
+            actor.record(np.full(500, 0.001), (number + 0.5) / 10)
+        if steady.is_enough([actor.table() for actor in actors], loaded_s):
+            break
+    return steady.found
+
+
+@pytest.mark.parametrize(("loaded_s", "start_s"), [(0.3, 0.5), (20.0, 20.0)])
+def test_a_short_window_follows_the_loading_of_a_store(loaded_s: float, start_s: float) -> None:
+    assert _judge(SteadyWindow.of(AS_NEEDED), loaded_s) == Window(start_s, 0.6)
 
 
 def test_a_run_without_replies_takes_as_long_as_allowed() -> None:
@@ -62,15 +74,7 @@ def test_a_run_without_replies_takes_as_long_as_allowed() -> None:
 
 
 def test_a_run_is_judged_by_all_client_actors_while_it_takes_place() -> None:
-    actors = LatencyTimeline(), LatencyTimeline()
-    steady = SteadyWindow.of(RunConfig(run_length="as_needed", backend="simulation"))
-    assert steady
-    for number in range(100):
-        for actor in actors:
-            actor.record(np.full(500, 0.001), (number + 0.5) / 10)
-        if steady.is_enough([actor.table() for actor in actors]):
-            break
-    assert steady.found == Window(0.5, 0.6)
+    assert _judge(SteadyWindow.of(AS_NEEDED)) == Window(0.5, 0.6)
 
 
 def test_runs_have_a_fixed_length_unless_asked_otherwise() -> None:

@@ -90,11 +90,53 @@ def test_reads_with_a_lease_take_one_round_trip_and_writes_take_two() -> None:
     assert (found["missed_read_share"], found["loading_share"]) == (0, 0)
 
 
-def test_the_share_of_requests_that_load_the_store_is_measured() -> None:
-    """With 5 clients and a round trip of 4 ms, the store is loaded after 0.2 of 0.3 s."""
-    config = RunConfig(**BASE, service="kv", kv_writes="put", kv_keys=250)
-    found = statistics.run_metrics(config, simulate(config).tables)
-    assert found["loading_share"] == pytest.approx(0.5, abs=0.03)
+STORE = {"service": "kv", "kv_writes": "put", "kv_keys": 560}
+"""With 5 clients and a round trip of 4 ms, this store is loaded after 0.45 s."""
+
+
+def test_a_window_of_fixed_length_begins_when_the_store_is_loaded() -> None:
+    config = RunConfig(**BASE | STORE)
+    measured = simulate(config)
+    found = statistics.run_metrics(measured.measured_config(config), measured.tables)
+    assert measured.window_start_s == 0.5
+    assert (found["loading_share"], found["missed_read_share"]) == (0, 0)
+    assert found["completed"] == pytest.approx(0.2 * 5 / 0.004, rel=0.03)
+
+
+def test_a_store_that_is_loaded_within_the_warm_up_does_not_move_the_window() -> None:
+    config = RunConfig(**BASE | STORE | {"warmup_s": 0.5})
+    assert simulate(config).measured_config(config) == config
+
+
+def test_a_trace_is_replayed_in_the_window_however_long_loading_takes(tmp_path: Path) -> None:
+    trace = tmp_path / "trace.csv"
+    trace.write_text("operation,key,size\n" + "".join(f"get,k{n},16\n" for n in range(560)))
+    config = RunConfig(**BASE, service="kv", kv_trace=str(trace))
+    measured = simulate(config)
+    found = statistics.run_metrics(measured.measured_config(config), measured.tables)
+    assert (found["loading_share"], found["missed_read_share"]) == (0, 0)
+    assert math.isnan(found["write_ms_p50"])
+
+
+def test_the_window_waits_for_the_slowest_clients_to_load_their_keys() -> None:
+    far = {"regions": "paris tokyo 50", "client_actors": 2, "clients": 4, "kv_keys": 40}
+    config = RunConfig(**BASE | STORE | far)
+    measured = simulate(config)
+    found = statistics.run_metrics(measured.measured_config(config), measured.tables)
+    assert measured.window_start_s >= 10 * 0.05
+    assert found["loading_share"] == 0
+
+
+@pytest.mark.parametrize(("warmup_s", "kill_s"), [(0.1, 0.6), (1.0, 1.1)])
+def test_faults_count_from_the_start_of_the_window(warmup_s: float, kill_s: float) -> None:
+    config = RunConfig(**BASE | STORE | {"warmup_s": warmup_s, "faults": "0.1 kill host 2"})
+    assert list(simulate(config).tables["events"]["time_s"]) == [pytest.approx(kill_s)]
+
+
+def test_a_run_fails_early_if_loading_would_take_hours() -> None:
+    config = RunConfig(**BASE | STORE | {"kv_keys": 10**9, "network_delay_ms": 50.0})
+    with pytest.raises(RunFailed, match="after 10 s"):
+        simulate(config)
 
 
 @pytest.mark.slow
@@ -106,7 +148,7 @@ def test_other_processes_make_the_same_tables_in_the_order_of_the_requested_runs
 
 
 def test_a_run_that_does_not_end_has_failed(monkeypatch: pytest.MonkeyPatch) -> None:
-    def never_end(*_: object) -> None:
+    def never_end(*_: object, **__: object) -> None:
         raise SimulationError("it never ends")
 
     monkeypatch.setattr(simulated_backend, "simulate_run", never_end)
