@@ -20,8 +20,10 @@ from numpy.typing import ArrayLike
 from plotly.subplots import make_subplots
 
 from dashboards.markup import figure_text, shorten
+from experiments.results.offered_load import has_no_steady_value
 from experiments.results.statistics import ENDS, Interval
 from experiments.results.statistics import interval as interval_of
+from experiments.results.window_latency import is_lower_bound
 
 Number = float | int
 P = ParamSpec("P")
@@ -202,7 +204,14 @@ def _format_scaled(found: Interval, unit: str) -> str:
 
 
 def measured(point: Mapping[Any, Any], measure: str, unit: str = "") -> str:
-    """Return a measure of a point with its unit and interval, as `format_interval`."""
+    """Return a measure of a point with its unit and interval, as `format_interval`.
+
+    A lower bound is marked as such, and has no interval.
+    """
+    if has_no_steady_value(point, measure):
+        return MISSING_VALUE
+    if is_lower_bound(point, measure):
+        return f"\N{GREATER-THAN OR EQUAL TO} {format_significant(point[measure])} {unit}".strip()
     form = _format_scaled if measure == "throughput_rps" else format_interval
     return form(interval_of(point, measure), unit)
 

@@ -160,6 +160,7 @@ class Cluster:
             ),
             [results.operations for results in self._results.values()],
             self._postponed_start_s,
+            {client: each.unsent for client, each in self._results.items() if each.unsent},
         )
 
     def _workload(self) -> Workload:

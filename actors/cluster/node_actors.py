@@ -69,6 +69,8 @@ class ClientResults(NamedTuple):
     answers: Answers
     """The answered requests, if their replies can be checked."""
     operations: OperationLatencies
+    unsent: LatencyTable | None = None
+    """How long requests had waited for a free client when the load ended; None before that."""
 
 
 class NodeActor:
@@ -291,6 +293,7 @@ class ClientActor(NodeActor):
     _node: ClientPool
     _pool = ClientPool
     _began_at: float | None = None
+    _unsent: LatencyTable | None = None
 
     def _build(self, records: Sequence[bytes]) -> ClientPool:  # noqa: ARG002 # It stores nothing.
         workload = SERVICES.find(self._config.service).workload(self._config)
@@ -322,10 +325,12 @@ class ClientActor(NodeActor):
 
         They include the time of `load_store`. `end_load` ends the load earlier.
         """
-        left_s = await self._begin() + load_s - self._clock.now()
+        began_at = await self._begin()
+        left_s = began_at + load_s - self._clock.now()
         with suppress(TimeoutError):
             await asyncio.wait_for(self._is_enough.wait(), left_s * self._config.dilation)
         self._node.stop()
+        self._unsent = self._node.unsent(self._clock.now() - began_at)
         timeout_s = drain_timeout_s(self._config) * self._config.dilation
         return await self._runner.wait_for(lambda: not self._node.outstanding, timeout_s)
 
@@ -352,6 +357,7 @@ class ClientActor(NodeActor):
             clock_id(),
             node.answers(),
             node.operation_latencies(),
+            self._unsent,
         )
 
 

@@ -64,6 +64,8 @@ class RunMetrics(NamedTuple):
     """The latencies of reads and of writes, of each client actor."""
     window_start_s: float = math.nan
     """When loading a store ended, if that was after the warm-up; otherwise nan."""
+    unsent: Mapping[NodeId, LatencyTable] = {}
+    """By client actor, how long requests had waited for a free client when the load ended."""
 
 
 def end_of_bin_s(time_s: float) -> float:

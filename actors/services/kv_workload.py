@@ -29,6 +29,9 @@ SCATTERED_ITEMS = 10**10
 FIELDS = 10
 """An update replaces one field of a value. All have the same size."""
 
+MIXED_PUTS, MIXED_DELETES = 0.8, 0.1
+"""Their shares of mixed writes. The others are compare-and-sets."""
+
 LATEST_SHARE = 0.75
 """Clients read the latest inserts in this share of the run so far, since others may be slower."""
 
@@ -184,7 +187,10 @@ def count_requests(clients: U32s, sequences: U32s, clients_max: np.uint64) -> Ha
 _READS: Mapping[str, Operation] = {"get": Operation.GET, "scan": Operation.SCAN}
 
 _WRITES: Mapping[str, tuple[Sequence[Operation], Sequence[float]]] = {
-    "mixed": ([Operation.PUT, Operation.COMPARE_AND_SET, Operation.DELETE], [0.8, 0.9]),
+    "mixed": (
+        [Operation.PUT, Operation.COMPARE_AND_SET, Operation.DELETE],
+        [MIXED_PUTS, 1 - MIXED_DELETES],
+    ),
     "put": ([Operation.PUT], []),
     "exchange": ([Operation.EXCHANGE], []),
     "insert": ([Operation.PUT], []),

@@ -45,6 +45,11 @@ class Zipf:
         self._quantiles = totals / totals[-1]
         self._ranks = (bounds - 1).astype(np.float64)
 
+    def probabilities(self) -> tuple[Floats, Floats]:
+        """Return the probability of each interval of ranks, and of a single rank in it."""
+        of_intervals = np.diff(self._quantiles)
+        return of_intervals, of_intervals / np.diff(self._ranks)
+
     def at(self, quantiles: Floats) -> Hashes:
         """Return the ranks at these quantiles, in [0, 1)."""
         return np.interp(quantiles, self._quantiles, self._ranks).astype(np.uint64)

@@ -48,6 +48,7 @@ def simulate_run(
         world = HostSimulator(config)
         try:
             system = System(config, world=world)
+            began_at = world.now
             loaded_s = _load_store(system) if load_store_first else 0.0
             postponed_s = max(0.0, loaded_s - window_start_s)
             to_window_s = max(0.0, window_start_s - loaded_s)
@@ -62,6 +63,7 @@ def simulate_run(
                     left_s,
                     BIN_S,
                 )
+            ended_s = world.now - began_at
             settle_s = SETTLE_S + 2 * config.client_timeout_ms / 1e3
             is_settled = system.settle(settle_s)
         except SimulationError:
@@ -89,6 +91,11 @@ def simulate_run(
         [(loaded_s + row[0], *row[1:]) for row in injector.events] if injector else (),
         operations=[each.operation_latencies() for each in system.clients],
         window_start_s=loaded_s if postponed_s else math.nan,
+        unsent={
+            address: each.unsent(ended_s)
+            for address, each in clients.items()
+            if address in world.nodes
+        },
     )
 
 

@@ -166,7 +166,7 @@ def severity_colour(warnings: pd.DataFrame) -> str:
 def warning_badge(warnings: pd.DataFrame) -> Iterator[Any]:
     """Yield a badge whose tooltip lists the warnings, if there are any."""
     if len(warnings):
-        words = "; ".join(each.words for each in group_by_rule(warnings))
+        words = ". ".join(each.words for each in group_by_rule(warnings))
         badge = dmc.Badge("!", color=severity_colour(warnings), circle=True, size="sm")
         focusable = dmc.Box(badge, tabIndex=0, **{"aria-label": f"Warnings: {words}"})
         yield dmc.Tooltip(

@@ -28,6 +28,7 @@ from experiments.results.statistics import (
     measured_window,
     region_names,
 )
+from experiments.results.window_latency import waiting_at
 
 # --- Against clients ----------------------------------------------------------------------------
 
@@ -383,8 +384,9 @@ def latency_distribution(
     run: "pd.Series[Any]", latency: pd.DataFrame, timeline: pd.DataFrame
 ) -> go.Figure:
     """Plot the latencies of one run. The tables contain only that run."""
-    bins = in_window(timeline, *measured_window(run.to_dict()))["bin"]
-    found = distribution(latency[latency["bin"].isin(bins)])
+    span = measured_window(run.to_dict())
+    answered = latency[latency["bin"].isin(in_window(timeline, *span)["bin"])]
+    found = distribution(pd.concat([answered, waiting_at(latency, sum(span))]))
     figure = theme.panels(latency_distribution.title, rows=1, cols=2, horizontal_spacing=0.1)
     line = theme.line(run["protocol"])
     figure.add_traces(_percentile_curve(found, line), rows=1, cols=1)

@@ -8,7 +8,7 @@ import plotly.graph_objects as go
 
 from dashboards import theme
 from dashboards.plots.curves import Curve, hover_text, measured_line, split_into_curves
-from experiments.analysis.result_checks import KEPT_UP_SHARE, sustained_load
+from experiments.results.offered_load import sustained_load
 
 
 def open_loop_points(points: pd.DataFrame) -> pd.DataFrame:
@@ -18,7 +18,8 @@ def open_loop_points(points: pd.DataFrame) -> pd.DataFrame:
     the system answered the offered load. If not, its latency depends on the length of the run.
     """
     arriving = points[points["arrival_rate_rps"] > 0].sort_values("arrival_rate_rps")
-    return arriving.assign(kept_up=sustained_load(arriving))
+    observed = {f"latency_ms_{q}": arriving[f"observed_ms_{q}"] for q in ("p50", "p99")}
+    return arriving.assign(kept_up=sustained_load(arriving), **observed)
 
 
 def has_offered_loads(points: pd.DataFrame) -> bool:
@@ -41,8 +42,8 @@ LOAD_PANELS = {
     "Latency at the same offered load",
     "Left and middle: the latency since a request arrived. Right: the service time since it was "
     "sent, which is all that closed-loop clients would measure. Hollow points are overloaded: the "
-    f"system answered less than {KEPT_UP_SHARE:.0%} of the offered requests, apart from random "
-    f"variation. Their latency only depends on the length of the run. {theme.ERROR_BARS}",
+    "system did not keep up with the offered requests. They have no steady latency, and what they "
+    f"show grows with the length of the run. {theme.ERROR_BARS}",
 )
 def latency_at_equal_load(points: pd.DataFrame) -> go.Figure:
     """Plot the latency and service time of open-loop points against the offered load."""

@@ -12,10 +12,11 @@ from typing import Any, Literal, NamedTuple, get_args
 import numpy as np
 import pandas as pd
 
+from actors.services.kv_filling import FILLING_SHARE_MAX
+from experiments.results import offered_load
 from experiments.results.capacity import open_batches
 from experiments.results.precision import WITHOUT_SEED
 from experiments.results.statistics import PERCENTILES, POINT, is_valid, measured_window, varying
-from experiments.results.tables import failure_reason
 from experiments.run_config import BIN_S, RunConfig, window_max
 
 Severity = Literal["error", "warning", "note"]
@@ -24,11 +25,8 @@ Severity = Literal["error", "warning", "note"]
 COLUMNS = ("run_id", "rule", "severity", "words", "percentile")
 """`percentile` is the column that a warning about a percentile concerns; otherwise empty."""
 
-KEPT_UP_SHARE = 0.97
-"""Share of the offered requests that a system must answer to keep up."""
-
-NOISE_SIGMAS = 3.0
-"""Standard deviations by which the counts of a Poisson process may differ by chance."""
+KEPT_UP_SHARE, NOISE_SIGMAS = offered_load.KEPT_UP_SHARE, offered_load.NOISE_SIGMAS
+sustained_load = offered_load.sustained_load
 
 BOUND_SHARE = 0.9
 """Share of the computed capacity from which a run is limited by its hosts, not its clients."""
@@ -55,8 +53,12 @@ class Rule(NamedTuple):
     """A reason why numbers may mislead, and what to do."""
 
     words: str
-    """The consequence, then the number that shows it. Names of columns are in braces."""
+    """What was observed and what it means, in whole sentences without the last full stop.
+
+    Names of columns are in braces.
+    """
     advice: str
+    """What to do."""
     finds: Callable[[pd.DataFrame], "pd.Series[bool]"]
     """Selects from valid runs with the columns of `_with_facts`, or for errors from all others."""
     concerns: tuple[str, ...] = ()
@@ -84,34 +86,40 @@ def _is_late(lost: pd.DataFrame) -> "pd.Series[bool]":
     return (lost["outcome"] != "ok") & (lost["safety"] != "")
 
 
+_OFFER_LESS = "To measure latency, lower the offered rate with --set arrival_rate_rps=NUMBER."
+
 RULES: Mapping[str, Rule] = {
     "invalid-run": Rule(
-        "This run does not count ({failure})",
-        "Fix the reason, then run the same command again. It repeats only these runs.",
+        "The run failed, so its numbers do not count. The reason was: {outcome}",
+        "Fix the cause, then run the same command again. It repeats only the failed runs.",
         lambda lost: (lost["outcome"] != "ok") & ~_is_late(lost),
         severity="error",
     ),
     "unsafe-run": Rule(
-        "This run does not count ({failure})",
-        "The protocol or the service has a fault. Correct it, then run the command again with "
-        "another --out folder.",
+        "The run violated a safety guarantee, so its numbers do not count. The violation was: "
+        "{safety}",
+        "Correct the bug in the protocol or the service, then run the command again with another "
+        "--out folder.",
         lambda lost: lost["outcome"] == "ok",
         severity="error",
     ),
     "machine-too-slow": Rule(
-        "This run does not count, because this machine was too slow ({outcome})",
+        "This machine was too slow for the run, so its numbers do not count. The reason was: "
+        "{outcome}",
         "Close other programs and run the same command again, or add --set backend=simulation.",
         _is_late,
         severity="error",
     ),
     "lag": Rule(
-        "The latency of {latency_ms_p50:.2f} ms is too high: this machine was {lag_ms:.2f} ms late",
-        "Run it more slowly with --set dilation=10, or simulate it with --set backend=simulation.",
+        "This machine delivered messages {lag_ms:.2f} ms late on average, which inflates a median "
+        "latency of {latency_ms_p50:.2f} ms",
+        "Use --set backend=simulation, or slow the run down with --set dilation=10.",
         lambda runs: runs["is_limited"] & (runs["lag_ms"] > 0.1 * runs["latency_ms_p50"]),
         ("latency",),
     ),
     "no-warmup": Rule(
-        "The numbers include the unusual start: the warm-up took only {warmup_s:g} s",
+        "The warm-up of {warmup_s:g} s ended before the system was steady, so the results include "
+        "its start-up",
         "Warm up longer with --set warmup_s=SECONDS.",
         # After three latencies, clients that started together have spread out.
         lambda runs: (
@@ -122,20 +130,23 @@ RULES: Mapping[str, Rule] = {
         ),
     ),
     TOO_SHORT: Rule(
-        "{percentile_name} may be chance: it rests on {samples:.0f} of 10 needed measurements",
-        "Measure longer with --set duration_s=SECONDS, or look at a lower percentile.",
+        "The {percentile_name} rests on only {samples:.0f} of the 10 independent samples that it "
+        "needs, so it may be noise",
+        "Measure longer with --set duration_s=SECONDS, or use a lower percentile.",
         lambda runs: runs["samples"] < 10,  # Of 10, chance alone makes 7 to 13.
         ("latency",),
     ),
     "few-batches": Rule(
-        "The throughput may be off by {burst:.0%}: too few batches were answered",
+        "A single batch holds up to {burst:.0%} of the measured requests, so the throughput may "
+        "be off by as much",
         "Measure longer with --set duration_s=SECONDS.",
         lambda runs: runs["burst"] > 0.1,
         ("throughput", "cpu"),
     ),
     "few-repeats": Rule(
-        "Differences may be chance: {repeats} of 3 needed repeats",
-        "Repeat the runs with --set repeats=3.",
+        "The point has only {repeats} of the 3 repeats that it needs, so its differences from "
+        "other points may be noise",
+        "Use --set repeats=3.",
         lambda runs: (runs["repeats"] < 3) & _depends_on_seed(runs),
     ),
     "saturated-client-actor": Rule(
@@ -145,56 +156,85 @@ RULES: Mapping[str, Rule] = {
         ("throughput", "latency"),
     ),
     "busy-machine": Rule(
-        "The throughput may be too low: other programs used {background_cpu_share:.0%} of the CPU",
+        "Other programs used {background_cpu_share:.0%} of the CPU during the run, which may have "
+        "lowered the throughput",
         "Close other programs, then run the command again with another --out folder.",
         # Ray itself takes a few percent.
         lambda runs: (runs["background_cpu_share"] > 0.1) & ~runs["models_cpu"],
         ("throughput", "latency"),
     ),
     "missed-reads": Rule(
-        "The throughput is too high: {missed_read_share:.0%} of the reads found no value to return",
-        "Use a trace that puts these keys, or clients that are equally fast.",
+        "Of all reads, {missed_read_share:.0%} found no value. Their replies are short, which "
+        "inflates the throughput",
+        "Use a trace that puts these keys, clients that are equally fast, or a store that is "
+        "loaded first with --set kv_writes=put.",
         lambda runs: (
             (runs["missed_read_share"] > 0.01)
-            & ((runs["kv_writes"] != "mixed") | (runs["kv_trace"] != ""))
+            & (
+                (runs["kv_writes"] != "mixed")
+                | (runs["kv_trace"] != "")
+                | (runs["kv_get_fraction"] == 1)  # Nothing ever fills the store.
+            )
         ),
         ("throughput", "latency"),
     ),
-    "offered-rate-missed": Rule(
-        "Longer runs have a higher latency: {answered:.1%} of {arrival_rate_rps:,.0f} requests/s "
-        "were answered",
-        "To compare latencies, send fewer requests with --set arrival_rate_rps=NUMBER.",
-        lambda runs: ~sustained_load(runs),
+    "filling-store": Rule(
+        "The store was still filling when the window began, so about {filling_share:.0%} of the "
+        "requests found no value yet. Their short replies inflate the throughput. Filling takes "
+        "about {filling_rounded:,.0f} requests, or at least {filling_s:,.1f} s",
+        "Load the store first with --set kv_writes=put, use fewer keys with --set kv_keys=NUMBER, "
+        "or warm up longer with --set warmup_s=SECONDS.",
+        lambda runs: runs["filling_share"] > FILLING_SHARE_MAX,
+        ("throughput", "latency"),
+    ),
+    "unanswered-requests": Rule(
+        "When the load ended, {unanswered:,.0f} requests were still waiting. They count with the "
+        "time that they had waited, so p{lower_bound_percentile:g} and higher percentiles are only "
+        "lower bounds",
+        "End the fault earlier, or measure longer with --set duration_s=SECONDS.",
+        lambda runs: runs["is_cut_short"],
         ("latency",),
     ),
-    "growing-queue": Rule(
-        "Longer runs have a higher latency: waiting requests grew from "
-        "{in_flight_first_third:,.0f} to {in_flight_last_third:,.0f}",
-        "Send fewer requests with --set arrival_rate_rps=NUMBER, or warm up longer.",
-        lambda runs: (
-            (runs["growth"] > runs["by_chance"])
-            & (runs["growth"] > 0.2 * runs["in_flight_first_third"])
-            & (runs["arrival_rate_rps"] > 0)
-        ),
+    offered_load.RATE_MISSED: Rule(
+        "The system answered only {answered:.1%} of the offered {arrival_rate_rps:,.0f} "
+        "requests/s. Its queue grows for as long as the run lasts, so it has no steady latency",
+        _OFFER_LESS,
+        lambda runs: (runs["overload_sign"] == offered_load.RATE_MISSED) & ~runs["is_cut_short"],
+        ("latency",),
+    ),
+    offered_load.GROWING_QUEUE: Rule(
+        "The requests in flight grew from {in_flight_first_third:,.0f} to "
+        "{in_flight_last_third:,.0f} during the window, so the run has no steady latency",
+        "Lower the offered rate with --set arrival_rate_rps=NUMBER, or warm up longer.",
+        lambda runs: (runs["overload_sign"] == offered_load.GROWING_QUEUE) & (runs["faults"] == ""),
+        ("latency",),
+    ),
+    offered_load.ABOVE_CAPACITY: Rule(
+        "The offered {arrival_rate_rps:,.0f} requests/s exceed the computed capacity of "
+        "{capacity_rps:,.0f}. The queue grows for as long as the run lasts, so there is no steady "
+        "latency",
+        _OFFER_LESS,
+        lambda runs: runs["overload_sign"] == offered_load.ABOVE_CAPACITY,
         ("latency",),
     ),
     "lost-messages": Rule(
-        "The highest latencies include timeouts: {dropped:,.0f} messages were lost, "
-        "{retried:,.0f} requests repeated",
-        "Allow longer queues with --set queue_bytes_max=BYTES, or longer waits with --set "
+        "Without any fault, {dropped:,.0f} messages were dropped and {retried:,.0f} requests were "
+        "retransmitted. The tail latency therefore includes timeouts",
+        "Allow longer queues with --set queue_bytes_max=BYTES, or longer timeouts with --set "
         "client_timeout_ms=NUMBER.",
         lambda runs: (runs["faults"] == "") & ((runs["retried"] > 0) | (runs["dropped"] > 0)),
         ("latency_ms_p9",),
     ),
     "changing-leader": Rule(
-        "The throughput is too low: the leader was replaced {leader_changes:.0f} times, without a "
-        "fault",
-        "Wait longer for slow leaders with --set suspect_timeout_ms=8000, or send fewer requests.",
+        "The number of leader changes was {leader_changes:.0f}, although no fault was injected. "
+        "Each change stalls requests and lowers the throughput",
+        "Raise the timeout with --set suspect_timeout_ms=8000, or reduce the load.",
         lambda runs: (runs["faults"] == "") & (runs["leader_changes"] > 0),
         ("throughput", "latency"),
     ),
     "rejected-connections": Rule(
-        "The run was slowed down: another program tried to connect {rejected_per_s:,.0f} times/s",
+        "Another program tried to connect {rejected_per_s:,.0f} times/s. Rejecting these "
+        "connections took CPU time from the run",
         "Stop that program, then run the command again with another --out folder.",
         # Each takes 0.3 ms, so these take 1% of a core.
         lambda runs: runs["rejected_per_s"] > 30,
@@ -228,18 +268,20 @@ RULES: Mapping[str, Rule] = {
         severity="note",
     ),
     MIXED_FRAMES: Rule(
-        "{frames}",
+        "The runs have different limits of requests per frame ({frames}), so their results are "
+        "not comparable",
         "Run all of them with the same --set requests_per_frame_max=NUMBER.",
         lambda runs: runs["frames"] != "",
     ),
     "mixed-code": Rule(
-        "These runs are not comparable: this one is of commit {code:.9}, the latest of "
-        "{latest_code:.9}",
+        "The run used commit {code:.9} and the latest run used {latest_code:.9}, so their results "
+        "are not comparable",
         "Run the suite again with another --out folder.",
         lambda runs: runs["code"] != runs["latest_code"],
     ),
     "mixed-placement": Rule(
-        "These runs are not comparable: this one had {nodes} Ray nodes, others {nodes_max}",
+        "The run had only {nodes} of the {nodes_max} Ray nodes that other runs had, so their "
+        "results are not comparable",
         "Start the lost nodes and run it again, or add --set placement=strict_spread.",
         lambda runs: (runs["nodes"] > 0) & (runs["nodes"] < runs["nodes_max"]),
     ),
@@ -254,15 +296,14 @@ class RuleSummary(NamedTuple):
     rule: Rule
     runs: int
     words: str
-    """What was found, or an example of it, and the number of runs if there are several."""
+    """What was found in the first run, and a sentence with the number of runs if it is above 1."""
 
 
 def check_results(runs: pd.DataFrame) -> pd.DataFrame:
     """Return the warnings about runs: a row for each run, rule and percentile, with `COLUMNS`."""
     is_counted = is_valid(runs)
     lost, valid = runs[~is_counted], _with_facts(runs[is_counted])
-    verdicts = lost[["outcome", "safety"]].to_dict("records")
-    lost = lost.assign(failure=[*map(failure_reason, verdicts)], percentile="")
+    lost = lost.assign(percentile="")
     by_percentile = _by_percentile(valid[valid["faults"] == ""])  # Percentiles show the faults.
     rows = []
     for name, rule in RULES.items():
@@ -287,36 +328,29 @@ def check_comparable(runs: pd.DataFrame) -> pd.DataFrame:
     `runs` have that column, too, because a run_id is unique only within a folder.
     """
     valid = runs.loc[is_valid(runs), ["folder", "run_id", "requests_per_frame_max"]]
-    words = _frames_differ(valid)
-    found = valid[["folder", "run_id"]] if words else valid[["folder", "run_id"]].head(0)
-    return found.assign(rule=MIXED_FRAMES, severity=RULES[MIXED_FRAMES].severity, words=words)
+    frames, rule = _frames_differ(valid), RULES[MIXED_FRAMES]
+    found = valid[["folder", "run_id"]] if frames else valid[["folder", "run_id"]].head(0)
+    words = rule.words.format(frames=frames)
+    return found.assign(rule=MIXED_FRAMES, severity=rule.severity, words=words)
 
 
 def group_by_rule(warnings: pd.DataFrame) -> list[RuleSummary]:
     """Return the findings of `check_results` by rule: errors, then warnings, then notes."""
     summed = []
     for name, words in warnings.groupby("rule", sort=False)["words"]:
-        example = ", for instance" if words.nunique() > 1 else ""
-        number = f" ({len(words):,} runs)" if len(words) > 1 else ""
-        text = f"{words.iloc[0]}{example}{number}"
+        several = (
+            [f"This is one of {len(words):,} runs with this problem"] if len(words) > 1 else []
+        )
+        text = ". ".join([words.iloc[0], *several])
         summed.append(RuleSummary(str(name), RULES[str(name)], len(words), text))
     return sorted(summed, key=lambda each: get_args(Severity).index(each.rule.severity))
 
 
-def sustained_load(table: pd.DataFrame) -> "pd.Series[bool]":
-    """Return which runs or points answered the offered requests; closed-loop ones always do."""
-    offered = table["arrival_rate_rps"] * table["duration_s"]
-    answered = table["throughput_rps"] * table["duration_s"]
-    # The number of arrivals of a Poisson process has a variance equal to its mean.
-    return (offered == 0) | (answered >= KEPT_UP_SHARE * offered - NOISE_SIGMAS * offered**0.5)
-
-
 def _frames_differ(runs: pd.DataFrame) -> str:
-    """Return the warning if runs have different frames, else an empty text."""
+    """Return the limits of requests per frame if runs have different ones, else an empty text."""
     values = sorted(runs["requests_per_frame_max"].unique())
     listed = ", ".join(f"{each:,}" if each else "none" for each in values)
-    words = f"These runs are not comparable: the limit of requests per message is {listed}"
-    return words if len(values) > 1 else ""
+    return listed if len(values) > 1 else ""
 
 
 def _with_facts(runs: pd.DataFrame) -> pd.DataFrame:
@@ -328,6 +362,7 @@ def _with_facts(runs: pd.DataFrame) -> pd.DataFrame:
     curve = [key for key in POINT if key != "clients"]
     placement = ["suite", "replicas", "placement", "host_labels"]
     batches = np.array([open_batches(config) for config in configs]).reshape(-1, 2)
+    together = np.minimum(batches[:, 0], runs["clients"].to_numpy())
     # Scans take much longer than the inserts before them.
     is_loaded = (runs["kv_writes"] != "mixed") & (runs["kv_reads"] != "scan")
     is_loaded &= (runs["service"] == "kv") & (runs["kv_trace"] == "")
@@ -340,16 +375,19 @@ def _with_facts(runs: pd.DataFrame) -> pd.DataFrame:
         "models_cpu": [config.models_cpu for config in configs],
         "batched": batches.prod(axis=1),
         "window_enough": [*map(_enough_window, configs, batches[:, 0])],
-        "burst": runs["in_flight"].clip(upper=batches[:, 0]) / runs["completed"].replace(0, np.nan),
+        "burst": runs["in_flight"].clip(upper=together) / runs["completed"].replace(0, np.nan),
         "loaded_keys": runs["kv_keys"].where(is_loaded, 0),
-        "mean_s": 1e-3 * runs["latency_ms_mean"],
+        # A fault raises the mean, but only after the warm-up.
+        "mean_s": 1e-3 * runs["latency_ms_mean"].where(runs["faults"] == ""),
         "percentile": "",
         "repeats": runs.groupby(varying(runs, POINT))["run_id"].transform("size"),
         "answered": runs["throughput_rps"] / runs["arrival_rate_rps"],
-        "growth": runs["in_flight_last_third"] - runs["in_flight_first_third"],
+        "overload_sign": offered_load.overload_sign(runs),
+        "is_cut_short": runs["lower_bound_percentile"].notna() & ~(runs["overloaded"] > 0),
+        "filling_rounded": [float(f"{each:.2g}") for each in runs["filling_requests"]],
+        "filling_s": runs["filling_requests"] / runs["throughput_rps"],
         "warmup_s": warmup_s,
         "duration_s": duration_s,
-        "by_chance": NOISE_SIGMAS * (runs["arrival_rate_rps"] * duration_s) ** 0.5,
         "rejected_per_s": runs["rejected"] / (duration_s * runs["dilation"]),
         "clients_max": runs.groupby(varying(runs, curve))["clients"].transform("max"),
         "nodes_max": runs.groupby(placement)["nodes"].transform("max"),
@@ -371,7 +409,7 @@ def _by_percentile(runs: pd.DataFrame) -> pd.DataFrame:
         bins = (runs["duration_s"] / BIN_S).where(runs["backend"] != "simulation", math.inf)
         round_trips = runs["duration_s"] * 1e3 / runs[percentile]
         samples = np.fmin.reduce([slower, bins, round_trips]) + ROUNDING
-        name = "The median" if q == 50 else f"The {q:g}th percentile"
+        name = "median" if q == 50 else f"{q:g}th percentile"
         facts = {"percentile": percentile, "percentile_name": name, "samples": samples // 1}
         tables.append(runs[["run_id"]].assign(**facts))
     return pd.concat(tables)

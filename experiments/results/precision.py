@@ -17,7 +17,7 @@ and how often they tell equal protocols apart.
 """
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -26,6 +26,13 @@ from numpy.typing import ArrayLike, NDArray
 
 from actors.protocols.clients.latency_histogram import BUCKET_WIDTH
 from actors.protocols.registry import PROTOCOLS
+from actors.services.kv_filling import FILLING_SHARE_MAX
+from experiments.results.offered_load import (
+    answers_offered_rate,
+    has_no_steady_value,
+    sustained_load,
+)
+from experiments.results.window_latency import is_lower_bound
 from experiments.run_config import RunConfig
 
 Floats = NDArray[np.float64]
@@ -45,9 +52,6 @@ alone needs a factor of 1.25.
 
 MEASURES: Mapping[str, str] = {"throughput_rps": "throughput", "latency_ms_p99": "p99"}
 """The measures that must be exact, with their names."""
-
-KEPT_UP_SHARE = 0.95
-"""Share of the arriving requests that a system answers if it keeps up with them."""
 
 WITHOUT_SEED: Mapping[str, object] = {
     "backend": "simulation",
@@ -119,10 +123,8 @@ def reaches_apart(medians: ArrayLike, reaches: ArrayLike, asked_share: float) ->
     return np.where(is_open, np.maximum(apart / 2, apart - reaches[..., ::-1]), math.inf)
 
 
-def is_given(throughput_rps: ArrayLike, arrival_rate_rps: ArrayLike) -> NDArray[np.bool_]:
-    """Return whether the throughput is that of the arriving requests, so that only they scatter."""
-    rate = np.asarray(arrival_rate_rps, float)
-    return (rate > 0) & (np.asarray(throughput_rps, float) >= KEPT_UP_SHARE * rate)
+is_given = answers_offered_rate
+"""Whether the throughput is that of the arriving requests, so that only they scatter."""
 
 
 def rounding(run: Mapping[Any, Any] | pd.DataFrame, measure: str) -> Any:
@@ -173,12 +175,29 @@ class Exactness(NamedTuple):
         return f"{self.measure} within {self.percent}%"
 
 
+def _why_repeats_cannot_tell(rows: Sequence[Mapping[str, Any]], measure: str) -> str:
+    """Return why no number of repeats like these determines a measure, or "" if some number may."""
+
+    def is_usual(holds: Iterable[bool]) -> bool:
+        return 2 * sum(holds) >= max(1, len(rows))
+
+    if is_usual(has_no_steady_value(row, measure) for row in rows):
+        return "the system is overloaded, so its latency has no steady value; offer a lower rate"
+    if any(is_lower_bound(row, measure) for row in rows):
+        return "it is only a lower bound: requests were still waiting when the load ended"
+    if is_usual(row.get("filling_share", 0.0) > FILLING_SHARE_MAX for row in rows):
+        return "the store was still filling; set kv_writes=put, or a longer warmup_s"
+    return ""
+
+
 def exactness_without_chance(row: Mapping[str, Any], measure: str) -> Exactness:
     """Return how exactly a single run determines a measure if nothing in it is random.
 
     Then only another length of its window can change it, which faults do not allow.
     """
     name, median = MEASURES[measure], float(row[measure])
+    if reason := _why_repeats_cannot_tell([row], measure):
+        return Exactness(math.inf, name, median=median, reason=reason)
     if row["run_length"] != "fixed" and math.isnan(row["window_s"]):
         reason = "the run ended before it was steady; set a longer duration_s"
         return Exactness(math.inf, name, median=median, reason=reason)
@@ -201,12 +220,15 @@ def exactness(
         valid = f"{len(rows)} valid {'run' if len(rows) == 1 else 'runs'}"
         reason = f"it rests on {valid}" if rows else ""
         return Exactness(math.inf, MEASURES[measure], repeats_needed=least, reason=reason)
+    if reason := _why_repeats_cannot_tell(rows, measure):
+        return Exactness(math.inf, MEASURES[measure], len(rows), reason=reason)
     values = np.array([row[measure] for row in rows], float)
     median = float(np.median(values))
     if not median > 0:  # More repeats would not answer requests.
         reason = "requests were not answered"
         return Exactness(math.inf, MEASURES[measure], len(rows), reason=reason)
-    if measure == "throughput_rps" and is_given(median, rows[0].get("arrival_rate_rps", 0)):
+    is_open_loop = measure == "throughput_rps" and rows[0].get("arrival_rate_rps", 0) > 0
+    if is_open_loop and sustained_load(pd.DataFrame(rows)).mean() > 0.5:
         return Exactness(0.0, MEASURES[measure], median=median)
     deviation = float(values.std(ddof=1)) / median
     counts = np.arange(len(rows), max(most, len(rows)) + 1)

@@ -15,9 +15,12 @@ from numpy.typing import NDArray
 
 from actors.protocols.clients import latency_histogram
 from actors.protocols.clients.regions import parse
-from experiments.results import precision
+from actors.services.kv_filling import filling_requests, filling_share
+from experiments.results import precision, window_latency
 from experiments.results.capacity import open_batches
+from experiments.results.offered_load import overloaded
 from experiments.results.steady_window import PARTS, changes_without_a_part
+from experiments.results.window_latency import lower_bounds, percentiles_ms, waiting_at
 from experiments.run_config import BIN_S, RunConfig
 
 # Tables of runs have few rows and many columns of text. Arrow makes access to them slower.
@@ -29,12 +32,7 @@ _OF_REPEATS = ("seed", "dilation", "run_length")
 POINT = ("suite", *(key for key in RunConfig.__struct_fields__ if key not in _OF_REPEATS))
 """The settings that distinguish points; repeats have the same."""
 
-PERCENTILES = {
-    "latency_ms_p50": 50.0,
-    "latency_ms_p95": 95.0,
-    "latency_ms_p99": 99.0,
-    "latency_ms_p999": 99.9,
-}
+PERCENTILES = window_latency.PERCENTILES
 READ_PERCENTILES = {f"read{column[7:]}": q for column, q in PERCENTILES.items()}
 WRITE_PERCENTILES = {f"write{column[7:]}": q for column, q in PERCENTILES.items()}
 OPERATIONS = (*READ_PERCENTILES, *WRITE_PERCENTILES, "missed_read_share", "loading_share")
@@ -82,14 +80,20 @@ def run_metrics(config: RunConfig, tables: Mapping[str, pd.DataFrame]) -> dict[s
     hosts = usage_by_host(counters, *span)
     us_per_core = _ratio(1e6 * config.duration_s, completed)
     leader, others = (hosts[leads].mean() for leads in (hosts["leads"], ~hosts["leads"]))
+    throughput = {"throughput_rps": completed / config.duration_s}
+    before_window = float(in_window(timeline, 0.0, config.warmup_s)["completed"].sum())
     return {
-        "throughput_rps": completed / config.duration_s,
+        **throughput,
         "latency_ms_mean": _ratio(float(window["latency_ms_sum"].sum()), completed),
-        **percentiles(window, latency),
-        **{f"service{key[7:]}": ms for key, ms in percentiles(window, tables["service"]).items()},
+        **percentiles(window, latency, sum(span)),
+        **lower_bounds(config, tables),
+        **_named("service", percentiles(window, tables["service"], sum(span))),
         **_by_operation(config, tables.get("operations")),
         "completed": completed,
         **in_flight,
+        "overloaded": overloaded(config, throughput | in_flight),
+        "filling_share": filling_share(config, before_window),
+        "filling_requests": float(filling_requests(config)),
         "burst_share": _ratio(min(in_flight["in_flight"], open_batches(config)[0]), completed),
         **_errors_of_window(config, latency),
         "retried": float(window["retried"].sum()),
@@ -130,18 +134,28 @@ def _by_operation(config: RunConfig, operations: pd.DataFrame | None) -> dict[st
     if operations is None or operations.empty:
         return dict.fromkeys(OPERATIONS, math.nan)
     ends = operations.assign(time_s=(operations["bin"] + 1) * BIN_S)
-    window = in_window(ends, config.warmup_s, config.duration_s).assign(bin=0)
+    window = in_window(ends, config.warmup_s, config.duration_s)
+    waiting = waiting_at(operations, config.warmup_s + config.duration_s)
     kind, counts = window["operation"], window["count"]
-    is_read = kind.isin(["read", "missed read"])
-    reads = percentiles_by_bin(window[is_read], READ_PERCENTILES).reindex([0])
-    writes = percentiles_by_bin(window[kind == "write"], WRITE_PERCENTILES).reindex([0])
+    reads = ["read", "missed read"]
+    is_read = kind.isin(reads)
+
+    def of(kinds: list[str]) -> dict[str, float]:
+        return percentiles_ms(window[kind.isin(kinds)], waiting[waiting["operation"].isin(kinds)])
+
     return {
-        **{str(key): float(ms) for key, ms in [*reads.iloc[0].items(), *writes.iloc[0].items()]},
+        **_named("read", of(reads)),
+        **_named("write", of(["write"])),
         "missed_read_share": _ratio(
             float(counts[kind == "missed read"].sum()), float(counts[is_read].sum())
         ),
         "loading_share": _ratio(float(counts[kind == "load"].sum()), float(counts.sum())),
     }
+
+
+def _named(kind: str, latencies_ms: Mapping[str, float]) -> dict[str, float]:
+    """Return `PERCENTILES` by the columns of another kind of latency, such as `read_ms_p50`."""
+    return {column.replace("latency", kind): ms for column, ms in latencies_ms.items()}
 
 
 def has_own_latencies(table: pd.DataFrame) -> bool:
@@ -357,11 +371,15 @@ def percentiles_by_bin(latency: pd.DataFrame, percentiles: Mapping[str, float]) 
     return pd.DataFrame(found, index=counts.index)
 
 
-def percentiles(window: pd.DataFrame, latency: pd.DataFrame) -> dict[str, float]:
-    """Return the latency percentiles, in ms, of the bins that `window` (a timeline) holds."""
+def percentiles(
+    window: pd.DataFrame, latency: pd.DataFrame, end_s: float | None = None
+) -> dict[str, float]:
+    """Return the latency percentiles, in ms, of the bins that `window` (a timeline) holds.
+
+    The requests that still wait at `end_s`, the end of the window, count as well.
+    """
     inside = latency.merge(window[["client_actor", "bin"]], on=["client_actor", "bin"])
-    merged = percentiles_by_bin(inside.assign(bin=0), PERCENTILES).reindex([0])
-    return {column: float(merged[column].item()) for column in PERCENTILES}
+    return percentiles_ms(inside, latency.head(0) if end_s is None else waiting_at(latency, end_s))
 
 
 def region_names(runs: pd.DataFrame) -> set[str]:
@@ -388,11 +406,13 @@ def latency_by_region(
         with_hosts = host_regions(run["regions"], run["replicas"])
         bins = timeline[timeline["run_id"] == run["run_id"]]
         histograms = latency[latency["run_id"] == run["run_id"]]
-        window = in_window(bins, *measured_window(run))
+        span = measured_window(run)
+        window = in_window(bins, *span)
         for region, of_region in window.groupby(window["client_actor"].map(regions.name)):
             point = {"region": region, "protocol": run["protocol"], "replicas": run["replicas"]}
             point |= {"has_host": region in with_hosts, "precision": run.get("precision", 0.0)}
-            rows.append(point | percentiles(of_region, histograms))
+            own = histograms[histograms["client_actor"].isin(of_region["client_actor"])]
+            rows.append(point | percentiles(of_region, own, sum(span)))
     keys = ["region", "protocol", "replicas", "has_host"]
     table = pd.DataFrame(rows, columns=[*keys, "precision", *PERCENTILES])
     table = medians(table, keys, PERCENTILES)
@@ -512,13 +532,15 @@ def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
     """Return one row for each point: `POINT`, its capacity, and the `medians` of `METRICS`.
 
     `dilation` is the largest of its repeats. Only valid runs count, and points without any are left
-    out.
+    out. `observed_ms_p50` and `observed_ms_p99` are the latencies also of overloaded points.
     """
     valid = runs[is_valid(runs)]
     points = valid.groupby(varying(valid, POINT), sort=False, dropna=False)
     # Its capacity follows from the configuration: all repeats have the same.
     of_all = dict.fromkeys(("run_length", "capacity_rps", "bottleneck"), "first")
-    same = points.agg({"dilation": "max"} | of_all)
+    observed = dict.fromkeys(("latency_ms_p50", "latency_ms_p99"), "median")
+    same = points.agg({"dilation": "max"} | of_all | observed)
+    same = same.rename(columns=lambda column: column.replace("latency", "observed"))
     return medians(valid, POINT, METRICS).assign(**same.reset_index(drop=True))
 
 
@@ -529,7 +551,7 @@ def medians(rows: pd.DataFrame, keys: Iterable[str], measures: Iterable[str]) ->
     `<measure>_low` and `<measure>_high` are the 95% confidence interval of the median, or the range
     of fewer than `REPEATS_FOR_CONFIDENCE`. Both are measured values, so they are never impossible
     ones. With a precision, the interval is that of `experiments.results.precision`. All three are
-    nan if one of the repeats has no value.
+    nan if one of the repeats has no value. Overloaded points have no latencies.
     """
     keys, names = [*keys], [*measures]
     point = rows.groupby(varying(rows, keys), sort=False, dropna=False).ngroup()
@@ -556,7 +578,24 @@ def medians(rows: pd.DataFrame, keys: Iterable[str], measures: Iterable[str]) ->
     is_measured = values.count().eq(repeats, axis=0)
     columns = [table.where(is_measured).add_suffix(end) for end, table in ends.items()]
     settings = rows.loc[~point.duplicated(), keys].reset_index(drop=True)
-    return pd.concat([settings.assign(repeats=repeats, precision=asked), *columns], axis=1)
+    points = pd.concat([settings.assign(repeats=repeats, precision=asked), *columns], axis=1)
+    return _with_caveats(points, rows, point)
+
+
+def _with_caveats(
+    points: pd.DataFrame, rows: pd.DataFrame, point: "pd.Series[int]"
+) -> pd.DataFrame:
+    """Return points with what their repeats say about their latencies.
+
+    `lower_bound_percentile` is the lowest of the repeats. A point is `overloaded` if half of them
+    are. Then it has no latencies.
+    """
+    if "lower_bound_percentile" in rows:
+        points["lower_bound_percentile"] = rows["lower_bound_percentile"].groupby(point).min()
+    if "overloaded" in rows:
+        points["overloaded"] = np.ceil(rows["overloaded"].groupby(point).median())
+        points.loc[points["overloaded"] > 0, points.columns.str.startswith("latency_ms")] = math.nan
+    return points
 
 
 class Interval(NamedTuple):

@@ -20,6 +20,7 @@ from actors.protocols.clients.latency_histogram import (
     LatencyTable,
     percentile_s,
 )
+from actors.services.kv_filling import filling_requests
 from experiments.results.capacity import open_batches
 from experiments.run_config import BIN_S, WINDOW_ERROR_MAX, RunConfig
 
@@ -63,10 +64,12 @@ class Window(NamedTuple):
 class SteadyWindow:
     """Judges a run while it takes place, by the latencies of its client actors.
 
+    The state of the service drifts during the first `filling` requests, so the window follows them.
     `needs` are further arguments of `steady_window`.
     """
 
-    def __init__(self, **needs: int) -> None:
+    def __init__(self, filling: int = 0, **needs: int) -> None:
+        self._filling = filling
         self.found: Window | None = None
         self._needs = needs
         self._judged = 0
@@ -77,15 +80,20 @@ class SteadyWindow:
         if config.run_length == "fixed":
             return None
         return cls(
+            filling_requests(config),
             bins_min=_BINS_MIN if config.backend == "simulation" else _BINS_MIN_ON_RAY,
             batch_requests=max(0, open_batches(config)[0]),
         )
 
     def is_enough(self, tables: Sequence[LatencyTable], loaded_s: float = 0.0) -> bool:
         """Return whether the run may end, if loading its store took `loaded_s` seconds."""
-        # The last bins of loading serve as the shortest warm-up.
-        first = max(0, round(loaded_s / BIN_S) - WARMUP_BINS_MIN)
         end = max(len(table.completed) for table in tables) - 1  # The last one may not be over.
+        replies = sum(np.pad(table.completed, (0, end))[:end] for table in tables)
+        filled = int(np.searchsorted(np.append(0, np.cumsum(replies)), self._filling))
+        if filled > end:
+            return False
+        # The last bins of loading or filling serve as the shortest warm-up.
+        first = max(0, max(round(loaded_s / BIN_S), filled) - WARMUP_BINS_MIN)
         is_due = max(1, GROWTH * self._judged) <= end - first <= BINS_MAX
         if self.found is None and is_due:
             self._judged = end - first

@@ -99,6 +99,8 @@ ADDED_COLUMNS = {
     **dict.fromkeys(("window_full_share", *OPERATIONS), math.nan),
     **dict.fromkeys(("window_start_s", "window_s", "burst_share"), math.nan),
     **dict.fromkeys(("throughput_error_share", "p99_error_share"), math.nan),
+    **dict.fromkeys(("unanswered", "lower_bound_percentile", "overloaded"), math.nan),
+    **dict.fromkeys(("filling_share", "filling_requests"), math.nan),
     "precision": 0.0,
     "checksums": "",
     "own_digests": "",

@@ -76,8 +76,8 @@ def to_tables(measurements: RunMetrics, steady: SteadyWindow | None = None) -> R
     window = steady.found if steady else None
     tables = {
         "timeline": _timeline(measurements),
-        "latency": _latency(measurements.latencies),
-        "service": _latency(measurements.service_times),
+        "latency": _latency([*measurements.latencies.items(), *measurements.unsent.items()]),
+        "service": _latency([*measurements.service_times.items()]),
         "counters": _counters(measurements),
         "events": pd.DataFrame(list(measurements.events), columns=list(EVENTS_COLUMNS)),
         "operations": _operations(measurements.operations),
@@ -118,7 +118,7 @@ def _timeline(measurements: RunMetrics) -> pd.DataFrame:
     return pd.concat(parts, ignore_index=True)
 
 
-def _latency(latencies: Mapping[NodeId, LatencyTable]) -> pd.DataFrame:
+def _latency(latencies: Sequence[tuple[NodeId, LatencyTable]]) -> pd.DataFrame:
     """Return a row for each client actor, bin and bucket that is not empty."""
     if not latencies:
         return pd.DataFrame(columns=list(LATENCY_COLUMNS))
@@ -131,9 +131,9 @@ def _latency(latencies: Mapping[NodeId, LatencyTable]) -> pd.DataFrame:
                 "count": table.counts,
             }
         )
-        for client_actor, table in latencies.items()
+        for client_actor, table in latencies
     ]
-    return pd.concat(parts, ignore_index=True)
+    return pd.concat(parts).groupby(["client_actor", "bin", "bucket"], as_index=False).sum()
 
 
 def _operations(latencies: Sequence[OperationLatencies]) -> pd.DataFrame:

@@ -121,7 +121,7 @@ class PointPlan:
         if known.share <= self._asked_share or not known.reason:
             return ""
         if known.share == math.inf:
-            return f"{known.measure} may be inexact, because {known.reason}"
+            return f"{known.measure} has no reliable interval, because {known.reason}"
         return f"{known} after {after}, because {known.reason}"
 
     def start(self) -> RunSpec:

@@ -13,8 +13,10 @@ from rich.table import Table
 from rich.text import Text
 
 from experiments.results import environment
+from experiments.results.offered_load import has_no_steady_value
 from experiments.results.store import Row
 from experiments.results.tables import failure_reason
+from experiments.results.window_latency import is_lower_bound
 from experiments.run_config import format_value
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.sweep import is_valid
@@ -155,12 +157,7 @@ def points_table(suite: Suite, rows: Mapping[str, Row]) -> Table:
         if plan:  # Their number was not known before.
             ran = [row for row in ran if row] or [None]
         valid = [row for row in ran if row is not None and is_valid(row)]
-        medians = [
-            format_measure(
-                measure, np.median([row[measure] for row in valid]) if valid else math.nan
-            )
-            for measure in measures.values()
-        ]
+        medians = [_format_median(measure, valid) for measure in measures.values()]
         verdict = _verdict(ran, point.dilation)
         if plan:
             known = plan.point_of(runs[0])
@@ -201,12 +198,23 @@ def _result(row: Row) -> str:
     if not is_valid(row):
         return failure_reason(row)
     throughput, p50, p99, cpu = (
-        format_measure(measure, row[measure])
+        _format_median(measure, [row])
         for measure in (*_MEASURES.values(), *_METRICS_WITHOUT_FAULTS.values())
     )
     if row["throughput_rps"]:
         cpu = "not modelled" if cpu == "-" else f"{cpu} µs/req"
-    return f"{throughput} req/s, p50 {p50} ms, p99 {p99} ms, CPU {cpu}, safe"
+    is_overloaded = has_no_steady_value(row, "latency_ms_p99")
+    latency = "overloaded" if is_overloaded else f"p50 {p50} ms, p99 {p99} ms"
+    return f"{throughput} req/s, {latency}, CPU {cpu}, safe"
+
+
+def _format_median(measure: str, rows: Sequence[Row]) -> str:
+    """Format the median of valid runs: "-" if it has no steady value; a lower bound is marked."""
+    if 2 * sum(has_no_steady_value(row, measure) for row in rows) >= len(rows):
+        return "-"
+    text = format_measure(measure, float(np.median([row[measure] for row in rows])))
+    is_bound = any(is_lower_bound(row, measure) for row in rows)
+    return f"\N{GREATER-THAN OR EQUAL TO}{text}" if is_bound else text
 
 
 def format_measure(measure: str, value: float) -> str:

@@ -271,6 +271,8 @@ def _run(protocol: str, replicas: int, clients: int, repeat: int, noise: float) 
         "service_ms_p99": np.nan,
         **dict.fromkeys(statistics.OPERATIONS, np.nan),
         **dict.fromkeys(_IN_FLIGHT, float(clients)),
+        **dict.fromkeys(("unanswered", "filling_share", "filling_requests"), 0.0),
+        **dict.fromkeys(("lower_bound_percentile", "overloaded"), np.nan),
         "lag_ms": 0.0,
         "capacity_rps": np.nan,
         "bottleneck": "",

@@ -48,12 +48,17 @@ class ArrivalProcess(Protocol):
     def queued_requests(self) -> int:
         """Requests that have arrived and wait for a free client."""
 
+    @property
+    def queued_since(self) -> Floats:
+        """When each of `queued_requests` arrived."""
+
 
 class ClosedLoop:
     """Each client sends its next request immediately."""
 
     next_arrival_at = float("inf")
     queued_requests = 0
+    queued_since: Floats = np.empty(0)
 
     def __init__(self) -> None:
         self._free: U32s = np.empty(0, U32)
@@ -118,6 +123,11 @@ class OpenLoop:
     def queued_requests(self) -> int:
         """Requests that have arrived and wait for a free client."""
         return self._arrived
+
+    @property
+    def queued_since(self) -> Floats:
+        """When each of `queued_requests` arrived."""
+        return self._arrivals[: self._arrived]
 
     def _sample_arrivals(self, after: float) -> Floats:
         return after + np.cumsum(self._rng.exponential(self._mean_s, PREFETCH))

@@ -22,7 +22,7 @@ from numpy.typing import NDArray
 from actors.protocols.clients.answer_log import NO_ANSWERS, AnswerLog, Answers
 from actors.protocols.clients.arrivals import ArrivalProcess, ClosedLoop, Floats, OpenLoop
 from actors.protocols.clients.host_choice import HostChoice
-from actors.protocols.clients.latency_histogram import LatencyTimeline
+from actors.protocols.clients.latency_histogram import LatencyTable, LatencyTimeline
 from actors.protocols.clients.leader_choice import LeaderChoice
 from actors.protocols.clients.loading import loading_requests
 from actors.protocols.clients.operation_latency import OperationLatencies, operation_latencies
@@ -154,6 +154,16 @@ class ClientPool:
         needed = np.maximum(0, -(-from_first // self._clients))
         answered = np.minimum(self.completed_per_client(), needed)
         return float(answered.sum() / needed.sum()) if needed.any() else 1.0
+
+    def unsent(self, load_s: float) -> LatencyTable:
+        """Return how long requests had waited for a free client when `stop` ended the load.
+
+        That was `load_s` seconds after `start`.
+        """
+        waits = LatencyTimeline()
+        # At the boundary of two bins, rounding must not choose the earlier one.
+        waits.record(self._started_at + load_s - self._arrival_process.queued_since, load_s + 1e-9)
+        return waits.table()
 
     def completed_per_client(self) -> U32s:
         """Return the number of answered requests of each client in this pool."""

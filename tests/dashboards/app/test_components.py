@@ -14,11 +14,11 @@ def alert_text(*words: str) -> str:
 
 def test_different_warnings_of_several_runs_show_one_example() -> None:
     text = alert_text("0 s of warm-up", "1 s of warm-up")
-    assert "0 s of warm-up, for instance (2 runs). " in text
+    assert "0 s of warm-up. This is one of 2 runs" in text
 
 
 def test_equal_warnings_of_several_runs_are_shown_once() -> None:
-    assert "0 s of warm-up (2 runs). " in alert_text("0 s of warm-up", "0 s of warm-up")
+    assert "0 s of warm-up. This is one of 2 runs" in alert_text("0 s of warm-up", "0 s of warm-up")
 
 
 def test_a_warning_about_one_run_has_no_count() -> None:

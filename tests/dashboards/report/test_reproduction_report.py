@@ -114,10 +114,7 @@ def test_warnings_name_their_suites_and_compare_no_suites(folder: Path) -> None:
     write_suite(folder, "srds12_replicas", failed(settled, 0, outcome="late"))
     html = render(folder, "throughput-clients", "throughput-replicas")
     warnings = words_of(html[html.index('<ul class="warnings">') :])
-    assert re.search(
-        r"may be chance.*, for instance \(6 runs\).*",
-        warnings,
-    )
+    assert re.search(r"may be noise.* 6 runs", warnings)
     assert "late" not in warnings[: warnings.index("How long it took")]
     assert "mixed-frames" not in warnings
 

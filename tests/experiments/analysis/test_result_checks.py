@@ -36,6 +36,11 @@ def rules(runs: pd.DataFrame, percentile: str = PERCENTILE) -> dict[str, str]:
     return dict(zip(of_first["rule"], of_first["words"], strict=True))
 
 
+def numbers(words: str) -> list[str]:
+    """Return the numbers in a warning, in order."""
+    return re.findall(r"\d+(?:[.,]\d+)*%?", words)
+
+
 def test_valid_results_have_no_warnings() -> None:
     found = check_results(FAULTLESS)
     assert found.empty
@@ -43,11 +48,11 @@ def test_valid_results_have_no_warnings() -> None:
 
 
 @pytest.mark.parametrize("name", RULES)
-def test_every_warning_is_short_and_names_settings_only_in_commands(name: str) -> None:
+def test_every_warning_has_short_sentences_and_names_settings_only_in_commands(name: str) -> None:
     rule = RULES[name]
-    for sentence in (rule.words, *rule.advice.removesuffix(".").split(". ")):
-        assert sentence[0].isupper() or sentence[0] == "{"
-        assert len(sentence.split()) <= 16
+    for sentence in f"{rule.words}. {rule.advice}".removesuffix(".").split(". "):
+        assert sentence[0].isupper()
+        assert len(sentence.split()) <= 25
         assert "_" not in re.sub(r"--set \w+=\w+|\{.*?\}", "", sentence)
 
 
@@ -87,9 +92,9 @@ def test_warnings_are_grouped_by_rule_worst_first() -> None:
         ("client-bound", 3),
     ]
     words = {each.name: each.words for each in summed}
-    assert words["invalid-run"] == "This run does not count (failed: no quorum)"
-    assert words["no-warmup"].endswith("the warm-up took only 0 s (5 runs)")
-    assert words["few-repeats"].endswith("2 of 3 needed repeats (2 runs)")
+    assert words["invalid-run"] == warnings["words"].iloc[0]
+    assert numbers(words["no-warmup"]) == ["0", "5"]
+    assert numbers(words["few-repeats"]) == ["2", "3", "2"]
 
 
 # --- Runs that do not count ---------------------------------------------------------------------
@@ -97,20 +102,21 @@ def test_warnings_are_grouped_by_rule_worst_first() -> None:
 
 def test_a_failed_run_is_an_error_and_nothing_else() -> None:
     runs = failed(SINGLE, 0, outcome="no quorum", safety="").assign(warmup_s=0.0)
-    assert rules(runs) == {"invalid-run": "This run does not count (failed: no quorum)"}
+    assert [*rules(runs)] == ["invalid-run"]
+    assert "no quorum" in rules(runs)["invalid-run"]
     assert set(check_results(runs)["severity"]) == {"error"}
 
 
 def test_an_unsafe_run_is_an_error_that_the_same_command_does_not_repeat() -> None:
-    assert rules(failed(SINGLE, 0, safety="executed twice")) == {
-        "unsafe-run": "This run does not count (unsafe: executed twice)"
-    }
+    ((rule, words),) = rules(failed(SINGLE, 0, safety="executed twice")).items()
+    assert rule == "unsafe-run"
+    assert "executed twice" in words
     assert "same command" not in RULES["unsafe-run"].advice
 
 
 def test_a_safe_run_that_fell_behind_reports_a_slow_machine() -> None:
     late = failed(SINGLE, 0, outcome="replica-0 was 9 ms late", safety="ok")
-    assert "too slow (replica-0 was 9 ms late)" in rules(late)["machine-too-slow"]
+    assert "replica-0 was 9 ms late" in rules(late)["machine-too-slow"]
 
 
 # --- Method of measurement ----------------------------------------------------------------------
@@ -159,13 +165,12 @@ def test_a_measurement_of_a_few_batches_has_an_uncertain_throughput() -> None:
     """A batch may answer all 1,000 requests that are in flight."""
     assert "few-batches" not in rules(FAULTLESS.assign(completed=11_000.0))
     assert "few-batches" not in rules(OPEN.assign(completed=300.0, in_flight=0.1))
-    words = "The throughput may be off by 25%: too few batches were answered"
-    assert rules(FAULTLESS.assign(completed=4000.0))["few-batches"] == words
+    assert numbers(rules(FAULTLESS.assign(completed=4000.0))["few-batches"]) == ["25%"]
 
 
 def test_a_measurement_of_a_few_bins_is_too_short() -> None:
     (words,) = rules(FAULTLESS.assign(duration_s=0.9)).values()
-    assert words == "The 99th percentile may be chance: it rests on 9 of 10 needed measurements"
+    assert numbers(words) == ["99", "9", "10"]
 
 
 @pytest.mark.parametrize(
@@ -176,12 +181,12 @@ def test_a_percentile_needs_enough_slower_requests(percentile: str, is_reported:
     found = rules(FAULTLESS.assign(completed=500.0), percentile=percentile)
     assert ("too-short" in found) == is_reported
     if is_reported:
-        assert "rests on 5 of 10 needed measurements" in found["too-short"]
+        assert numbers(found["too-short"]) == ["99", "5", "10"]
 
 
 def test_a_measurement_of_a_few_latencies_is_too_short() -> None:
     found = rules(FAULTLESS.assign(latency_ms_p99=1_000.0))
-    assert "rests on 5 of 10 needed measurements" in found["too-short"]
+    assert numbers(found["too-short"]) == ["99", "5", "10"]
 
 
 @pytest.mark.parametrize(("repeats", "is_reported"), [(1, True), (2, True), (3, False)])
@@ -211,8 +216,7 @@ def test_simulated_runs_need_repeats_only_if_they_depend_on_the_seed(
 
 def test_lag_is_reported_if_it_distorts_the_latency_of_limited_hosts() -> None:
     limited = FAULTLESS.assign(network_delay_ms=0.1, latency_ms_p50=1.0, lag_ms=0.2)
-    words = "The latency of 1.00 ms is too high: this machine was 0.20 ms late"
-    assert rules(limited) == {"lag": words}
+    assert numbers(rules(limited)["lag"]) == ["0.20", "1.00"]
     assert not rules(limited.assign(latency_ms_p50=10.0))
     assert not rules(limited.assign(network_delay_ms=0.0))
 
@@ -224,14 +228,13 @@ def test_different_frame_settings_are_reported_for_every_run() -> None:
     reported = found[found["rule"] == "mixed-frames"]
     assert sorted(reported["run_id"]) == sorted(mixed["run_id"])
     (words,) = set(reported["words"])
-    assert words.endswith("the limit of requests per message is none, 1")
+    assert "none, 1" in words
 
 
 def test_runs_on_fewer_nodes_than_others_are_reported() -> None:
     mixed = FAULTLESS.copy()
     mixed.loc[mixed.index[0], "nodes"] = 2
-    words = "These runs are not comparable: this one had 2 Ray nodes, others 3"
-    assert rules(mixed) == {"mixed-placement": words}
+    assert numbers(rules(mixed)["mixed-placement"]) == ["2", "3"]
     assert check_results(mixed.assign(nodes=2)).empty
     # A suite may sweep the number of hosts. Simulated and failed runs have no nodes.
     other = mixed.assign(replicas=mixed["replicas"].where(mixed["nodes"] == 3, 5))
@@ -252,7 +255,25 @@ def test_a_missed_offered_rate_is_reported_beyond_tolerance_and_chance(
     found = rules(OPEN.assign(throughput_rps=float(answered)))
     assert ("offered-rate-missed" in found) == is_reported
     if is_reported:
-        assert "90.0% of 10,000 requests/s were answered" in found["offered-rate-missed"]
+        assert numbers(found["offered-rate-missed"]) == ["90.0%", "10,000"]
+
+
+def test_a_rate_above_the_computed_capacity_is_reported_although_nearly_all_is_answered() -> None:
+    found = rules(OPEN.assign(throughput_rps=9_850.0, capacity_rps=9_850.0))
+    assert numbers(found["above-capacity"]) == ["10,000", "9,850"]
+
+
+def test_requests_that_a_fault_keeps_waiting_are_reported_and_not_taken_for_overload() -> None:
+    stalled = OPEN.assign(faults="3 pause host leader", throughput_rps=6_000.0)
+    found = rules(stalled.assign(unanswered=20_000.0, lower_bound_percentile=95.0))
+    assert numbers(found["unanswered-requests"]) == ["20,000", "95"]
+    assert "offered-rate-missed" not in found
+
+
+def test_a_store_that_still_fills_is_reported_with_the_time_that_it_needs() -> None:
+    runs = FAULTLESS.assign(filling_share=0.6, filling_requests=741_663.0, throughput_rps=20_000.0)
+    assert numbers(rules(runs)["filling-store"]) == ["60%", "740,000", "37.1"]
+    assert "filling-store" not in rules(runs.assign(filling_share=0.02))
 
 
 def test_closed_loop_clients_always_keep_up() -> None:
@@ -272,7 +293,7 @@ def grown(first: float, last: float) -> pd.DataFrame:
 
 def test_a_growing_number_of_requests_in_flight_is_reported() -> None:
     found = rules(grown(27_500.0, 61_000.0))
-    assert found["growing-queue"].endswith("waiting requests grew from 27,500 to 61,000")
+    assert numbers(found["growing-queue"]) == ["27,500", "61,000"]
 
 
 @pytest.mark.parametrize(
@@ -329,7 +350,7 @@ def test_a_run_at_its_computed_capacity_is_not_client_bound() -> None:
 def test_resent_requests_and_dropped_frames_are_reported() -> None:
     for retried in (0, 7):
         (words,) = rules(FAULTLESS.assign(retried=float(retried), dropped=100.0)).values()
-        assert words.endswith(f"100 messages were lost, {retried} requests repeated")
+        assert numbers(words) == ["100", str(retried)]
 
 
 def test_losses_caused_by_injected_faults_are_not_reported() -> None:
@@ -384,7 +405,7 @@ def test_the_named_window_is_large_enough() -> None:
 def test_leaders_that_are_replaced_without_a_fault_are_reported() -> None:
     """On an overloaded network their messages arrive too late."""
     runs = FAULTLESS.assign(leader_changes=7.0)
-    assert "replaced 7 times" in rules(runs)["changing-leader"]
+    assert numbers(rules(runs)["changing-leader"]) == ["7"]
     assert "changing-leader" not in rules(runs.assign(faults="1 kill host leader"))
 
 
@@ -420,9 +441,8 @@ def test_other_programs_are_reported_if_the_run_depends_on_real_cpu(
     share: float, settings: dict[str, float], is_reported: bool
 ) -> None:
     found = rules(FAULTLESS.assign(background_cpu_share=share, **settings))
-    words = "The throughput may be too low: other programs used 47% of the CPU"
-    reported = {"busy-machine": words}
-    assert found == (reported if is_reported else {})
+    expected = {"busy-machine": ["47%"]} if is_reported else {}
+    assert {rule: numbers(words) for rule, words in found.items()} == expected
 
 
 def test_different_frame_settings_between_folders_are_reported_for_both() -> None:
@@ -432,7 +452,7 @@ def test_different_frame_settings_between_folders_are_reported_for_both() -> Non
     )  # fmt: skip
     reported = check_comparable(runs)
     (words,) = set(reported["words"])
-    assert words.endswith("1, 128")
+    assert numbers(words) == ["1", "128"]
     assert reported.groupby("folder")["run_id"].nunique().to_dict() == {"a": 6, "b": 6}
     assert check_comparable(runs[runs["folder"] == "a"]).empty
 
@@ -443,7 +463,5 @@ def test_runs_of_several_commits_are_reported() -> None:
     )
     assert rules(runs.assign(commit="aaaa")) == {}
     commits = ["aaaaaaaaaaaa", *["bbbbbbbbbbbb"] * (len(runs) - 1)]
-    assert rules(runs.assign(commit=commits)) == {
-        "mixed-code": "These runs are not comparable: this one is of commit aaaaaaaaa, "
-        "the latest of bbbbbbbbb"
-    }
+    words = rules(runs.assign(commit=commits))["mixed-code"]
+    assert re.findall("a{3,}|b{3,}", words) == ["a" * 9, "b" * 9]

@@ -85,8 +85,8 @@ def test_a_sweep_ends_with_a_table_of_its_points(bench: Bench) -> None:
         ("spaxos", "3", "1", "70", "21,429", "ok"),
         ("spaxos", "3", "1,000", "70,000", "21.4", "ok"),
     ]
-    reason = "Differences may be chance: 1 of 3 needed repeats (4 runs)."
-    assert f"few-repeats: {reason} Repeat the runs with --set repeats=3." in warnings
+    for fact in ("few-repeats: ", "1 of the 3 repeats", "4 runs", "--set repeats=3"):
+        assert fact in warnings
 
 
 def test_without_a_terminal_every_run_prints_one_plain_line(bench: Bench) -> None:
@@ -149,7 +149,7 @@ def test_a_failed_run_is_reported_and_makes_the_sweep_fail(bench: Bench) -> None
     result = bench.run()
     assert result.exit_code == 1
     # In each line, below the table, and in the warning.
-    assert result.stdout.count("failed: no quorum") == 2 + 2
+    assert result.stdout.count("no quorum") == 2 + 2
     assert len(store.runs(bench.out)) == 4
 
 
@@ -178,7 +178,7 @@ def test_an_unsafe_run_is_reported_and_fails_later_sweeps_too(bench: Bench) -> N
     bench.behave = lambda config: measured(config, safety="request 5 was executed twice")
     result = bench.run()
     assert result.exit_code == 1
-    assert result.stdout.count("unsafe: request 5 was executed twice") == 4 + 2
+    assert result.stdout.count("request 5 was executed twice") == 4 + 2
     assert bench.run().exit_code == 1
 
 

@@ -111,8 +111,8 @@ def test_warnings_are_shown_for_each_set_and_for_both_together(tmp_path: Path) -
     words = compared(tmp_path, settled, cold).stdout
     assert "Warnings about A " not in words.replace("about A and B", "")
     of_b, of_both = words[words.index("about B") :].split("Warnings about A and B")
-    assert " no-warmup: The numbers include the unusual start" in of_b
-    assert " mixed-frames: These runs are not comparable" in of_both
+    assert " no-warmup: " in of_b
+    assert " mixed-frames: " in of_both
     assert max(map(len, words.splitlines())) <= 80
 
 

@@ -91,7 +91,8 @@ def test_a_share_is_rounded_up() -> None:
 
 def test_the_throughput_is_exact_if_a_system_answers_what_arrives() -> None:
     def share(rate: float) -> float:
-        rows = [{"throughput_rps": each, "arrival_rate_rps": rate} for each in (95, 100, 102)]
+        run = {"arrival_rate_rps": rate, "duration_s": 20.0}
+        rows = [run | {"throughput_rps": each} for each in (95, 100, 102)]
         return exactness(rows, "throughput_rps", 0.05, 3, 30).share
 
     assert share(100) == 0

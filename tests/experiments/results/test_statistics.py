@@ -142,7 +142,7 @@ def test_percentiles_come_from_the_merged_histogram() -> None:
         (1, 3, MILLISECOND, 46),
         (1, 3, SECOND, 4),
         (0, 0, SECOND, 10_000),  # Warm-up.
-        (1, 5, SECOND, 10_000),  # Cool-down.
+        (1, 5, MILLISECOND, 10_000),  # Sent in the cool-down.
     )
     numbers = _measure(CONFIG, timeline, latency, NO_COUNTERS, NO_EVENTS)
     assert numbers["latency_ms_p50"] == pytest.approx(1, rel=0.01)

@@ -2,6 +2,7 @@ from collections.abc import Sequence
 
 import numpy as np
 import pytest
+from msgspec.structs import replace
 from numpy.typing import NDArray
 
 from actors.protocols.clients.latency_histogram import BUCKETS, LatencyTimeline
@@ -67,6 +68,13 @@ def _judge(steady: SteadyWindow | None, loaded_s: float = 0.0, bins: int = 300) 
 @pytest.mark.parametrize(("loaded_s", "start_s"), [(0.3, 0.5), (20.0, 20.0)])
 def test_a_short_window_follows_the_loading_of_a_store(loaded_s: float, start_s: float) -> None:
     assert _judge(SteadyWindow.of(AS_NEEDED), loaded_s) == Window(start_s, 0.6)
+
+
+def test_a_run_is_not_steady_while_its_store_fills_even_if_the_throughput_looks_steady() -> None:
+    """At 10,000 requests/s, filling takes 6 s with 50% gets, and 74 s with 95%."""
+    found = _judge(SteadyWindow.of(replace(AS_NEEDED, service="kv")))
+    assert found == Window(6.0, 0.6)
+    assert _judge(SteadyWindow.of(replace(AS_NEEDED, service="kv", kv_get_fraction=0.95))) is None
 
 
 def test_a_run_without_replies_takes_as_long_as_allowed() -> None:

@@ -188,7 +188,7 @@ def test_runs_that_are_under_way_count_when_a_point_is_given_up() -> None:
 
 def test_a_point_with_too_few_valid_runs_says_so(sweeps: Sweeps) -> None:
     assert len(sweeps.run(measured, replace(SUITE, repeats_max=1))) == 2
-    reason = "throughput may be inexact, because it rests on 1 valid run"
+    reason = "throughput has no reliable interval, because it rests on 1 valid run"
     assert f"protocol=spaxos: {reason}" in " ".join(sweeps.screen.getvalue().split())
 
 

@@ -98,7 +98,7 @@ def table_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, A
 def _notes(warnings: pd.DataFrame, points: int) -> Mapping[Any, str]:
     """Return the warnings about each point. Those about all points are only below the table."""
     broken = warnings.groupby("rule")["point"].transform("size")
-    return warnings[broken < points].groupby("point")["words"].agg("; ".join).to_dict()
+    return warnings[broken < points].groupby("point")["words"].agg(". ".join).to_dict()
 
 
 def running_row(folder: str, sweep: WatchedSweep) -> dict[str, Any]:

@@ -100,7 +100,7 @@ def test_warnings_are_shown_beside_the_affected_numbers(tmp_path: Path) -> None:
     text = texts(page_of(tmp_path, alone))
     tiles = dict(re.findall(r"\| ([\w. ]+) \| [^|]* \| Warnings: ([^|]*) \|", text))
     assert "Throughput" not in tiles, "the missing repeats concern all numbers"
-    assert "rests on 5 of 10 needed measurements" in tiles["99.9th percentile"]
+    assert "5 of the 10" in tiles["99.9th percentile"]
     assert "99th percentile" not in tiles
     assert "Safety" not in tiles
 

@@ -113,7 +113,7 @@ def test_a_warning_about_all_points_is_only_below_the_table(tmp_path: Path) -> N
     assert first["note"] == ""
     assert "5 requests repeated" in second["note"]
     assert "warm-up" not in second["note"]
-    assert "warm-up took only 0 s (2 runs)" in texts(warnings_alert(results.warnings(["one"])))
+    assert "warm-up of 0 s" in texts(warnings_alert(results.warnings(["one"])))
 
 
 def test_two_compared_points_are_named_by_what_distinguishes_them(tmp_path: Path) -> None:

@@ -1,0 +1,56 @@
+"""How long the key-value store takes to fill if nothing loads it, as with `kv_writes = "mixed"`.
+
+It begins empty. Puts add keys and deletes remove them, until both balance. Until then too many gets
+find nothing, and their replies are short, so the throughput drifts. The drift is often too slow to
+show in a run, so it is computed from the workload. Each key is present or absent, and approaches
+its balance exponentially, at the rate of its puts and deletes.
+"""
+
+from bisect import bisect_left
+from collections.abc import Callable
+
+import numpy as np
+
+from actors.protocols.config import WorkloadConfig
+from actors.services.kv_workload import MIXED_DELETES, MIXED_PUTS, SCATTERED_ITEMS
+from actors.services.sampling import Floats, Zipf
+
+FILLING_SHARE_MAX = 0.03
+"""The `filling_share` from which a store counts as still filling."""
+
+
+def filling_share(config: WorkloadConfig, requests: float) -> float:
+    """Return the share of requests that miss a value only because the store is still filling.
+
+    This is the expected share after so many `requests`. It is 0 for other workloads.
+    """
+    return _share_after(config)(requests)
+
+
+def filling_requests(config: WorkloadConfig) -> int:
+    """Return after how many requests the `filling_share` is at most `FILLING_SHARE_MAX`."""
+    share = _share_after(config)
+    return bisect_left(range(1 << 62), True, key=lambda count: share(count) <= FILLING_SHARE_MAX)
+
+
+def _share_after(config: WorkloadConfig) -> Callable[[float], float]:
+    gets = config.kv_get_fraction
+    if config.service != "kv" or config.kv_writes != "mixed" or config.kv_trace or gets == 1:
+        return lambda _: 0.0
+    spread = 1 - config.kv_conflict_fraction  # The one key of all conflicts is soon present.
+    groups, keys = _popularity(config)
+    hits = gets * spread * groups * MIXED_PUTS / (MIXED_PUTS + MIXED_DELETES)
+    rates = (1 - gets) * spread * keys * (MIXED_PUTS + MIXED_DELETES)
+    return lambda requests: float(hits @ np.exp(-rates * requests))
+
+
+def _popularity(config: WorkloadConfig) -> tuple[Floats, Floats]:
+    """Return the probability of each group of equally popular keys, and of a single key in it."""
+    even = 1 / config.kv_keys
+    if not config.kv_zipf_skew:
+        return np.ones(1), np.array([even])
+    if config.kv_popular_keys != "scattered":
+        return Zipf(config.kv_keys, config.kv_zipf_skew).probabilities()
+    groups, items = Zipf(SCATTERED_ITEMS, config.kv_zipf_skew).probabilities()
+    # Hashing spreads the many rare items evenly over the keys.
+    return groups, items + even * groups[items < even].sum()

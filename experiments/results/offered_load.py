@@ -1,0 +1,92 @@
+"""The one rule for whether a system keeps up with the requests of open-loop clients.
+
+If it does not, its queue grows for as long as the run lasts, and its latency has no steady value.
+Slightly above the capacity, the queue grows too slowly to tell it from noise in a short run. So
+the computed capacity counts as evidence, too.
+"""
+
+import math
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Any
+
+import numpy as np
+import pandas as pd
+from numpy.typing import ArrayLike, NDArray
+
+from experiments.results.capacity import capacity
+from experiments.run_config import RunConfig
+
+KEPT_UP_SHARE = 0.97
+"""Share of the offered requests that a system must answer to keep up."""
+
+NOISE_SIGMAS = 3.0
+"""Standard deviations by which the counts of a Poisson process may differ by chance."""
+
+GROWTH_SHARE = 0.2
+"""By how much the requests in flight may grow from the first third of a window to the last."""
+
+RATE_MISSED, GROWING_QUEUE, ABOVE_CAPACITY = (
+    "offered-rate-missed",
+    "growing-queue",
+    "above-capacity",
+)
+"""The signs of overload, the clearest first. They are also the names of their warnings."""
+
+
+def overload_sign(table: pd.DataFrame) -> "pd.Series[str]":
+    """Return the clearest sign of overload of each run or point; "" if it keeps up."""
+    rate, throughput, capacity_rps, first, last, duration_s, own_window_s = (
+        table.reindex(columns=_COLUMNS).to_numpy(float).T
+    )
+    window_s = np.where(np.isnan(own_window_s), duration_s, own_window_s)
+    noise = NOISE_SIGMAS * np.sqrt(rate * window_s)
+    signs = {
+        RATE_MISSED: ~answers_offered_rate(throughput, rate, window_s),
+        GROWING_QUEUE: last - first > np.maximum(noise, GROWTH_SHARE * first),
+        # A throughput well above the computed capacity refutes that capacity.
+        ABOVE_CAPACITY: (rate > capacity_rps) & (KEPT_UP_SHARE * throughput <= capacity_rps),
+    }
+    found = np.select([is_seen & (rate > 0) for is_seen in signs.values()], [*signs], "")
+    return pd.Series(found, table.index, dtype=str)
+
+
+_COLUMNS = (
+    "arrival_rate_rps", "throughput_rps", "capacity_rps", "in_flight_first_third",
+    "in_flight_last_third", "duration_s", "window_s",
+)  # fmt: skip
+
+
+def answers_offered_rate(
+    throughput_rps: ArrayLike, arrival_rate_rps: ArrayLike, window_s: ArrayLike = math.inf
+) -> NDArray[np.bool_]:
+    """Return whether the throughput in a window is the rate of open-loop clients, up to noise."""
+    rate = np.asarray(arrival_rate_rps, float)
+    # The number of arrivals of a Poisson process has a variance equal to its mean.
+    least = KEPT_UP_SHARE * rate - NOISE_SIGMAS * np.sqrt(rate / np.asarray(window_s, float))
+    answers: NDArray[np.bool_] = (rate > 0) & (np.asarray(throughput_rps, float) >= least)
+    return answers
+
+
+def sustained_load(table: pd.DataFrame) -> "pd.Series[bool]":
+    """Return which runs or points kept up with the offered requests; closed-loop ones always do."""
+    # A point lacks the windows and the queues of its runs, but has their verdict.
+    stored = table.reindex(columns=["overloaded"])["overloaded"]
+    return (stored == 0) | (stored.isna() & (overload_sign(table) == ""))
+
+
+def overloaded(config: RunConfig, metrics: Mapping[str, float]) -> float:
+    """Return the column `overloaded` of a run: 1 or 0; nan if faults may explain its queue."""
+    if not config.arrival_rate_rps:
+        return 0.0
+    if config.faults:
+        return math.nan
+    run = {"arrival_rate_rps": config.arrival_rate_rps, "duration_s": config.duration_s, **metrics}
+    with suppress(Exception):  # A user's protocol or service may fail. The sweep reports that.
+        run["capacity_rps"] = capacity(config.workload_config()).throughput_rps
+    return float(overload_sign(pd.DataFrame([run])).item() != "")
+
+
+def has_no_steady_value(row: Mapping[Any, Any], measure: str) -> bool:
+    """Return whether a measure of a run or of a point is a latency that grows with its queue."""
+    return measure.startswith("latency_ms") and bool(row.get("overloaded", 0) > 0)

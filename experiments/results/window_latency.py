@@ -1,0 +1,84 @@
+"""Latency percentiles of a measured window, including the requests that still wait at its end.
+
+Replies alone would hide a stall that lasts until the end of the window. So requests that arrived
+before the end count with the latency that they had in the end. In a steady run they are few, and
+are left out where they would lower a percentile.
+
+The end of the load cuts waits short: faults are repaired, and queued requests are never sent. A
+percentile that depends on such waits is only a lower bound.
+
+Tables of latencies have the columns `bin`, `bucket` and `count`.
+"""
+
+import math
+from collections.abc import Mapping
+from typing import Any
+
+import numpy as np
+import pandas as pd
+
+from actors.faults.schedule import LOAD_HAS_ENDED
+from actors.protocols.clients.latency_histogram import Counts, bucket_value_s, merge, percentile_s
+from experiments.run_config import BIN_S, WINDOW_ERROR_MAX, RunConfig
+
+PERCENTILES = {
+    "latency_ms_p50": 50.0,
+    "latency_ms_p95": 95.0,
+    "latency_ms_p99": 99.0,
+    "latency_ms_p999": 99.9,
+}
+
+
+def waiting_at(latency: pd.DataFrame, time_s: float) -> pd.DataFrame:
+    """Return the rows of requests that had arrived and had no reply at the end of a bin.
+
+    Only the bin of a reply is known. So requests that took less than a bin are never among them.
+    """
+    bins_later = latency["bin"].to_numpy(np.int64) + 1 - round(time_s / BIN_S)
+    waited_s = bucket_value_s(latency["bucket"].to_numpy(np.int64))
+    return latency[(bins_later > 0) & (waited_s >= bins_later * BIN_S)]
+
+
+def percentiles_ms(answered: pd.DataFrame, waiting: pd.DataFrame) -> dict[str, float]:
+    """Return the `PERCENTILES` of the replies in a window and of the requests that wait at its end.
+
+    They are nan if there are neither.
+    """
+    replies = _histogram(answered)
+    both = replies + _histogram(waiting)
+    return {
+        column: 1000 * float(np.fmax(percentile_s(replies, q), percentile_s(both, q)))
+        for column, q in PERCENTILES.items()
+    }
+
+
+def lower_bounds(config: RunConfig, tables: Mapping[str, pd.DataFrame]) -> dict[str, float]:
+    """Return the columns `unanswered` and `lower_bound_percentile` of a run."""
+    latency, end_s = tables["latency"], config.warmup_s + config.duration_s
+    waiting = waiting_at(latency, end_s)
+    has_unsent = latency["count"].sum() > tables["timeline"]["completed"].sum()
+    was_repaired = (tables["events"]["detail"] == LOAD_HAS_ENDED).any()
+    after_load = waiting["bin"] >= math.floor(round(config.load_s / BIN_S, 6))
+    cut_short = _histogram(waiting[after_load & bool(has_unsent or was_repaired)])
+    bins = round(config.warmup_s / BIN_S), round(end_s / BIN_S) - 1
+    known = _histogram(latency[latency["bin"].between(*bins)]) + _histogram(waiting)
+    longest = known - cut_short
+    longest[-1] += cut_short.sum()
+    uncertain = (
+        q
+        for q in PERCENTILES.values()
+        if percentile_s(longest, q) > (1 + WINDOW_ERROR_MAX) * percentile_s(known, q)
+    )
+    return {
+        "unanswered": float(cut_short.sum()),
+        "lower_bound_percentile": min(uncertain, default=math.nan),
+    }
+
+
+def is_lower_bound(row: Mapping[Any, Any], measure: str) -> bool:
+    """Return whether a measure of a run or of a point is only a lower bound."""
+    return bool(PERCENTILES.get(measure, math.nan) >= row.get("lower_bound_percentile", math.nan))
+
+
+def _histogram(latency: pd.DataFrame) -> Counts:
+    return merge(latency["bucket"].to_numpy(np.int64), latency["count"].to_numpy(np.int64))
