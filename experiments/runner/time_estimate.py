@@ -7,15 +7,11 @@ takes the same time however many runs are left.
 import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from functools import cache
-from itertools import combinations
-from statistics import fmean
 from typing import Any
 
-from actors.protocols.clients import regions
-from actors.protocols.registry import PROTOCOLS
 from actors.runtime.cores import available_cores
 from experiments.run_config import RunConfig
+from experiments.runner import simulation_cost
 from experiments.suite import RunSpec
 
 OVERHEAD_S = 4.0
@@ -24,15 +20,8 @@ OVERHEAD_S = 4.0
 START_S = 1.5
 """Assumed time until the first simulated run begins."""
 
-SIMULATED_S_MIN = 0.1
+SIMULATED_S_MIN = simulation_cost.FIXED_S
 """Assumed time of the shortest simulated run."""
-
-_ROUND_S, _REQUEST_S = 2.5e-4, 7e-7
-"""Time to simulate a host for one round trip, and for one request."""
-_COORDINATOR_FACTOR = 4
-"""How much longer a round trip takes with a coordinator on each host."""
-_HEADERS_BYTES = 8
-"""Bytes of a request on the network beside the command."""
 
 
 def expected_s(runs: Sequence[RunSpec], at_once: int | None = None) -> float:
@@ -125,10 +114,10 @@ class SweepProgress:
         simulated_s = simulated.left_expected_s
         if simulated.ended:
             simulated_s *= simulated.ended_s / simulated.ended_expected_s
-        elif simulated.left:
-            simulated_s += START_S
         # Even in parallel, a run takes its own time.
         simulated_s /= max(1, min(self._at_once, simulated.left))
+        if simulated.left and not simulated.ended:  # All processes start at the same time.
+            simulated_s += START_S
         self._ends_at_s = self._clock_s() + live_s + simulated_s
 
 
@@ -147,32 +136,7 @@ def run_s(config: RunConfig) -> float:
     """Return the load time of a run on Ray, or the time that it takes to simulate a run."""
     if config.backend != "simulation":
         return config.load_s * config.dilation
-    # A closed-loop client waits for four messages: to the leader, to a follower, and back.
-    round_trip_s = 4e-3 * (config.network_delay_ms + _delay_ms(config.regions))
-    rates = [config.clients / round_trip_s]
-    if config.arrival_rate_rps:
-        rates.append(config.arrival_rate_rps)
-    if config.egress_mbit_s:
-        bytes_out = config.replicas * (config.request_bytes + _HEADERS_BYTES)
-        rates.append(config.egress_mbit_s * 1e6 / 8 / bytes_out)
-    if cpu_us := config.cpu_us_per_client_request + config.cpu_us_per_executed_request:
-        rates.append(config.modelled_cores * 1e6 / cpu_us)
-    has_coordinators = PROTOCOLS.find(config.protocol).coordinator is not None
-    round_s = _ROUND_S * (_COORDINATOR_FACTOR if has_coordinators else 1)
-    rounds = 1 / round_trip_s
-    if config.arrival_rate_rps:
-        rounds = min(rounds, config.arrival_rate_rps)
-    host_s = round_s * rounds + _REQUEST_S * min(rates)
-    return SIMULATED_S_MIN + config.load_s * config.replicas * host_s
-
-
-@cache
-def _delay_ms(text: str) -> float:
-    """Return the mean delay between two regions."""
-    if not text:
-        return 0.0
-    places = regions.parse(text)
-    return fmean(places.delay_ms(*pair) for pair in combinations(range(len(places.names)), 2))
+    return simulation_cost.cpu_s(config)
 
 
 def format_duration(seconds: float) -> str:

@@ -17,6 +17,7 @@ from tests.benchmarks import (
     overhead,
     scaling,
     simulator,
+    time_estimate,
     traces,
     transport,
     virtual_time,
@@ -92,6 +93,14 @@ def test_the_cost_of_a_trace_is_measured(tmp_path: Path) -> None:
     elapsed_s, cpu_s, _ = traces.measure(str(tmp_path / "trace.csv"), str(tmp_path))
     assert min(elapsed_s, cpu_s) > 0
     assert len(read_trace(str(tmp_path / "trace.csv")).keys) == 1000
+
+
+def test_announced_and_measured_times_are_printed(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("sys.argv", ["time_estimate", "regions", "--runs=1", "--seconds=0.2"])
+    time_estimate.main()
+    assert re.search(r"regions +announced +\d.* measured +\d", capsys.readouterr().out)
 
 
 def test_time_between_runs_excludes_the_runs() -> None:

@@ -98,7 +98,7 @@ def test_runs_on_ray_are_estimated_apart_from_simulated_runs() -> None:
 
 def test_simulated_runs_are_expected_to_use_all_cores() -> None:
     runs = simulated(10)
-    assert expected_s(runs, 5) == pytest.approx(expected_s(runs, 1) / 5)
+    assert expected_s(runs, 5) - START_S == pytest.approx((expected_s(runs, 1) - START_S) / 5)
     assert expected_s(runs, 64) == expected_s(runs, 10)
     assert expected_s([], 64) == 0
 
@@ -109,7 +109,7 @@ def test_the_estimate_uses_the_number_of_current_simulated_runs() -> None:
     alone_s = countdown.remaining_s()
     for run in runs[:5]:
         countdown.started(run)
-    assert countdown.remaining_s() == pytest.approx(alone_s / 5)
+    assert countdown.remaining_s() == pytest.approx(START_S + (alone_s - START_S) / 5)
 
 
 def expected_of(**settings: Any) -> float:
@@ -122,7 +122,7 @@ def test_longer_simulated_runs_with_more_hosts_clients_and_bandwidth_take_longer
     usual_s = expected_of()
     assert expected_of(duration_s=3600.0) > 300 * usual_s
     assert expected_of(replicas=31) > 8 * usual_s
-    assert expected_of(clients=100_000) > 10 * usual_s
+    assert expected_of(clients=100_000) > 2 * usual_s, "frames cost more than their requests"
     assert expected_of(clients=100_000, egress_mbit_s=10.0) < 0.2 * expected_of(clients=100_000)
     assert expected_of(clients=100_000, arrival_rate_rps=10.0) < 0.5 * usual_s
     assert expected_of(regions="aws-2020") < usual_s, "clients wait for most of the time"
