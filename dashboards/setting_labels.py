@@ -10,7 +10,7 @@ import msgspec
 from dashboards import theme
 from dashboards.markup import figure_text, shorten
 from experiments.results.store import CONFIGURATION_COLUMNS
-from experiments.run_config import NAMES, RunConfig
+from experiments.run_config import IMPLIED, NAMES, RunConfig
 from experiments.suite import Suite
 
 _NAMES = {
@@ -76,7 +76,7 @@ def format_value(value: object) -> str:
 
 def non_default_settings(row: Mapping[Hashable, Any]) -> dict[str, str]:
     """Return the settings of a point that differ from their defaults, by name."""
-    default = defaults(str(row["profile"]), str(row["workload"]))
+    default = defaults(*(str(row[key]) for key in IMPLIED))
     return {
         key: format_value(row[key]) for key in CONFIGURATION_COLUMNS if row[key] != default[key]
     }
@@ -92,15 +92,13 @@ def hover_lines(row: Mapping[Hashable, Any]) -> dict[str, str]:
 
 
 @cache
-def defaults(profile: str, workload: str) -> Mapping[str, Any]:
-    """Return the default settings of runs with this profile and workload, by name.
+def defaults(*names: str) -> Mapping[str, Any]:
+    """Return the default settings of runs with these names for the first keys of `IMPLIED`.
 
-    The settings `profile` and `workload` themselves have their global defaults.
+    These keys themselves have their global defaults.
     """
     try:
-        config = next(
-            Suite(name="defaults", base={"profile": profile, "workload": workload}).points()
-        )
+        config = next(Suite(name="defaults", base=dict(zip(IMPLIED, names, strict=False))).points())
     except KeyError:  # The name is from another version.
         config = RunConfig()
     return msgspec.structs.asdict(config) | {name: getattr(RunConfig(), name) for name in NAMES}

@@ -11,7 +11,7 @@ from msgspec.inspect import FloatType, IntType, LiteralType, Metadata, StructTyp
 
 from actors.cluster import node_selector
 from actors.faults import schedule, validation
-from actors.host_limits.profiles import PROFILES
+from actors.host_limits.profiles import DISKS, PROFILES
 from actors.protocols.clients import regions
 from actors.protocols.config import SCANNED_KEYS_MAX, WINDOW_MAX, WorkloadConfig
 from actors.protocols.execution.service import ReadableService
@@ -29,7 +29,14 @@ SEEDS = 1 << 63
 
 Value = str | Annotated[int, Meta(ge=-SEEDS, le=SEEDS - 1)] | float | bool
 
-NAMES = ("case", "profile", "workload")
+IMPLIED: Mapping[str, Mapping[str, Mapping[str, Value]]] = {
+    "profile": PROFILES,
+    "workload": WORKLOADS,
+    "disk": DISKS,
+}
+"""Settings that name several others, and those by each name."""
+
+NAMES = ("case", *IMPLIED)
 """Settings that stand for several others, the most general first."""
 
 BIN_S = 0.1
@@ -115,12 +122,19 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
 ADDED_SETTINGS = (
     "protocol_options", "regions", "workload", "kv_reads", "kv_writes", "kv_zipf_skew",
     "kv_conflict_fraction", "kv_value_sizes", "kv_trace", "jitter_ms", "loss_fraction",
-    "reads_from", "kv_popular_keys", "own_files", "run_length",
+    "reads_from", "kv_popular_keys", "own_files", "run_length", "client_groups", "disk",
+    "disk_sync_ms", "disk_mb_s",
 )  # fmt: skip
 """Settings that older results of the same format do not have. All their runs had the default."""
 
 NEW_SETTINGS = ADDED_SETTINGS[ADDED_SETTINGS.index("reads_from") + 1 :]
 """Those that the first release did not have, so that links to points do not contain them."""
+
+
+def implied(settings: Mapping[str, object]) -> dict[str, Value]:
+    """Return the settings that the names among these stand for; KeyError for an unknown name."""
+    named = (of_key[str(settings[key])] for key, of_key in IMPLIED.items() if key in settings)
+    return {key: value for each in named for key, value in each.items()}
 
 
 def identity(config: RunConfig) -> dict[str, object]:
@@ -222,8 +236,7 @@ def _normal_form(key: str, value: Value) -> Value:
         case "service":
             value = SERVICES.name_of(value)
             SERVICES.find(value)
-        case "profile" | "workload":
-            known = PROFILES if key == "profile" else WORKLOADS
+        case _ if known := IMPLIED.get(key):
             if (value := find_name(value, known)) not in known:
                 raise ValueError(one_of(value, known))
         case _ if plain(value).strip().lower() in ("", "none"):  # As `format_value` shows it.

@@ -4,28 +4,27 @@
   `network_delay_ms`. Messages between the actors of one host only wait for the CPU.
 - Machines of clients have no limits. Replies take the delay of both directions, and requests none:
   clients see no difference, and a request does not reserve the interface before it arrives.
-- Requests and replies yield to messages between hosts (`client_queue`).
+- Requests and replies travel in pieces (`client_pieces`), and yield to messages between hosts
+  (`client_queue`).
 - Heartbeats are urgent: they overtake all other messages in the network interfaces. Otherwise a
   leader seems to be dead while its proposals leave.
 - CPU is used for each client request when it arrives, including its reply, for each message to or
   from another host, for each byte of all these, and for each executed request.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
+from actors.host_limits.client_pieces import Part, Pieces, finish
 from actors.host_limits.client_queue import ClientQueue, Timer
 from actors.host_limits.resource_budget import HostResources
 from actors.protocols.config import Config
 from actors.protocols.execution.executor import Executor
-from actors.protocols.messages import Message, Reads, Requests
-from actors.protocols.request_batch import RequestBatch
-from actors.protocols.types import NodeId
 from actors.transport.framing import FRAME_BYTES_MIN
 
 CHUNK_BYTES = 8192
-"""Messages are sent and received in chunks of this size, unless a single one is larger."""
+"""Messages of hosts are sent and received in chunks of this size, unless a single one is larger."""
 
 REPLY_BYTES = 65_536
 """How many bytes of replies reserve the network interface ahead.
@@ -42,10 +41,8 @@ class Chunk(NamedTuple):
 
     part: slice
     """Which messages."""
-    size: int
-    """In bytes, with framing."""
     at: float
-    """When they have left the host and crossed the network; or when they have arrived."""
+    """When they have left the host, or when they have arrived."""
     cpu_s: float
     """CPU time that they take once they have arrived."""
 
@@ -53,8 +50,8 @@ class Chunk(NamedTuple):
 class ActorLimits:
     """One actor's use of its host, whose `resources` it shares with others.
 
-    `executor` is that of a replica. Functions that are passed to methods are called as soon as a
-    time is known: at once for messages between hosts, later for those of clients.
+    `executor` is that of a replica. The times of messages between hosts are known at once. Those of
+    clients are passed to a function as soon as they are known.
     """
 
     def __init__(
@@ -62,83 +59,105 @@ class ActorLimits:
     ) -> None:
         self.cpu_s = 0.0
         """CPU time used so far."""
+        self._bytes_out = self._bytes_in = self._sync_s = self._write_s = 0.0
+        self._config = config
         self._resources = resources
-        self.replies = ClientQueue(
-            timer, lambda at, size: resources.reserve_send(at, 0.0, size), REPLY_BYTES
-        )
-        """Replies that wait for the network interface, in bytes."""
-        self.requests = ClientQueue(timer, resources.reserve_receive, CHUNK_BYTES)
-        """Requests that wait for the network interface, in bytes."""
+        self._timer = timer
+        self._replies = ClientQueue(timer, self._reserve_send, REPLY_BYTES)
+        self._requests = ClientQueue(timer, self._reserve_receive, CHUNK_BYTES)
         self._requests_cpu = ClientQueue(timer, resources.reserve_cpu, CLIENT_CPU_S)
+        self.to_clients = Pieces(config, timer, self._send_replies)
+        """Messages have passed when they have left the host."""
+        self.from_clients = Pieces(config, timer, self._receive_requests)
+        """Messages have passed when the node can read them."""
         self._executor = executor
         self._executed_before = 0
         self.delay_s = config.network_delay_ms / 1e3
         """How long messages take between hosts."""
         self.is_unlimited = not (config.egress_mbit_s or config.ingress_mbit_s or config.models_cpu)
         """Whether messages take neither CPU nor bandwidth, so that they never wait."""
+        self.models_disk, self.sync_bytes_max = config.models_disk, config.sync_bytes_max
         self._request_s = config.cpu_us_per_client_request * 1e-6
         self._execution_s = config.cpu_us_per_executed_request * 1e-6
         self._message_s = config.cpu_us_per_message * 1e-6
         self._byte_s = config.cpu_ns_per_byte * 1e-9
 
+    def counts(self) -> dict[str, float]:
+        """Return what this actor has used of its host so far."""
+        counts = {"modelled_cpu_s": self.cpu_s}
+        if not self.is_unlimited:
+            counts |= {"modelled_bytes_out": self._bytes_out, "modelled_bytes_in": self._bytes_in}
+        if self.models_disk:
+            counts |= {"modelled_sync_s": self._sync_s, "modelled_write_s": self._write_s}
+        return counts
+
+    # --- Messages between hosts ---
+
     def send_locally(self, now: float) -> float:
         """Return when a message to an actor of the same host may leave: after the execution."""
         return self._resources.reserve_cpu(now, self._use(0.0))
 
-    def send(
-        self,
-        now: float,
-        to: NodeId,
-        sizes: Sequence[int],
-        leave: Callable[[Chunk], None],
-        *,
-        apart: bool = False,
-        is_urgent: bool = False,
-    ) -> None:
-        """Pass on messages of these sizes, by chunk; `apart` in a frame each."""
-        is_reply = to.role == "client_actor"
-        for part, count, payload_bytes in _chunks(sizes):
-            size = payload_bytes + FRAME_BYTES_MIN * (count if apart else 1)
-            cpu_s = self._use((0 if is_reply else count) * self._message_s + size * self._byte_s)
-            if is_reply:
-                ready_at = self._resources.reserve_cpu(now, cpu_s)
-                chunk = Chunk(part, size, 2 * self.delay_s, 0.0)
-                self.replies.put(ready_at, size, partial(_pass, leave, chunk))
-            else:
-                left_at = self._resources.reserve_send(now, cpu_s, size, is_urgent=is_urgent)
-                leave(Chunk(part, size, left_at + self.delay_s, 0.0))
+    def send(self, now: float, sizes: Sequence[int], *, is_urgent: bool = False) -> Iterator[Chunk]:
+        """Yield the chunks in which messages of these sizes leave for another host."""
+        for part, count, size in _chunks(sizes):
+            cpu_s = self._use(count * self._message_s + size * self._byte_s)
+            self._bytes_out += size
+            left_at = self._resources.reserve_send(now, cpu_s, size, is_urgent=is_urgent)
+            yield Chunk(part, left_at, 0.0)
 
     def receive(
-        self,
-        now: float,
-        sender: NodeId,
-        messages: Sequence[Message],
-        sizes: Sequence[int],
-        arrive: Callable[[Chunk], None],
-        *,
-        is_urgent: bool = False,
-    ) -> None:
-        """Pass on messages that begin to arrive, by chunk."""
-        is_request = sender.role == "client_actor"
-        if not is_request:  # They pass the sender's interface at the same time.
-            now -= self._resources.transmission_s(sum(sizes))
-        for part, count, payload_bytes in _chunks(sizes):
-            size = payload_bytes + FRAME_BYTES_MIN * (count if is_request else 1)
-            if is_request:
-                cpu_s = self._use(_requests(messages[part]) * self._request_s + size * self._byte_s)
-                chunk = Chunk(part, size, 0.0, cpu_s)
-                self.requests.put(now, size, partial(_pass, arrive, chunk))
-            else:
-                cpu_s = self._use(count * self._message_s + size * self._byte_s)
-                arrived_at = self._resources.reserve_receive(now, size, is_urgent=is_urgent)
-                arrive(Chunk(part, size, arrived_at, cpu_s))
+        self, now: float, sizes: Sequence[int], *, is_urgent: bool = False
+    ) -> Iterator[Chunk]:
+        """Yield the chunks in which messages of another host arrive. Then `process` each."""
+        now -= self._resources.transmission_s(sum(sizes))  # They pass both interfaces at once.
+        for part, count, size in _chunks(sizes):
+            cpu_s = self._use(count * self._message_s + size * self._byte_s)
+            self._bytes_in += size
+            arrived_at = self._resources.reserve_receive(now, size, is_urgent=is_urgent)
+            yield Chunk(part, arrived_at, cpu_s)
 
-    def process(self, sender: NodeId, chunk: Chunk, done: Callable[[float], None]) -> None:
-        """Call `done` with the time at which the CPU has processed a chunk that has arrived now."""
-        if sender.role == "client_actor":
-            self._requests_cpu.put(chunk.at, chunk.cpu_s, done)
-        else:
-            done(self._resources.reserve_cpu(chunk.at, chunk.cpu_s))
+    def process(self, chunk: Chunk) -> float:
+        """Return when the CPU has processed a chunk that has arrived now."""
+        return self._resources.reserve_cpu(chunk.at, chunk.cpu_s)
+
+    # --- Messages of clients ---
+
+    def _send_replies(self, now: float, piece: list[Part]) -> None:
+        size = sum(part.size for part in piece)
+        ready_at = self._resources.reserve_cpu(now, self._use(size * self._byte_s))
+        self._replies.put(ready_at, size, partial(finish, piece))
+
+    def _receive_requests(self, now: float, piece: list[Part]) -> None:
+        size = sum(part.size for part in piece)
+        cpu_s = sum(part.requests for part in piece) * self._request_s + size * self._byte_s
+
+        def process(at: float) -> None:
+            self._requests_cpu.put(at, self._use(cpu_s), partial(finish, piece))
+
+        def arrive(at: float) -> None:
+            if cpu_s and at > self._timer.now():  # A core does not wait for what is on its way.
+                self._timer.call_at(at, partial(process, at))
+            else:
+                process(at)
+
+        self._requests.put(now, size, arrive)
+
+    def _reserve_send(self, at: float, size: float) -> float:
+        self._bytes_out += size
+        return self._resources.reserve_send(at, 0.0, size)
+
+    def _reserve_receive(self, at: float, size: float) -> float:
+        self._bytes_in += size
+        return self._resources.reserve_receive(at, size)
+
+    # --- The disk and the CPU ---
+
+    def sync_s(self, size: int) -> float:
+        """Count and return the time that the disk takes to write and sync `size` bytes."""
+        sync_s, write_s = self._config.disk_sync_ms / 1e3, self._config.write_s(size)
+        self._sync_s += sync_s
+        self._write_s += write_s
+        return sync_s + write_s
 
     def _use(self, cpu_s: float) -> float:
         """Count and return CPU time, with that of the requests executed since the last call."""
@@ -150,24 +169,13 @@ class ActorLimits:
         return cpu_s
 
 
-def _pass(act: Callable[[Chunk], None], chunk: Chunk, passed_at: float) -> None:
-    """Call `act` with a chunk of clients, whose `at` counts from `passed_at`."""
-    act(chunk._replace(at=passed_at + chunk.at))
-
-
 def _chunks(sizes: Sequence[int]) -> list[tuple[slice, int, int]]:
-    """Split messages, so that the first need not wait for the last: part, number and bytes."""
+    """Split messages, so that the first need not wait for the last: part, number, framed bytes."""
     chunks = []
     start, total = 0, 0
     for stop, size in enumerate(sizes, 1):
         total += size
         if total >= CHUNK_BYTES or stop == len(sizes):
-            chunks.append((slice(start, stop), stop - start, total))
+            chunks.append((slice(start, stop), stop - start, total + FRAME_BYTES_MIN))
             start, total = stop, 0
     return chunks
-
-
-def _requests(messages: Sequence[Message]) -> int:
-    """Return the number of client requests in messages."""
-    frames = (each.requests for each in messages if isinstance(each, Requests | Reads))
-    return sum(RequestBatch.header(frame)[0] for frame in frames)

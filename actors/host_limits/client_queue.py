@@ -33,8 +33,6 @@ class ClientQueue:
     def __init__(
         self, timer: Timer, reserve: Callable[[float, float], float], ahead_max: float
     ) -> None:
-        self.waiting = 0.0
-        """How much waits until all of it has reserved the resource."""
         self._timer = timer
         self._reserve = reserve
         self._ahead_max = ahead_max
@@ -48,7 +46,6 @@ class ClientQueue:
     def put(self, ready_at: float, amount: float, reserved: Callable[[float], None]) -> None:
         """Use the resource from `ready_at` on. Call `reserved` once it is known until when."""
         self._queue.append((ready_at, amount, reserved))
-        self.waiting += amount
         if not self._is_scheduled:
             self._reserve_due()
 
@@ -73,6 +70,5 @@ class ClientQueue:
             if self._first_reserved >= amount:
                 self._first_reserved = 0.0
                 self._queue.popleft()
-                self.waiting -= amount
                 reserved(ends_at)
         self._is_scheduled = False

@@ -3,14 +3,18 @@
 Its messages are delayed until the host could have sent or received them.
 """
 
+import asyncio
 import logging
 from collections.abc import Callable, Sequence
 from functools import partial
 
+import msgspec
+
 from actors.host_limits.actor_limits import ActorLimits, Chunk
-from actors.protocols.messages import Alive, Message
+from actors.protocols.messages import Alive, Message, Redirect, Replies
 from actors.protocols.node import Node
 from actors.protocols.types import LocalProtocolError, NodeId, RemoteProtocolError, is_host_local
+from actors.runtime.group_commit import DiskModel
 from actors.runtime.journal import RecordFile
 from actors.runtime.node_runner import NodeRunner
 from actors.transport.clock import Clock, DelayQueue
@@ -19,6 +23,8 @@ from actors.transport.transport import Receiver, Transport
 
 HEARTBEAT = encode(Alive(0, 0, 0))[:2]
 """How each encoded `Alive` begins: with its number of fields, and its tag."""
+
+_TO_CLIENTS: msgspec.msgpack.Decoder[Message] = msgspec.msgpack.Decoder(Replies | Redirect)
 
 _log = logging.getLogger(__name__)
 
@@ -36,7 +42,8 @@ class LimitedNodeRunner(NodeRunner):
         *,
         limits: ActorLimits,
     ) -> None:
-        super().__init__(me, node, connect, journal, clock)
+        disk = DiskModel(self._sync, limits.sync_bytes_max) if limits.models_disk else None
+        super().__init__(me, node, connect, journal, clock, disk=disk)
         self.limits = limits
         self._dropped = 0
         self._refused = 0
@@ -44,8 +51,11 @@ class LimitedNodeRunner(NodeRunner):
         self._local = DelayQueue(clock)
         self._arriving, self._inbox = DelayQueue(clock), DelayQueue(clock)
         self._urgent_leaving, self._urgent_arriving = DelayQueue(clock), DelayQueue(clock)
-        self._received_bytes = [0, 0]
+        self._leaving_bytes = [0, 0]
+        """On their way from the node through the host, to hosts and to clients."""
+        self._arriving_bytes = [0, 0]
         """On their way through the host to the node, from hosts and from clients."""
+        self._synced = DelayQueue(clock)
 
     def send(self, to: NodeId, encoded: Sequence[bytes], apart: bool) -> None:
         """Send messages when the host could, unless its queue is full."""
@@ -63,18 +73,24 @@ class LimitedNodeRunner(NodeRunner):
             self.send(to, others, apart)
             return
         is_reply, is_urgent = to.role == "client_actor", not others
-        queue = self._to_clients if is_reply else self._to_hosts
-        waiting = queue.bytes + (self.limits.replies.waiting if is_reply else 0)
-        if is_urgent:
-            queue = self._urgent_leaving
-        elif waiting > self.transport.queue_bytes_max:
+        if not is_urgent and self._leaving_bytes[is_reply] > self.transport.queue_bytes_max:
             self._dropped += len(encoded)
             return
+        self._leaving_bytes[is_reply] += sum(sizes)
 
-        def leave(chunk: Chunk) -> None:
-            queue.put(chunk.at, chunk.size, partial(send, to, encoded[chunk.part], apart))
+        def leave(part: slice) -> None:
+            self._leaving_bytes[is_reply] -= sum(sizes[part])
+            send(to, encoded[part], apart)
 
-        self.limits.send(now, to, sizes, leave, apart=apart, is_urgent=is_urgent)
+        def reply(part: slice, left_at: float, _: bool) -> None:
+            self._to_clients.put(left_at + 2 * self.limits.delay_s, 0, partial(leave, part))
+
+        if is_reply:
+            self.limits.to_clients.add(now, [*map(_TO_CLIENTS.decode, encoded)], sizes, reply)
+            return
+        queue = self._urgent_leaving if is_urgent else self._to_hosts
+        for chunk in self.limits.send(now, sizes, is_urgent=is_urgent):
+            queue.put(chunk.at + self.limits.delay_s, 0, partial(leave, chunk.part))
 
     def received(self, sender: NodeId, messages: list[Message], sizes: list[int]) -> None:
         """Pass the messages of one read to the node when the host could have received them."""
@@ -87,23 +103,25 @@ class LimitedNodeRunner(NodeRunner):
                 self.received(sender, [messages[i] for i in rows], [sizes[i] for i in rows])
             return
         is_request, is_urgent = sender.role == "client_actor", not others
-        queue = self._urgent_arriving if is_urgent else self._arriving
-        if not is_urgent and self._arriving_bytes(is_request) > self.transport.queue_bytes_max:
+        if not is_urgent and self._arriving_bytes[is_request] > self.transport.queue_bytes_max:
             self._dropped += len(messages)
             return
 
-        def arrive(chunk: Chunk) -> None:
-            part = sender, messages[chunk.part], sizes[chunk.part]
-            self._received_bytes[is_request] += chunk.size
-            queue.put(chunk.at, 0, partial(self._process, chunk, *part))
+        def read(part: slice, at: float, is_last: bool = True) -> None:
+            deliver = partial(self._deliver, sender, messages[part], sizes[part], is_last)
+            self._inbox.put(at, 0, deliver)
+
+        def process(chunk: Chunk) -> None:
+            read(chunk.part, self.limits.process(chunk))
 
         now = self._clock.now()
-        self.limits.receive(now, sender, messages, sizes, arrive, is_urgent=is_urgent)
-
-    def _arriving_bytes(self, from_clients: bool) -> float:
-        """Return how many bytes have not reached the node, of requests or of other messages."""
-        waiting = self.limits.requests.waiting if from_clients else 0
-        return self._received_bytes[from_clients] + waiting
+        if is_request:
+            self.limits.from_clients.add(now, messages, sizes, read)
+        else:
+            queue = self._urgent_arriving if is_urgent else self._arriving
+            for chunk in self.limits.receive(now, sizes, is_urgent=is_urgent):
+                queue.put(chunk.at, 0, partial(process, chunk))
+        self._arriving_bytes[is_request] += sum(sizes)  # Unless they were malformed.
 
     def disconnected(self, peer: NodeId) -> None:
         """Notify the node of a lost connection behind all messages that came before."""
@@ -115,28 +133,27 @@ class LimitedNodeRunner(NodeRunner):
         arrive = partial(self._inbox.put, at, 0, notify)
         self._clock.call_at(at, self._arriving.put, at, 0, arrive)
 
-    def _process(
-        self, chunk: Chunk, sender: NodeId, messages: list[Message], sizes: list[int]
-    ) -> None:
-        """Pass on messages that have arrived when the CPU could have processed them."""
-        deliver = partial(self._deliver, chunk.size, sender, messages, sizes)
-        self.limits.process(sender, chunk, lambda ready_at: self._inbox.put(ready_at, 0, deliver))
-
     def _deliver(
-        self, size: int, sender: NodeId, messages: list[Message], sizes: list[int]
+        self, sender: NodeId, messages: list[Message], sizes: list[int], is_last: bool
     ) -> None:
-        self._received_bytes[sender.role == "client_actor"] -= size
+        self._arriving_bytes[sender.role == "client_actor"] -= sum(sizes)
         try:
-            super().received(sender, messages, sizes)
+            self._pass_to_node(sender, messages, sizes)
         except RemoteProtocolError as error:  # It is too late to disconnect the sender.
             self._refused += len(messages)
             _log.warning("%s refuses messages of %s: %s", self.me, sender, error)
+        if is_last:
+            self._drain()
+
+    def _sync(self, size: int) -> asyncio.Future[None]:
+        synced: asyncio.Future[None] = self._loop.create_future()
+        ends_at = self._clock.now() + self.limits.sync_s(size)
+        self._synced.put(ends_at, 0, partial(synced.set_result, None))
+        return synced
 
     def queued_bytes(self) -> float:
         """Return how many bytes wait for the modelled or for the real network."""
-        leaving = self._to_hosts.bytes + self._to_clients.bytes + self.limits.replies.waiting
-        arriving = self._arriving_bytes(False) + self._arriving_bytes(True)
-        return super().queued_bytes() + leaving + arriving
+        return super().queued_bytes() + sum(self._leaving_bytes) + sum(self._arriving_bytes)
 
     def counts(self) -> dict[str, float]:
         """Return the counts of the node, of its transport and of the model.
@@ -144,10 +161,10 @@ class LimitedNodeRunner(NodeRunner):
         `late_s` / `handed_over` is the mean delay beyond that of the model.
         """
         leaving = self._to_hosts, self._to_clients, self._urgent_leaving
-        queues = *leaving, self._local, self._inbox
+        queues = *leaving, self._local, self._inbox, self._synced
         return {
             **super().counts(),
-            "modelled_cpu_s": self.limits.cpu_s,
+            **self.limits.counts(),
             "modelled_messages_dropped": self._dropped,
             "modelled_messages_refused": self._refused,
             "handed_over": sum(queue.delivered for queue in queues),

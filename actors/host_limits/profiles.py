@@ -20,3 +20,11 @@ PROFILES: Mapping[str, Mapping[str, float]] = {
         "cpu_ns_per_byte": 1.0,
     },
 }
+
+DISKS: Mapping[str, Mapping[str, float]] = {
+    NONE: {},
+    # Round numbers for two classes of disks, not measurements.
+    "ssd": {"disk_sync_ms": 0.5, "disk_mb_s": 500.0},
+    "cloud-volume": {"disk_sync_ms": 2.0, "disk_mb_s": 125.0},
+}
+"""The limits of a disk by name, for the setting `disk`."""

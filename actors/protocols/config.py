@@ -4,6 +4,7 @@ Field names are the keys of suite files and the columns of result tables. Descri
 users. `experiments.suite` adds the settings of a run.
 """
 
+from math import inf
 from typing import Annotated, Literal
 
 import msgspec
@@ -26,6 +27,12 @@ DILATION_MAX = 1000
 REQUEST_BYTES_MAX = 1 << 20
 SCANNED_KEYS_MAX = 100
 """Keys that a request of the kv service scans at most, as in YCSB."""
+
+WRITES_PER_SYNC = 16
+"""A modelled disk writes for at most so many times `disk_sync_ms` before it syncs.
+
+Without a limit, all requests would end up in one group, and the disks would take turns.
+"""
 
 
 class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -58,6 +65,16 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
         float, Meta(ge=0, le=1e6, description="CPU time for a byte sent or received")
     ] = 0.0
     modelled_cores: Annotated[int, Meta(ge=1, le=1024, description="cores of a modelled host")] = 1
+    disk: Annotated[
+        str, Meta(description="named set of limits of the disk; the settings below override it")
+    ] = "none"
+    disk_sync_ms: Annotated[
+        Milliseconds,
+        Meta(ge=0, le=10_000, description="time of a sync, apart from its bytes"),
+    ] = 0.0
+    disk_mb_s: Annotated[
+        float, Meta(ge=0, le=1e6, description="what a disk can write, in MB/s; 0 = no limit")
+    ] = 0.0
     dilation: Annotated[
         float,
         Meta(
@@ -80,8 +97,23 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
                 self.ingress_mbit_s,
                 self.network_delay_ms,
                 self.models_cpu,
+                self.models_disk,
             )
         )
+
+    @property
+    def models_disk(self) -> bool:
+        """Whether the time of a sync is modelled."""
+        return bool(self.disk_sync_ms or self.disk_mb_s)
+
+    @property
+    def sync_bytes_max(self) -> float:
+        """How many bytes a sync of a modelled disk covers at most, beyond its first record."""
+        return WRITES_PER_SYNC * self.disk_sync_ms * 1e3 * self.disk_mb_s if self.disk_mb_s else inf
+
+    def write_s(self, size: float) -> float:
+        """Return how long a modelled disk writes `size` bytes, without the time of a sync."""
+        return size / (1e6 * self.disk_mb_s) if self.disk_mb_s else 0.0
 
     @property
     def models_cpu(self) -> bool:
@@ -182,6 +214,15 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             ge=0, le=1 << 20, description="requests that may share a frame; 0 = all that are ready"
         ),
     ] = 0
+    client_groups: Annotated[
+        int,
+        Meta(
+            ge=1,
+            le=CLIENTS_MAX,
+            description="independent groups in which clients pass hosts with limits; more groups "
+            "are more exact, and slower to simulate",
+        ),
+    ] = 32
     execution_backlog_max: Annotated[
         int,
         Meta(
@@ -253,6 +294,18 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     def majority(self) -> int:
         """The size of a quorum."""
         return self.replicas // 2 + 1
+
+    @property
+    def requests_per_piece(self) -> int:
+        """How many requests pass a modelled host together (`actors.host_limits.client_pieces`)."""
+        return max(1, self.clients // self.client_groups) if self.is_limited else self.clients
+
+    @property
+    def requests_per_frame(self) -> int:
+        """How many requests, or replies, share a frame at most; 0 = all that are ready."""
+        if not self.is_limited:
+            return self.requests_per_frame_max
+        return min(self.requests_per_frame_max or self.clients, self.requests_per_piece)
 
     @property
     def response_bytes_max(self) -> int:

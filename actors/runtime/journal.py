@@ -32,8 +32,8 @@ class RecordFile:
         self.records, end = _decode(self._path.read_bytes())
         self._file.truncate(end)
 
-    def write(self, records: Sequence[bytes], *, replace: bool = False) -> None:
-        """Add records, or `replace` all by them. They are durable on return.
+    def write(self, records: Sequence[bytes], *, replace: bool = False, sync: bool = True) -> None:
+        """Add records, or `replace` all by them. With `sync` they are durable on return.
 
         Raise OSError if that fails. Do not write again after that, because the operating system
         may have dropped some records.
@@ -47,7 +47,8 @@ class RecordFile:
         self._file.write(_LENGTH.pack(len(body)))
         self._file.write(body)
         self._file.flush()
-        os.fdatasync(self._file.fileno())
+        if sync:
+            os.fdatasync(self._file.fileno())
         if replace:
             new_path.rename(self._path)
         self._counts["syncs"] += 1

@@ -17,7 +17,7 @@ from functools import partial
 from actors.protocols.messages import Message
 from actors.protocols.node import ConnectionObserver, Effect, Node, Send, SetTimer, Throttle
 from actors.protocols.types import NodeId, RemoteProtocolError, is_host_local
-from actors.runtime.group_commit import GroupCommit
+from actors.runtime.group_commit import DiskModel, GroupCommit
 from actors.runtime.journal import RecordFile
 from actors.runtime.machine import resident_bytes
 from actors.runtime.metrics import BIN_S, ActorMetrics
@@ -45,6 +45,8 @@ class NodeRunner:
         connect: Callable[[Receiver], Transport],
         journal: RecordFile | None = None,
         clock: Clock | None = None,
+        *,
+        disk: DiskModel | None = None,
     ) -> None:
         self.me = me
         self.transport = connect(self)
@@ -53,7 +55,7 @@ class NodeRunner:
         self._node = node
         self._journal = journal
         self._group_commit = (
-            GroupCommit(journal, self._release, self.fail) if journal is not None else None
+            None if journal is None else GroupCommit(journal, self._release, self.fail, disk)
         )
         self._loop = asyncio.get_running_loop()
         self._clock = clock or Clock()
@@ -114,6 +116,12 @@ class NodeRunner:
 
         Messages before its start are lost: it may not have stored yet that it has restarted.
         """
+        try:
+            self._pass_to_node(sender, messages, sizes)
+        finally:
+            self._drain()
+
+    def _pass_to_node(self, sender: NodeId, messages: list[Message], sizes: list[int]) -> None:
         if self.failed.done() or not self._has_started:
             return
         now = self._clock.now()
@@ -126,8 +134,6 @@ class NodeRunner:
             raise
         except Exception as error:  # A bug in a node must stop the run, not the loop.
             self.fail(error)
-        finally:
-            self._drain()
 
     def connected(self, peer: NodeId) -> None:
         """Log a connection."""
@@ -142,7 +148,7 @@ class NodeRunner:
     # --- Steps ---
 
     def _drain(self) -> None:
-        if self.failed.done():
+        if self.failed.done() or not self._has_started:
             return
         try:
             while effects := self._node.drain():

@@ -4,6 +4,7 @@ Messages that a node sends after storing a record wait here until the record is 
 sync runs at a time. It covers everything written before it began (group commit).
 """
 
+import math
 import random
 from collections import deque
 from collections.abc import Callable
@@ -52,11 +53,20 @@ class Disk:
         """Delay a message until the writes before it are synced."""
         self._waiting.append((self._needed, effect))
 
-    def begin_sync(self) -> None:
-        """Begin to sync all writes so far. No other sync may be running."""
+    def begin_sync(self, bytes_max: float = math.inf) -> int:
+        """Begin to sync the writes so far, until they exceed `bytes_max`; return their bytes.
+
+        No other sync may be running.
+        """
         assert not self.is_syncing
         self.is_syncing = True
-        self._covered = self._written
+        self._covered, size = self._written - len(self._unsynced), 0
+        for write in self._unsynced:
+            size += len(write.record) if isinstance(write, Store) else sum(map(len, write.records))
+            self._covered += 1
+            if size > bytes_max:
+                break
+        return size
 
     def end_sync(self) -> list[Send]:
         """Complete the sync and return the messages that may be sent now, in order."""

@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import NamedTuple, cast
 
-from actors.host_limits.actor_limits import CHUNK_BYTES, ActorLimits, Chunk
+from actors.host_limits.actor_limits import ActorLimits, Chunk
 from actors.host_limits.resource_budget import HostResources
 from actors.protocols.clients.regions import parse
 from actors.protocols.config import WorkloadConfig
@@ -28,7 +28,9 @@ from actors.transport.link_noise import RETRANSMIT_S, LinkNoise
 from actors.transport.transport import Traffic
 
 DISK_SYNC_MAX_S = 0.002
-"""The longest time that a disk takes to sync its writes; half of it on average."""
+"""The longest time that a disk takes to sync if it is not modelled; half of it on average."""
+
+_ALL = slice(None)
 
 
 class _Frame(NamedTuple):
@@ -40,7 +42,7 @@ class _Frame(NamedTuple):
     receiver_incarnation: int
     messages: Sequence[MessageRecord]
     size: int
-    """In bytes, with framing."""
+    """In bytes, without framing."""
     frames: int
     """Number of frames on a real network."""
     is_local: bool
@@ -73,17 +75,7 @@ class Port:
     @property
     def queued_bytes(self) -> float:
         """How many bytes wait for the network or the CPU."""
-        return sum(self.leaving(each) + self.arriving(each) for each in (False, True))
-
-    def leaving(self, to_clients: bool) -> float:
-        """Return how many bytes wait to leave, to clients or to hosts."""
-        waiting = self.limits.replies.waiting if self.limits and to_clients else 0
-        return self.bytes_leaving[to_clients] + waiting
-
-    def arriving(self, from_clients: bool) -> float:
-        """Return how many bytes wait to arrive, from clients or from hosts."""
-        waiting = self.limits.requests.waiting if self.limits and from_clients else 0
-        return self.bytes_arriving[from_clients] + waiting
+        return sum(self.bytes_leaving) + sum(self.bytes_arriving)
 
     def traffic(self, *, is_local: bool) -> Traffic:
         """Return the counts of messages that stay on their host, or that do not."""
@@ -96,7 +88,7 @@ class Port:
             **self.local.counts("local"),
             "frames_dropped": self.frames_dropped,
             "messages_cut": self.messages_cut,
-            "modelled_cpu_s": self.limits.cpu_s if self.limits else 0.0,
+            **(self.limits.counts() if self.limits else {"modelled_cpu_s": 0.0}),
         }
 
 
@@ -209,6 +201,12 @@ class HostSimulator(Simulator):
         super()._release(process, sends)
         self._send_frames(process)
 
+    def _begin_sync(self, process: Process) -> float:
+        limits = self._ports[process.address].limits
+        if limits is not None and limits.models_disk:
+            return limits.sync_s(process.disk.begin_sync(self._config.sync_bytes_max))
+        return super()._begin_sync(process)
+
     def _send(self, sender: Process, effect: Send) -> None:
         self._count_sent(effect)
         self._ports[sender.address].outbox.append(effect)
@@ -248,30 +246,31 @@ class HostSimulator(Simulator):
         is_local = is_host_local(me, to)
         to_clients = to.role == "client_actor"
         apart = to_clients or me.role == "client_actor"
-        delay_s = self._delay_to_s(to, is_local=is_local)
-        size = sum(sizes) + (len(sizes) if apart else 1) * FRAME_BYTES_MIN
+        delay_s = self._delay_to_s(to, is_local=is_local) if limits else 0.0
         addressed = port, receiver, receiver.incarnation
+        is_full = port.bytes_leaving[to_clients] > self._config.queue_bytes_max
+        if is_full and limits and not (is_local or is_urgent):
+            port.frames_dropped += len(sizes) if apart else 1
+            return
+        port.bytes_leaving[to_clients] += sum(sizes)
 
-        def leave(chunk: Chunk) -> None:
-            sent, left_at = messages[chunk.part], chunk.at - delay_s
+        def leave(part: slice, left_at: float, *_: object) -> None:
+            sent = messages[part]
             for message in sent:
-                message.left_s = left_at
-            port.bytes_leaving[to_clients] += chunk.size
-            frames = len(sent) if apart else 1
-            frame = _Frame(
-                *addressed, sent, chunk.size, frames, is_local, left_at, is_urgent, late_s
-            )
-            self._plan_leaving(chunk.at, frame)
+                message.left_s = left_at if limits else message.sent_s
+            frames, size = len(sent) if apart else 1, sum(sizes[part])
+            frame = _Frame(*addressed, sent, size, frames, is_local, left_at, is_urgent, late_s)
+            self._plan_leaving(left_at + delay_s, frame)
 
         if limits is None or is_local:
-            at = limits.send_locally(self.now) if limits else self.now
-            leave(Chunk(slice(None), size, at, 0.0))
-        elif not is_urgent and port.leaving(to_clients) > self._config.queue_bytes_max:
-            port.frames_dropped += len(sizes) if apart else 1
-        elif limits.is_unlimited and size < CHUNK_BYTES:  # The same, but faster.
-            leave(Chunk(slice(None), size, self.now + delay_s, 0.0))
+            leave(_ALL, limits.send_locally(self.now) if limits else self.now)
+        elif to_clients:
+            limits.to_clients.add(self.now, [each.message for each in messages], sizes, leave)
+        elif limits.is_unlimited:  # The same, but faster.
+            leave(_ALL, self.now)
         else:
-            limits.send(self.now, to, sizes, leave, apart=apart, is_urgent=is_urgent)
+            for chunk in limits.send(self.now, sizes, is_urgent=is_urgent):
+                leave(chunk.part, chunk.at)
 
     def _plan_leaving(self, at: float, frame: _Frame) -> None:
         if at != self._leaving_at:  # One event for all receivers of a message is much faster.
@@ -298,7 +297,7 @@ class HostSimulator(Simulator):
             return
         traffic = port.traffic(is_local=frame.is_local)
         traffic.frames_out += frame.frames
-        traffic.bytes_out += frame.size
+        traffic.bytes_out += frame.size + frame.frames * FRAME_BYTES_MIN
         if frame.is_local:
             self._arrive(frame)
             return
@@ -334,55 +333,52 @@ class HostSimulator(Simulator):
         from_clients = frame.port.process.address.role == "client_actor"
         traffic = port.traffic(is_local=frame.is_local)
         traffic.frames_in += frame.frames
-        traffic.bytes_in += frame.size
-        if port.limits is None or port.limits.is_unlimited or frame.is_local:
-            self._plan(self.now, receiver, self._read, frame, slice(None), 0)
-        elif not frame.is_urgent and port.arriving(from_clients) > self._config.queue_bytes_max:
+        traffic.bytes_in += frame.size + frame.frames * FRAME_BYTES_MIN
+        limits = port.limits
+        if limits is None or frame.is_local or (limits.is_unlimited and not from_clients):
+            port.bytes_arriving[from_clients] += frame.size
+            self._read_later(frame, _ALL, self.now)
+            return
+        if not frame.is_urgent and port.bytes_arriving[from_clients] > self._config.queue_bytes_max:
             port.frames_dropped += frame.frames
-        else:
-            sender = frame.port.process.address
+            return
+        port.bytes_arriving[from_clients] += frame.size
+        sizes = [each.size for each in frame.messages]
+        if from_clients:
             messages = [each.message for each in frame.messages]
-            sizes = [each.size for each in frame.messages] or [0]
-            arrive = partial(self._pass_interface, port, frame)
-            port.limits.receive(
-                self.now, sender, messages, sizes, arrive, is_urgent=frame.is_urgent
-            )
+            limits.from_clients.add(self.now, messages, sizes, partial(self._read_later, frame))
+            return
+        for chunk in limits.receive(self.now, sizes or [0], is_urgent=frame.is_urgent):
+            if chunk.at > self.now:
+                self._plan(chunk.at, self._itself, self._process, limits, frame, chunk)
+            else:
+                self._process(limits, frame, chunk)
 
-    def _pass_interface(self, port: Port, frame: _Frame, chunk: Chunk) -> None:
-        """Process a chunk when it has passed the network interface of its receiver."""
-        from_clients = frame.port.process.address.role == "client_actor"
-        port.bytes_arriving[from_clients] += chunk.size
-        if chunk.at > self.now:
-            self._plan(chunk.at, self._itself, self._process_chunk, port, frame, chunk)
-        else:
-            self._process_chunk(port, frame, chunk)
+    def _process(self, limits: ActorLimits, frame: _Frame, chunk: Chunk) -> None:
+        self._read_later(frame, chunk.part, limits.process(chunk))
 
-    def _process_chunk(self, port: Port, frame: _Frame, chunk: Chunk) -> None:
-        assert port.limits is not None
-        sender = frame.port.process.address
-        port.limits.process(sender, chunk, partial(self._read_later, frame, chunk))
+    def _read_later(self, frame: _Frame, part: slice, at: float, is_last: bool = True) -> None:
+        self._plan(max(self.now, at), frame.receiver, self._read, frame, part, is_last)
 
-    def _read_later(self, frame: _Frame, chunk: Chunk, ready_at: float) -> None:
-        ready_at = max(self.now, ready_at)
-        self._plan(ready_at, frame.receiver, self._read, frame, chunk.part, chunk.size)
-
-    def _read(self, frame: _Frame, part: slice, size: int) -> None:
-        """Pass messages to their receiver, then drain it."""
+    def _read(self, frame: _Frame, part: slice, is_last: bool) -> None:
+        """Pass messages to their receiver, and drain it after the last ones of a piece."""
         receiver, sender = frame.receiver, frame.port.process.address
         node = receiver.node
         if node is None or receiver.incarnation != frame.receiver_incarnation:
             return
         port = self._ports[receiver.address]
-        port.bytes_arriving[sender.role == "client_actor"] -= size
+        from_clients = sender.role == "client_actor"
         now, shown_s = receiver.clock_s(self.now), self._shown_s(receiver.address)
         for record in frame.messages[part]:
             record.arrived_s = shown_s
             message = record.message
+            port.bytes_arriving[from_clients] -= record.size
             port.metrics.received(type(message), record.size, frame.is_local)
-            if receiver.unread is not None and sender.role == "client_actor":
+            if receiver.unread is not None and from_clients:
                 receiver.unread.append((receiver.incarnation, sender, message))
             else:
                 node.on_message(sender, message, now)
         if not frame.messages:
             notice_disconnect(sender, node, now)
-        self._drain(receiver)
+        if is_last:
+            self._drain(receiver)

@@ -321,9 +321,13 @@ class Simulator:
             self._send(process, send)
 
     def _sync(self, process: Process) -> None:
-        process.disk.begin_sync()
-        ends_at = self.now + self.sync_max_s * self._random.random()
+        ends_at = self.now + self._begin_sync(process)
         self._plan(ends_at, process, self._synced, process, process.incarnation)
+
+    def _begin_sync(self, process: Process) -> float:
+        """Begin a sync, and return how long it takes."""
+        process.disk.begin_sync()
+        return self.sync_max_s * self._random.random()
 
     def _send(self, sender: Process, effect: Send) -> None:
         message, now = effect.message, self.now

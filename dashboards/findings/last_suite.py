@@ -12,6 +12,7 @@ from dashboards.plots.curves import varying_settings
 from dashboards.setting_labels import defaults
 from experiments.results import store
 from experiments.results.statistics import POINT
+from experiments.run_config import NAMES
 from experiments.suite import Suite
 
 
@@ -24,7 +25,7 @@ def is_of_last_suite(table: pd.DataFrame, folder: Path) -> "pd.Series[bool]":
     with suppress(ValueError):
         suite = msgspec.convert(store.read_suite(folder), Suite)
         varying = [key for key in varying_settings(table, POINT) if key != "suite"]
-        for names, rows in table.groupby(["case", "profile", "workload"]):
+        for names, rows in table.groupby([*NAMES]):
             values = _values(suite, *map(str, names))
             found[rows.index] = np.logical_and.reduce(
                 [rows[key].isin(values.get(key, ())) for key in varying]
@@ -32,11 +33,11 @@ def is_of_last_suite(table: pd.DataFrame, folder: Path) -> "pd.Series[bool]":
     return found
 
 
-def _values(suite: Suite, case: str, profile: str, workload: str) -> Mapping[str, Sequence[object]]:
+def _values(suite: Suite, case: str, *names: str) -> Mapping[str, Sequence[object]]:
     """Return the values of each setting in runs of a suite with these names. It may have none."""
     cases = suite.cases or {"": {}}
     if case not in cases:
         return {}
-    one = {**defaults(profile, workload), **suite.base, "case": case}
+    one = {**defaults(*names), **suite.base, "case": case}
     several = {key: values for key, values in suite.axes.items() if key not in cases[case]}
     return {key: [value] for key, value in (one | cases[case]).items()} | several

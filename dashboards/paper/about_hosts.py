@@ -27,6 +27,7 @@ _TRANSPORTS = {"sockets": "sockets", "tcp": "TCP", "ray": "Ray actor calls"}
 DESCRIBED = (
     *("backend", "transport", "dilation", "profile", "regions", "crash_model", "faults"),
     *("network_delay_ms", "jitter_ms", "loss_fraction", "modelled_cores"),
+    *("disk", "disk_sync_ms", "disk_mb_s"),
     *(*_LINKS, *CPU_COSTS, *_TIMEOUTS),
 )
 
@@ -154,7 +155,7 @@ def cpu(runs: pd.DataFrame) -> Iterator[str]:
 
 def storage(runs: pd.DataFrame) -> Iterator[str]:
     """Say what replicas wrote to stable storage, and what that cost."""
-    return for_each(runs, ["crash_model", "backend"], _storage)
+    return for_each(runs, ["crash_model", "backend", "disk_sync_ms", "disk_mb_s"], _storage)
 
 
 def _storage(runs: pd.DataFrame) -> str:
@@ -163,10 +164,13 @@ def _storage(runs: pd.DataFrame) -> str:
             return "replicas kept their state in memory only"
         case "epoch":
             return "replicas kept their state in memory, and stored only an epoch at each start"
-    is_simulated = runs["backend"].iloc[0] == "simulation"
+    sync_ms, mb_s = runs[["disk_sync_ms", "disk_mb_s"]].iloc[0]
     disk = "the disk of their machine"
-    if is_simulated:
-        disk = "a modelled disk that took 0 to 2 ms per sync, uniformly distributed"
+    if sync_ms or mb_s:
+        bandwidth = f"wrote {mb_s:,g} MB/s" if mb_s else "had no limit of bandwidth"
+        disk = f"a modelled disk that took {sync_ms:g} ms per sync and {bandwidth}"
+    elif runs["backend"].iloc[0] == "simulation":
+        disk = "a modelled disk that took 0 to 2 ms per sync, uniformly distributed, for any size"
     return f"replicas synced every promise and vote, with group commit, to {disk}"
 
 

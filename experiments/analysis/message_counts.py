@@ -185,6 +185,7 @@ _SETTINGS = {
     "window": 4,
     "dissemination_window": 4,
     "requests_per_frame_max": 128,
+    "client_groups": 1,
     "warmup_s": 0.1,
     "cooldown_s": 0.1,
 }

@@ -233,6 +233,7 @@ def _config(protocol: str, script: Script) -> WorkloadConfig:
         "protocol": protocol,
         "replicas": script.hosts,
         "clients": script.clients,
+        "client_groups": 1,  # A picture has one arrow for all requests of a moment.
         "accept_to": script.accept_to,
         "request_bytes": script.request_bytes,
         "egress_mbit_s": script.network_mbit_s,

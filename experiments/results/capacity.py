@@ -12,9 +12,10 @@ import numpy as np
 from msgspec.structs import replace
 from numpy.typing import NDArray
 
+from actors.host_limits.client_pieces import modelled_bytes
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.messages import Message, Replies, Requests
-from actors.protocols.registry import LEADER, PROTOCOLS
+from actors.protocols.registry import LEADER, PROTOCOLS, Protocol
 from actors.protocols.request_batch import (
     HEADER,
     HEADER_BYTES,
@@ -40,6 +41,8 @@ REQUESTS_AT_ONCE = 100
 """How many are executed together. A reply to a scan is much larger than a value."""
 SIZE_BYTES = 4
 """What a batch needs for the size of each request, if sizes differ."""
+RECORD_BYTES = 20
+"""What the journal stores for a batch beside its requests: the vote, and later the decision."""
 
 
 class Capacity(NamedTuple):
@@ -50,7 +53,7 @@ class Capacity(NamedTuple):
     host: str
     """"the leader", "the follower", or "every host" if they are used about equally."""
     resource: str
-    """"egress", "ingress" or "CPU"."""
+    """"egress", "ingress", "CPU" or "disk"."""
 
 
 class UsagePerRequest(NamedTuple):
@@ -59,6 +62,7 @@ class UsagePerRequest(NamedTuple):
     bytes_out: float
     bytes_in: float
     cpu_s: float
+    disk_s: float = 0.0
 
 
 def capacity(config: WorkloadConfig) -> Capacity:
@@ -70,6 +74,7 @@ def capacity(config: WorkloadConfig) -> Capacity:
             ("egress", _bytes_per_s(config.egress_mbit_s), used.bytes_out),
             ("ingress", _bytes_per_s(config.ingress_mbit_s), used.bytes_in),
             ("CPU", config.modelled_cores, used.cpu_s),
+            ("disk", 1.0, used.disk_s),
         )
     ]
     if not limits:
@@ -101,15 +106,18 @@ class ResourceUsage:
     def __init__(self, config: WorkloadConfig) -> None:
         self._config = config
         self._hosts = range(config.replicas)
-        self._bytes_out, self._bytes_in, self._cpu_s = np.zeros((3, config.replicas))
+        self._used = np.zeros((len(UsagePerRequest._fields), config.replicas))
+        self._bytes_out, self._bytes_in, self._cpu_s, self._disk_s = self._used
         self._requests = 0
+        protocol = PROTOCOLS.find(config.protocol)
+        # At best, all open batches share a sync. A host without replication stores nothing.
+        self._batches_per_sync: float = _batches(config, protocol)[1] * protocol.is_replicated
         # Repeats differ in their seed, and have the same capacity.
         self._request_bytes, self._reply_bytes = _mean_bytes(replace(config, seed=0))
 
     def use(self, host: ReplicaId) -> UsagePerRequest:
         """Return the cost of each request at a host."""
-        used = self._bytes_out[host], self._bytes_in[host], self._cpu_s[host]
-        return UsagePerRequest(*(float(each) / self._requests for each in used))
+        return UsagePerRequest(*(float(each) / self._requests for each in self._used[:, host]))
 
     def batch(self, bytes_max: int) -> bytes:
         """Return a batch with as many requests as fit, at least one."""
@@ -119,20 +127,25 @@ class ResourceUsage:
     def serve(self, host: ReplicaId, batch: bytes, replier: ReplicaId | None = None) -> None:
         """Send the requests of a batch from clients to a host. It replies, or `replier` does."""
         rows, _ = RequestBatch.header(batch)
-        shared = self._config.requests_per_frame_max or rows
-        for frame_rows in (*[shared] * (rows // shared), rows % shared):
-            if frame_rows:
-                request = Requests(_columns(frame_rows, self._request_bytes))
-                reply = Replies(_columns(frame_rows, self._reply_bytes))
-                self._pass(self._bytes_in, host, _size(request))
-                self._pass(self._bytes_out, host if replier is None else replier, _size(reply))
+        shared = self._config.requests_per_frame_max
+        in_frame = min(rows, shared or rows)
+        for direction, at, frame in (
+            (self._bytes_in, host, Requests(_columns(in_frame, self._request_bytes))),
+            (self._bytes_out, replier, Replies(_columns(in_frame, self._reply_bytes))),
+        ):
+            _, size = modelled_bytes(frame, len(encode(frame)), shared)
+            self._pass(direction, host if at is None else at, size * rows / in_frame)
         self._cpu_s[host] += rows * self._config.cpu_us_per_client_request * 1e-6
         self._requests += rows
 
     def execute(self, batch: bytes) -> None:
-        """Execute a batch on every host."""
+        """Store and execute a batch on every host."""
         rows, _ = RequestBatch.header(batch)
         self._cpu_s += rows * self._config.cpu_us_per_executed_request * 1e-6
+        if self._config.crash_model == "full" and (sharing := self._batches_per_sync):
+            size = len(batch) + RECORD_BYTES
+            sharing = min(sharing, self._config.sync_bytes_max / size + 1)
+            self._disk_s += self._config.disk_sync_ms / 1e3 / sharing + self._config.write_s(size)
 
     def send(self, sender: ReplicaId, message: Message, receiver: ReplicaId | None = None) -> None:
         """Send a message from a host to another, or to all others."""
@@ -143,7 +156,7 @@ class ResourceUsage:
                 self._pass(self._bytes_in, host, size)
                 self._cpu_s[[sender, host]] += self._config.cpu_us_per_message * 1e-6
 
-    def _pass(self, direction: NDArray[np.float64], host: ReplicaId, size: int) -> None:
+    def _pass(self, direction: NDArray[np.float64], host: ReplicaId, size: float) -> None:
         direction[host] += size
         self._cpu_s[host] += size * self._config.cpu_ns_per_byte * 1e-9
 
@@ -187,12 +200,15 @@ def open_batches(config: RunConfig) -> tuple[int, int]:
     protocol = PROTOCOLS.shipped().get(config.protocol)
     if config.backend == "null_actor" or (protocol and not protocol.is_replicated):
         return -1, 1
-    if protocol and protocol.coordinator:  # Each host fills batches of its own.
-        bytes_max = config.dissemination_batch_bytes_max
-        batches = config.dissemination_window * config.replicas
-    else:
-        bytes_max, batches = config.batch_bytes_max, config.window
+    bytes_max, batches = _batches(config, protocol)
     if protocol and not protocol.batches_requests:
         return 1, batches
     requests = (bytes_max - HEADER_BYTES) // (REQUEST_HEADER_BYTES + config.request_bytes)
     return max(1, requests), batches
+
+
+def _batches(config: WorkloadConfig, protocol: Protocol | None) -> tuple[int, int]:
+    """Return the largest size of a batch of requests, and how many may be open at once."""
+    if protocol and protocol.coordinator:  # Each host fills batches of its own.
+        return config.dissemination_batch_bytes_max, config.dissemination_window * config.replicas
+    return config.batch_bytes_max, config.window

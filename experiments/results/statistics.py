@@ -440,19 +440,26 @@ def usage_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) ->
     At most one host leads: the one that led for the longest time. `cpu_cores` is nan if no CPU was
     counted, as in virtual time without modelled CPU.
     """
-    columns = ["leads", "cpu_s", "modelled_cpu_s", "network_bytes_out", "network_bytes_in"]
+    modelled = {
+        "cpu_s": "modelled_cpu_s",
+        "network_bytes_out": "modelled_bytes_out",
+        "network_bytes_in": "modelled_bytes_in",
+    }
+    columns = ["leads", *modelled, *modelled.values()]
     of_hosts = counters[counters["host"] >= 0]
     sums = _sums_in_window(of_hosts, warmup_s, duration_s, by="host", columns=columns)
     longest = sums["leads"].max()
-    # If CPU is modelled, real CPU time says nothing about the hosts.
-    cpu_s = sums["modelled_cpu_s" if sums["modelled_cpu_s"].any() else "cpu_s"]
+    # Where a resource is modelled, its real usage says nothing about the hosts.
+    cpu_s, bytes_out, bytes_in = (
+        sums[model if sums[model].any() else real] for real, model in modelled.items()
+    )
     return pd.DataFrame(
         {
             "host": sums.index.astype(int),
             "leads": sums["leads"].eq(longest) & ~sums["leads"].duplicated() & (longest > 0),
             "cpu_cores": (cpu_s if cpu_s.any() else math.nan) / duration_s,
-            "network_mbit_s_out": sums["network_bytes_out"] * 8e-6 / duration_s,
-            "network_mbit_s_in": sums["network_bytes_in"] * 8e-6 / duration_s,
+            "network_mbit_s_out": bytes_out * 8e-6 / duration_s,
+            "network_mbit_s_in": bytes_in * 8e-6 / duration_s,
         }
     ).reset_index(drop=True)
 

@@ -25,9 +25,7 @@ from msgspec import Meta
 from msgspec.inspect import StrType
 from msgspec.structs import replace
 
-from actors.host_limits.profiles import NONE, PROFILES
 from actors.protocols.clients.regions import normal_form
-from actors.services.workloads import WORKLOADS
 from actors.spelling import did_you_mean, find_name, parse_number, plain
 from experiments.errors import InputError
 from experiments.run_config import (
@@ -42,6 +40,7 @@ from experiments.run_config import (
     digest_own_files,
     format_value,
     identity,
+    implied,
     one_of,
     setting_unit,
 )
@@ -99,9 +98,7 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
             axes = {key: self.axes[key] for key in self.axes if key not in settings_of_case}
             for values in itertools.product(*axes.values()):
                 settings = self.base | dict(zip(axes, values, strict=True)) | settings_of_case
-                limits = PROFILES[str(settings.get("profile", NONE))]
-                load = WORKLOADS[str(settings.get("workload", NONE))]
-                config = msgspec.convert({**limits, **load, **settings, "case": case}, RunConfig)
+                config = msgspec.convert(implied(settings) | settings | {"case": case}, RunConfig)
                 may_end_early = self.precision >= 100 * WINDOW_ERROR_MAX and can_end_early(config)
                 if may_end_early and "run_length" not in settings:
                     config = replace(config, run_length="as_needed")

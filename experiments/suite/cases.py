@@ -8,16 +8,11 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
-from actors.host_limits.profiles import PROFILES
-from actors.services.workloads import WORKLOADS
 from experiments.errors import InputError
-from experiments.run_config import check_setting, format_value
+from experiments.run_config import IMPLIED, check_setting, format_value
 
 Cases = Mapping[str, Mapping[str, Any]]
 """The settings of each case, by its name."""
-
-_IMPLIED: Mapping[str, Cases] = {"profile": PROFILES, "workload": WORKLOADS}
-"""Settings that stand for others, and these by their values."""
 
 _LENGTH = "dilation"
 """A setting that changes how long runs take, not their results."""
@@ -40,7 +35,7 @@ def override(cases: Cases, values: Mapping[str, Any]) -> tuple[dict[str, str], C
             key
             for each in described[name]
             if each not in values
-            for key, value in _IMPLIED.get(each, {}).get(str(case[each]), {}).items()
+            for key, value in IMPLIED.get(each, {}).get(str(case[each]), {}).items()
             if key in values and not _is(key, value, values[key])
         ]
         for name, case in cases.items()

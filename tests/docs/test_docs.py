@@ -20,7 +20,7 @@ import typer
 
 import experiments.cli.app
 from actors.cluster.node_actors import ClientActor, CoordinatorActor, NodeActor, ReplicaActor
-from actors.host_limits.profiles import NONE, PROFILES
+from actors.host_limits.profiles import DISKS, NONE, PROFILES
 from actors.protocols.config import AcceptTo, CrashModel, WorkloadConfig
 from actors.protocols.execution.service import Service
 from actors.protocols.messages import SHARED_MESSAGES
@@ -305,6 +305,15 @@ def test_the_limits_of_each_profile_are_documented() -> None:
         assert documented == defaults | PROFILES[profile]
 
 
+def test_the_limits_of_each_disk_are_documented() -> None:
+    table = rows(section(REPRODUCTION_PAGE, "Disks"))
+    documented = {
+        name.strip("`"): {"disk_sync_ms": float(sync_ms), "disk_mb_s": float(mb_s)}
+        for name, sync_ms, mb_s, _ in table
+    }
+    assert documented | {NONE: {}} == DISKS
+
+
 SMALL_BATCHES = {"batch_bytes_max": 8192, "dissemination_batch_bytes_max": 8192}
 """The batch sizes of most `srds12` suites."""
 
@@ -453,7 +462,7 @@ def counter_columns(folder: Path) -> set[str]:
     found: set[str] = set()
     for name, protocol in PROTOCOLS.shipped().items():
         config = WorkloadConfig(
-            protocol=name, replicas=1, clients=1, crash_model="full", network_delay_ms=1
+            protocol=name, replicas=1, clients=1, crash_model="full", egress_mbit_s=1, disk_mb_s=1
         )
         actors = [ReplicaActor(0, config, b"", str(folder / name)), ClientActor(0, config, b"")]
         if protocol.coordinator:

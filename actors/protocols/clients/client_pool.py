@@ -95,7 +95,7 @@ class ClientPool:
         self._follows_leader = client_facing_role == "replica"
         self._hosts = config.replicas
         self._timeouts = RetryTimeouts(config)
-        self._rows_per_frame = config.requests_per_frame_max
+        self._rows_per_frame = config.requests_per_frame
         self._out = EffectBuffer()
         self._sequences: U32s = np.zeros(config.clients, U32)
         self._outstanding = np.zeros(config.clients, np.bool_)

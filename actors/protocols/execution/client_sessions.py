@@ -46,7 +46,8 @@ class ClientSessions:
         self._sequence_of = self._sequences.data
         self._client_actor_of = self.client_actors.data
         self._last_rows = LastOccurrence(config.clients)
-        self._rows_per_frame = config.requests_per_frame_max
+        self._rows_per_frame = config.requests_per_frame
+        self._rows_per_piece = config.requests_per_piece
         self._throttled = False
 
     def on_requests(self, sender: NodeId, message: Requests) -> None:
@@ -156,8 +157,12 @@ class ClientSessions:
         if (client_actors == first).all():
             yield first, replies
             return
-        for client_actor in np.unique(client_actors).tolist():
-            yield client_actor, replies.take(client_actors == client_actor)
+        # On modelled hosts, the order of pieces must not depend on client actors.
+        for start in range(0, len(replies), self._rows_per_piece):
+            piece = replies.slice(start, min(start + self._rows_per_piece, len(replies)))
+            of_piece = client_actors[start : start + self._rows_per_piece]
+            for client_actor in np.unique(of_piece).tolist():
+                yield client_actor, piece.where(of_piece == client_actor)
 
     def _send(self, client_actor: int, replies: RequestBatch) -> None:
         receiver = NodeId("client_actor", client_actor)

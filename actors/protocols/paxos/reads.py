@@ -114,7 +114,7 @@ class LocalReads:
         self._reads_from = config.reads_from
         self._clients = config.clients
         self._last_rows = LastOccurrence(config.clients)
-        self._rows_per_frame = config.requests_per_frame_max
+        self._rows_per_frame = config.requests_per_frame
         self._others = other_replicas(me, config.replicas)
         self._consensus = consensus
         self._log = log

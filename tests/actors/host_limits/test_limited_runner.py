@@ -10,7 +10,7 @@ from actors.host_limits.actor_limits import CHUNK_BYTES, CLIENT_CPU_S, ActorLimi
 from actors.host_limits.limited_runner import LimitedNodeRunner
 from actors.host_limits.resource_budget import PACKET_BYTES, HostResources
 from actors.protocols.config import Config
-from actors.protocols.messages import Accept, Alive, Message, Requests
+from actors.protocols.messages import Accept, Alive, Message, Replies, Requests
 from actors.protocols.node import Effect
 from actors.protocols.spaxos.messages import BatchPayload
 from actors.protocols.types import LocalProtocolError, NodeId, RemoteProtocolError
@@ -24,6 +24,8 @@ LOCAL, CLIENT_ACTOR = NodeId("coordinator", 0), NodeId("client_actor", 0)
 ACCEPT = Accept(0, 1)
 SIZE = len(encode(ACCEPT))
 FRAME_S = (SIZE + FRAME_BYTES_MIN) * 1e-6
+REPLY = encode(Replies(columns((0, 1, b"")).encode()))
+ALONE = {"requests_per_frame_max": 1}
 CPU_ONLY = {"egress_mbit_s": 0.0, "ingress_mbit_s": 0.0}
 
 
@@ -51,7 +53,7 @@ class Rig:
     """A node on a host with limits. It records the messages that it receives and sends."""
 
     def __init__(self, clock: VirtualClock | None = None, **settings: float) -> None:
-        config = Config(**{"egress_mbit_s": 8.0, "ingress_mbit_s": 8.0, **settings})
+        config = Config(**{"egress_mbit_s": 8.0, "ingress_mbit_s": 8.0, **ALONE, **settings})
         self.clock = clock or VirtualClock()
         self.network = Recorder(config)
         self.delivered: list[tuple[float, NodeId, list[Message]]] = []
@@ -79,7 +81,7 @@ class Rig:
     def drain(self) -> list[Effect]:
         """Record the messages of one read."""
         if self._read:
-            [sender] = {sender for sender, _ in self._read}
+            sender, _ = self._read[0]
             messages = [message for _, message in self._read]
             self.delivered.append((self.clock.now(), sender, messages))
             self._read = []
@@ -91,7 +93,7 @@ class Rig:
     # --- Actions of a test ---
 
     def send(self, to: NodeId, *encoded: bytes, apart: bool = False) -> None:
-        self.limited.send(to, encoded or [encode(ACCEPT)], apart)
+        self.limited.send(to, encoded or [REPLY if to == CLIENT_ACTOR else encode(ACCEPT)], apart)
 
     def receive(self, sender: NodeId, *messages: Message) -> None:
         read = list(messages or [ACCEPT])
@@ -117,6 +119,14 @@ def requests(count: int) -> Requests:
     return Requests(columns(*((client, 1, b"command") for client in range(count))).encode())
 
 
+def encoded_for(to: NodeId, size: int) -> bytes:
+    """Return a message of exactly this size, at least 100 bytes, that `to` may receive."""
+    fitting = (encode(Replies(columns((0, 1, bytes(size - less))).encode())) for less in range(30))
+    return (
+        next(each for each in fitting if len(each) == size) if to == CLIENT_ACTOR else bytes(size)
+    )
+
+
 # --- The network ----------------------------------------------------------------------------------
 
 
@@ -134,12 +144,17 @@ def test_a_frame_to_another_peer_waits_for_the_same_nic() -> None:
     assert [rig.sent_at(), rig.sent_at()] == pytest.approx([FRAME_S, 2 * FRAME_S])
 
 
-@pytest.mark.parametrize(("apart", "frames"), [(False, 1), (True, 3)])
-def test_framing_bytes_are_counted_for_every_frame(apart: bool, frames: int) -> None:
+def test_messages_to_a_host_share_the_bytes_of_their_frame() -> None:
     rig = Rig()
-    rig.send(PEER, *[bytes(100)] * 3, apart=apart)
-    assert rig.sent_at() == pytest.approx((300 + frames * FRAME_BYTES_MIN) * 1e-6)
-    assert rig.network.apart == [apart]
+    rig.send(PEER, *[bytes(100)] * 3)
+    assert rig.sent_at() == pytest.approx((300 + FRAME_BYTES_MIN) * 1e-6)
+
+
+def test_replies_pay_for_a_frame_each_and_leave_apart() -> None:
+    rig = Rig()
+    rig.send(CLIENT_ACTOR, *[REPLY] * 3, apart=True)
+    assert rig.sent_at() == pytest.approx(3 * (len(REPLY) + FRAME_BYTES_MIN) * 1e-6)
+    assert rig.network.apart == [True]
 
 
 def test_a_frame_from_a_host_needs_no_extra_time_at_an_idle_receiver() -> None:
@@ -154,7 +169,7 @@ def test_a_frame_from_a_host_needs_no_extra_time_at_an_idle_receiver() -> None:
 
 
 def test_requests_of_clients_take_time_at_the_receiving_nic() -> None:
-    rig = Rig()
+    rig = Rig(requests_per_frame_max=3)
     rig.receive(CLIENT_ACTOR, requests(3))
     size = len(encode(requests(3))) + FRAME_BYTES_MIN
     assert rig.delivered_at() == pytest.approx(size * 1e-6)
@@ -165,7 +180,9 @@ def test_replies_to_clients_include_the_delay_of_both_directions() -> None:
     rig.receive(CLIENT_ACTOR, requests(1))
     arrived_at = rig.delivered_at()
     rig.send(CLIENT_ACTOR)
-    assert rig.sent_at() - arrived_at == pytest.approx(FRAME_S + 2 * 0.003)
+    assert rig.sent_at() - arrived_at == pytest.approx(
+        (len(REPLY) + FRAME_BYTES_MIN) * 1e-6 + 0.006
+    )
 
 
 def test_a_delayed_reply_does_not_delay_messages_to_hosts() -> None:
@@ -201,6 +218,7 @@ def test_client_requests_use_cpu_and_replies_do_not() -> None:
     rig.receive(CLIENT_ACTOR, requests(3), requests(1))
     assert rig.delivered_at() == pytest.approx(40e-6)
     rig.send(CLIENT_ACTOR)
+    rig.sent_at()
     assert rig.cpu_us() == pytest.approx(40)
 
 
@@ -210,7 +228,8 @@ def test_every_byte_uses_cpu_including_framing() -> None:
     rig.receive(PEER)
     rig.send(CLIENT_ACTOR)
     rig.receive(CLIENT_ACTOR, requests(1))
-    sizes = (*[SIZE] * 3, len(encode(requests(1))))
+    rig.clock.run(1.0)
+    sizes = (SIZE, SIZE, len(REPLY), len(encode(requests(1))))
     assert rig.cpu_us() == pytest.approx(0.1 * sum(size + FRAME_BYTES_MIN for size in sizes))
 
 
@@ -270,20 +289,20 @@ def test_messages_read_together_are_delivered_in_chunks_without_delay() -> None:
 def test_messages_are_dropped_and_counted_if_the_send_queue_is_full(to: NodeId) -> None:
     """One call may exceed the limit, so that any frame fits."""
     rig = Rig(queue_bytes_max=1 << 16)
-    large = bytes(1 << 16)
+    large = encoded_for(to, 70_000)
     rig.send(to, large)
     rig.send(to, large, large)
     assert rig.limited.counts()["modelled_messages_dropped"] == 2
-    assert rig.limited.queued_bytes() == 7 + len(large) + FRAME_BYTES_MIN
+    assert rig.limited.queued_bytes() == 7 + len(large)
     rig.clock.run(1.0)
     rig.send(to, large)
-    assert rig.limited.queued_bytes() == 7 + len(large) + FRAME_BYTES_MIN
+    assert rig.limited.queued_bytes() == 7 + len(large)
 
 
 @pytest.mark.parametrize("to", [PEER, LOCAL, CLIENT_ACTOR], ids=str)
 def test_a_message_larger_than_a_frame_is_refused_at_once(to: NodeId) -> None:
     rig = Rig(frame_bytes_max=2000)
-    rig.send(to, bytes(1999))
+    rig.send(to, encoded_for(to, 1999))
     with pytest.raises(LocalProtocolError, match="message of 2000 bytes, 1999 allowed"):
         rig.send(to, b"small", bytes(2000))
 
@@ -299,6 +318,28 @@ def test_messages_are_dropped_and_counted_if_the_receive_queue_is_full(
     assert len(rig.delivered) == 1
     assert rig.limited.counts()["modelled_messages_dropped"] == 2
     assert rig.limited.queued_bytes() == 7
+
+
+# --- Independent clients --------------------------------------------------------------------------
+
+
+def test_requests_that_arrive_together_are_read_piece_by_piece() -> None:
+    rig = Rig(clients=64, client_groups=32)
+    rig.receive(CLIENT_ACTOR, *[requests(1)] * 6)
+    piece_s = 2 * (len(encode(requests(1))) + FRAME_BYTES_MIN) * 1e-6
+    assert [rig.delivered_at() for _ in range(3)] == pytest.approx([piece_s * n for n in (1, 2, 3)])
+    assert [len(messages) for _, _, messages in rig.delivered] == [2, 2, 2]
+
+
+@pytest.mark.parametrize("frames", [[12], [6, 6], [1] * 12, [2, 7, 3]], ids=str)
+def test_a_piece_costs_the_same_however_many_client_actors_send_it(frames: list[int]) -> None:
+    rig = Rig(clients=12, client_groups=1, requests_per_frame_max=12)
+    for number, count in enumerate(frames):
+        rig.receive(NodeId("client_actor", number), requests(count))
+    rig.clock.run(1.0)
+    [(read_at, _, messages)] = rig.delivered
+    assert len(messages) == len(frames)
+    assert read_at == pytest.approx((len(encode(requests(12))) + FRAME_BYTES_MIN) * 1e-6)
 
 
 # --- Hosts go first -------------------------------------------------------------------------------
@@ -319,7 +360,7 @@ def test_messages_of_hosts_do_not_wait_for_the_requests_of_all_clients() -> None
 
 def test_messages_to_hosts_do_not_wait_for_the_replies_to_all_clients() -> None:
     rig = Rig()
-    rig.send(CLIENT_ACTOR, bytes(MANY))
+    rig.send(CLIENT_ACTOR, encoded_for(CLIENT_ACTOR, MANY))
     rig.clock.run(0.5)
     rig.send(PEER)
     assert rig.sent_at() - 0.5 < 3 * CHUNK_BYTES * 1e-6
@@ -372,7 +413,7 @@ def test_a_client_queue_that_is_served_late_loses_no_time() -> None:
         def call_at(self, at, act, *arguments):
             return super().call_at(at + 0.001, act, *arguments)
 
-    rig = Rig(LateClock())
+    rig = Rig(LateClock(), clients=1)
     for _ in range(10):
         rig.receive(CLIENT_ACTOR, Requests(columns((0, 1, bytes(CHUNK_BYTES))).encode()))
     rig.clock.run(10 * CHUNK_BYTES * 1e-6 + 0.002)

@@ -50,6 +50,7 @@ def test_sizes_of_requests_and_replies_are_measured(tmp_path: Path) -> None:
     suite = tmp_path / "suite.toml"
     suite.write_text('[base]\nbackend = "simulation"\nnetwork_delay_ms = 1\nworkload = "ycsb-a"\n')
     settings = {"clients": 50, "kv_keys": 500, "warmup_s": 0.1, "duration_s": 0.1, "cooldown_s": 0}
+    settings["client_groups"] = 1  # All share the header of a message.
     text = paxoscope.run(suite, out=tmp_path / "results", parallel=1, **settings).methods()
     found = re.search(r"requests averaged (\d+) bytes and replies (\d+) bytes", text)
     assert found

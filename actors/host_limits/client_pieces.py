@@ -1,0 +1,97 @@
+"""Requests and replies pass a modelled host in pieces, as if each client had its own connection.
+
+The clients of a client actor share frames. If a frame passed the host as a whole, its clients would
+wait for each other and march in step. If each frame passed by itself, a result would depend on the
+number of client actors. So the model ignores how requests are distributed over frames:
+
+- A frame has at most `Config.requests_per_piece` requests. Smaller frames that are ready at the
+  same time form one piece, whichever client actors they belong to.
+- A piece passes the network interface and the CPU as a whole, and the node reads it as a whole.
+- A request pays its share of the framing of a full frame (`modelled_bytes`).
+"""
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import NamedTuple
+
+from actors.host_limits.client_queue import Timer
+from actors.protocols.config import Config
+from actors.protocols.messages import Message, Reads, Replies, Requests
+from actors.protocols.request_batch import HEADER_BYTES, RequestBatch
+from actors.transport.framing import FRAME_BYTES_MIN
+
+Passed = Callable[[slice, float, bool], None]
+"""Gets a part of some messages, the time at which it has passed, and whether it ends its piece."""
+
+
+class Part(NamedTuple):
+    """Consecutive messages between a host and one client actor."""
+
+    messages: slice
+    requests: int
+    """How many requests, or replies, they have."""
+    size: float
+    """Their `modelled_bytes`."""
+    passed: Passed
+
+
+def modelled_bytes(message: Message, size: int, frame_requests_max: int) -> tuple[int, float]:
+    """Return the number of requests in a message of `size` bytes, and the bytes that it costs.
+
+    `frame_requests_max` is the setting `requests_per_frame_max`.
+    """
+    if type(message) is Replies:
+        batch = message.replies
+    elif isinstance(message, Requests | Reads):
+        batch = message.requests
+    else:
+        return 0, size + FRAME_BYTES_MIN
+    requests, rows_bytes = RequestBatch.header(batch)[0], len(batch) - HEADER_BYTES
+    frames = requests / frame_requests_max if frame_requests_max else 0.0
+    return requests, rows_bytes + frames * (size + FRAME_BYTES_MIN - rows_bytes)
+
+
+class Pieces:
+    """Collects the messages of one moment, and calls `carry` with that time and each piece."""
+
+    def __init__(
+        self, config: Config, timer: Timer, carry: Callable[[float, list[Part]], None]
+    ) -> None:
+        self._requests_max = config.requests_per_piece
+        self._frame_requests_max = config.requests_per_frame_max
+        self._timer = timer
+        self._carry = carry
+        self._pieces: list[list[Part]] = []
+        self._requests = 0  # In the last piece.
+
+    def add(
+        self, now: float, messages: Sequence[Message], sizes: Sequence[int], passed: Passed
+    ) -> None:
+        """Add messages of these sizes. They are carried after all other events that are due."""
+        of_frame = self._frame_requests_max
+        costs = [modelled_bytes(*each, of_frame) for each in zip(messages, sizes, strict=True)]
+        if not self._pieces:
+            self._pieces, self._requests = [[]], 0
+            self._timer.call_at(now, partial(self._carry_all, now))
+        first, of_part, part_bytes = 0, 0, 0.0
+        for number, (requests, size) in enumerate(costs):
+            if self._requests and self._requests + requests > self._requests_max:
+                if number:
+                    self._pieces[-1].append(Part(slice(first, number), of_part, part_bytes, passed))
+                self._pieces.append([])
+                first, of_part, part_bytes, self._requests = number, 0, 0.0, 0
+            self._requests += requests
+            of_part += requests
+            part_bytes += size
+        self._pieces[-1].append(Part(slice(first, None), of_part, part_bytes, passed))
+
+    def _carry_all(self, since: float) -> None:
+        pieces, self._pieces = self._pieces, []
+        for piece in pieces:
+            self._carry(since, piece)
+
+
+def finish(piece: Sequence[Part], at: float) -> None:
+    """Notify all parts of a piece that it has passed at this time."""
+    for part in piece:
+        part.passed(part.messages, at, part is piece[-1])
