@@ -95,6 +95,7 @@ def run(
 
     `suite` is the name of a shipped suite, or the path of a TOML file. `settings` are any settings
     of it, such as `backend="simulation"`. A list measures each of its values: `clients=[3, 500]`.
+    `peak=True` finds the peak of each protocol, and chooses all settings that are not given.
 
     `out` is the folder of the results, by default `results/<suite>`. `address` is that of a Ray
     cluster, by default this machine. At most `parallel` simulated runs run at the same time.

@@ -1,6 +1,6 @@
-"""Explains which resource of which host limited the throughput of a run.
+"""Explains what limited the throughput of a run.
 
-`experiments.results.capacity` computes the limit.
+`experiments.results.limits` finds the limit.
 """
 
 import math
@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 import pandas as pd
 
 from dashboards import theme
-from experiments.analysis.result_checks import BOUND_SHARE, sustained_load
+from experiments.results import limits
 from experiments.results.statistics import in_window, measured_window, usage_by_host
 
 
@@ -24,8 +24,8 @@ class Resource(NamedTuple):
 
 RESOURCES: Mapping[str, Resource] = {
     "cpu_cores": Resource("CPU", "modelled_cores"),
-    "network_mbit_s_out": Resource("network out", "egress_mbit_s"),
-    "network_mbit_s_in": Resource("network in", "ingress_mbit_s"),
+    "network_mbit_s_out": Resource("uplink", "egress_mbit_s"),
+    "network_mbit_s_in": Resource("downlink", "ingress_mbit_s"),
 }
 """Resources by their column in `experiments.results.statistics.usage_by_host`."""
 
@@ -62,29 +62,28 @@ def explain(run: Mapping[Any, Any], counters: pd.DataFrame) -> BottleneckSummary
     """
     used = usage_by_host(counters, *measured_window(run))
     has = {measure: most for measure, most in capacities(run).items() if math.isfinite(most)}
-    if not has:
-        return BottleneckSummary("No limits are modelled", [*_on_this_machine(run, counters, used)])
-    # The measured throughput can slightly exceed the computed capacity. An unknown one gives nan.
-    reached = min(run["throughput_rps"] / run["capacity_rps"], 1.0)
-    sentences = [_computed(run, reached), *_shares(used, has)]
-    if reached >= BOUND_SHARE:
-        return BottleneckSummary(f"At its limit: {run['bottleneck']}", sentences)
-    measure = max(has, key=lambda key: used[key].max() / has[key])
-    if used[measure].max() >= BOUND_SHARE * has[measure]:
-        busiest = used.sort_values(measure).to_dict("records")[-1]
-        host = f"host {busiest['host']}{' (leader)' if busiest['leads'] else ''}"
-        return BottleneckSummary(f"At its limit: {RESOURCES[measure].name} of {host}", sentences)
-    is_known = math.isfinite(reached)
-    far = f"{_share(reached)} of what these hosts can do" if is_known else "no host is full"
-    return BottleneckSummary(f"Not at its limit: {far}", [*sentences, _other_cause(run)])
+    if has:
+        # The measured throughput can slightly exceed the computed capacity. An unknown one is nan.
+        reached = min(run["throughput_rps"] / run["capacity_rps"], 1.0)
+        sentences = [_computed(run, reached), *_shares(used, has)]
+    else:
+        sentences = [*_on_this_machine(run, counters, used)]
+    if not run["limited_by"]:
+        reason = "faults were injected" if run["faults"] else "no request was answered"
+        return BottleneckSummary(f"No steady limit: {reason}", sentences)
+    limit = limits.limit_in_words(run)
+    if limits.is_peak(run):
+        return BottleneckSummary(f"At its peak: limited by {limit}", sentences)
+    advice = ["To find the peak, run the suite with --peak."] if has and not run["tuned"] else []
+    return BottleneckSummary(f"Below its peak: limited by {limit}", [*sentences, *advice])
 
 
 def _computed(run: Mapping[Any, Any], reached: float) -> str:
     if not math.isfinite(run["capacity_rps"]):
         return "The capacity of these hosts is not known for this protocol."
     return (
-        f"These hosts can answer at most {theme.format_si(run['capacity_rps'], 'requests/s')}. "
-        f"Their bottleneck is the {run['bottleneck']}. This run reached {_share(reached)} of that."
+        f"The computed capacity is {theme.format_si(run['capacity_rps'], 'requests/s')}. "
+        f"This run reached {_share(reached)} of that."
     )
 
 
@@ -103,18 +102,6 @@ def _shares(used: pd.DataFrame, has: Mapping[str, float]) -> Iterator[str]:
     ]
     if len(leader) and len(others):
         yield f"Usage of the leader's host (average of the other hosts): {', '.join(said)}."
-
-
-def _other_cause(run: Mapping[Any, Any]) -> str:
-    if not run["arrival_rate_rps"]:
-        return (
-            "The clients limit it: each waits for a reply before its next request. More clients, "
-            "larger batches or a larger window may increase the throughput."
-        )
-    offered = theme.format_si(run["arrival_rate_rps"], "requests/s")
-    if sustained_load(pd.DataFrame([run])).all():
-        return f"The load limits it: the hosts answered the offered {offered}."
-    return f"The clients offered {offered}. Batches, the window or latency limit the throughput."
 
 
 def _on_this_machine(

@@ -9,9 +9,10 @@ import msgspec
 
 from dashboards import theme
 from dashboards.markup import figure_text, shorten
+from experiments.results.peaks import CHOSEN
 from experiments.results.store import CONFIGURATION_COLUMNS
 from experiments.run_config import IMPLIED, NAMES, RunConfig
-from experiments.suite import Suite
+from experiments.suite import AUTO, Suite
 
 _NAMES = {
     "replicas": "n",
@@ -48,9 +49,11 @@ def label(key: str, value: object) -> str:
         return figure_text(str(value)) or "default options"
     if key == "own_files":
         return figure_text(str(value))
+    if key == "tuned":
+        return "tuned for the peak" if value else "as set"
     if key == "arrival_rate_rps":
         return f"{format_html(key, value)} offered" if value else format_html(key, value)
-    return f"{_NAMES.get(key, key)} = {format_html(key, value)}"
+    return f"{_NAMES.get(key, key)} = {AUTO if value == CHOSEN else format_html(key, value)}"
 
 
 def format_html(key: str, value: object) -> str:
@@ -77,9 +80,8 @@ def format_value(value: object) -> str:
 def non_default_settings(row: Mapping[Hashable, Any]) -> dict[str, str]:
     """Return the settings of a point that differ from their defaults, by name."""
     default = defaults(*(str(row[key]) for key in IMPLIED))
-    return {
-        key: format_value(row[key]) for key in CONFIGURATION_COLUMNS if row[key] != default[key]
-    }
+    keys = (key for key in CONFIGURATION_COLUMNS if key not in ("tuned", "peak_role"))
+    return {key: format_value(row[key]) for key in keys if row[key] != default[key]}
 
 
 def hover_lines(row: Mapping[Hashable, Any]) -> dict[str, str]:

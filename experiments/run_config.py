@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
-from typing import Annotated, Literal
+from typing import Annotated, Any, Literal
 
 import msgspec
 from msgspec import Meta
@@ -97,6 +97,13 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
             "Paxoscope"
         ),
     ] = ""
+    tuned: Annotated[
+        str, Meta(description="settings that the search for the peak chose; set by Paxoscope")
+    ] = ""
+    peak_role: Annotated[
+        Literal["", "trial", "below", "at"],
+        Meta(description="part of the run in the search for the peak; set by Paxoscope"),
+    ] = ""
 
     @property
     def load_s(self) -> float:
@@ -119,16 +126,24 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
         )
 
 
+SET_BY_PAXOSCOPE = ("own_files", "tuned", "peak_role")
+"""Settings that identify a run, but that no user chooses."""
+
 ADDED_SETTINGS = (
     "protocol_options", "regions", "workload", "kv_reads", "kv_writes", "kv_zipf_skew",
     "kv_conflict_fraction", "kv_value_sizes", "kv_trace", "jitter_ms", "loss_fraction",
     "reads_from", "kv_popular_keys", "own_files", "run_length", "client_groups", "disk",
-    "disk_sync_ms", "disk_mb_s",
+    "disk_sync_ms", "disk_mb_s", "tuned", "peak_role",
 )  # fmt: skip
 """Settings that older results of the same format do not have. All their runs had the default."""
 
 NEW_SETTINGS = ADDED_SETTINGS[ADDED_SETTINGS.index("reads_from") + 1 :]
 """Those that the first release did not have, so that links to points do not contain them."""
+
+
+def config_of(row: Mapping[Any, Any]) -> RunConfig:
+    """Return the settings of a run, given its row."""
+    return RunConfig(**{key: row[key] for key in RunConfig.__struct_fields__})
 
 
 def implied(settings: Mapping[str, object]) -> dict[str, Value]:
@@ -176,7 +191,7 @@ assert isinstance(_CONFIG, StructType)
 KINDS = {
     field.name: field.type.type if isinstance(field.type, Metadata) else field.type
     for field in _CONFIG.fields
-    if field.name != "own_files"
+    if field.name not in SET_BY_PAXOSCOPE
 }
 """The types of all settings that users choose."""
 
@@ -331,10 +346,11 @@ def conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
 def window_max(config: RunConfig) -> int:
     """Return the largest window whose batches a new leader can learn in one frame."""
     space = config.frame_bytes_max - ENVELOPE_BYTES
-    return min(WINDOW_MAX, space // _value_bytes_max(config))
+    return min(WINDOW_MAX, space // value_bytes_max(config))
 
 
-def _value_bytes_max(config: RunConfig) -> int:
+def value_bytes_max(config: RunConfig) -> int:
+    """Return the size of the largest value that a leader may propose."""
     # One request larger than a batch makes a batch of its own; kv may send its payload twice.
     return max(config.batch_bytes_max, 2 * config.value_bytes_max + ENVELOPE_BYTES)
 
@@ -346,8 +362,7 @@ def _size_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
     for key in ("batch_bytes_max", "dissemination_batch_bytes_max"):
         if getattr(config, key) > space:
             yield key, f"must be at most {space} {in_a_frame}"
-    value_bytes_max = _value_bytes_max(config)
-    if space < value_bytes_max:
+    if space < value_bytes_max(config):
         largest = (space // config.window - ENVELOPE_BYTES) // 2
         most = config.request_bytes * largest // config.value_bytes_max
         yield "request_bytes", f"must be at most {most} {in_a_frame}"
@@ -365,6 +380,16 @@ def _size_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
             yield "request_bytes", f"must be at least {largest}, the largest size in kv_trace"
     if config.queue_bytes_max < config.frame_bytes_max:
         yield "queue_bytes_max", f"must be at least frame_bytes_max = {config.frame_bytes_max}"
+
+
+def peak_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
+    """Yield the settings with which a system has no peak."""
+    if config.faults:
+        yield "faults", "must be left out to find a peak"
+    has_disk = config.disk_mb_s and config.crash_model == "full"
+    has_limit = config.egress_mbit_s or config.ingress_mbit_s or config.models_cpu or has_disk
+    if config.backend == "simulation" and not has_limit:
+        yield "profile", "simulated hosts without limits have no peak; choose one, such as srds12"
 
 
 def can_end_early(config: RunConfig) -> bool:

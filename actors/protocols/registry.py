@@ -109,6 +109,8 @@ class Protocol(NamedTuple):
     """Settings that only this protocol has. See `parse_options`."""
     checked_options: Sequence[str] = ("",)
     """Values of `protocol_options` that `paxoscope check` uses in turn."""
+    tuned_options: Sequence[str] = ()
+    """Values of `protocol_options` among which `--peak` chooses, beside the default."""
 
     @property
     def client_facing_role(self) -> Role:

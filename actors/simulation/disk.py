@@ -22,6 +22,8 @@ class Disk:
     def __init__(self) -> None:
         self.records: list[bytes] = []
         """Records on stable storage. A restarted node reads them."""
+        self.keeps_records = True
+        """Whether it stores them. If no node restarts, they would only take memory."""
         self.is_full = False
         """Whether every further write fails."""
         self.observer: Callable[[bytes], None] | None = None
@@ -90,6 +92,8 @@ class Disk:
         self._needed = self._covered = self._written
 
     def _apply(self, effect: Store | ReplaceRecords) -> None:
+        if not self.keeps_records:
+            return
         if isinstance(effect, ReplaceRecords):
             self.records = list(effect.records)
         else:

@@ -48,6 +48,8 @@ def simulate_run(
         world = HostSimulator(config)
         try:
             system = System(config, world=world)
+            for address in world.nodes:
+                world.process(address).disk.keeps_records = faults is not None
             began_at = world.now
             loaded_s = _load_store(system) if load_store_first else 0.0
             postponed_s = max(0.0, loaded_s - window_start_s)

@@ -26,7 +26,6 @@ from dashboards.findings.comparison import (
     compare_best_settings,
     compare_curves,
     compared_point,
-    is_of_leader,
     part_at,
 )
 from dashboards.findings.facts import (
@@ -43,7 +42,9 @@ from dashboards.findings.facts import (
     least_load,
     more_hosts,
 )
-from dashboards.findings.last_suite import is_of_last_suite
+from dashboards.findings.headline import headline_of
+from dashboards.findings.last_suite import accepted_p99_ms, is_of_last_suite
+from dashboards.findings.peaks import how_to_reach_peaks, what_limited
 from dashboards.findings.relief import relief_in_words
 from dashboards.findings.usage import HostLoad, compared_runs, host_load
 from dashboards.findings.words import (
@@ -52,9 +53,7 @@ from dashboards.findings.words import (
     each_of,
     hosts_of,
     listed,
-    names_of,
     settings_of,
-    times_of,
 )
 from dashboards.plots.curves import rows_of, split_into_curves
 from dashboards.plots.latency import (
@@ -69,6 +68,8 @@ from dashboards.plots.time_series.faults import runs_with_faults
 from dashboards.plots.tuning import READERS, has_many_settings, has_readers
 from dashboards.world_map import place_name
 from experiments.results import statistics, store
+from experiments.results.limits import is_peak, limit_in_words
+from experiments.results.peaks import with_most_clients
 from experiments.results.statistics import POINT, is_valid, ratio
 from experiments.results.store import ResultsError
 
@@ -150,15 +151,20 @@ def _find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None) -> Find
         best_settings = compare_best_settings(points, p99_ms_max)
         comparisons = sorted(best_settings, key=_importance, reverse=True)
     if not comparisons and has_readers(points):
-        return _compare_readers(points)
+        return _compare_readers(points, folder)
     if not comparisons and points["protocol"].nunique() > 1:
         sentence = "No two protocols have valid runs with the same settings."
         return Findings(sentence, "So there is nothing to compare.")
     if not comparisons:
         best = points.sort_values("throughput_rps").to_dict("records")[-1]
         rate = theme.measured(best, "throughput_rps", "requests/s")
-        sentence = f"{theme.protocol_name(best['protocol'])} answers up to {rate}."
-        return Findings(sentence, conditions=conditions_of(best, [best["repeats"]]))
+        sentence = f"{theme.protocol_name(best['protocol'])} reaches {rate}."
+        reason = ""
+        if is_peak(best):
+            reason = f"This is its peak: it is limited by {limit_in_words(best)}."
+        elif best["limited_by"]:
+            reason = f"{what_limited([best])} {how_to_reach_peaks([best], folder)}"
+        return Findings(sentence, reason, conditions=conditions_of(best, [best["repeats"]]))
     main, *others = comparisons
     found = _describe(main, others, runs, points, folder)
     where = found.conditions or conditions_of(
@@ -196,14 +202,14 @@ def _describe(
             facts = [*_by_region(most)]
             return Findings(_nearest(most), "", facts, latency_by_region, regions=regions)
     if has_relief(points):
-        sentence, reason, gains, where = relief_in_words(points)
+        sentence, reason, gains, where = relief_in_words(points, folder)
         return Findings(sentence, reason, gains, relief, where)
     if has_workloads(points):
         workloads = [
             compared_fact(f"With {settings_of(each)}", main, each, "case") for each in others
         ]
-        sentence = f"With {settings_of(main)}, {_sentence(main)}"
-        return Findings(sentence, _reason(main, runs), workloads, throughput_by_workload)
+        sentence, reason = headline_of(main, runs, folder, f"With {settings_of(main)}, ")
+        return Findings(sentence, reason, workloads, throughput_by_workload)
     facts = [
         *choice(points),
         *more_hosts(main, [main, *others]),
@@ -216,15 +222,7 @@ def _describe(
     ]
     texts = [fact.text for fact in facts]
     new = [fact for at, fact in enumerate(facts) if fact.text not in texts[:at]]
-    return Findings(_sentence(main), _reason(main, runs), new)
-
-
-def accepted_p99_ms(folder: Path | None) -> float:
-    """Return the highest latency that `paxoscope tune` accepted in a result folder, or inf."""
-    if folder is not None:
-        with suppress(ValueError, TypeError, KeyError):  # Other programs may have written it.
-            return float(store.read_suite(folder)["p99_ms_max"])
-    return math.inf
+    return Findings(*headline_of(main, runs, folder), new)
 
 
 def _importance(comparison: Comparison) -> tuple[bool, bool, bool, int, int]:
@@ -233,39 +231,6 @@ def _importance(comparison: Comparison) -> tuple[bool, bool, bool, int, int]:
     is_ordered = comparison.slower["reads_from"] == "log"
     replicas = int(comparison.slower["replicas"])
     return has_faults, comparison.is_limited, is_ordered, points, -replicas
-
-
-def _sentence(main: Comparison) -> str:
-    slower, faster = names_of(main)
-    is_load = main.along in LOADS
-    when = "" if is_load else f"With {main.slower[main.along]:,} {VARIED[main.along]}, "
-    if is_load and math.isfinite(main.last):
-        when = f"With up to {main.last:,.0f} {LOADS[main.along]}, "
-    if main.is_equal:
-        return f"{when}{slower} and {faster} answer about as many requests."
-    ending = ""
-    if main.may_be_chance:
-        ending = ", which may be chance"
-    elif main.has_full_leader and is_load:
-        ending = f", once {slower}'s leader is full"
-    times, has_interval, ends = times_of(main).partition(" (")
-    interval = f" ({ends}".replace("\N{EN DASH}", " to ") if has_interval else ""
-    return f"{when}{faster} answers {times} as many requests as {slower}{interval}{ending}."
-
-
-def _reason(main: Comparison, runs: pd.DataFrame) -> str:
-    slower, faster = names_of(main)
-    if main.is_equal or main.may_be_chance:
-        return ""
-    if main.has_full_leader and is_of_leader(main.faster):
-        return f"Both are limited by their leader, which does less for a request in {faster}."
-    if main.has_full_leader and main.faster["bottleneck"]:
-        return f"In {slower} one host does most of the work. {faster} spreads it over all hosts."
-    needs_more_cpu = main.slower["cpu_us_per_request"] > main.faster["cpu_us_per_request"]
-    on_one_machine = (runs.loc[is_valid(runs), "nodes"] == 1).all()
-    if needs_more_cpu and on_one_machine and not main.is_limited:
-        return f"All hosts share one machine, and {slower} needs more CPU for a request."
-    return ""
 
 
 def _invalid(runs: pd.DataFrame) -> str:
@@ -285,20 +250,31 @@ def _checked(runs: pd.DataFrame) -> str:
     return f" {replies} replies were checked for linearizability."
 
 
-def _compare_readers(points: pd.DataFrame) -> Findings:
+def _compare_readers(points: pd.DataFrame, folder: Path | None) -> Findings:
     """Compare the runs of one protocol by who answers reads."""
-    clients = points["clients"]
-    busy = points[clients == clients.max()].sort_values("throughput_rps").to_dict("records")
-    idle = points[clients == clients.min()].sort_values(LATENCY).to_dict("records")
-    times = theme.format_interval(ratio(busy[-1], busy[0], "throughput_rps"), "times")
+    busy = with_most_clients(points).sort_values("throughput_rps").to_dict("records")
+    fewest = points[points["clients"] == points["clients"].min()]
+    idle = fewest.sort_values(LATENCY).to_dict("records")
+    worst, best = pair = busy[0], busy[-1]
+    name, times = theme.protocol_name(best["protocol"]), ratio(best, worst, "throughput_rps")
+    how = f"the peak throughput if {READERS[best['reads_from']]} answers reads"
+    sentence = f"{name} reaches {theme.format_interval(times, 'times')} {how}."
     fast, slow = (theme.measured(each, LATENCY, "ms") for each in (idle[0], idle[-1]))
-    return Findings(
-        f"{theme.protocol_name(busy[0]['protocol'])} answers {times} as many requests if "
-        f"{READERS[busy[-1]['reads_from']]} answers reads.",
+    reason = (
         f"With few clients, the latency is lowest if {READERS[idle[0]['reads_from']]} answers "
-        f"reads: {fast} instead of {slow}.",
-        conditions=conditions_of(busy[0], [each["repeats"] for each in busy]),
+        f"reads: {fast} instead of {slow}."
     )
+    if not all(map(is_peak, pair)):
+        sentence = f"{name} reaches at least {theme.format_significant(times.low)} times {how}."
+        if not is_peak(worst):
+            sentence = f"{name} did not reach its peak, so the reads cannot be compared yet."
+        names = [f"With reads_from = {each['reads_from']}, it" for each in pair]
+        limited = " ".join(
+            filter(None, (what_limited([p], [n]) for p, n in zip(pair, names, strict=True)))
+        )
+        reason = f"{reason} {limited} {how_to_reach_peaks(pair, folder)}"
+    repeats = [each["repeats"] for each in busy]
+    return Findings(sentence, reason, conditions=conditions_of(worst, repeats))
 
 
 _FAULTS = {

@@ -10,7 +10,8 @@ import pandas as pd
 
 from dashboards.bottleneck import capacities
 from dashboards.plots.curves import Curve, split_into_curves
-from experiments.analysis.result_checks import BOUND_SHARE
+from experiments.results.limits import is_peak
+from experiments.results.peaks import AT, as_asked, has_peaks
 from experiments.results.statistics import ratio
 
 Row = Mapping[Hashable, Any]
@@ -72,19 +73,34 @@ class Comparison(NamedTuple):
         return has_limits(self.slower)
 
     @property
+    def limits(self) -> tuple[Row, Row]:
+        """The points that show what limits the slower and the faster protocol.
+
+        If a compared point is no peak, this is the point with the highest load.
+        """
+        slower, faster = (
+            point if is_peak(point) else curve.records[-1]
+            for point, curve in ((self.slower, self.curves[0]), (self.faster, self.curves[-1]))
+        )
+        return slower, faster
+
+    @property
     def has_full_leader(self) -> bool:
-        """Whether the leader's host limits the slower protocol."""
-        share = self.slower["throughput_rps"] / self.slower["capacity_rps"]
-        return share >= BOUND_SHARE and is_of_leader(self.slower)
+        """Whether a resource of the leader's host limits the slower protocol."""
+        return is_of_leader(self.limits[0])
 
 
 def compare(points: pd.DataFrame) -> Iterator[Comparison]:
     """Yield the slowest and the fastest protocol for each combination of settings."""
-    along = max(VARIED, key=lambda key: points[key].nunique())
+    asked = as_asked(points)
+    along = max(VARIED, key=lambda key: asked[key].nunique())
     by_settings: defaultdict[int, list[Curve]] = defaultdict(list)
     for curve in split_into_curves(points, along):
         by_settings[curve.rank].append(curve)
     for curves in by_settings.values():
+        if along == "clients" and has_peaks(curves[0].rows):  # Each has its own loads.
+            yield from filter(None, [compare_curves(curves, along)])
+            continue
         # Curves can lack points, because runs have failed or are missing.
         number = Counter(value for curve in curves for value in curve.rows[along])
         common = [value for value, of_curves in number.items() if of_curves > 1]
@@ -155,7 +171,9 @@ def _part(curve: Curve, chosen: "pd.Series[bool]") -> Curve:
 
 def compared_point(curve: Curve, along: str) -> Row:
     """Return the point with the highest throughput, or the last one if `along` is not a load."""
-    return max(curve.records, key=throughput_of) if along in LOADS else curve.records[-1]
+    last = curve.records[-1]
+    is_found = along == "clients" and last["peak_role"] == AT  # Others may be higher by noise.
+    return max(curve.records, key=throughput_of) if along in LOADS and not is_found else last
 
 
 def throughput_of(point: Row) -> float:
@@ -169,5 +187,5 @@ def protocols_of(comparison: Comparison) -> tuple[str, str]:
 
 
 def is_of_leader(point: Row) -> bool:
-    """Return whether the bottleneck of a point is a resource of the leader."""
-    return str(point["bottleneck"]).endswith("of the leader")
+    """Return whether a resource of the leader limits a point."""
+    return is_peak(point) and point["busiest_resource"].endswith("of the leader")

@@ -21,9 +21,11 @@ from dashboards.findings.comparison import (
     protocols_of,
     throughput_of,
 )
-from dashboards.findings.words import each_of, names_of, times_of
+from dashboards.findings.peaks import what_limited
+from dashboards.findings.words import at_least, each_of, names_of, times_of
 from dashboards.plots.curves import Curve
 from experiments.analysis.result_checks import sustained_load
+from experiments.results.limits import is_peak
 from experiments.results.statistics import interval, ratio
 
 _UNCLEAR = "Too close to tell"
@@ -142,12 +144,13 @@ def _is_ahead(main: Comparison, other: Comparison) -> bool:
 
 def before_gain(main: Comparison) -> Iterator[Fact]:
     """Compare at the highest load at which the faster protocol is not ahead yet."""
-    if main.along not in LOADS or main.is_equal:
+    if main.along not in LOADS or main.is_equal or main.slower["tuned"]:
         return
     # With the fewest clients, the latency says the same: see `least_load`.
     for other in [each for each in [*compare_by_value(main)][1:] if not _is_ahead(main, each)][-1:]:
         load = other.curves[0].records[-1][main.along]
-        yield compared_fact(f"With up to {load:,.0f} {LOADS[main.along]}", main, other, main.along)
+        title = f"With up to {load:,.0f} {LOADS[main.along]}"
+        yield _throughput_fact(title, main, other, main.along)
 
 
 def least_load(main: Comparison) -> Iterator[Fact]:
@@ -214,7 +217,16 @@ def elsewhere(main: Comparison, others: Sequence[Comparison]) -> Iterator[Fact]:
 
 
 def compared_fact(title: str, main: Comparison, other: Comparison, key: str) -> Fact:
-    """Return how many requests the protocols answer with another value of the setting `key`."""
+    """Compare the peaks of the protocols with another value of the setting `key`."""
+    fact = _throughput_fact(title, main, other, key)
+    if not (limited := what_limited(other.limits)):
+        return fact
+    if fact.value == times_of(other):
+        fact = fact._replace(value=at_least(other) if is_peak(other.limits[0]) else "No peak")
+    return fact._replace(text=f"{fact.text} {limited}")
+
+
+def _throughput_fact(title: str, main: Comparison, other: Comparison, key: str) -> Fact:
     value = times_of(other)
     behind = _behind(main, other)
     if other.is_equal:
@@ -227,7 +239,7 @@ def compared_fact(title: str, main: Comparison, other: Comparison, key: str) -> 
     text = f"At most {rates}." if other.along in LOADS else f"{rates}."
     if behind:
         load = f"{behind.slower[other.along]:,.0f} {LOADS[other.along]}"
-        text = f"With {load}, {names_of(behind)[1]} answers {times_of(behind)} as many. {text}"
+        text = f"With {load}, {names_of(behind)[1]} reaches {times_of(behind)} as much. {text}"
     return Fact(title, value, text, {key: other.slower[key]})
 
 
@@ -237,7 +249,7 @@ def _behind(main: Comparison, other: Comparison) -> Comparison | None:
     Protocols with the same highest throughput can differ much before they reach it.
     """
     along = other.along
-    if along not in LOADS:
+    if along not in LOADS or other.slower["tuned"]:  # Searches choose different loads.
         return None
     pair = [each for each in other.curves if each.protocol in {*protocols_of(main)}]
     found = [

@@ -1,5 +1,6 @@
 """Finds the runs of the last suite in a folder that also has runs with earlier settings."""
 
+import math
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -11,9 +12,10 @@ import pandas as pd
 from dashboards.plots.curves import varying_settings
 from dashboards.setting_labels import defaults
 from experiments.results import store
+from experiments.results.peaks import CHOSEN, as_asked
 from experiments.results.statistics import POINT
 from experiments.run_config import NAMES
-from experiments.suite import Suite
+from experiments.suite import AUTO, Suite
 
 
 def is_of_last_suite(table: pd.DataFrame, folder: Path) -> "pd.Series[bool]":
@@ -24,8 +26,9 @@ def is_of_last_suite(table: pd.DataFrame, folder: Path) -> "pd.Series[bool]":
     found = pd.Series(data=True, index=table.index)
     with suppress(ValueError):
         suite = msgspec.convert(store.read_suite(folder), Suite)
-        varying = [key for key in varying_settings(table, POINT) if key != "suite"]
-        for names, rows in table.groupby([*NAMES]):
+        asked = as_asked(table).assign(tuned=table["tuned"] != "")
+        varying = [key for key in varying_settings(asked, POINT) if key != "suite"]
+        for names, rows in asked.groupby([*NAMES]):
             values = _values(suite, *map(str, names))
             found[rows.index] = np.logical_and.reduce(
                 [rows[key].isin(values.get(key, ())) for key in varying]
@@ -33,11 +36,21 @@ def is_of_last_suite(table: pd.DataFrame, folder: Path) -> "pd.Series[bool]":
     return found
 
 
+def accepted_p99_ms(folder: Path | None) -> float:
+    """Return the highest latency that `paxoscope tune` accepted in a result folder, or inf."""
+    if folder is not None:
+        with suppress(ValueError, TypeError, KeyError):  # Other programs may have written it.
+            return float(store.read_suite(folder)["p99_ms_max"])
+    return math.inf
+
+
 def _values(suite: Suite, case: str, *names: str) -> Mapping[str, Sequence[object]]:
     """Return the values of each setting in runs of a suite with these names. It may have none."""
     cases = suite.cases or {"": {}}
     if case not in cases:
         return {}
-    one = {**defaults(*names), **suite.base, "case": case}
+    given = {**suite.base, "case": case, "tuned": suite.peak} | cases[case]
+    chosen = [CHOSEN, AUTO] if suite.peak else []
     several = {key: values for key, values in suite.axes.items() if key not in cases[case]}
-    return {key: [value] for key, value in (one | cases[case]).items()} | several
+    unset = {key: [value, *chosen] for key, value in defaults(*names).items()}
+    return unset | {key: [value] for key, value in given.items()} | several

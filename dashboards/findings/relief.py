@@ -1,6 +1,7 @@
 """Says whether other hosts can relieve the leader, for which requests, and what it costs."""
 
 from collections.abc import Iterator
+from pathlib import Path
 from typing import NamedTuple
 
 import pandas as pd
@@ -9,10 +10,12 @@ from dashboards import theme
 from dashboards.bottleneck import capacities
 from dashboards.findings.comparison import Row
 from dashboards.findings.facts import Fact
+from dashboards.findings.peaks import how_to_reach_peaks, what_limited
 from dashboards.findings.words import each_of, how_often, listed
 from dashboards.plots.relief import (
     GAIN,
     HELPS_FROM,
+    OF_PEAK,
     gains,
     in_order,
     network_name,
@@ -20,12 +23,16 @@ from dashboards.plots.relief import (
     unrelieved,
     way,
 )
+from experiments.results.limits import RESOURCES, is_peak
+from experiments.results.peaks import has_peaks, with_most_clients
 
 USUAL_HOSTS = 5
 """The number of hosts in the main sentence, if it was measured."""
 
 
-def relief_in_words(points: pd.DataFrame) -> tuple[str, str, list[Fact], str]:
+def relief_in_words(
+    points: pd.DataFrame, folder: Path | None = None
+) -> tuple[str, str, list[Fact], str]:
     """Return the main sentence, its reason, further facts and the conditions.
 
     The points are those of `dashboards.plots.relief`.
@@ -41,8 +48,15 @@ def relief_in_words(points: pd.DataFrame) -> tuple[str, str, list[Fact], str]:
         *(_fact(found, each, hosts, f"With {way(each)}") for each in others),
     ]
     told = _told(_at(found, main, hosts))
-    sentence = f"With {way(main)}, {plain} on {hosts} hosts answers {told}."
-    return sentence, _reason(points, found), facts, _conditions(points)
+    sentence = f"With {way(main)}, {plain} on {hosts} hosts reaches {told}."
+    reason, busy = _reason(points, found), with_most_clients(points).to_dict("records")
+    if missed := [each for each in busy if not is_peak(each)]:
+        if not _at(found, main, hosts)[OF_PEAK].all():
+            sentence = f"{plain} did not reach its peak, so the gain from {way(main)} is not known."
+        example = what_limited(missed[:1])
+        counted = f"Of {len(busy)} points, {len(missed)} did not reach a peak. In one, {example}"
+        reason = f"{reason} {counted} {how_to_reach_peaks(missed, folder)}".strip()
+    return sentence, reason, facts, _conditions(points)
 
 
 def _at(found: pd.DataFrame, protocol: str, hosts: int) -> pd.DataFrame:
@@ -54,7 +68,9 @@ class _Gain(NamedTuple):
 
     network: str
     times: float
-    """How many times as many requests are answered at most; 0 if it never helps."""
+    """The highest ratio of throughputs; 0 if it never helps."""
+    is_bound: bool
+    """Whether a ratio may be higher, because a peak was not reached."""
     sizes: str
     """The requests for which it helps."""
 
@@ -66,20 +82,26 @@ def _by_network(cells: pd.DataFrame) -> Iterator[_Gain]:
         times = float(helped[GAIN].max()) if len(helped) else 0.0
         sizes = f"from {helped['request_bytes'].min():,} bytes on" if len(helped) else ""
         name = network_name(float(str(network)))
-        yield _Gain(name, times, "of any size" if len(helped) == len(rows) else sizes)
+        yield _Gain(
+            name,
+            times,
+            not rows["limited_by"].isin(RESOURCES).all(),
+            "of any size" if len(helped) == len(rows) else sizes,
+        )
 
 
 def _told(cells: pd.DataFrame) -> str:
-    """Say how many times as many requests are answered in each network, and from which size on."""
+    """Say the ratio of peak throughputs in each network, and from which size of requests on."""
     gains_there = [*_by_network(cells)]
     sizes = {each.sizes for each in gains_there if each.times}
     if not sizes:
-        return "no more requests"
-    parts, noun = [], " as many requests"
+        return "no higher throughput"
+    parts, noun = [], " the peak throughput"
     for each in gains_there:
         which = f" ({each.sizes})" if len(sizes) > 1 else ""
         if each.times:
-            parts.append(f"up to {_format(each.times)} times{noun} at {each.network}{which}")
+            bound = "at least" if each.is_bound else "up to"
+            parts.append(f"{bound} {_format(each.times)} times{noun} at {each.network}{which}")
             noun = ""
         else:
             parts.append(f"no more at {each.network}")
@@ -89,7 +111,7 @@ def _told(cells: pd.DataFrame) -> str:
 def _fact(found: pd.DataFrame, protocol: str, hosts: int, title: str) -> Fact:
     gains_there = [*_by_network(_at(found, protocol, hosts))]
     most = max(each.times for each in gains_there)
-    value = f"up to {_format(most)} times as many" if most else "No gain"
+    value = f"up to {_format(most)} times" if most else "No gain"
     parts = [
         f"{each.network}: {_format(each.times)} times ({each.sizes})"
         if each.times
@@ -120,24 +142,20 @@ def _cost(points: pd.DataFrame, protocol: str, hosts: int) -> Iterator[Fact]:
 
 def _reason(points: pd.DataFrame, found: pd.DataFrame) -> str:
     """Say what relays do not relieve, if that limits the leader where they do not help."""
-    plain = points[points["protocol"] == unrelieved(points)]
-    busy = plain[plain["clients"] == plain["clients"].max()]
+    busy = with_most_clients(points[points["protocol"] == unrelieved(points)])
     useless = found[found[GAIN] < HELPS_FROM]
     keys = ["egress_mbit_s", "request_bytes", "replicas"]
-    limits = busy.merge(useless[keys], on=keys)["bottleneck"]
+    limits = busy.merge(useless[keys], on=keys)["busiest_resource"]
     if len(limits) and (limits == "CPU of the leader").all():
-        return "Where it does not help, the leader's CPU is full of clients' requests."
+        return "Where it does not help, the leader saturates its CPU with the requests of clients."
     return ""
 
 
 def _conditions(points: pd.DataFrame) -> str:
-    busy, idle = (
-        points[points["clients"] == each()]
-        for each in (points["clients"].max, points["clients"].min)
-    )
-    point: Row = busy.iloc[0].to_dict()
+    point: Row = with_most_clients(points).iloc[0].to_dict()
     where = "Simulated hosts" if point["backend"] == "simulation" else "Hosts on Ray"
     cores = capacities(point)["cpu_cores"]
     has = f" with {cores:g} CPU" if cores < float("inf") else ""
-    loads = f"{point['clients']:,} clients, and {idle['clients'].iloc[0]:,} for the latency"
+    busy = "tuned for the peak" if has_peaks(points) else f"{point['clients']:,} clients"
+    loads = f"{busy}, and {points['clients'].min():,} clients for the latency"
     return f"{where}{has}; {loads}; {how_often(point, points['repeats'])}."

@@ -19,9 +19,15 @@ def names_of(comparison: Comparison) -> tuple[str, str]:
 
 
 def times_of(comparison: Comparison) -> str:
-    """Return how many times as many requests the faster protocol answers."""
+    """Return the ratio of the throughputs of the faster and the slower protocol."""
     times = ratio(comparison.faster, comparison.slower, "throughput_rps")
     return theme.format_interval(times, "times")
+
+
+def at_least(comparison: Comparison) -> str:
+    """Return a lower bound of the ratio of throughputs, such as "at least 2.4 times"."""
+    low = ratio(comparison.faster, comparison.slower, "throughput_rps").low
+    return f"at least {math.floor(10 * low) / 10:g} times"
 
 
 def each_of(points: Iterable[Row], measure: str, unit: str) -> str:
@@ -61,7 +67,8 @@ def conditions_of(point: Row, repeats: Iterable[int], replicas: Iterable[int] = 
     `replicas` are the numbers of hosts of all points, if they differ.
     """
     timeout = f"a silent leader is replaced after {point['suspect_timeout_ms']:g} ms"
-    load = f"requests of {point['request_bytes']:,} bytes"
+    sized = "records" if point["service"] == "kv" else "requests"
+    load = f"{sized} of {point['request_bytes']:,} bytes"
     return (
         "; ".join(
             [
@@ -99,4 +106,6 @@ def hosts_of(point: Row, replicas: Iterable[int] = ()) -> str:
         for key, unit in (("cpu_cores", "CPU"), ("network_mbit_s_out", "Mbit/s"))
         if math.isfinite(has[key])
     ]
-    return f"{where} with {' and '.join(limits)}" if limits else f"{where} without limits"
+    if point["disk_mb_s"] and point["crash_model"] == "full":
+        limits.append(f"a disk of {point['disk_mb_s']:,g} MB/s")
+    return f"{where} with {listed(limits)}" if limits else f"{where} without limits"

@@ -4,8 +4,11 @@ from collections.abc import Iterator
 
 import pandas as pd
 
+from dashboards.findings import listed
 from dashboards.paper.references import cite
 from dashboards.paper.wording import for_each, values
+from experiments.results.limits import RESOURCES, SATURATED_SHARE
+from experiments.results.peaks import AT
 from experiments.results.precision import MEASURES, WIDENING, is_given
 from experiments.results.statistics import (
     REPEATS_FOR_CONFIDENCE,
@@ -15,7 +18,31 @@ from experiments.results.statistics import (
 )
 from experiments.run_config import WINDOW_ERROR_MAX
 
-DESCRIBED = ("seed", "warmup_s", "duration_s", "cooldown_s", "run_length")
+DESCRIBED = ("seed", "warmup_s", "duration_s", "cooldown_s", "run_length", "tuned", "peak_role")
+
+
+def peaks(runs: pd.DataFrame) -> Iterator[str]:
+    """Say how peaks were searched, and whether they were reached."""
+    points = aggregate_repeats(runs)
+    found = points[points["peak_role"] == AT]
+    if found.empty:
+        return
+    chosen = [name for key, name in _CHOSEN.items() if found["tuned"].str.contains(key).any()]
+    yield (
+        f"For each protocol and configuration, we searched for the peak throughput by adjusting "
+        f"{listed([*chosen, 'timeouts'])} until a resource of a host was at least "
+        f"{SATURATED_SHARE:.0%} utilized and the throughput no longer grew."
+    )
+    if missed := int((~found["limited_by"].isin(RESOURCES)).sum()):
+        yield f"In {missed} of {len(found)} configurations, no resource was saturated."
+
+
+_CHOSEN = {
+    "^clients": "the number of clients",
+    "(?:^| )window": "the window",
+    "(?:^| )batch_bytes_max": "the batch size",
+    "protocol_options": "the options of the protocol",
+}
 
 
 def durations(runs: pd.DataFrame) -> Iterator[str]:

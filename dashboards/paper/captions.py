@@ -28,6 +28,7 @@ from dashboards.plots.transport_cost import transport_costs
 from experiments.analysis.fault_words import describe_faults
 from experiments.analysis.placement import placement
 from experiments.analysis.result_checks import KEPT_UP_SHARE
+from experiments.results.peaks import has_peaks
 from experiments.results.statistics import aggregate_repeats, is_valid
 from experiments.run_config import BIN_S
 
@@ -56,11 +57,16 @@ def of_figure(plot: theme.Plot[...], figure: go.Figure, runs: pd.DataFrame) -> s
 
 
 def _readers(runs: pd.DataFrame) -> str:
-    most, fewest = (count(runs["clients"].agg([end]), "client") for end in ("max", "min"))
+    fewest = count(runs["clients"].agg(["min"]), "client")
     return (
-        f"Throughput with {most} (top) and median latency with {fewest} (bottom), with reads "
-        f"{served({*runs['reads_from']})}."
+        f"Throughput {_high_load(runs)} (top) and median latency with {fewest} (bottom), with "
+        f"reads {served({*runs['reads_from']})}."
     )
+
+
+def _high_load(runs: pd.DataFrame) -> str:
+    most = count(runs["clients"].agg(["max"]), "client")
+    return "at the peak" if has_peaks(runs) else f"with {most}"
 
 
 def _faults(runs: pd.DataFrame) -> str:
@@ -119,8 +125,8 @@ def _usage(runs: pd.DataFrame) -> str:
 def _offloading(runs: pd.DataFrame) -> str:
     idle = unloaded(aggregate_repeats(runs))
     return (
-        f"Throughput relative to {theme.protocol_name(unrelieved(runs))} with "
-        f"{count(runs['clients'].agg(['max']), 'client')} (cells), and median latency with "
+        f"Throughput relative to {theme.protocol_name(unrelieved(runs))} "
+        f"{_high_load(runs)} (cells), and median latency with "
         f"{count(idle['clients'], 'client')} and {_workload(idle)} (bars)."
     )
 

@@ -19,6 +19,7 @@ from dashboards.paper.references import Language, cite
 from dashboards.paper.wording import count, values
 from dashboards.setting_labels import defaults
 from experiments.results.statistics import is_valid
+from experiments.run_config import IMPLIED
 
 _KEY_SETTINGS = ("window", "batch_bytes_max")
 """Settings that readers need even if they have their default."""
@@ -63,8 +64,8 @@ def _systems(runs: pd.DataFrame) -> Iterator[str]:
 def _other_settings(runs: pd.DataFrame) -> Iterator[str]:
     changed = {
         key
-        for (profile, name), alike in runs.groupby(["profile", "workload"])
-        for key, default in defaults(profile, name).items()
+        for names, alike in runs.groupby([*IMPLIED])
+        for key, default in defaults(*names).items()
         if key in alike and (alike[key] != default).any()
     }
     keys = [*_KEY_SETTINGS, *sorted(changed - _DESCRIBED)]
@@ -88,6 +89,7 @@ SUBJECTS: Sequence[Callable[[pd.DataFrame], Iterator[str]]] = (
     about_hosts.faults,
     about_hosts.timeouts,
     _other_settings,
+    about_measurement.peaks,
     about_measurement.durations,
     about_measurement.steady_state,
     about_measurement.intervals,

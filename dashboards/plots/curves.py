@@ -12,9 +12,12 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards import setting_labels, theme
+from experiments.results.limits import limit_name
+from experiments.results.peaks import as_asked, without_lower_loads
 from experiments.results.statistics import POINT
 from experiments.results.store import CONFIGURATION_COLUMNS
 from experiments.run_config import NAMES
+from experiments.suite import SHOWN_CHOICES
 
 PERCENTILES = {
     "p50": "latency_ms_p50",
@@ -60,13 +63,17 @@ def split_into_curves(table: pd.DataFrame, along: str = "clients") -> list[Curve
     `along` is the setting on the x axis: "clients" or one of `SETTINGS`.
     """
     keys = (key for key in ("clients", *SETTINGS) if key != along)
-    swept = distinguishing_settings(table, keys)
-    ordered = table.sort_values([*swept, along])
+    table = table if along == "clients" else without_lower_loads(table)
+    asked = as_asked(table)
+    swept = distinguishing_settings(asked, keys)
+    by_settings = asked[swept].assign(**{along: table[along]}).reset_index(drop=True)
+    order = by_settings.sort_values([*swept, along]).index
+    ordered = table.iloc[order]
     rank_of: dict[tuple[object, ...], int] = {}
     names = [*ordered]
     # Much faster than `to_dict`.
     records = [dict(zip(names, row, strict=True)) for row in ordered.to_numpy(object).tolist()]
-    combinations = [tuple(row[key] for key in swept) for row in records]
+    combinations = rows_of(asked.iloc[order], swept)
     ranks = np.array([rank_of.setdefault(each, len(rank_of)) for each in combinations], int)
     described = _curve_labels(swept, list(rank_of))
     curves: Any = ordered.groupby([ordered["protocol"], ranks])  # The stubs lack the types of keys.
@@ -102,8 +109,14 @@ def rows_of(table: pd.DataFrame, keys: Sequence[str]) -> list[tuple[Any, ...]]:
 
 
 def distinguishing_settings(table: pd.DataFrame, keys: Iterable[str]) -> list[str]:
-    """Return the varied `keys`, except those that a case, profile or folder implies."""
+    """Return the varied `keys`, except those that a case, profile or folder implies.
+
+    Of the settings that a search for the peak has chosen, only those that shape it are among them.
+    """
     varying = varying_settings(table, keys)
+    if (asked := as_asked(table)) is not table:
+        kept = {"clients", *SHOWN_CHOICES, *varying_settings(asked, varying)}
+        varying = [key for key in varying if key in kept]
     for name in (*NAMES, "folder"):
         if name in varying:
             by_name = table.groupby(name)[varying].nunique().max()
@@ -155,6 +168,7 @@ def hover_text(
         "Clients": f"{row['clients']:,.0f}",
         "Throughput": theme.measured(row, "throughput_rps", "requests/s"),
         **_size(row),
+        **({"Limited by": limit_name(row)} if row["limited_by"] else {}),
         **_capacity(row),
         **{
             f"Latency {percentile}": theme.measured(row, measure, "ms")

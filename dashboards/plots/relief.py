@@ -18,6 +18,8 @@ from dashboards.plots.curves import (
     measure_axis,
     varying_settings,
 )
+from experiments.results.limits import RESOURCES, is_peak
+from experiments.results.peaks import as_asked, with_most_clients
 
 UNRELIEVED = ("raft", "jpaxos")
 """Protocols whose leader sends all requests to all other hosts."""
@@ -35,11 +37,11 @@ WAYS = {
 HELPS_FROM = 1.1
 """A leader is relieved if it answers at least so many times as many requests."""
 
-GAIN = "gain"
+GAIN, OF_PEAK = "gain", "is_gain_over_peak"
 
 _NETWORK = "egress_mbit_s"
 _KEYS = [_NETWORK, "request_bytes", "replicas"]
-_VARIED = {"clients", *_KEYS, "ingress_mbit_s", "case", "warmup_s", "duration_s"}
+_VARIED = {"clients", *_KEYS, "ingress_mbit_s", "case", "warmup_s", "duration_s", "tuned"}
 _GAIN_MAX = 8
 """From here on, colours are as strong as possible."""
 _ROW_PIXELS = 190
@@ -49,7 +51,7 @@ _HOSTS = "{} hosts".format
 
 def has_relief(points: pd.DataFrame) -> bool:
     """Return whether a leader is compared with relieved ones, under a high and under a low load."""
-    varying = {*varying_settings(points, ("clients", *SETTINGS))}
+    varying = {*varying_settings(as_asked(points), ("clients", *SETTINGS))}
     if not {"clients", "request_bytes", "replicas"} <= varying <= _VARIED:
         return False
     return any(points["protocol"] == unrelieved(points)) and not gains(points).empty
@@ -63,16 +65,19 @@ def unrelieved(points: pd.DataFrame) -> str:
 def gains(points: pd.DataFrame) -> pd.DataFrame:
     """Return the points with relief and the most clients, in order.
 
-    The column `GAIN` says how many times as many requests they answer as the protocol without.
+    The column `GAIN` is their throughput divided by that of the protocol without, and `OF_PEAK`
+    says whether that one was at its peak.
     """
-    busy = points[points["clients"] == points["clients"].max()]
-    busy = busy.drop_duplicates(["protocol", *_KEYS]).sort_values(_KEYS)
+    busy = with_most_clients(points).drop_duplicates(["protocol", *_KEYS]).sort_values(_KEYS)
     is_plain = busy["protocol"] == unrelieved(points)
-    plain = busy[is_plain].set_index(_KEYS)["throughput_rps"]
+    plain = busy[is_plain].set_index(_KEYS)
     relieved = busy[~is_plain]
     same = plain.reindex(pd.MultiIndex.from_frame(relieved[_KEYS]))
-    gain = relieved["throughput_rps"] / same.to_numpy()
-    found: pd.DataFrame = relieved.assign(**{GAIN: gain}).dropna(subset=GAIN)
+    columns = {
+        GAIN: relieved["throughput_rps"] / same["throughput_rps"].to_numpy(),
+        OF_PEAK: same["limited_by"].isin(RESOURCES).to_numpy(),
+    }
+    found: pd.DataFrame = relieved.assign(**columns).dropna(subset=GAIN)
     return found
 
 
@@ -105,10 +110,11 @@ def in_order(protocols: Iterable[str]) -> list[str]:
 
 
 @theme.plot(
-    "How many times as many requests a relieved leader answers",
-    "Each cell compares two runs on equal hosts: in one, other hosts relieve the leader. In the "
-    "other, it sends all requests to all of them. Relief helps if the number is bold. The bars "
-    "show what it costs: the latency of a request if the load is low.",
+    "Gain in throughput from offloading the leader",
+    "Each cell compares two peaks on equal hosts: with offloading, and with a leader that sends "
+    "all requests to all followers. Offloading helps if the number is bold. A number is a lower "
+    "bound (\N{GREATER-THAN OR EQUAL TO}) if the first peak was not reached, and stands in "
+    "parentheses if the second was not. The bars show the cost: the latency at low load.",
 )
 def relief(points: pd.DataFrame) -> go.Figure:
     """Plot the gains as heat maps by protocol and network, and the latency without load."""
@@ -172,7 +178,7 @@ def _add_latencies(
 def _gain_map(protocol: str, cells: pd.DataFrame) -> go.Heatmap:
     name = theme.label(protocol)
     labelled = cells.assign(
-        text=cells[GAIN].map(_gain_text),
+        text=[*map(_gain_text, cells.to_dict("records"))],
         hover=[hover_text(name, row, _gain_line(row)) for row in cells.to_dict("records")],
         name=cells.index,
     )
@@ -189,13 +195,18 @@ def _gain_map(protocol: str, cells: pd.DataFrame) -> go.Heatmap:
     )
 
 
-def _gain_text(gain: float) -> str:
+def _gain_text(cell: Mapping[Any, Any]) -> str:
+    gain = cell[GAIN]
     digits = 2 if gain < 1.995 else 1 if gain < 9.95 else 0
     text = f"{gain:.{digits}f}\N{MULTIPLICATION SIGN}"
+    if not cell[OF_PEAK]:
+        return f"({text})"
+    if not is_peak(cell):
+        text = f"\N{GREATER-THAN OR EQUAL TO}{text}"
     return f"<b>{text}</b>" if gain >= HELPS_FROM else text
 
 
 def _gain_line(row: Mapping[Any, Any]) -> dict[str, str]:
     return {
-        "Compared with no relief": f"{theme.format_significant(row[GAIN])} times the throughput"
+        "Compared with no offloading": f"{theme.format_significant(row[GAIN])} times the throughput"
     }

@@ -17,6 +17,7 @@ from dashboards.plots.curves import (
     size_name,
     split_into_curves,
 )
+from experiments.results.peaks import without_lower_loads
 
 
 @theme.plot(
@@ -75,7 +76,7 @@ _RELATIVE = "relative_rps"
 
 def has_workloads(points: pd.DataFrame) -> bool:
     """Return whether each protocol has one point for each of several workloads."""
-    of_protocols = points.groupby("protocol")["workload"]
+    of_protocols = without_lower_loads(points).groupby("protocol")["workload"]
     return bool((of_protocols.nunique() > 1).all() and (of_protocols.value_counts() == 1).all())
 
 
@@ -87,6 +88,7 @@ def has_workloads(points: pd.DataFrame) -> bool:
 )
 def throughput_by_workload(points: pd.DataFrame) -> go.Figure:
     """Plot the median throughput by workload. Each protocol has one point per workload."""
+    points = without_lower_loads(points)
     highest = points.groupby("workload")["throughput_rps"].transform("max")
     relative = {
         f"{_RELATIVE}{end}": points[f"throughput_rps{end}"] / highest

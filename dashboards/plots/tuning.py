@@ -19,6 +19,7 @@ from dashboards.plots.curves import (
     split_into_curves,
     varying_settings,
 )
+from experiments.results.peaks import as_asked, with_most_clients
 from experiments.results.statistics import ENDS, PERCENTILES
 
 # --- Many settings ------------------------------------------------------------------------------
@@ -216,25 +217,22 @@ READERS = {
 
 def has_readers(points: pd.DataFrame) -> bool:
     """Return whether the points differ in who answers reads, and else only in clients."""
-    varying = {*varying_settings(points, ("clients", *SETTINGS))}
+    varying = {*varying_settings(as_asked(points), ("clients", *SETTINGS))}
     return "reads_from" in varying <= {"clients", "reads_from"}
 
 
 @theme.plot(
     "Who answers reads",
-    "The upper panel has the throughput with the most clients. It is highest if the reads use all "
-    "hosts. The lower panel has the latency with the fewest clients. It is lowest if a read waits "
-    f"for no other host. {theme.ERROR_BARS}",
+    "The upper panel has the throughput at the peak, or with the most clients. It is highest if "
+    "the reads use all hosts. The lower panel has the latency with the fewest clients. It is "
+    f"lowest if a read waits for no other host. {theme.ERROR_BARS}",
 )
 def readers(points: pd.DataFrame) -> go.Figure:
     """Plot the throughput with the most clients and the median latency with the fewest."""
     drawn = points.assign(group=points["reads_from"].map(READERS))
     drawn = drawn.sort_values("reads_from", key=lambda values: values.map([*READERS].index))
-    busy, idle = (
-        drawn[drawn["clients"] == clients]
-        for clients in (points["clients"].max(), points["clients"].min())
-    )
-    return _throughput_above_latency(readers.title, busy, idle)
+    idle = drawn[drawn["clients"] == drawn["clients"].min()]
+    return _throughput_above_latency(readers.title, with_most_clients(drawn), idle)
 
 
 @theme.plot(

@@ -71,6 +71,7 @@ from dashboards.plots.tuning import (
 from experiments.errors import InputError
 from experiments.reproduction.figures import FIGURES as OF_REPRODUCTION
 from experiments.results import statistics, store
+from experiments.results.peaks import BELOW, as_asked
 from experiments.run_config import one_of
 
 
@@ -139,6 +140,8 @@ def of_report(points: pd.DataFrame, p99_ms_max: float) -> Iterator[theme.Plot[..
     is_left_out = 0 < len(fault_free) < len(points) and _has_curves_by_clients(fault_free)
     if {*special} <= _BESIDE_CLIENTS or is_left_out:
         yield from (*_BY_CLIENTS, usage_of_hosts)
+    elif (points["peak_role"] == BELOW).any() and not has_many_settings(points):
+        yield latency_by_throughput
 
 
 def of_paper(points: pd.DataFrame, p99_ms_max: float) -> list[theme.Plot[...]]:
@@ -177,7 +180,7 @@ def _has_curves_by_clients(points: pd.DataFrame) -> bool:
 def _is_landscape(points: pd.DataFrame) -> bool:
     """Return whether exactly the protocol, the replicas and the size of requests vary."""
     keys = points.columns.intersection(["protocol", "clients", *SETTINGS, "folder"])
-    return {*varying_settings(points, keys)} == {"protocol", "replicas", "request_bytes"}
+    return {*varying_settings(as_asked(points), keys)} == {"protocol", "replicas", "request_bytes"}
 
 
 def _sweeps(key: str) -> Callable[[pd.DataFrame], bool]:

@@ -52,7 +52,7 @@ class Results:
         varying = varying_settings(points, statistics.POINT) if len(points) else []
         measured = [f"{each}{end}" for each in _MEASURES for end in statistics.ENDS]
         settings = [*dict.fromkeys([*_SETTINGS, *varying])]
-        first = [*settings, "repeats", *measured]
+        first = [*settings, "repeats", *measured, "limited_by"]
         points = points[[*first, *points.columns.difference(first, sort=False)]]
         return points.sort_values(settings, ignore_index=True)
 

@@ -5,13 +5,18 @@ from html import unescape
 from numbers import Real
 from typing import Any, NamedTuple
 
+import msgspec
 import pandas as pd
 
 from dashboards import setting_labels, theme
 from dashboards.plots.curves import SETTINGS, distinguishing_settings
 from dashboards.plots.time_series.events import has_faults
 from experiments.analysis.result_checks import RuleSummary, at_percentile, group_by_rule
+from experiments.results.limits import limit_name
+from experiments.results.peaks import AT
 from experiments.results.statistics import OPERATIONS, has_own_latencies, is_valid, medians
+from experiments.run_config import RunConfig
+from experiments.suite import SHOWN_CHOICES
 
 _MEASURES = {
     "throughput_rps": "requests/s",
@@ -43,12 +48,13 @@ class RunTable(NamedTuple):
     """The heads of columns with numbers."""
 
 
-def run_table(runs: pd.DataFrame, warnings: pd.DataFrame) -> RunTable:
+def run_table(runs: pd.DataFrame, warnings: pd.DataFrame, shown: Sequence[str] = ()) -> RunTable:
     """Return a table with one row per point: its varied settings, results and broken rules.
 
-    Results have intervals over the valid repeats.
+    Results have intervals over the valid repeats. The settings `shown` always get a column.
     """
-    swept = ["protocol", *distinguishing_settings(runs, _SETTINGS[1:])]
+    varied = [key for key in distinguishing_settings(runs, _SETTINGS[1:]) if key not in shown]
+    swept = ["protocol", *varied, *shown]
     hidden = {"latency_ms_p99" if has_faults(runs).any() else "unavailability_s"}
     if not has_own_latencies(runs):
         hidden.update(OPERATIONS)
@@ -61,20 +67,40 @@ def run_table(runs: pd.DataFrame, warnings: pd.DataFrame) -> RunTable:
     rules = found.groupby(swept)["rule"].agg(lambda each: ", ".join(each.unique()))
     results = medians(runs[is_valid(runs)], swept, measures)
     points = runs[swept].drop_duplicates().merge(results, "left").join(rules, on=swept)
-    points = points.fillna({"repeats": 0, "rule": ""}).sort_values(swept)
+    limits = _limits(runs[is_valid(runs) & (runs["limited_by"] != "")], swept)
+    points = points.join(limits, on=swept) if len(limits) else points
+    points = points.fillna({"repeats": 0, "rule": "", "limit": ""}).sort_values(swept)
     rows = [
         [
             *(_format_cell(key, point[key]) for key in swept),
             *(theme.measured(point, key) for key in measures),
             f"{point['repeats']:.0f}",
+            *([point["limit"]] if len(limits) else []),
             *([point["rule"]] if len(rules) else []),
         ]
         for point in points.to_dict("records")
     ]
     numeric = [key for key in swept if pd.api.types.is_numeric_dtype(runs[key])]
     numeric += [*measures.values(), "repeats"]
-    heads = [*swept, *measures.values(), "repeats", *(["warnings"] if len(rules) else [])]
+    heads = [*swept, *measures.values(), "repeats"]
+    heads += [*(["limited by"] if len(limits) else []), *(["warnings"] if len(rules) else [])]
     return RunTable(heads, rows, numeric)
+
+
+def _limits(runs: pd.DataFrame, swept: list[str]) -> "pd.Series[str]":
+    """Return what limited the runs of each point."""
+    named = runs[swept].assign(limit=[*map(limit_name, runs.to_dict("records"))])
+    return named.groupby(swept)["limit"].agg(lambda each: " or ".join(each.unique()))
+
+
+def peak_table(runs: pd.DataFrame, warnings: pd.DataFrame) -> RunTable | None:
+    """Return the table of the runs at peaks, with the settings that were chosen; None if none."""
+    at_peaks = runs[runs["peak_role"] == AT]
+    if at_peaks.empty:
+        return None
+    usual = msgspec.structs.asdict(RunConfig())
+    chosen = [key for key in SHOWN_CHOICES if (at_peaks[key] != usual[key]).any()]
+    return run_table(at_peaks, warnings.head(0), ["clients", *chosen])
 
 
 def constant_settings(runs: pd.DataFrame) -> list[tuple[str, str]]:
@@ -97,6 +123,8 @@ def _format_cell(key: str, value: Any) -> str:
     """Return a value in the format of its column."""
     if key == "protocol":
         return theme.protocol_name(str(value))
+    if key == "tuned":
+        return setting_labels.label(key, value)
     if key == "memory_bytes":
         return f"{theme.format_si(value)}B"
     if isinstance(value, Real):

@@ -29,6 +29,7 @@ from dashboards.report.figures import draw, of_report
 from dashboards.report.run_table import (
     constant_settings,
     environment,
+    peak_table,
     run_table,
     summarise_warnings,
 )
@@ -93,6 +94,7 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
         warnings=summarise_warnings(at_percentile(warnings), runs),
         figures=figures,
         has_intervals=not points.empty and points["repeats"].max() > 1,
+        peaks=peak_table(runs, warnings),
         runs=run_table(runs, warnings),
         methods="" if points.empty else methods(runs, PLAIN, folder),
         latex=_latency_in_latex(main["found"].regions),

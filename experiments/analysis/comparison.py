@@ -18,6 +18,7 @@ import pandas as pd
 from numpy.typing import NDArray
 
 from actors.protocols.clients.latency_histogram import BUCKET_WIDTH
+from experiments.results.peaks import as_asked, without_lower_loads
 from experiments.results.precision import WIDENING, student_t_975
 from experiments.results.statistics import POINT
 from experiments.results.store import CONFIGURATION_COLUMNS, Row
@@ -73,6 +74,7 @@ def compare(
     `DECIDING_METRICS` `<measure>_verdict`; and `verdict`, which is the worst of these unless the
     point itself is missing. `threshold` is a share, too.
     """
+    runs_a, runs_b = _comparable(runs_a), _comparable(runs_b)
     keys = varying_settings(runs_a, runs_b)
     points_a, points_b = group_by_point(runs_a, keys), group_by_point(runs_b, keys)
     rows = [
@@ -91,6 +93,7 @@ def changes(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> pd.DataFrame:
     matching points, if there are any. Older results do not tell how a commit was changed:
     it is always listed.
     """
+    runs_a, runs_b = _comparable(runs_a), _comparable(runs_b)
     keys = varying_settings(runs_a, runs_b)
     matching = _matching(runs_a, runs_b, keys)
     settings = [key for key in _SETTINGS if key not in (*keys, "own_files")]
@@ -135,10 +138,15 @@ def why_not_comparable(points: pd.DataFrame, runs_a: pd.DataFrame, runs_b: pd.Da
 
 def varying_settings(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> list[str]:
     """Return the settings that distinguish points; none if each side has a single point."""
-    varying = _varying(runs_a) | _varying(runs_b)
+    varying = _varying(_comparable(runs_a)) | _varying(_comparable(runs_b))
     keys = [key for key in _SETTINGS if key in varying and key in POINT]
     # Both sides number the versions of a user's files by themselves.
     return ["own_digests" if key == "own_files" else key for key in keys]
+
+
+def _comparable(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return runs that match whatever a search for the peak has chosen: peaks match peaks."""
+    return as_asked(without_lower_loads(runs))
 
 
 def _varying(runs: pd.DataFrame) -> set[str]:

@@ -13,11 +13,12 @@ import numpy as np
 import pandas as pd
 
 from actors.services.kv_filling import FILLING_SHARE_MAX
-from experiments.results import offered_load
+from experiments.results import limits, offered_load
 from experiments.results.capacity import open_batches
+from experiments.results.peaks import as_asked
 from experiments.results.precision import WITHOUT_SEED
 from experiments.results.statistics import PERCENTILES, POINT, is_valid, measured_window, varying
-from experiments.run_config import BIN_S, RunConfig, window_max
+from experiments.run_config import BIN_S, config_of
 
 Severity = Literal["error", "warning", "note"]
 """error: the numbers do not count. warning: they may mislead. note: they may be incomplete."""
@@ -28,13 +29,7 @@ COLUMNS = ("run_id", "rule", "severity", "words", "percentile")
 KEPT_UP_SHARE, NOISE_SIGMAS = offered_load.KEPT_UP_SHARE, offered_load.NOISE_SIGMAS
 sustained_load = offered_load.sustained_load
 
-BOUND_SHARE = 0.9
-"""Share of the computed capacity from which a run is limited by its hosts, not its clients."""
-
-WINDOW_FULL_SHARE = 2 / 3
-"""Share of the time from which a full window limits the throughput. Windows that are large enough
-are full for up to half of it.
-"""
+BOUND_SHARE = limits.SATURATED_SHARE
 
 PERCENTILE = "latency_ms_p99"
 """The percentile whose warnings are shown by default."""
@@ -86,6 +81,7 @@ def _is_late(lost: pd.DataFrame) -> "pd.Series[bool]":
     return (lost["outcome"] != "ok") & (lost["safety"] != "")
 
 
+_FIND_PEAK = "Use --peak, which chooses all settings that the suite does not set."
 _OFFER_LESS = "To measure latency, lower the offered rate with --set arrival_rate_rps=NUMBER."
 
 RULES: Mapping[str, Rule] = {
@@ -150,9 +146,10 @@ RULES: Mapping[str, Rule] = {
         lambda runs: (runs["repeats"] < 3) & _depends_on_seed(runs),
     ),
     "saturated-client-actor": Rule(
-        "The system can do more: its clients used {cpu_cores_busiest_client_actor:.0%} of a core",
+        "A client actor used {cpu_cores_busiest_client_actor:.0%} of a core, so the run measured "
+        "the clients and not the protocol",
         "Spread the clients over more cores with --set client_actors=NUMBER, or use fewer.",
-        lambda runs: runs["cpu_cores_busiest_client_actor"] > 0.85,
+        lambda runs: runs["limited_by"] == limits.CLIENT_ACTOR,
         ("throughput", "latency"),
     ),
     "busy-machine": Rule(
@@ -240,31 +237,42 @@ RULES: Mapping[str, Rule] = {
         lambda runs: runs["rejected_per_s"] > 30,
     ),
     "full-window": Rule(
-        "The throughput is too low: the window of {window} was full, and {window_enough} would do",
-        "Open more instances at the same time with --set window=NUMBER.",
-        # Without the long delays between regions, a leader with a full window is busy.
+        "Requests waited because of {limit}, while {busiest}. The throughput belongs to this "
+        "setting and not to the protocol",
+        _FIND_PEAK,
         lambda runs: (
-            (runs["regions"] != "")
-            & (runs["window_full_share"] > WINDOW_FULL_SHARE)
-            & (runs["window"] < runs["window_enough"])
-            & ~(runs["throughput_rps"] >= BOUND_SHARE * runs["capacity_rps"])
-            & ~(runs["cpu_cores_leader_host"] > BOUND_SHARE * runs["modelled_cores"])
+            runs["is_top"] & runs["limited_by"].isin([*limits.WINDOWS, limits.BACKPRESSURE])
         ),
         ("throughput", "latency"),
     ),
+    "small-batches": Rule(
+        "The {busiest_resource} was saturated, but small batches wasted {batch_loss_share:.0%} of "
+        "it, so the throughput is below the peak",
+        _FIND_PEAK,
+        lambda runs: runs["is_top"] & (runs["limited_by"] == limits.BATCH_SIZE),
+        ("throughput",),
+    ),
     "client-bound": Rule(
-        "More clients may get more throughput: there is room for {batched:,}, not only {clients:,}",
-        "Add clients until the throughput no longer grows.",
+        "With {limit}, {busiest}, so the throughput is below the peak",
+        _FIND_PEAK,
+        # In regions, few clients are the rule: they measure latency.
         lambda runs: (
-            (runs["arrival_rate_rps"] == 0)
-            & (runs["faults"] == "")
-            & (runs["regions"] == "")
-            & (runs["kv_reads"] != "scan")  # Large replies fill the network before the batches.
-            & (runs["clients"] == runs["clients_max"])
-            & (runs["clients"] <= runs["batched"])
-            & ~(runs["throughput_rps"] >= BOUND_SHARE * runs["capacity_rps"])
+            runs["is_top"] & (runs["limited_by"] == limits.CLIENTS) & (runs["regions"] == "")
         ),
         ("throughput",),
+        severity="note",
+    ),
+    "unmodelled-disk": Rule(
+        "The simulated disks synced any amount of data within 2 ms, so they could not limit the "
+        "throughput. Real disks may be slower",
+        "Model them with --set disk=ssd or --set disk=cloud-volume.",
+        lambda runs: (
+            (runs["crash_model"] == "full")
+            & (runs["backend"] == "simulation")
+            & (runs["faults"] == "")
+            & (runs["disk_sync_ms"] + runs["disk_mb_s"] == 0)
+        ),
+        ("throughput", "latency"),
         severity="note",
     ),
     MIXED_FRAMES: Rule(
@@ -355,11 +363,13 @@ def _frames_differ(runs: pd.DataFrame) -> str:
 
 def _with_facts(runs: pd.DataFrame) -> pd.DataFrame:
     """Return runs with the columns that the rules need beside those of the table of runs."""
-    windows = np.array([*map(measured_window, runs.to_dict("records"))]).reshape(-1, 2)
+    rows = runs.to_dict("records")
+    windows = np.array([*map(measured_window, rows)]).reshape(-1, 2)
     warmup_s, duration_s = windows.T
-    settings = runs[[*RunConfig.__struct_fields__]].to_dict("records")
-    configs = [RunConfig(**{str(key): value for key, value in row.items()}) for row in settings]
+    configs = [*map(config_of, rows)]
+    asked = as_asked(runs)
     curve = [key for key in POINT if key != "clients"]
+    curves = asked.groupby(varying(asked, curve)).ngroup()
     placement = ["suite", "replicas", "placement", "host_labels"]
     batches = np.array([open_batches(config) for config in configs]).reshape(-1, 2)
     together = np.minimum(batches[:, 0], runs["clients"].to_numpy())
@@ -373,8 +383,8 @@ def _with_facts(runs: pd.DataFrame) -> pd.DataFrame:
         "latest_code": code[runs["started_at"] == runs["started_at"].max()].max(),
         "is_limited": [config.is_limited for config in configs],
         "models_cpu": [config.models_cpu for config in configs],
-        "batched": batches.prod(axis=1),
-        "window_enough": [*map(_enough_window, configs, batches[:, 0])],
+        "limit": [*map(limits.limit_in_words, rows)],
+        "busiest": [*map(_busiest, rows)],
         "burst": runs["in_flight"].clip(upper=together) / runs["completed"].replace(0, np.nan),
         "loaded_keys": runs["kv_keys"].where(is_loaded, 0),
         # A fault raises the mean, but only after the warm-up.
@@ -389,7 +399,7 @@ def _with_facts(runs: pd.DataFrame) -> pd.DataFrame:
         "warmup_s": warmup_s,
         "duration_s": duration_s,
         "rejected_per_s": runs["rejected"] / (duration_s * runs["dilation"]),
-        "clients_max": runs.groupby(varying(runs, curve))["clients"].transform("max"),
+        "is_top": runs["clients"] == runs["clients"].groupby(curves).transform("max"),
         "nodes_max": runs.groupby(placement)["nodes"].transform("max"),
         "frames": _frames_differ(runs),
     }
@@ -415,11 +425,9 @@ def _by_percentile(runs: pd.DataFrame) -> pd.DataFrame:
     return pd.concat(tables)
 
 
-def _enough_window(config: RunConfig, batch_requests: int) -> int:
-    """Return how many instances are open at most if closed-loop clients never wait for others.
-
-    The clients of an actor get their replies together, and then send together. They fill more than
-    one batch if there are many.
-    """
-    enough = config.client_actors + math.ceil(config.clients / max(1, batch_requests))
-    return min(enough, window_max(config))
+def _busiest(run: Mapping[Any, Any]) -> str:
+    if not run["busiest_resource"]:
+        return "no resource was limited"
+    return (
+        f"the busiest resource, the {run['busiest_resource']}, was {run['busiest_share']:.0%} used"
+    )

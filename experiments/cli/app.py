@@ -210,6 +210,14 @@ def run(
         float | None,
         _precision("Repeat each point until its 95% intervals are within so many percent."),
     ] = None,
+    peak: Annotated[
+        bool | None,
+        typer.Option(
+            help="Find the peak of each protocol: choose the clients, windows and batches that "
+            "the suite does not set.",
+            show_default=False,
+        ),
+    ] = None,
     report: Annotated[bool, typer.Option(help="Write an HTML report of the results.")] = True,
 ) -> int:
     """Run a suite and write its results. Skip finished runs."""
@@ -217,6 +225,8 @@ def run(
 
     if precision is not None:
         overrides = [*(overrides or []), f"precision={precision}"]
+    if peak is not None:
+        overrides = [*(overrides or []), f"peak={peak}"]
     return commands.run(
         suite, overrides or [], out=out, address=address, parallel=parallel, report=report
     )

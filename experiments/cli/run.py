@@ -20,11 +20,11 @@ from experiments.analysis.result_checks import (
 from experiments.errors import EXIT_FAILED, InputError
 from experiments.results import statistics, store
 from experiments.results.store import ResultsWriter, Row
-from experiments.runner.backends import run_with_progress
-from experiments.runner.progress_display import points_table, warn_of_other_version
+from experiments.runner.backends import announcement, run_with_progress
+from experiments.runner.peak_search import at_peaks
+from experiments.runner.progress_display import peak_settings, points_table, warn_of_other_version
 from experiments.runner.signals import signals_as_exceptions
 from experiments.runner.sweep import pending_runs, plan_of, rows_of
-from experiments.runner.time_estimate import expected_s, format_duration
 from experiments.suite import Suite, expand, load_suite
 from experiments.terminal import Terminal, visible
 
@@ -72,6 +72,10 @@ def run(
         console.print("Too many points for a table here: see the report, or `paxoscope dashboard`.")
     else:
         console.print(points_table(suite, ended.rows))
+        if chosen := [*peak_settings(suite)]:
+            console.print(
+                Text("\n  ".join(["Settings at the peaks:", *chosen, ""])), soft_wrap=True
+            )
     of_folder = store.distinct(ended.stored)
     warnings = check_results(of_folder)
     shown = at_percentile(warnings[warnings["run_id"].isin(of_suite["run_id"])])
@@ -84,6 +88,8 @@ def run(
         # As in the report.
         found = find(of_folder, statistics.aggregate_repeats(of_folder), ended.folder)
         console.print(Text(found.sentence, "bold"), soft_wrap=True)
+        if found.reason:
+            console.print(Text(found.reason), soft_wrap=True)
         write_report(ended.folder, warnings)
     return 0 if ended.is_complete and statistics.is_valid(of_suite).all() else EXIT_FAILED
 
@@ -108,15 +114,13 @@ def finish(
         if runs := pending_runs(suite, results):
             # The cores of a cluster are not known before it is connected.
             at_once = parallel if address else min(parallel or available_cores(), available_cores())
-            left = format_duration(expected_s(runs, at_once))
-            number = f"{len(runs)} {'run' if len(runs) == 1 else 'runs'}"
-            more = " or more" if suite.precision else ""
-            console.print_progress(f"{suite.name}: {number}{more}, about {left}")
+            console.print_progress(announcement(suite, runs, at_once))
             run_with_progress(
                 suite, runs, results, console, address=address, parallel=parallel, command=command
             )
         else:
             console.print_progress(f"{suite.name}: all runs are finished")
+        suite = at_peaks(suite, results)
         rows = rows_of(planned := expand(suite), results)
         # Some are missing if the user's files changed during the sweep.
         has_all = len(rows) == len(planned)

@@ -56,7 +56,7 @@ def run(
 
     Raises InputError if the suite leaves nothing to choose, and RunFailed if nothing can be run.
     """
-    suite = replace(load_suite(path_or_name, overrides), p99_ms_max=p99_ms)
+    suite = replace(load_suite(path_or_name, overrides), p99_ms_max=p99_ms, peak=False)
     if "backend" in suite.axes:
         raise InputError(f"{path_or_name}: backend: must be one value, not a list")
     parts = list(_parts(suite))

@@ -22,6 +22,7 @@ from experiments.results import store
 from experiments.results.atomic_files import link_out, replace_file
 from experiments.results.store import RUNS_FILE, ResultsWriter
 from experiments.runner.backends import run_with_progress, this_command
+from experiments.runner.peak_search import at_peaks
 from experiments.runner.progress_display import warn_of_other_version
 from experiments.runner.sweep import is_valid, pending_runs, plan_of, rows_of
 from experiments.runner.time_estimate import expected_s, format_duration
@@ -150,6 +151,7 @@ def _run(suite: Suite, folder: Path, address: str | None, console: Terminal) -> 
         if runs := pending_runs(suite, results):
             console.print(Text.assemble((suite.name, "bold"), f": {suite.description}"))
             run_with_progress(suite, runs, results, console, address=address)
+        suite = at_peaks(suite, results)
         runs = expand(suite)
         rows = rows_of(runs, results)
         if suite.precision and not plan_of(suite, results).expected:

@@ -5,6 +5,7 @@ busiest resource of the busiest host is the limit. Nothing is measured or run. `
 protocol sends the messages, see `actors.protocols.registry`.
 """
 
+from contextlib import suppress
 from functools import cache
 from typing import NamedTuple
 
@@ -13,9 +14,9 @@ from msgspec.structs import replace
 from numpy.typing import NDArray
 
 from actors.host_limits.client_pieces import modelled_bytes
-from actors.protocols.config import WorkloadConfig
+from actors.protocols.config import Config, WorkloadConfig
 from actors.protocols.messages import Message, Replies, Requests
-from actors.protocols.registry import LEADER, PROTOCOLS, Protocol
+from actors.protocols.registry import LEADER, PROTOCOLS
 from actors.protocols.request_batch import (
     HEADER,
     HEADER_BYTES,
@@ -25,6 +26,7 @@ from actors.protocols.request_batch import (
     RequestBatch,
 )
 from actors.protocols.types import ReplicaId
+from actors.services.kv_filling import filling_requests
 from actors.services.registry import SERVICES
 from actors.transport.codec import encode
 from actors.transport.framing import FRAME_BYTES_MIN
@@ -32,6 +34,9 @@ from experiments.run_config import RunConfig
 
 BALANCE_TOLERANCE = 1.15
 """Hosts whose capacities differ by at most this factor count as used equally."""
+
+LARGE_BATCH_BYTES = 1 << 20
+"""Batches of this size make the cost of their messages negligible."""
 
 SAMPLED_REQUESTS = 10_000
 """How many requests are executed to learn their mean size, after as many that fill the store."""
@@ -109,11 +114,10 @@ class ResourceUsage:
         self._used = np.zeros((len(UsagePerRequest._fields), config.replicas))
         self._bytes_out, self._bytes_in, self._cpu_s, self._disk_s = self._used
         self._requests = 0
-        protocol = PROTOCOLS.find(config.protocol)
         # At best, all open batches share a sync. A host without replication stores nothing.
-        self._batches_per_sync: float = _batches(config, protocol)[1] * protocol.is_replicated
-        # Repeats differ in their seed, and have the same capacity.
-        self._request_bytes, self._reply_bytes = _mean_bytes(replace(config, seed=0))
+        names, stores = batch_settings(config), PROTOCOLS.find(config.protocol).is_replicated
+        self._batches_per_sync: float = getattr(config, names.window) * names.hosts * stores
+        self._request_bytes, self._reply_bytes = _mean_bytes(_workload_of(config))
 
     def use(self, host: ReplicaId) -> UsagePerRequest:
         """Return the cost of each request at a host."""
@@ -161,11 +165,21 @@ class ResourceUsage:
         self._cpu_s[host] += size * self._config.cpu_ns_per_byte * 1e-9
 
 
+def _workload_of(config: WorkloadConfig) -> WorkloadConfig:
+    """Return the settings without those that cannot change the size of a request."""
+    kept = [key for key in WorkloadConfig.__struct_fields__ if key not in Config.__struct_fields__]
+    # Repeats differ in their seed, and have the same capacity.
+    settings = {key: getattr(config, key) for key in kept} | {"seed": 0, "client_timeout_ms": 10}
+    return WorkloadConfig(**settings, service=config.service, clients=REQUESTS_AT_ONCE)
+
+
 @cache
 def _mean_bytes(config: WorkloadConfig) -> tuple[int, int]:
     """Return the mean size of a request and of its reply, once the service has some state."""
     sampled = min(SAMPLED_REQUESTS, STORED_BYTES_MAX // max(1, config.request_bytes) + 1)
     config = replace(config, kv_keys=min(config.kv_keys, sampled))
+    while config.kv_keys > 1 and filling_requests(config) > sampled:
+        config = replace(config, kv_keys=config.kv_keys // 2)
     definition = SERVICES.find(config.service)
     workload, service = definition.workload(config), definition.service()
     sizes = []
@@ -192,6 +206,31 @@ def _size(message: Message) -> int:
     return len(encode(message)) + FRAME_BYTES_MIN
 
 
+class BatchSettings(NamedTuple):
+    """The names of the settings that limit the batches of requests in a protocol."""
+
+    window: str
+    size: str
+    hosts: int
+    """How many hosts make batches."""
+
+
+def batch_settings(config: WorkloadConfig) -> BatchSettings:
+    """Return which settings apply. With coordinators, each host makes batches of its own."""
+    with suppress(Exception):  # The file of a user's protocol may be gone.
+        if PROTOCOLS.known()[config.protocol].coordinator:
+            names = "dissemination_window", "dissemination_batch_bytes_max"
+            return BatchSettings(*names, config.replicas)
+    return BatchSettings("window", "batch_bytes_max", 1)
+
+
+def request_bytes_in_batch(config: WorkloadConfig) -> int:
+    """Return how many bytes of a batch a request takes on average."""
+    with suppress(Exception):  # A user's service may fail. Its runs report that.
+        return REQUEST_HEADER_BYTES + _mean_bytes(_workload_of(config))[0]
+    return REQUEST_HEADER_BYTES + config.request_bytes
+
+
 def open_batches(config: RunConfig) -> tuple[int, int]:
     """Return about how many requests fit into a batch, and how many batches may be open at once.
 
@@ -200,15 +239,9 @@ def open_batches(config: RunConfig) -> tuple[int, int]:
     protocol = PROTOCOLS.shipped().get(config.protocol)
     if config.backend == "null_actor" or (protocol and not protocol.is_replicated):
         return -1, 1
-    bytes_max, batches = _batches(config, protocol)
+    names = batch_settings(config)
+    batches = getattr(config, names.window) * names.hosts
     if protocol and not protocol.batches_requests:
         return 1, batches
-    requests = (bytes_max - HEADER_BYTES) // (REQUEST_HEADER_BYTES + config.request_bytes)
-    return max(1, requests), batches
-
-
-def _batches(config: WorkloadConfig, protocol: Protocol | None) -> tuple[int, int]:
-    """Return the largest size of a batch of requests, and how many may be open at once."""
-    if protocol and protocol.coordinator:  # Each host fills batches of its own.
-        return config.dissemination_batch_bytes_max, config.dissemination_window * config.replicas
-    return config.batch_bytes_max, config.window
+    space = getattr(config, names.size) - HEADER_BYTES
+    return max(1, space // (REQUEST_HEADER_BYTES + config.request_bytes)), batches

@@ -48,6 +48,9 @@ METRICS = (
 )  # fmt: skip
 """The metrics of a point, each over its repeats."""
 
+LIMIT = ("limited_by", "busiest_resource", "busiest_share")
+"""The columns that say what limited a run (`experiments.results.limits`)."""
+
 FAULTS = ("kill", "pause", "suspect", "cut", "slow")
 """The events that disturb a run; others end a fault, or are consequences."""
 
@@ -447,7 +450,7 @@ def usage_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) ->
     }
     columns = ["leads", *modelled, *modelled.values()]
     of_hosts = counters[counters["host"] >= 0]
-    sums = _sums_in_window(of_hosts, warmup_s, duration_s, by="host", columns=columns)
+    sums = sums_in_window(of_hosts, warmup_s, duration_s, by="host", columns=columns)
     longest = sums["leads"].max()
     # Where a resource is modelled, its real usage says nothing about the hosts.
     cpu_s, bytes_out, bytes_in = (
@@ -468,12 +471,12 @@ def _busiest_client_actor_cores(config: RunConfig, counters: pd.DataFrame) -> fl
     """Return the cores that the busiest client actor used; nan if not measured."""
     client_actors = counters[counters["host"] < 0]
     span = config.warmup_s, config.duration_s
-    cpu_s = _sums_in_window(client_actors, *span, by="actor", columns=["cpu_s"])["cpu_s"].max()
+    cpu_s = sums_in_window(client_actors, *span, by="actor", columns=["cpu_s"])["cpu_s"].max()
     # CPU time is real, but the time of a run may be slowed down by its dilation.
     return (float(cpu_s) or math.nan) / (config.duration_s * config.dilation)
 
 
-def _sums_in_window(
+def sums_in_window(
     counters: pd.DataFrame, warmup_s: float, duration_s: float, *, by: str, columns: Iterable[str]
 ) -> pd.DataFrame:
     """Return the sums of counters in the window for each value of `by`; 0 if not counted.
@@ -512,7 +515,7 @@ def host_us_per_message(runs: pd.DataFrame, counters: pd.DataFrame) -> "pd.Serie
     messages = counters.filter(regex=r"_messages_(in|out)\.").columns
     costs = {}
     for run_id, rows, *span in _counters_of_runs(runs, counters[counters["host"] >= 0]):
-        used = _sums_in_window(rows, *span, by="run_id", columns=["cpu_s", *messages]).iloc[0]
+        used = sums_in_window(rows, *span, by="run_id", columns=["cpu_s", *messages]).iloc[0]
         costs[run_id] = _ratio(1e6 * used["cpu_s"], used[messages].sum())
     return pd.Series(costs, dtype=float)
 
@@ -536,7 +539,7 @@ def is_valid(runs: pd.DataFrame) -> "pd.Series[bool]":
 
 
 def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
-    """Return one row for each point: `POINT`, its capacity, and the `medians` of `METRICS`.
+    """Return one row for each point: `POINT`, capacity, `LIMIT`, and the `medians` of `METRICS`.
 
     `dilation` is the largest of its repeats. Only valid runs count, and points without any are left
     out. `observed_ms_p50` and `observed_ms_p99` are the latencies also of overloaded points.
@@ -548,7 +551,11 @@ def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
     observed = dict.fromkeys(("latency_ms_p50", "latency_ms_p99"), "median")
     same = points.agg({"dilation": "max"} | of_all | observed)
     same = same.rename(columns=lambda column: column.replace("latency", "observed"))
-    return medians(valid, POINT, METRICS).assign(**same.reset_index(drop=True))
+    # The limit of a point is that of the repeat with its median throughput.
+    rank = points["throughput_rps"].rank(method="first", na_option="bottom")
+    is_median = rank == (points["throughput_rps"].transform("size") + 1) // 2
+    limits = valid.loc[is_median, [*LIMIT]].set_axis(points.ngroup()[is_median]).sort_index()
+    return medians(valid, POINT, METRICS).assign(**same.reset_index(drop=True), **limits)
 
 
 def medians(rows: pd.DataFrame, keys: Iterable[str], measures: Iterable[str]) -> pd.DataFrame:

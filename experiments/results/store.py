@@ -32,6 +32,8 @@ from actors.protocols.clients.regions import normal_form
 from experiments.results import journal, table_files
 from experiments.results.atomic_files import make_folder, replace_file, replace_files
 from experiments.results.journal import JOURNAL_FILE, Journal
+from experiments.results.limits import with_limits
+from experiments.results.peaks import TRIAL
 from experiments.results.statistics import METRICS, OPERATIONS, PERCENTILES, is_valid, varying
 from experiments.results.table_files import digest, parse, read_file
 from experiments.run_config import ADDED_SETTINGS, RunConfig
@@ -142,8 +144,10 @@ def distinct(table: pd.DataFrame) -> pd.DataFrame:
 
     A run that took as long as needed is left out once it was repeated with a fixed length. In
     virtual time, the seed determines everything. So of valid runs that are otherwise equal, only
-    the last one counts.
+    the last one counts. Trials of a search for the peak count only while there is nothing else.
     """
+    if (is_trial := table["peak_role"] == TRIAL).any() and not is_trial.all():
+        table = table[~is_trial].reset_index(drop=True)
     lengths = ["run_length", "dilation"]
     if len(table[lengths].assign(seed=table["seed"] - table["repeat"]).drop_duplicates()) == 1:
         return table  # Saves much time.
@@ -173,7 +177,7 @@ def all_runs(folder: str | Path) -> pd.DataFrame:
     _check_columns(table, RUNS_COLUMNS, path)
     if not table["run_id"].str.fullmatch("[A-Za-z0-9_-]+").all():  # It becomes a file's name.
         raise ResultsError(f"{path}: invalid run_id")
-    return _in_normal_form(table)
+    return with_limits(_in_normal_form(table))
 
 
 def _in_normal_form(table: pd.DataFrame) -> pd.DataFrame:

@@ -7,16 +7,23 @@ from collections.abc import Sequence
 from actors.cluster.telemetry import LiveMetrics
 from actors.faults import schedule
 from experiments.errors import InputError
+from experiments.results.peaks import TRIAL
 from experiments.results.store import RUNS_FILE, ResultsWriter
 from experiments.results.tables import OK
 from experiments.runner.local_pool import LocalWorkerPool, WorkerPool
 from experiments.runner.monitor import ProgressWriter
+from experiments.runner.peak_search import PeakPlan, at_peaks, copy_trials, peak_plan
+from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.progress_display import ProgressDisplay
 from experiments.runner.signals import with_hint
 from experiments.runner.simulated_backend import SimulatedBackend
-from experiments.runner.sweep import Backend, SweepObserver, plan_of, run_all
+from experiments.runner.sweep import Backend, SweepObserver, pending_runs, plan_of, run_all
+from experiments.runner.time_estimate import expected_s, format_duration
 from experiments.suite import RunSpec, Suite
 from experiments.terminal import Terminal
+
+TRIALS_EXPECTED = 1.5
+"""How many trials a search for a peak takes on average."""
 
 
 def backends_for(
@@ -80,20 +87,41 @@ def run_with_progress(
     that of this process.
     """
     command = command or this_command()
-    plan = plan_of(suite, results, runs) if suite.precision else None
-    with (
-        with_hint(lambda: _resume_hint(suite, runs, results, command)),
-        ProgressWriter(results.folder, suite, runs) as monitor,
-        ProgressDisplay(console, suite, runs, plan) as display,
-    ):
-        observers: list[SweepObserver] = [display, monitor]
-        if plan:
-            plan.progress = display, monitor
-            observers.insert(0, plan)
-        for backend, its_own in backends_for(runs, address, monitor.telemetry, parallel):
-            with backend:
-                for part in plan.parts(its_own) if plan else [its_own]:
-                    run_all(suite, part, backend=backend, results=results, observers=observers)
+
+    def sweep(suite: Suite, runs: Sequence[RunSpec], plan: PeakPlan | PrecisionPlan | None) -> None:
+        with (
+            ProgressWriter(results.folder, suite, runs) as monitor,
+            ProgressDisplay(console, suite, runs, plan) as display,
+        ):
+            observers: list[SweepObserver] = [display, monitor]
+            if plan:
+                plan.progress = display, monitor
+                observers.insert(0, plan)
+            for backend, its_own in backends_for(runs, address, monitor.telemetry, parallel):
+                with backend:
+                    for part in plan.parts(its_own) if plan else [its_own]:
+                        run_all(suite, part, backend=backend, results=results, observers=observers)
+
+    with with_hint(lambda: _resume_hint(suite, runs, results, command)):
+        found = suite
+        if suite.peak:
+            if (searches := peak_plan(suite, results)).expected:
+                sweep(suite, searches.expected, searches)
+            found = at_peaks(suite, results)
+            copy_trials(found, pending_runs(found, results), results)
+            if runs := pending_runs(found, results):
+                console.print_progress(announcement(found, runs, parallel))
+        sweep(found, runs, plan_of(found, results, runs) if suite.precision else None)
+
+
+def announcement(suite: Suite, runs: Sequence[RunSpec], at_once: int | None = None) -> str:
+    """Return the line that says how many of the runs of a suite are left, and for how long."""
+    count, seconds = len(runs), expected_s(runs, at_once)
+    what = f"{count} {'run' if count == 1 else 'runs'}{' or more' if suite.precision else ''}"
+    if runs[0].config.peak_role == TRIAL:
+        what = f"searching {count} {'peak' if count == 1 else 'peaks'}"
+        seconds *= TRIALS_EXPECTED + suite.repeats * (1 + suite.loads_below_peak) - 1
+    return f"{suite.name}: {what}, about {format_duration(seconds)}"
 
 
 def _resume_hint(
@@ -103,7 +131,7 @@ def _resume_hint(
     outcomes, resume = results.outcomes(), f"resume with: {command}"
     if outcomes and not (results.folder / RUNS_FILE).is_file():  # Someone has removed them.
         return f"no run is saved; start again with: {command}"
-    if suite.precision:
+    if suite.precision or suite.peak:
         return f"{sum(each == OK for each in outcomes.values())} runs are saved; {resume}"
     count = suite.repeats * sum(1 for _ in suite.points())
     saved = count - sum(outcomes.get(run.run_id) != OK for run in runs)

@@ -13,6 +13,7 @@ from itertools import combinations
 import numpy as np
 from msgspec.structs import replace
 
+from experiments.results.peaks import AT
 from experiments.results.precision import (
     MEASURES,
     REPEATS_MIN,
@@ -204,6 +205,8 @@ def _runs(count: int, kind: str = "") -> str:
 
 def _without_protocol(point: RunConfig) -> RunConfig:
     """Return what the points of several protocols have in common if they are compared."""
+    if point.peak_role == AT:
+        point = replace(point, **{key: getattr(RunConfig(), key) for key in point.tuned.split()})
     return replace(point, protocol="", own_files="", run_length="fixed")
 
 

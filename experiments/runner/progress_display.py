@@ -1,7 +1,7 @@
 """Terminal output of a sweep: the progress, a line for each run, and a table of the points."""
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from textwrap import wrap
 from typing import Self
 
@@ -13,11 +13,14 @@ from rich.table import Table
 from rich.text import Text
 
 from experiments.results import environment
+from experiments.results.limits import WINDOWS, limit_name
 from experiments.results.offered_load import has_no_steady_value
+from experiments.results.peaks import AT
 from experiments.results.store import Row
 from experiments.results.tables import failure_reason
 from experiments.results.window_latency import is_lower_bound
 from experiments.run_config import format_value
+from experiments.runner.peak_search import PeakPlan
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.sweep import is_valid
 from experiments.runner.time_estimate import SweepProgress, format_duration
@@ -50,7 +53,7 @@ class ProgressDisplay(SweepProgress):
         console: Terminal,
         suite: Suite,
         runs: Sequence[RunSpec],
-        plan: PrecisionPlan | None = None,
+        plan: PrecisionPlan | PeakPlan | None = None,
     ) -> None:
         super().__init__(runs)
         self._suite = suite
@@ -92,7 +95,7 @@ class ProgressDisplay(SweepProgress):
         super().finished(run, row)
         self._update()
         line = f"[{self.ended}/{self.runs}] {describe_run(self._suite, run)}: {_result(row)}"
-        if self._plan:
+        if isinstance(self._plan, PrecisionPlan):
             line += f"; {self._plan.point_of(run).progress}"
         if is_valid(row):
             self._console.print_progress(Text(line))
@@ -149,6 +152,8 @@ def points_table(suite: Suite, rows: Mapping[str, Row]) -> Table:
         )
     for header in [*measures, *(["\N{PLUS-MINUS SIGN}\n%"] if plan else [])]:
         table.add_column(header, justify="right", no_wrap=True)
+    if not has_faults:
+        table.add_column("limited\nby", min_width=7, overflow="fold")
     table.add_column("runs", min_width=4, overflow="fold")
     for point in suite.points():
         settings = [format_value(getattr(point, key)) for key in (*DEFAULT_POINT_KEYS, *swept)]
@@ -166,12 +171,27 @@ def points_table(suite: Suite, rows: Mapping[str, Row]) -> Table:
                 verdict = Text.assemble((f"{len(valid)} ", "green"), verdict)
             if known.shortfall:
                 shortfalls.append(f"{describe_point(suite, point)}: {known.shortfall}")
-        table.add_row(*settings, *medians, verdict)
+        limit = [] if has_faults else [_limit(valid)]
+        table.add_row(*settings, *medians, *limit, verdict)
         reasons |= dict.fromkeys(failure_reason(row) for row in ran if row and not is_valid(row))
     if reasons or shortfalls:
         table.caption = Text("\n".join([*reasons, ""]), style="red")
         table.caption.append("\n".join([*shortfalls, ""]), style="yellow")
     return table
+
+
+def peak_settings(suite: Suite) -> Iterator[str]:
+    """Yield a line for each peak of a suite, with the settings that were chosen for it."""
+    for point in suite.points():
+        if point.peak_role == AT:
+            yield describe_point(suite, point, with_choices=True)
+
+
+def _limit(rows: Sequence[Row]) -> str:
+    """Return what limited the one of these valid runs that has the median throughput."""
+    ordered = sorted(rows, key=lambda row: row["throughput_rps"])
+    limit = ordered[(len(rows) - 1) // 2]["limited_by"] if rows else ""
+    return "window" if limit in WINDOWS else limit or "-"
 
 
 def _broken(key: str) -> str:
@@ -205,7 +225,8 @@ def _result(row: Row) -> str:
         cpu = "not modelled" if cpu == "-" else f"{cpu} µs/req"
     is_overloaded = has_no_steady_value(row, "latency_ms_p99")
     latency = "overloaded" if is_overloaded else f"p50 {p50} ms, p99 {p99} ms"
-    return f"{throughput} req/s, {latency}, CPU {cpu}, safe"
+    limit = f", limited by {limit_name(row)}" if row["limited_by"] else ""
+    return f"{throughput} req/s, {latency}, CPU {cpu}{limit}, safe"
 
 
 def _format_median(measure: str, rows: Sequence[Row]) -> str:

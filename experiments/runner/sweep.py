@@ -16,7 +16,7 @@ import msgspec
 
 from actors.protocols.types import describe_error
 from experiments.errors import RunFailed
-from experiments.results import environment, statistics, tables
+from experiments.results import environment, limits, statistics, tables
 from experiments.results.capacity import capacity
 from experiments.results.store import (
     CONFIGURATION_COLUMNS,
@@ -27,6 +27,7 @@ from experiments.results.store import (
 )
 from experiments.results.tables import OK, RunResult
 from experiments.run_config import RunConfig, digest_own_files
+from experiments.runner.peak_search import at_peaks, peak_plan
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.signals import signals_deferred
 from experiments.suite import RunSpec, Suite, expand, run_id_of
@@ -104,8 +105,12 @@ def finished_runs(run_ids: Iterable[str], results: ResultsWriter) -> set[str]:
 def pending_runs(suite: Suite, results: ResultsWriter) -> list[RunSpec]:
     """Return the unfinished runs of `suite` in the order in which to run them.
 
-    With a precision, these are the runs that are expected to be enough.
+    With a precision, these are the runs that are expected to be enough. With `peak`, they are the
+    next trials, or the runs at the peaks if all searches have ended.
     """
+    if suite.peak and (trials := peak_plan(suite, results).expected):
+        return trials
+    suite = at_peaks(suite, results)
     runs = expand(suite)
     ids = stored_ids(runs, results)
     finished = finished_runs(ids.values(), results)
@@ -186,19 +191,21 @@ def _store(
 ) -> Row:
     """Store a result and return its row: one without numbers if its tables are invalid."""
     try:
-        row = _row(suite, run, measured) | provenance
+        row = row_of(suite, run, measured, provenance)
         results.save_run(row, measured.tables)
     except OSError:  # The user has to act first.
         raise
     except Exception as error:
         measured = failure(error)._replace(started_at=measured.started_at, wall_s=measured.wall_s)
-        row = _row(suite, run, measured) | provenance
+        row = row_of(suite, run, measured, provenance)
         results.save_run(row, measured.tables)
     return row
 
 
-def _row(suite: Suite, run: RunSpec, measured: RunResult) -> Row:
-    numbers = statistics.run_metrics(measured.measured_config(run.config), measured.tables)
+def row_of(suite: Suite, run: RunSpec, measured: RunResult, provenance: Row) -> Row:
+    """Return the row of a run. `provenance` describes the machine, with its `cores`."""
+    config = measured.measured_config(run.config)
+    numbers = statistics.run_metrics(config, measured.tables)
     if measured.outcome != OK:
         numbers = dict.fromkeys(numbers, math.nan)
     facts = {
@@ -212,7 +219,10 @@ def _row(suite: Suite, run: RunSpec, measured: RunResult) -> Row:
         "run_id": run.run_id,
         "own_digests": run.config.own_files,
         "results_format": RESULTS_FORMAT,
+        **provenance,
     }
+    facts |= limits.evidence(config, measured.tables["counters"], facts)
+    facts["limited_by"] = limits.limited_by(facts)
     return {
         key: facts[key] for key in dict.fromkeys([*FIRST_COLUMNS, *CONFIGURATION_COLUMNS, *facts])
     }

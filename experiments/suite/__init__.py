@@ -1,8 +1,8 @@
 """Read and check suites, and expand them into runs.
 
-A suite is a TOML file with `description`, `repeats`, `precision`, `repeats_max`, `p99_ms_max`, a
-table `base` of settings, a table `axes` with a list of values for each swept setting, and `cases`:
-settings that belong together, by name.
+A suite is a TOML file with `description`, `repeats`, `precision`, `repeats_max`, `peak`,
+`loads_below_peak`, `p99_ms_max`, a table `base` of settings, a table `axes` with a list of values
+for each swept setting, and `cases`: settings that belong together, by name.
 Settings are the fields of `RunConfig`. All runs are checked before the first one starts.
 """
 
@@ -13,7 +13,7 @@ import math
 import re
 import shlex
 import tomllib
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from types import MappingProxyType
@@ -36,20 +36,31 @@ from experiments.run_config import (
     Value,
     can_end_early,
     check_setting,
+    config_of,
     conflicts,
     digest_own_files,
     format_value,
     identity,
     implied,
     one_of,
+    peak_conflicts,
     setting_unit,
 )
 from experiments.suite.cases import Cases, override
 
 RUNS_MAX = 100_000
 
+AUTO = "auto"
+"""In place of a value: the default, or what the search for the peak chooses."""
+
 DEFAULT_POINT_KEYS = ("protocol", "replicas", "clients")
 """The settings that describe a run if its suite sweeps none."""
+
+SHOWN_CHOICES = (
+    "client_actors", "window", "dissemination_window", "batch_bytes_max",
+    "dissemination_batch_bytes_max", "protocol_options", "accept_to",
+)  # fmt: skip
+"""Of the settings that a search for the peak chooses beside the clients, those that shape it."""
 
 
 class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -64,6 +75,10 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     Then `repeats` is the least number of runs of a point, and `repeats_max` the most.
     """
     repeats_max: int = 30
+    peak: bool = False
+    """Whether each point runs at its peak, for which all settings but those given are chosen."""
+    loads_below_peak: int = 4
+    """How many smaller numbers of clients are measured with the settings of each peak."""
     p99_ms_max: float = math.inf
     """The highest 99th percentile of the latency that `paxoscope tune` accepts."""
     base: dict[str, Value] = {}
@@ -94,6 +109,10 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
     def points(self) -> Iterator[RunConfig]:
         """Yield the configuration of each point; cases vary slowest, then the first axis."""
+        return (point for point, _ in self.asked())
+
+    def asked(self) -> Iterator[tuple[RunConfig, frozenset[str]]]:
+        """Yield each point as the suite describes it, and the names of the settings given."""
         for case, settings_of_case in (self.cases or {"": {}}).items():
             axes = {key: self.axes[key] for key in self.axes if key not in settings_of_case}
             for values in itertools.product(*axes.values()):
@@ -103,7 +122,7 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
                 if may_end_early and "run_length" not in settings:
                     config = replace(config, run_length="as_needed")
                 own_files = digest_own_files(config)
-                yield replace(config, own_files=own_files) if own_files else config
+                yield replace(config, own_files=own_files), frozenset(settings)
 
     def to_toml(self) -> str:
         """Return the suite as `load_suite` reads it."""
@@ -186,6 +205,10 @@ def parse(document: dict[str, Any], overrides: Sequence[str] = ()) -> Suite:
         else:
             settings[key] = value
             overridden.add(key)
+    # A setting that is `AUTO` is not set, wherever the suite has it.
+    unset = {key for key, value in settings.items() if value == AUTO and key in KINDS}
+    settings, overridden = _without(unset, settings), overridden - unset
+    cases = {name: _without(unset, case) for name, case in cases.items()}
     axes = {
         key: [check_setting(key, value) for value in values]
         for key, values in settings.items()
@@ -212,9 +235,22 @@ def parse(document: dict[str, Any], overrides: Sequence[str] = ()) -> Suite:
     return suite
 
 
+def _without(keys: Collection[str], settings: Mapping[str, Any]) -> dict[str, Any]:
+    return {key: value for key, value in settings.items() if key not in keys}
+
+
 def _check_conflicts(suite: Suite) -> None:
     """Raise InputError for the first point with conflicting settings."""
-    found = [(config, next(conflicts(config), None)) for config in suite.points()]
+    found = [
+        (
+            config,
+            next(
+                itertools.chain(conflicts(config), peak_conflicts(config) if suite.peak else ()),
+                None,
+            ),
+        )
+        for config in suite.points()
+    ]
     valid = {config.case for config, _ in found} - {config.case for config, each in found if each}
     for config, conflict in found:
         if conflict is not None:
@@ -232,6 +268,8 @@ _PARTS: Mapping[str, tuple[Any, Any, str]] = MappingProxyType(
         "repeats": (Annotated[int, Meta(ge=1, le=1000)], 1, "a whole number from 1 to 1,000"),
         "precision": (Annotated[float, Meta(ge=0, le=100)], 0.0, "a percentage from 0 to 100"),
         "repeats_max": (Annotated[int, Meta(ge=1, le=1000)], 30, "a whole number from 1 to 1,000"),
+        "peak": (bool, False, "true or false"),
+        "loads_below_peak": (Annotated[int, Meta(ge=0, le=100)], 4, "a whole number from 0 to 100"),
         "p99_ms_max": (Annotated[float, Meta(gt=0)], math.inf, "a positive number"),
         "base": (dict[str, Any], {}, "a table of settings"),
         "axes": (dict[str, Any], {}, "a table of settings"),
@@ -263,6 +301,8 @@ def _part(document: Mapping[str, Any], key: str) -> Any:
     kind, default, right = _PARTS[key]
     value = document.get(key, default)
     try:
+        if isinstance(value, str) and kind is bool:
+            return msgspec.convert(value.lower(), bool, strict=False)
         if isinstance(value, str) and right != "text":
             value = parse_number(value, setting_unit(key))
         return msgspec.convert(value, kind)
@@ -339,22 +379,23 @@ def repeats(suite: Suite, point: RunConfig) -> list[RunSpec]:
 
     Repeat i of every point has the point's seed + i, so all protocols get the same randomness.
     """
-    runs = []
-    for repeat in range(suite.runs_per_point):
-        config = replace(point, seed=(point.seed + repeat) % SEEDS)
-        # Longer runs, and those of unknown files, answer the same question.
-        fixed = replace(config, run_length="fixed")
-        alike = dict.fromkeys((config, fixed, replace(fixed, own_files="")))
-        run_id, *earlier = (_digest([suite.name, identity(each), repeat]) for each in alike)
-        runs.append(RunSpec(run_id, config, repeat, tuple(earlier)))
-    return runs
+    return [run_of(suite, point, repeat) for repeat in range(suite.runs_per_point)]
+
+
+def run_of(suite: Suite, point: RunConfig, repeat: int = 0) -> RunSpec:
+    """Return one repeat of a point of `suite`."""
+    config = replace(point, seed=(point.seed + repeat) % SEEDS)
+    # Longer runs, and those of unknown files, answer the same question.
+    fixed = replace(config, run_length="fixed")
+    alike = dict.fromkeys((config, fixed, replace(fixed, own_files="")))
+    run_id, *earlier = (_digest([suite.name, identity(each), repeat]) for each in alike)
+    return RunSpec(run_id, config, repeat, tuple(earlier))
 
 
 def run_id_of(row: Mapping[str, Any]) -> str:
     """Return the id that the run of a row has today."""
-    settings = {key: row[key] for key in RunConfig.__struct_fields__}
-    settings |= {"regions": normal_form(row["regions"]), "own_files": row["own_digests"]}
-    config = RunConfig(**settings)
+    config = replace(config_of(row), regions=normal_form(row["regions"]))
+    config = replace(config, own_files=row["own_digests"])
     return _digest([row["suite"], identity(config), row["repeat"]])
 
 
@@ -368,12 +409,21 @@ def describe_run(suite: Suite, run: RunSpec) -> str:
     """Return the settings that distinguish a run from the others of its suite."""
     of_all = "" if suite.precision else f" of {suite.repeats}"
     repeat = [f"repeat {run.repeat + 1}{of_all}"] if suite.runs_per_point > 1 else []
-    return " ".join([describe_point(suite, run.config), *repeat])
+    is_trial = run.config.peak_role == "trial"
+    point = describe_point(suite, run.config, with_choices=is_trial)
+    return " ".join([point, *([] if is_trial else repeat)])
 
 
-def describe_point(suite: Suite, point: RunConfig) -> str:
-    """Return the settings that distinguish a point from the others of its suite."""
-    return " ".join(
-        f"{key}={format_value(getattr(point, key))}"
-        for key in suite.varying_settings or DEFAULT_POINT_KEYS
-    )
+def describe_point(suite: Suite, point: RunConfig, *, with_choices: bool = False) -> str:
+    """Return the settings that distinguish a point from the others of its suite.
+
+    `with_choices` adds those of `SHOWN_CHOICES` that a search for the peak has changed.
+    """
+    keys = [*(suite.varying_settings or DEFAULT_POINT_KEYS), *(["clients"] if point.tuned else [])]
+    if with_choices:
+        keys += [key for key in point.tuned.split() if key in SHOWN_CHOICES and _is_set(point, key)]
+    return " ".join(f"{key}={format_value(getattr(point, key))}" for key in dict.fromkeys(keys))
+
+
+def _is_set(point: RunConfig, key: str) -> bool:
+    return bool(getattr(point, key) != getattr(RunConfig(), key))

@@ -37,7 +37,7 @@ from experiments.results.tables import RunResult, to_tables
 from experiments.run_config import RunConfig
 from experiments.runner.monitor import ProgressWriter
 from experiments.runner.ray_connection import RayConnection
-from experiments.runner.sweep import _row
+from experiments.runner.sweep import row_of
 from experiments.runner.time_estimate import SweepProgress
 from experiments.suite import RunSpec, Suite, expand, load_suite
 from tests.benchmarks import virtual_time
@@ -154,12 +154,12 @@ async def _collecting(config: RunConfig) -> None:
 
 
 def _measure_writing(config: RunConfig, tables: RunResult) -> None:
-    suite = Suite(name="s")
+    suite, provenance = Suite(name="s"), environment.describe()
     with tempfile.TemporaryDirectory() as name, ResultsWriter(Path(name), suite) as writer:
         with print_duration("numbers of that run"):
-            row = _row(suite, expand(suite)[0]._replace(config=config), tables)
+            row = row_of(suite, expand(suite)[0]._replace(config=config), tables, provenance)
         with print_duration("tables of that run, written"):
-            writer.save_run(row | environment.describe(), tables.tables)
+            writer.save_run(row, tables.tables)
         size = sum(path.stat().st_size for path in Path(name).glob("*/*.parquet"))
         print_value("the same, on disk", size / 1e3, "kB")
 
@@ -239,7 +239,7 @@ def results_of_many() -> None:
                 countdown.started(run)
                 countdown.finished(run, {"wall_s": 1.0})
         tables = fake_backend.measured(RunConfig(duration_s=5.0))
-        first = _row(suite, runs[0], tables) | environment.describe()
+        first = row_of(suite, runs[0], tables, environment.describe())
         with tempfile.TemporaryDirectory() as name:
             folder = Path(name)
             _save_rows(folder, suite, runs, first)
@@ -284,7 +284,7 @@ def _read_tables(folder: Path, suite: Suite, runs: Sequence[RunSpec], tables: Ru
         print_duration(RECORDED, len(runs)),
     ):
         for run in runs:
-            writer.save_run(_row(suite, run, tables) | provenance, tables.tables)
+            writer.save_run(row_of(suite, run, tables, provenance), tables.tables)
     with print_duration("all counters of a run, read", len(runs)):
         store.counters(folder, [run.run_id for run in runs])
 

@@ -10,6 +10,7 @@ import pandas as pd
 
 from actors.protocols.clients import latency_histogram
 from experiments.results import statistics
+from experiments.results.limits import with_limits
 from experiments.results.store import (
     EVENTS_COLUMNS,
     LATENCY_COLUMNS,
@@ -216,7 +217,7 @@ def runs_of(
         for count in clients
         for repeat in range(repeats)
     ]
-    return pd.DataFrame(rows)
+    return with_limits(pd.DataFrame(rows))
 
 
 def failed(runs: pd.DataFrame, row: int, **verdict: str) -> pd.DataFrame:

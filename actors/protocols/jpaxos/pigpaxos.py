@@ -381,6 +381,7 @@ PROTOCOL = Protocol(
     cost=_cost,
     formulas={"leader": Formula("2n", lambda n: 2 * n)},
     options=PigPaxosOptions,
+    tuned_options=tuple(f"relay_groups={groups}" for groups in (1, 3, 4)),
     checked_options=("", "relay_groups=1", "relay_groups=3"),
     reads_from=get_args(ReadsFrom),
 )

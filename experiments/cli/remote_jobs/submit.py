@@ -29,6 +29,7 @@ from experiments.results.store import (
     arrow,
     encode,
 )
+from experiments.runner.peak_search import at_peaks
 from experiments.runner.progress_display import warn_of_other_version
 from experiments.runner.signals import with_hint
 from experiments.runner.sweep import pending_runs, rows_of, stored_ids
@@ -69,7 +70,7 @@ def submit(
     with ResultsWriter(folder, suite) as results:
         missing = pending_runs(suite, results)
         replaced = {*stored_ids(missing, results).values()}
-        rows = rows_of(expand(suite), results).values()
+        rows = rows_of(expand(at_peaks(suite, results)), results).values()
     if not missing:
         print(visible(f"{suite.name}: all runs are finished"))
         warn_of_other_version(Terminal(), pd.DataFrame(rows))

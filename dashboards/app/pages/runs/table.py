@@ -17,6 +17,7 @@ from dashboards.app.result_index import ResultIndex, WatchedSweep
 from dashboards.paper.tables import intervals, to_latex
 from dashboards.plots.curves import distinguishing_settings
 from dashboards.plots.time_series.events import has_faults
+from experiments.results.limits import limit_name
 from experiments.results.statistics import ENDS, has_own_latencies, is_valid, ratio
 from experiments.results.tables import failure_reason
 
@@ -85,6 +86,7 @@ def table_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, A
             **_measured(point),
             "id": name,
             "repeats": int(point["repeats"]),
+            "limited_by": limit_name(point),
             "note": notes.get(name, ""),
         }
         for name, point in points.sort_values(keys).to_dict("index").items()
@@ -134,6 +136,7 @@ def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]
     return [
         *map(_setting_column, _setting_keys(runs)),
         *measures,
+        {"field": "limited_by", "headerName": "Limited by", "minWidth": 170},
         {"field": "repeats", "filter": "agNumberColumnFilter"},
         {"field": "note", "tooltipField": "note", "minWidth": 200, "width": 330},
     ]

@@ -1,0 +1,245 @@
+"""Finds what limited the throughput of a run: the column `limited_by`.
+
+`evidence` measures how busy each resource was, and whether requests waited for the window.
+`limited_by` judges a row by these columns. The first of these causes that applies is the limit:
+
+1. Open-loop clients got the rate that they offered.
+2. A resource of a host was saturated. If small batches wasted it, their size is the limit.
+3. A client actor, or the machine that all actors share, was saturated.
+4. Full batches waited for the window, or hosts applied backpressure.
+5. Nothing was busy and nothing waited, so there were too few clients.
+"""
+
+import math
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from typing import Any
+
+import pandas as pd
+from msgspec.structs import replace
+
+from actors.protocols.config import WRITES_PER_SYNC
+from actors.protocols.registry import PROTOCOLS
+from experiments.results.capacity import (
+    BALANCE_TOLERANCE,
+    LARGE_BATCH_BYTES,
+    batch_settings,
+    capacity,
+    open_batches,
+)
+from experiments.results.offered_load import answers_offered_rate
+from experiments.results.statistics import (
+    in_window,
+    measured_window,
+    sums_in_window,
+    usage_by_host,
+)
+from experiments.run_config import RunConfig, config_of
+
+Row = Mapping[Any, Any]
+
+RESOURCES = UPLINK, DOWNLINK, CPU, DISK = "uplink", "downlink", "CPU", "disk"
+"""The limits that belong to the hosts. Only a run that one of them limits has reached a peak."""
+
+WINDOWS = "window", "dissemination_window"
+BATCH_SIZE, BACKPRESSURE = "batch size", "pending_requests_max"
+CLIENTS, OFFERED_RATE = "clients", "offered rate"
+HARNESS = CLIENT_ACTOR, MACHINE = "client actor", "machine"
+
+SATURATED_SHARE = 0.9
+"""Utilization from which a modelled resource is saturated."""
+
+REAL_SATURATED_SHARE = 0.85
+"""The same for real cores, which also work for the operating system and for Ray."""
+
+BATCH_LOSS_SHARE_MAX = 0.15
+"""Share of a saturated resource that small batches may waste."""
+
+BACKLOG_SHARE_MAX = 0.5
+"""Share of the time for which a full batch may wait for the window."""
+
+EVIDENCE = ("busiest_share", "batch_loss_share", "backlog_share", "machine_share")
+"""The numbers that `evidence` returns, beside the text `busiest_resource`."""
+
+
+def limited_by(run: Row) -> str:
+    """Return what limited a run; "" if it has faults, or if it answered nothing."""
+    if run["faults"] or not run["throughput_rps"] > 0:
+        return ""
+    return next(name for name, applies in _causes(run, config_of(run)) if applies)
+
+
+def _causes(run: Row, config: RunConfig) -> Iterator[tuple[str, bool]]:
+    rate = config.arrival_rate_rps
+    is_answered = bool(answers_offered_rate(run["throughput_rps"], rate, measured_window(run)[1]))
+    yield OFFERED_RATE, is_answered and not run["overloaded"] > 0
+    least = SATURATED_SHARE if config.is_limited else REAL_SATURATED_SHARE
+    is_saturated = run["busiest_share"] >= least
+    yield BATCH_SIZE, is_saturated and run["batch_loss_share"] > BATCH_LOSS_SHARE_MAX
+    yield run["busiest_resource"].partition(" ")[0], is_saturated
+    yield CLIENT_ACTOR, run["cpu_cores_busiest_client_actor"] >= REAL_SATURATED_SHARE
+    yield MACHINE, run["machine_share"] >= REAL_SATURATED_SHARE
+    names = batch_settings(config)
+    yield names.window, run["backlog_share"] > BACKLOG_SHARE_MAX
+    yield BACKPRESSURE, config.clients > config.pending_requests_max * names.hosts
+    yield CLIENTS, True
+
+
+# --- Evidence -----------------------------------------------------------------------------------
+
+
+def evidence(config: RunConfig, counters: pd.DataFrame, run: Row) -> dict[str, Any]:
+    """Return `busiest_resource` and `EVIDENCE` of a run, whose row has all other columns.
+
+    The times of `config` are those of the measured window.
+    """
+    if not run["throughput_rps"] > 0:
+        return {"busiest_resource": "", **dict.fromkeys(EVIDENCE, math.nan)}
+    span = config.warmup_s, config.duration_s
+    columns = ["cpu_s", "modelled_sync_s", "modelled_write_s", "batches", "batch_bytes"]
+    actors = sums_in_window(counters, *span, by="actor", columns=[*columns, "batch_requests"])
+    host_of = counters.groupby("actor")["host"].first()
+    hosts = usage_by_host(counters, *span).set_index("host")
+    disks = actors.groupby(host_of).sum().reindex(hosts.index) / config.duration_s
+    # More requests would share the syncs. So these count only as far as they are unavoidable.
+    unavoidable = disks["modelled_sync_s"].clip(upper=disks["modelled_write_s"] / WRITES_PER_SYNC)
+    real_cores = actors["cpu_s"] / (config.duration_s * config.dilation)
+    shares = _shares(config, hosts).assign(**{DISK: disks["modelled_write_s"] + unavoidable})
+    if not config.is_limited:  # An actor has one thread.
+        shares[CPU] = real_cores.groupby(host_of).max()
+    machine = real_cores.sum() / run["cores"] + run["background_cpu_share"]
+    if run["nodes"] != 1:
+        machine = math.nan
+    if config.is_limited and config.backend != "simulation":
+        machine = pd.Series([machine, real_cores[host_of >= 0].max()]).max()
+    batches, batch_bytes, requests = actors[["batches", "batch_bytes", "batch_requests"]].sum()
+    backlog = loss = math.nan
+    if batches:
+        backlog = _backlog_share(config, in_window(counters, *span), batch_bytes / requests)
+        loss = _batch_loss_share(config, run["throughput_rps"], batch_bytes / batches)
+    return {
+        **_busiest(shares, hosts["leads"]),
+        "batch_loss_share": loss,
+        "backlog_share": backlog,
+        "machine_share": float(machine),
+    }
+
+
+def _shares(config: RunConfig, hosts: pd.DataFrame) -> pd.DataFrame:
+    """Return the utilization of the modelled links and cores, given the `USAGE` of hosts."""
+    cores = config.modelled_cores if config.models_cpu else math.inf
+    return pd.DataFrame(
+        {
+            UPLINK: hosts["network_mbit_s_out"] / (config.egress_mbit_s or math.inf),
+            DOWNLINK: hosts["network_mbit_s_in"] / (config.ingress_mbit_s or math.inf),
+            CPU: hosts["cpu_cores"] / cores,
+        }
+    )
+
+
+def _busiest(shares: pd.DataFrame, leads: "pd.Series[bool]") -> dict[str, Any]:
+    """Return the resource with the highest utilization; `shares` has a row for each host."""
+    most = shares.fillna(0.0).max()
+    if not most.any():
+        return {"busiest_resource": "", "busiest_share": math.nan}
+    used = shares[most.idxmax()]
+    host = "the leader" if leads.iloc[int(used.argmax())] else "a follower"
+    if len(used) > 1 and used.max() <= BALANCE_TOLERANCE * used.min():
+        host = "every host"
+    # Work counts when it is reserved, so the share may slightly exceed 1.
+    return {"busiest_resource": f"{used.name} of {host}", "busiest_share": min(used.max(), 1.0)}
+
+
+def _backlog_share(config: RunConfig, samples: pd.DataFrame, request_bytes: float) -> float:
+    """Return the share of samples in which a full batch waited, at the actor with the highest."""
+    if "batcher_requests" not in samples:
+        return math.nan
+    fitting = getattr(config, batch_settings(config).size) // request_bytes
+    full = max(1, fitting) if _batches_requests(config) else 1
+    return float((samples["batcher_requests"] >= full).groupby(samples["actor"]).mean().max())
+
+
+def _batch_loss_share(config: RunConfig, throughput_rps: float, batch_bytes: float) -> float:
+    """Return the share of the capacity that a run lost, if larger batches would be cheaper."""
+    with suppress(Exception):  # A user's protocol or service may fail. The sweep reports that.
+        names = batch_settings(config)
+        # With a window of 1, no acknowledgement covers several batches.
+        alone = replace(config.workload_config(), dissemination_window=1)
+        reachable, ideal = (
+            capacity(replace(alone, **{names.size: size})).throughput_rps
+            for size in (math.ceil(batch_bytes), max(LARGE_BATCH_BYTES, math.ceil(batch_bytes)))
+        )
+        if math.isfinite(ideal):
+            return max(0.0, 1 - throughput_rps / ideal) if reachable < 0.97 * ideal else 0.0
+    return math.nan
+
+
+def _batches_requests(config: RunConfig) -> bool:
+    protocol = PROTOCOLS.shipped().get(config.protocol)
+    return protocol is None or protocol.batches_requests
+
+
+def older_evidence(run: Row) -> dict[str, Any]:
+    """Return what the row of an older result shows of `evidence`: it has only means of hosts."""
+    config = config_of(run)
+    whose = ["leader_host", "other_hosts"][: min(2, config.replicas)]
+    usage = ("cpu_cores", "network_mbit_s_out", "network_mbit_s_in")
+    hosts = pd.DataFrame({key: [run[f"{key}_{each}"] for each in whose] for key in usage})
+    shares, machine = _shares(config, hosts), math.nan
+    if not config.is_limited:
+        shares[CPU] = hosts["cpu_cores"] / (1 + (batch_settings(config).hosts > 1))
+        cores = run["cpu_us_per_request"] * run["throughput_rps"] / 1e6
+        cores += run["cpu_cores_busiest_client_actor"] * config.client_actors
+        if run["nodes"] == 1:
+            machine = cores / run["cores"] + run["background_cpu_share"]
+    has_backlog = run["in_flight"] > math.prod(open_batches(config)) > 0
+    return {
+        **_busiest(shares, hosts.index.to_series() == 0),
+        "batch_loss_share": 1 - run["throughput_rps"] / run["capacity_rps"],
+        "backlog_share": run["window_full_share"] if has_backlog else 0.0,
+        "machine_share": machine,
+    }
+
+
+def with_limits(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return runs with `limited_by` and its evidence, which older results do not store."""
+    stored = runs.reindex(columns=["limited_by", "busiest_resource", *EVIDENCE])
+    older = runs[stored["limited_by"].isna()]
+    if older.empty:
+        return runs
+    rows = []
+    for run in older.to_dict("records"):
+        found = older_evidence(run)
+        rows.append({"limited_by": limited_by(run | found), **found})
+    both = pd.concat([stored.drop(older.index), pd.DataFrame(rows, older.index)])
+    return runs.assign(**both.astype({"limited_by": str, "busiest_resource": str}))
+
+
+# --- Words --------------------------------------------------------------------------------------
+
+
+def is_peak(run: Row) -> bool:
+    """Return whether a resource of its hosts limited a run or a point."""
+    return run["limited_by"] in RESOURCES
+
+
+def limit_name(run: Row) -> str:
+    """Return the limit of a run or a point for a table, such as "uplink of the leader"."""
+    return str(run["busiest_resource"] if is_peak(run) else run["limited_by"])
+
+
+def limit_in_words(run: Row) -> str:
+    """Return the limit of a run or a point, to follow "was limited by"; "" if it is unknown."""
+    limit = run["limited_by"]
+    if is_peak(run):
+        return f"the {run['busiest_resource']}"
+    if limit in (*WINDOWS, BACKPRESSURE):
+        return f"{limit} = {run[limit]:,}"
+    words = {
+        BATCH_SIZE: "the size of its batches",
+        CLIENTS: f"the load of {run['clients']:,} client{'' if run['clients'] == 1 else 's'}",
+        OFFERED_RATE: f"the offered rate of {run['arrival_rate_rps']:,.0f} requests/s",
+        CLIENT_ACTOR: "the CPU of a client actor",
+        MACHINE: "the cores of this machine",
+    }
+    return words.get(limit, "")

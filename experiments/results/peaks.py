@@ -1,0 +1,52 @@
+"""Tells the runs of a search for peaks from each other.
+
+A search chooses the settings that the column `tuned` names, so they differ between protocols. Runs
+are compared by the settings that the user asked for.
+"""
+
+from itertools import chain
+
+import pandas as pd
+from pandas.api.types import is_numeric_dtype
+
+from experiments.suite import AUTO
+
+TRIAL, BELOW, AT = "trial", "below", "at"
+"""The values of `peak_role`."""
+
+CHOSEN = -1
+"""What `as_asked` has in place of a number that a search has chosen. For a text it has `AUTO`."""
+
+
+def as_asked(table: pd.DataFrame) -> pd.DataFrame:
+    """Return runs or points in which all that a search has chosen is `CHOSEN`."""
+    if "tuned" not in table or not table["tuned"].any():
+        return table
+    names = {text: text.split() for text in table["tuned"].unique()}
+    chosen = {}
+    for key in {*chain(*names.values())} & {*table}:
+        is_chosen = table["tuned"].isin([text for text, keys in names.items() if key in keys])
+        chosen[key] = table[key].mask(is_chosen, CHOSEN if is_numeric_dtype(table[key]) else AUTO)
+    return table.assign(**chosen, peak_role="")
+
+
+def has_peaks(table: pd.DataFrame) -> bool:
+    """Return whether a search has chosen the number of clients of any run or point."""
+    return bool(_has_chosen_load(table).any())
+
+
+def without_lower_loads(table: pd.DataFrame) -> pd.DataFrame:
+    """Return runs or points without those that only show the way to a peak."""
+    return table[table["peak_role"] != BELOW] if "peak_role" in table else table
+
+
+def with_most_clients(table: pd.DataFrame) -> pd.DataFrame:
+    """Return the runs or points at peaks or, without any, those with the most clients."""
+    if has_peaks(table):
+        return without_lower_loads(table[_has_chosen_load(table)])
+    most: pd.DataFrame = table[table["clients"] == table["clients"].max()]
+    return most
+
+
+def _has_chosen_load(table: pd.DataFrame) -> "pd.Series[bool]":
+    return table["tuned"].str.startswith("clients")  # It is the first of the tuned settings.

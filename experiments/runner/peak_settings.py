@@ -1,0 +1,395 @@
+"""Chooses the settings with which a protocol reaches its peak: a first guess, and then steps.
+
+The first guess comes from the computed capacity and from Little's law: enough requests must be in
+flight to keep the busiest resource busy for a round trip. Each step removes what `limited_by`
+names. Everything here is a function of the results so far, so a search resumes by repeating it.
+"""
+
+import math
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import cached_property
+from itertools import combinations
+
+import numpy as np
+from msgspec.inspect import FloatType, IntType
+from msgspec.structs import replace
+
+from actors.protocols.clients import regions
+from actors.protocols.config import WINDOW_MAX
+from actors.protocols.registry import PROTOCOLS
+from actors.services.kv_filling import filling_requests
+from experiments.results import limits
+from experiments.results.capacity import (
+    LARGE_BATCH_BYTES,
+    batch_settings,
+    capacity,
+    request_bytes_in_batch,
+    usage_per_host,
+)
+from experiments.results.peaks import AT, BELOW, TRIAL
+from experiments.results.store import Row
+from experiments.results.tables import is_valid
+from experiments.run_config import (
+    BIN_S,
+    ENVELOPE_BYTES,
+    KINDS,
+    RunConfig,
+    Value,
+    conflicts,
+    value_bytes_max,
+    window_max,
+)
+from experiments.runner.time_estimate import run_s
+
+_TIMEOUTS = {
+    "retransmit_timeout_ms": 2,
+    "catch_up_delay_ms": 2,
+    "fetch_delay_ms": 2,
+    "suspect_timeout_ms": 4,
+    "client_timeout_ms": 8,
+}
+"""The least value of each timeout, in latencies. Shorter ones take a queue for a failure."""
+
+TUNED = (
+    "clients", "client_actors", "window", "dissemination_window", "batch_bytes_max",
+    "dissemination_batch_bytes_max", "protocol_options", "accept_to", *_TIMEOUTS,
+    "pending_requests_max", "frame_bytes_max", "queue_bytes_max", "retained_log_bytes_max",
+    "journal_bytes_max", "warmup_s", "duration_s", "cooldown_s",
+)  # fmt: skip
+"""The settings that a search may choose."""
+
+REACHED_SHARE = 0.95
+"""Share of the computed capacity at which a search ends."""
+
+GAIN = 1.02
+"""Factor by which a change must raise the throughput, or the computed capacity, to count."""
+
+STALLS_MAX = 3
+"""After so many trials in a row without a gain, a search ends."""
+
+TRIALS_MAX = 12
+
+SIMULATION_S_MAX = 300.0
+"""A search tries no load whose simulation is expected to take longer."""
+
+_BATCH_S = 0.02
+"""A batch should keep the busiest resource busy for about so long at most."""
+
+_WINDOW_ENOUGH = 64
+"""Batches are enlarged until a window of this size covers a round trip."""
+
+_UNKNOWN_RPS = 100_000.0
+"""The throughput that is assumed if no capacity can be computed."""
+
+_BATCH_SIZES = tuple(LARGE_BATCH_BYTES >> halvings for halvings in range(10, -1, -1))
+
+Trial = tuple[RunConfig, Row]
+"""The settings of a run, and its results."""
+
+Step = Callable[[RunConfig, float], Iterator[RunConfig]]
+"""Yields ways to change some settings, given the factor by which the throughput may grow."""
+
+
+class PeakSettings:
+    """Chooses the settings for the peak of one point. Those named in `fixed` stay as `asked`."""
+
+    def __init__(self, asked: RunConfig, fixed: Collection[str]) -> None:
+        self._free = [key for key in TUNED if key not in fixed]
+        if asked.regions and "client_actors" in self._free:  # They say where the clients are.
+            self._free.remove("client_actors")
+        self._asked = replace(asked, tuned=" ".join(self._free))
+        length = asked.run_length if "run_length" in fixed else "fixed"
+        self._trial = replace(self._asked, peak_role=TRIAL, run_length=length)
+        self._names = batch_settings(asked)
+
+    def next_trial(self, trials: Sequence[Trial]) -> RunConfig | None:
+        """Return the settings to try after these trials, or None if the search has ended."""
+        if not trials:
+            return self._first_guess
+        if not is_valid(trials[-1][1]) or len(trials) == TRIALS_MAX:
+            return None
+        number = _most_promising(trials)
+        config, row = trials[number]
+        is_reached = row["throughput_rps"] >= REACHED_SHARE * row["capacity_rps"]
+        if (limits.is_peak(row) and is_reached) or len(trials) - number > STALLS_MAX:
+            return None
+        room = 1.25 / row["busiest_share"] if row["busiest_share"] > 0 else 4.0
+        factor, tried = min(max(room, 2.0), 16.0), {self._key(each) for each, _ in trials}
+        for step in self._steps(row):
+            for changed in step(replace(config, dilation=row["dilation"]), factor):
+                # At first, clients may wait for longer than a whole run.
+                expected_rps = row["throughput_rps"] or config.clients / (4 * config.load_s)
+                found = self._with_room(changed, expected_rps)
+                if self._key(found) not in tried and _is_possible(found):
+                    return found
+        return None
+
+    def chosen(self, trials: Sequence[Trial], *, is_precise: bool) -> RunConfig:
+        """Return the settings of the peak. If it `is_precise`, runs may take longer than trials."""
+        valid = [each for each in trials if is_valid(each[1])]
+        config = trials[0][0]  # If it has failed, its reason is the result.
+        if valid:
+            most_rps = max(row["throughput_rps"] for _, row in valid)
+            near = [each for each in valid if GAIN * each[1]["throughput_rps"] >= most_rps]
+            config, row = max(near, key=lambda each: limits.is_peak(each[1]))
+            config = replace(config, dilation=row["dilation"])
+        config = replace(config, peak_role=AT, run_length=self._asked.run_length)
+        return self._longer(config) if is_precise else config
+
+    def lower_loads(self, peak: RunConfig, peak_rps: float, count: int) -> list[int]:
+        """Return up to `count` numbers of clients: one for each host, and some around the knee."""
+        if "clients" not in self._free or not count or not peak_rps > 0:
+            return []
+        fewest = max(peak.replicas, peak.client_actors)
+        knee = peak_rps * self._unloaded_s(peak, peak_rps)
+        first = max(2 * fewest, min(knee / 2, peak.clients / 8))
+        loads = {fewest, *map(_round, np.geomspace(first, peak.clients, count)[:-1])}
+        return sorted(each for each in loads if each < peak.clients)
+
+    def below(self, peak: RunConfig, peak_rps: float, clients: int) -> RunConfig:
+        """Return the settings of the peak with fewer clients, and the times that these need."""
+        config = replace(peak, clients=clients, peak_role=BELOW)
+        if peak.run_length != "fixed" or not peak_rps > 0:
+            return config
+        rate = min(peak_rps, clients / self._unloaded_s(peak, peak_rps))
+        return self._with(config, self._times(config, rate))
+
+    # --- The first guess ---
+
+    @cached_property
+    def _first_guess(self) -> RunConfig:
+        names = self._names
+        config = next(self._other_options(self._trial, 1.0), self._trial)
+        voting = self._with(config, {"accept_to": "leader"})
+        if self._capacity(voting, LARGE_BATCH_BYTES) > GAIN * self._capacity(config):
+            config = voting
+        best_rps = self._capacity(config, LARGE_BATCH_BYTES)
+        if best_rps == math.inf:
+            return self._with_room(self._with(config, {names.window: 4}), _UNKNOWN_RPS)
+        # An acknowledgement may cover a single batch.
+        efficient = next(
+            (size for size in _BATCH_SIZES if GAIN * self._capacity(config, size, 1) >= best_rps),
+            LARGE_BATCH_BYTES,
+        )
+        request_bytes, waits_s = request_bytes_in_batch(config), 2 * _round_trip_s(config)
+        waits_s += 3 * _sync_s(config)
+        bytes_per_s = best_rps * request_bytes / names.hosts
+        usual = min(getattr(RunConfig(), names.size), _power_of_two(bytes_per_s * _BATCH_S))
+        least = min(LARGE_BATCH_BYTES, _power_of_two(bytes_per_s * waits_s / _WINDOW_ENOUGH))
+        if PROTOCOLS.find(config.protocol).batches_requests:
+            config = self._with(config, {names.size: max(efficient, usual, least)})
+        rate, requests = self._capacity(config), self._batch_requests(config)
+        busy = 2 * _busy_hosts(config, rate) / names.hosts  # Each works on a batch, and one waits.
+        window = math.ceil(1.2 * rate * waits_s / (requests * names.hosts) + busy) + 1
+        config = self._with(config, {names.window: window})
+        open_requests = requests * names.hosts * (getattr(config, names.window) + 2)
+        rate = min(rate, open_requests / (_round_trip_s(config) or math.ulp(1)))
+        clients = open_requests + 1.5 * rate * _round_trip_s(config)
+        if names.hosts > 1:  # Batches that have left the window are still to be ordered.
+            clients *= 2.5
+        if config.models_cpu:  # Requests queue before the CPU, so each piece becomes a batch.
+            in_piece = min(requests, efficient / request_bytes)
+            clients = max(clients, config.client_groups * in_piece * (in_piece >= 2))
+        while True:
+            found = self._with_room(self._with(config, {"clients": _round(clients)}), rate)
+            if _is_affordable(found) or clients < 2 * config.client_actors:
+                return found if not any(conflicts(found)) else self._trial
+            clients /= 2
+
+    def _capacity(self, config: RunConfig, batch_bytes: int = 0, batches: int = 0) -> float:
+        """Return the capacity with ordered reads, and by default with any number of batches."""
+        changes = {"window": WINDOW_MAX, "dissemination_window": batches or 4, "reads_from": "log"}
+        if batch_bytes and self._names.size in self._free:
+            changes[self._names.size] = batch_bytes
+        with suppress(Exception):  # A user's protocol or service may fail. The run reports that.
+            return capacity(replace(config.workload_config(), **changes)).throughput_rps
+        return math.inf
+
+    def _batch_requests(self, config: RunConfig) -> int:
+        if not PROTOCOLS.find(config.protocol).batches_requests:
+            return 1
+        return max(1, int(getattr(config, self._names.size) // request_bytes_in_batch(config)))
+
+    def _unloaded_s(self, config: RunConfig, peak_rps: float) -> float:
+        """Return about how long a request takes that waits for no other."""
+        round_trips = 3 if self._names.hosts > 1 else 2
+        work_s = (
+            2 * self._names.hosts / peak_rps + config.replicas * config.cpu_us_per_message * 4e-6
+        )
+        return round_trips * _round_trip_s(config) + 2 * config.disk_sync_ms / 1e3 + work_s
+
+    # --- Steps ---
+
+    def _steps(self, row: Row) -> Sequence[Step]:
+        """Return the steps that may remove the limit of a run, the most likely first."""
+        load, batches, options = self._more_clients, self._larger_batches, self._other_options
+        if limits.is_peak(row):  # More load makes larger batches, which waste less of it.
+            return load, options
+        steps: Mapping[str, Sequence[Step]] = {
+            self._names.window: (self._wider_window, batches, options),
+            limits.CLIENTS: (load, self._wider_window),
+            limits.BATCH_SIZE: (load, batches, self._narrower_window, options),
+            limits.CLIENT_ACTOR: (self._more_client_actors, load),
+            limits.MACHINE: (load, options),
+            "": (lambda config, _: iter([config]),),  # Nothing was answered: run for longer.
+        }
+        return steps.get(row["limited_by"], ())
+
+    def _more_clients(self, config: RunConfig, factor: float) -> Iterator[RunConfig]:
+        yield self._with(config, {"clients": _round(config.clients * factor)})
+
+    def _more_client_actors(self, config: RunConfig, _: float) -> Iterator[RunConfig]:
+        yield self._with(config, {"client_actors": 2 * config.client_actors})
+
+    def _wider_window(self, config: RunConfig, factor: float) -> Iterator[RunConfig]:
+        yield from self._more_in_flight(config, self._names.window, factor)
+
+    def _narrower_window(self, config: RunConfig, _: float) -> Iterator[RunConfig]:
+        """Make requests wait for each other, so that batches fill."""
+        yield self._with(config, {self._names.window: getattr(config, self._names.window) // 4})
+
+    def _larger_batches(self, config: RunConfig, factor: float) -> Iterator[RunConfig]:
+        if PROTOCOLS.find(config.protocol).batches_requests:
+            yield from self._more_in_flight(config, self._names.size, factor)
+
+    def _more_in_flight(self, config: RunConfig, key: str, factor: float) -> Iterator[RunConfig]:
+        """Raise a setting, and add the clients that fill the new space."""
+        changed = self._with(config, {key: math.ceil(getattr(config, key) * factor)})
+        if (grown := getattr(changed, key) / getattr(config, key)) > 1:
+            yield from self._more_clients(changed, grown)
+
+    def _other_options(self, config: RunConfig, _: float) -> Iterator[RunConfig]:
+        """Yield the options that a protocol offers, those with the highest capacity first."""
+        offered = PROTOCOLS.find(config.protocol).tuned_options
+        if offered and "protocol_options" in self._free:
+            configs = [replace(config, protocol_options=each) for each in ("", *offered)]
+            rates = [self._capacity(each, LARGE_BATCH_BYTES) for each in configs]
+            # Equal capacities do not justify another trial.
+            near = [at for at, rate in enumerate(rates) if GAIN * rate >= max(rates)]
+            yield from (configs[at] for at in (near if max(rates) == math.inf else near[:1]))
+
+    # --- What follows from the load ---
+
+    def _with_room(self, config: RunConfig, rate: float) -> RunConfig:
+        """Return settings whose buffers, timeouts and times suit the load, at about this rate."""
+        names, default = self._names, RunConfig()
+        in_flight = config.clients * request_bytes_in_batch(config)
+        open_bytes = config.window * value_bytes_max(config) + ENVELOPE_BYTES
+        needed = {
+            **{key: 1e3 * times * config.clients / rate for key, times in _TIMEOUTS.items()},
+            "pending_requests_max": 2 * config.clients,
+            "frame_bytes_max": max(open_bytes, getattr(config, names.size) + ENVELOPE_BYTES),
+            "queue_bytes_max": max(in_flight * config.replicas, 2 * open_bytes),
+            "retained_log_bytes_max": 2 * in_flight,
+            # A checkpoint writes all that is in flight again.
+            "journal_bytes_max": 64 * in_flight * (config.crash_model == "full"),
+        }
+        raised = {key: _round(value) for key, value in needed.items()}
+        raised = {key: max(value, getattr(default, key)) for key, value in raised.items()}
+        config = self._with(config, {**raised, **self._times(config, rate)})
+        return self._with(config, {"window": min(config.window, window_max(config))})
+
+    def _times(self, config: RunConfig, rate: float) -> dict[str, float]:
+        """Return the times of a run that is just long enough, at about this throughput."""
+        latency_s = config.clients / rate
+        burst = min(config.clients, self._batch_requests(config) * self._names.hosts)
+        warmup_s = 4 * latency_s + filling_requests(config) / rate
+        # A window counts whole batches, and its 99th percentile needs 1,000 requests.
+        duration_s = max(12 * latency_s, max(50 * burst, 1500) / rate)
+        shortest_s = BIN_S if config.backend == "simulation" else 1.0
+        return {
+            "warmup_s": _whole_bins(max(warmup_s, shortest_s)),
+            "duration_s": _whole_bins(max(duration_s, 2 * shortest_s)),
+            "cooldown_s": 0.0 if config.backend == "simulation" else 0.1,
+        }
+
+    def _longer(self, config: RunConfig) -> RunConfig:
+        """Allow the time that a precision may need."""
+        times = {key: 4 * getattr(config, key) for key in ("warmup_s", "duration_s")}
+        least = self._asked if config.run_length != "fixed" else config
+        return self._with(config, {key: max(s, getattr(least, key)) for key, s in times.items()})
+
+    def _with(self, config: RunConfig, changes: Mapping[str, Value]) -> RunConfig:
+        """Return the settings with those changes that are allowed, within their ranges."""
+        allowed = {
+            key: _in_range(key, value) for key, value in changes.items() if key in self._free
+        }
+        changed = replace(config, **allowed)
+        if "clients" in allowed:
+            changed = replace(changed, clients=max(changed.clients, changed.client_actors))
+        return changed
+
+    def _key(self, config: RunConfig) -> tuple[object, ...]:
+        """Return what makes a trial a new one."""
+        shape = (config.clients, config.client_actors, config.protocol_options)
+        batches = (getattr(config, key) for key in (self._names.window, self._names.size))
+        return (*shape, *batches)
+
+
+def _most_promising(trials: Sequence[Trial]) -> int:
+    """Return the number of the trial to go on from: the last with a gain, or with a new limit."""
+    best, seen = 0, {trials[0][1]["limited_by"]}
+    for number, (_, row) in enumerate(trials):
+        rate, best_rps = row["throughput_rps"], trials[best][1]["throughput_rps"]
+        if rate >= GAIN * best_rps or (GAIN * rate >= best_rps and row["limited_by"] not in seen):
+            best = number
+            seen.add(row["limited_by"])
+    return best
+
+
+def _is_possible(config: RunConfig) -> bool:
+    return _is_affordable(config) and not any(conflicts(config))
+
+
+def _is_affordable(config: RunConfig) -> bool:
+    return config.backend != "simulation" or run_s(config) <= SIMULATION_S_MAX
+
+
+def _busy_hosts(config: RunConfig, rate: float) -> float:
+    """Return how many uplinks or CPUs are busy at a throughput. Relays keep more of them busy."""
+    ordered = replace(config.workload_config(), reads_from="log")
+    leader, *followers = usage_per_host(ordered).values()
+    used = [leader, *followers * (config.replicas - 1)]
+    uplinks = sum(each.bytes_out for each in used) * 8e-6 / (config.egress_mbit_s or math.inf)
+    return max(1.0, rate * uplinks, rate * sum(each.cpu_s for each in used) / config.modelled_cores)
+
+
+def _round_trip_s(config: RunConfig) -> float:
+    """Return the longest round trip between two hosts."""
+    places = regions.parse(config.regions)
+    pairs = combinations(range(len(places.names)), 2)
+    far_ms = max((places.delay_ms(*pair) for pair in pairs), default=0.0)
+    return 2e-3 * (config.network_delay_ms + config.jitter_ms + far_ms)
+
+
+def _sync_s(config: RunConfig) -> float:
+    """Return the longest time of a sync."""
+    if config.crash_model != "full":
+        return 0.0
+    if not config.models_disk:
+        return 0.002
+    return config.disk_sync_ms / 1e3 + config.write_s(config.sync_bytes_max)
+
+
+def _in_range(key: str, value: Value) -> Value:
+    kind = KINDS[key]
+    if isinstance(value, str) or not isinstance(kind, IntType | FloatType):
+        return value
+    assert kind.ge is not None and kind.le is not None, key  # noqa: PT018 - one claim.
+    inside = min(max(value, kind.ge), kind.le)
+    return int(inside) if isinstance(kind, IntType) else float(inside)
+
+
+def _round(value: float) -> int:
+    """Return a number rounded up to two digits, as people would choose it."""
+    unit = 10 ** max(0, math.floor(math.log10(max(1.0, value))) - 1)
+    return int(math.ceil(value / unit) * unit)
+
+
+def _power_of_two(size: float) -> int:
+    return 1 << math.ceil(math.log2(max(1.0, size)))
+
+
+def _whole_bins(seconds: float) -> float:
+    return round(math.ceil(round(seconds / BIN_S, 6)) * BIN_S, 1)
