@@ -86,7 +86,7 @@ def _load(config: RunConfig) -> _Load:
     )
     order_s = 2 * to_quorum_s
     if config.crash_model == "full":
-        order_s += DISK_SYNC_MAX_S
+        order_s += 2e-3 * config.disk_sync_ms or DISK_SYNC_MAX_S
     latency_s = 2 * to_leader_s + order_s
     capacity_rps = _capacity_rps(config)
     rates = [config.clients / latency_s, config.arrival_rate_rps or math.inf, capacity_rps]
@@ -160,9 +160,7 @@ def _work(config: RunConfig, load: _Load) -> Work:
 
 def _client_frames(config: RunConfig, load: _Load) -> float:
     """Return how many frames of requests the clients send in a second."""
-    # The clients of a client actor share a frame, unless their requests need several batches.
-    together = min(config.clients / config.client_actors, max(1, open_batches(config)[0]))
-    shared = load.rate_rps / min(config.requests_per_frame_max or together, together)
+    shared = load.rate_rps / (config.requests_per_frame or config.clients)
     if not config.arrival_rate_rps:
         return shared
     # Open-loop clients send each request when it arrives, until an overload has occupied them all.
