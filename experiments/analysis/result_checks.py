@@ -81,7 +81,7 @@ def _is_late(lost: pd.DataFrame) -> "pd.Series[bool]":
     return (lost["outcome"] != "ok") & (lost["safety"] != "")
 
 
-_FIND_PEAK = "Use --peak, which chooses all settings that the suite does not set."
+_FIND_PEAK = "Use --peak. To let it choose a setting of the suite, add --set NAME=auto."
 _OFFER_LESS = "To measure latency, lower the offered rate with --set arrival_rate_rps=NUMBER."
 
 RULES: Mapping[str, Rule] = {
@@ -163,15 +163,12 @@ RULES: Mapping[str, Rule] = {
     "missed-reads": Rule(
         "Of all reads, {missed_read_share:.0%} found no value. Their replies are short, which "
         "inflates the throughput",
-        "Use a trace that puts these keys, clients that are equally fast, or a store that is "
-        "loaded first with --set kv_writes=put.",
+        "Use clients that are equally fast, or load the store first with --set kv_writes=put.",
         lambda runs: (
             (runs["missed_read_share"] > 0.01)
-            & (
-                (runs["kv_writes"] != "mixed")
-                | (runs["kv_trace"] != "")
-                | (runs["kv_get_fraction"] == 1)  # Nothing ever fills the store.
-            )
+            & (runs["kv_trace"] == "")  # The misses of a trace are recorded ones.
+            # Without writes, nothing ever fills the store.
+            & ((runs["kv_writes"] != "mixed") | (runs["kv_get_fraction"] == 1))
         ),
         ("throughput", "latency"),
     ),
@@ -255,9 +252,12 @@ RULES: Mapping[str, Rule] = {
     "client-bound": Rule(
         "With {limit}, {busiest}, so the throughput is below the peak",
         _FIND_PEAK,
-        # In regions, few clients are the rule: they measure latency.
+        # Few clients, and those in regions, are meant to measure latency.
         lambda runs: (
-            runs["is_top"] & (runs["limited_by"] == limits.CLIENTS) & (runs["regions"] == "")
+            runs["is_top"]
+            & (runs["limited_by"] == limits.CLIENTS)
+            & (runs["regions"] == "")
+            & (runs["clients"] > runs["replicas"])
         ),
         ("throughput",),
         severity="note",

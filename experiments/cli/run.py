@@ -31,6 +31,9 @@ from experiments.terminal import Terminal, visible
 POINTS_MAX = 1000
 """A sweep with more points prints no table of them."""
 
+PEAKS_MAX = 12
+"""The settings of more peaks than this are only in the report."""
+
 _SEVERITIES: Mapping[Severity, str] = {"error": "bold red", "warning": "yellow", "note": "dim"}
 
 
@@ -72,10 +75,8 @@ def run(
         console.print("Too many points for a table here: see the report, or `paxoscope dashboard`.")
     else:
         console.print(points_table(suite, ended.rows))
-        if chosen := [*peak_settings(suite)]:
-            console.print(
-                Text("\n  ".join(["Settings at the peaks:", *chosen, ""])), soft_wrap=True
-            )
+        if 0 < len(chosen := [*peak_settings(suite)]) <= PEAKS_MAX:
+            console.print(Text("\n  ".join(["Settings at the peaks:", *chosen])), soft_wrap=True)
     of_folder = store.distinct(ended.stored)
     warnings = check_results(of_folder)
     shown = at_percentile(warnings[warnings["run_id"].isin(of_suite["run_id"])])

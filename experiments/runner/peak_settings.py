@@ -16,9 +16,10 @@ from msgspec.inspect import FloatType, IntType
 from msgspec.structs import replace
 
 from actors.protocols.clients import regions
-from actors.protocols.config import WINDOW_MAX
+from actors.protocols.config import WINDOW_MAX, WorkloadConfig
 from actors.protocols.registry import PROTOCOLS
 from actors.services.kv_filling import filling_requests
+from actors.simulation.host_simulator import DISK_SYNC_MAX_S
 from experiments.results import limits
 from experiments.results.capacity import (
     LARGE_BATCH_BYTES,
@@ -82,7 +83,12 @@ _WINDOW_ENOUGH = 64
 _UNKNOWN_RPS = 100_000.0
 """The throughput that is assumed if no capacity can be computed."""
 
-_BATCH_SIZES = tuple(LARGE_BATCH_BYTES >> halvings for halvings in range(10, -1, -1))
+_USUAL_BYTES = RunConfig().batch_bytes_max
+_BATCH_SIZES = (
+    *(1 << bits for bits in range(10, 16)),
+    _USUAL_BYTES,
+    *(1 << bits for bits in range(17, 21)),
+)
 
 Trial = tuple[RunConfig, Row]
 """The settings of a run, and its results."""
@@ -152,58 +158,77 @@ class PeakSettings:
         config = replace(peak, clients=clients, peak_role=BELOW)
         if peak.run_length != "fixed" or not peak_rps > 0:
             return config
-        rate = min(peak_rps, clients / self._unloaded_s(peak, peak_rps))
-        return self._with(config, self._times(config, rate))
+        return self._with(config, self._times(config, peak_rps))
 
     # --- The first guess ---
 
     @cached_property
     def _first_guess(self) -> RunConfig:
-        names = self._names
         config = next(self._other_options(self._trial, 1.0), self._trial)
         voting = self._with(config, {"accept_to": "leader"})
-        if self._capacity(voting, LARGE_BATCH_BYTES) > GAIN * self._capacity(config):
+        if self._capacity(voting) > GAIN * self._capacity(config):
             config = voting
-        best_rps = self._capacity(config, LARGE_BATCH_BYTES)
-        if best_rps == math.inf:
-            return self._with_room(self._with(config, {names.window: 4}), _UNKNOWN_RPS)
-        # An acknowledgement may cover a single batch.
-        efficient = next(
-            (size for size in _BATCH_SIZES if GAIN * self._capacity(config, size, 1) >= best_rps),
-            LARGE_BATCH_BYTES,
-        )
-        request_bytes, waits_s = request_bytes_in_batch(config), 2 * _round_trip_s(config)
-        waits_s += 3 * _sync_s(config)
-        bytes_per_s = best_rps * request_bytes / names.hosts
-        usual = min(getattr(RunConfig(), names.size), _power_of_two(bytes_per_s * _BATCH_S))
-        least = min(LARGE_BATCH_BYTES, _power_of_two(bytes_per_s * waits_s / _WINDOW_ENOUGH))
-        if PROTOCOLS.find(config.protocol).batches_requests:
-            config = self._with(config, {names.size: max(efficient, usual, least)})
-        rate, requests = self._capacity(config), self._batch_requests(config)
-        busy = 2 * _busy_hosts(config, rate) / names.hosts  # Each works on a batch, and one waits.
-        window = math.ceil(1.2 * rate * waits_s / (requests * names.hosts) + busy) + 1
-        config = self._with(config, {names.window: window})
-        open_requests = requests * names.hosts * (getattr(config, names.window) + 2)
-        rate = min(rate, open_requests / (_round_trip_s(config) or math.ulp(1)))
-        clients = open_requests + 1.5 * rate * _round_trip_s(config)
-        if names.hosts > 1:  # Batches that have left the window are still to be ordered.
-            clients *= 2.5
-        if config.models_cpu:  # Requests queue before the CPU, so each piece becomes a batch.
-            in_piece = min(requests, efficient / request_bytes)
-            clients = max(clients, config.client_groups * in_piece * (in_piece >= 2))
+        if self._capacity(config) == math.inf:
+            return self._with_room(self._with(config, {self._names.window: 4}), _UNKNOWN_RPS)
+        config = self._with_window(self._with_batches(config))
+        rate, clients = self._enough_clients(config)
         while True:
             found = self._with_room(self._with(config, {"clients": _round(clients)}), rate)
             if _is_affordable(found) or clients < 2 * config.client_actors:
-                return found if not any(conflicts(found)) else self._trial
+                return self._trial if any(conflicts(found)) else found
             clients /= 2
+
+    def _efficient_bytes(self, config: RunConfig) -> int:
+        """Return the smallest size of batches that wastes hardly any capacity."""
+        best_rps = self._capacity(config, LARGE_BATCH_BYTES)
+        # With one open batch, no acknowledgement covers several.
+        enough = (
+            size for size in _BATCH_SIZES if GAIN * self._capacity(config, size, 1) >= best_rps
+        )
+        return next(enough, LARGE_BATCH_BYTES)
+
+    def _with_batches(self, config: RunConfig) -> RunConfig:
+        """Keep the usual size of batches, unless the hosts are too slow or too fast for it."""
+        if not PROTOCOLS.find(config.protocol).batches_requests:
+            return config
+        rate = self._capacity(config, LARGE_BATCH_BYTES) / self._names.hosts
+        bytes_per_s = rate * request_bytes_in_batch(config)
+        usual = min(_USUAL_BYTES, bytes_per_s * _BATCH_S)
+        least = max(usual, bytes_per_s * _open_s(config) / _WINDOW_ENOUGH)
+        size = next((each for each in _BATCH_SIZES if each >= least), LARGE_BATCH_BYTES)
+        return self._with(config, {self._names.size: max(size, self._efficient_bytes(config))})
+
+    def _with_window(self, config: RunConfig) -> RunConfig:
+        """Open the batches that cover a round trip, and two for each host that works on them."""
+        rate = self._capacity(config)
+        batches = 1.2 * rate * _open_s(config) / self._batch_requests(config)
+        batches += 2 * _busy_hosts(config, rate)
+        return self._with(config, {self._names.window: math.ceil(batches / self._names.hosts) + 1})
+
+    def _enough_clients(self, config: RunConfig) -> tuple[float, float]:
+        """Return the throughput that is expected, and how many clients it needs."""
+        names, round_trip_s = self._names, _round_trip_s(config)
+        requests, window = self._batch_requests(config), getattr(config, names.window)
+        in_batches = requests * names.hosts * (window + 2)
+        rate = min(self._capacity(config), in_batches / (round_trip_s or math.ulp(1)))
+        efficient = min(requests, self._efficient_bytes(config) / request_bytes_in_batch(config))
+        # Requests queue before the CPU, so each piece becomes a batch.
+        in_pieces = config.client_groups * efficient * (config.models_cpu and efficient >= 2)
+        if capacity(_ordered(config)).resource == "CPU":  # No request waits for a full batch.
+            in_batches = min(in_batches, rate * _open_s(config) + 8 * names.hosts * efficient)
+        elif names.hosts > 1:  # Batches that have left the window are still to be ordered.
+            in_batches *= 2.5
+        return rate, max(
+            in_pieces, in_batches + rate * round_trip_s * (4 if names.hosts > 1 else 1.5)
+        )
 
     def _capacity(self, config: RunConfig, batch_bytes: int = 0, batches: int = 0) -> float:
         """Return the capacity with ordered reads, and by default with any number of batches."""
-        changes = {"window": WINDOW_MAX, "dissemination_window": batches or 4, "reads_from": "log"}
+        changes = {"window": WINDOW_MAX, "dissemination_window": batches or 4}
         if batch_bytes and self._names.size in self._free:
             changes[self._names.size] = batch_bytes
         with suppress(Exception):  # A user's protocol or service may fail. The run reports that.
-            return capacity(replace(config.workload_config(), **changes)).throughput_rps
+            return capacity(replace(_ordered(config), **changes)).throughput_rps
         return math.inf
 
     def _batch_requests(self, config: RunConfig) -> int:
@@ -243,7 +268,8 @@ class PeakSettings:
         yield self._with(config, {"client_actors": 2 * config.client_actors})
 
     def _wider_window(self, config: RunConfig, factor: float) -> Iterator[RunConfig]:
-        yield from self._more_in_flight(config, self._names.window, factor)
+        if config.clients > getattr(config, self._names.window):  # Otherwise it is never full.
+            yield from self._more_in_flight(config, self._names.window, factor)
 
     def _narrower_window(self, config: RunConfig, _: float) -> Iterator[RunConfig]:
         """Make requests wait for each other, so that batches fill."""
@@ -291,12 +317,17 @@ class PeakSettings:
         return self._with(config, {"window": min(config.window, window_max(config))})
 
     def _times(self, config: RunConfig, rate: float) -> dict[str, float]:
-        """Return the times of a run that is just long enough, at about this throughput."""
+        """Return the times of a run that is just long enough, with at most this throughput."""
+        rate = min(
+            rate, config.clients / self._unloaded_s(config, rate), config.arrival_rate_rps or rate
+        )
         latency_s = config.clients / rate
+        if config.arrival_rate_rps == rate:  # Most clients are idle.
+            latency_s = 4 * self._unloaded_s(config, rate)
         burst = min(config.clients, self._batch_requests(config) * self._names.hosts)
         warmup_s = 4 * latency_s + filling_requests(config) / rate
         # A window counts whole batches, and its 99th percentile needs 1,000 requests.
-        duration_s = max(12 * latency_s, max(50 * burst, 1500) / rate)
+        duration_s = max(12 * latency_s, max(50 * burst, 2000) / rate)
         shortest_s = BIN_S if config.backend == "simulation" else 1.0
         return {
             "warmup_s": _whole_bins(max(warmup_s, shortest_s)),
@@ -348,8 +379,7 @@ def _is_affordable(config: RunConfig) -> bool:
 
 def _busy_hosts(config: RunConfig, rate: float) -> float:
     """Return how many uplinks or CPUs are busy at a throughput. Relays keep more of them busy."""
-    ordered = replace(config.workload_config(), reads_from="log")
-    leader, *followers = usage_per_host(ordered).values()
+    leader, *followers = usage_per_host(_ordered(config)).values()
     used = [leader, *followers * (config.replicas - 1)]
     uplinks = sum(each.bytes_out for each in used) * 8e-6 / (config.egress_mbit_s or math.inf)
     return max(1.0, rate * uplinks, rate * sum(each.cpu_s for each in used) / config.modelled_cores)
@@ -363,13 +393,18 @@ def _round_trip_s(config: RunConfig) -> float:
     return 2e-3 * (config.network_delay_ms + config.jitter_ms + far_ms)
 
 
-def _sync_s(config: RunConfig) -> float:
-    """Return the longest time of a sync."""
-    if config.crash_model != "full":
-        return 0.0
-    if not config.models_disk:
-        return 0.002
-    return config.disk_sync_ms / 1e3 + config.write_s(config.sync_bytes_max)
+def _open_s(config: RunConfig) -> float:
+    """Return for how long a batch may stay in the window: two round trips, and three syncs."""
+    sync_s = 0.0
+    if config.crash_model == "full":
+        modelled_s = config.disk_sync_ms / 1e3 + config.write_s(config.sync_bytes_max)
+        sync_s = modelled_s if config.models_disk else DISK_SYNC_MAX_S
+    return 2 * _round_trip_s(config) + 3 * sync_s
+
+
+def _ordered(config: RunConfig) -> WorkloadConfig:
+    """Return the settings with ordered reads, whose cost is known."""
+    return replace(config.workload_config(), reads_from="log")
 
 
 def _in_range(key: str, value: Value) -> Value:

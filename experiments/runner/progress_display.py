@@ -138,6 +138,8 @@ def points_table(suite: Suite, rows: Mapping[str, Row]) -> Table:
     shortfalls: list[str] = []
     has_faults = any(each.faults for each in suite.points())
     measures = _MEASURES | (_UNDER_FAULTS if has_faults else _METRICS_WITHOUT_FAULTS)
+    if len(swept) > 1 and not has_faults:  # Otherwise the table is wider than most terminals.
+        measures = _MEASURES
     table.add_column("protocol", no_wrap=True)
     for header in ("n", "clients"):
         table.add_column(header, justify="right", no_wrap=True)
@@ -153,7 +155,7 @@ def points_table(suite: Suite, rows: Mapping[str, Row]) -> Table:
     for header in [*measures, *(["\N{PLUS-MINUS SIGN}\n%"] if plan else [])]:
         table.add_column(header, justify="right", no_wrap=True)
     if not has_faults:
-        table.add_column("limited\nby", min_width=7, overflow="fold")
+        table.add_column("limited\nby", min_width=8, overflow="fold")
     table.add_column("runs", min_width=4, overflow="fold")
     for point in suite.points():
         settings = [format_value(getattr(point, key)) for key in (*DEFAULT_POINT_KEYS, *swept)]
