@@ -382,14 +382,11 @@ def _size_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
         yield "queue_bytes_max", f"must be at least frame_bytes_max = {config.frame_bytes_max}"
 
 
-def peak_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
-    """Yield the settings with which a system has no peak."""
-    if config.faults:
-        yield "faults", "must be left out to find a peak"
+def has_peak(config: RunConfig) -> bool:
+    """Return whether a peak can be searched: not with faults, nor if nothing limits the hosts."""
     has_disk = config.disk_mb_s and config.crash_model == "full"
     has_limit = config.egress_mbit_s or config.ingress_mbit_s or config.models_cpu or has_disk
-    if config.backend == "simulation" and not has_limit:
-        yield "profile", "simulated hosts without limits have no peak; choose one, such as srds12"
+    return not config.faults and bool(has_limit or config.backend != "simulation")
 
 
 def can_end_early(config: RunConfig) -> bool:

@@ -18,8 +18,11 @@ def show(console: Terminal) -> None:
     suites = {}
     for name in shipped_suites():
         runs = expand(suite := load_suite(name))
-        time = format_duration(expected_s(runs))
-        suites[name] = f"{suite.description} ({len(runs)} runs, about {time})"
+        # The time of a search is known only after its first guess, which takes too long here.
+        size = f"{len(runs) // suite.runs_per_point} peaks"
+        if not suite.peak:
+            size = f"{len(runs)} runs, about {format_duration(expected_s(runs))}"
+        suites[name] = f"{suite.description} ({size})"
     for title, descriptions in {
         "Suites": suites,
         "Protocols": _descriptions(PROTOCOLS),

@@ -110,7 +110,7 @@ class ResourceUsage:
 
     def __init__(self, config: WorkloadConfig) -> None:
         self._config = config
-        self._hosts = range(config.replicas)
+        self._hosts = np.arange(config.replicas)
         self._used = np.zeros((len(UsagePerRequest._fields), config.replicas))
         self._bytes_out, self._bytes_in, self._cpu_s, self._disk_s = self._used
         self._requests = 0
@@ -153,12 +153,14 @@ class ResourceUsage:
 
     def send(self, sender: ReplicaId, message: Message, receiver: ReplicaId | None = None) -> None:
         """Send a message from a host to another, or to all others."""
-        size = _size(message)
-        for host in self._hosts if receiver is None else [receiver]:
-            if host != sender:
-                self._pass(self._bytes_out, sender, size)
-                self._pass(self._bytes_in, host, size)
-                self._cpu_s[[sender, host]] += self._config.cpu_us_per_message * 1e-6
+        size, others = _size(message), self._hosts != sender
+        receivers = others if receiver is None else others & (self._hosts == receiver)
+        count = int(np.count_nonzero(receivers))
+        self._pass(self._bytes_out, sender, count * size)
+        self._bytes_in += size * receivers
+        each_s = self._config.cpu_us_per_message * 1e-6
+        self._cpu_s += (each_s + size * self._config.cpu_ns_per_byte * 1e-9) * receivers
+        self._cpu_s[sender] += count * each_s
 
     def _pass(self, direction: NDArray[np.float64], host: ReplicaId, size: float) -> None:
         direction[host] += size

@@ -25,11 +25,12 @@ from actors.host_limits.profiles import PROFILES
 from actors.protocols.config import WINDOW_MAX
 from actors.protocols.registry import PROTOCOLS, replicated_protocols
 from experiments.results.capacity import LARGE_BATCH_BYTES, batch_settings, capacity
+from experiments.results.store import Row
 from experiments.run_config import RunConfig
 from experiments.runner.peak_search import PeakPlan
 from experiments.runner.simulated_backend import simulate
 from experiments.runner.sweep import carry_out, row_of
-from experiments.suite import parse
+from experiments.suite import RunSpec, Suite, parse
 
 REACHED_SHARE = 0.9
 
@@ -77,6 +78,11 @@ def best_capacity_rps(config: RunConfig) -> float:
     )
 
 
+def measure(suite: Suite, run: RunSpec) -> Row:
+    """Simulate a run in this process, and return its row."""
+    return row_of(suite, run, carry_out(partial(simulate, run.config)), {"cores": 1})
+
+
 def search(task: tuple[int, str]) -> Found:
     """Search the peak of a protocol in the setting with this seed."""
     started_s = time.process_time()
@@ -85,7 +91,7 @@ def search(task: tuple[int, str]) -> Found:
     plan = PeakPlan(suite, {})
     (found,) = plan.searches
     while run := found.next:
-        found.add(row_of(suite, run, carry_out(partial(simulate, run.config)), {"cores": 1}))
+        found.add(measure(suite, run))
     (peak,) = found.points()
     row = next(row for config, row in found.trials if replace(config, peak_role="at") == peak)
     most_rps, names = best_capacity_rps(next(suite.points())), batch_settings(peak)

@@ -1,0 +1,162 @@
+"""`--peak` finds settings that saturate a resource, and its ratios belong to the protocols."""
+
+import shlex
+from pathlib import Path
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+import paxoscope
+from experiments.results import store
+from experiments.results.limits import RESOURCES
+from experiments.runner.peak_search import PeakPlan
+from experiments.suite import parse
+from tests.benchmarks import peaks as benchmark
+from tests.support.command import Command
+
+pytestmark = pytest.mark.slow
+
+ZONES = """
+loads_below_peak = 0
+[base]
+backend = "simulation"
+profile = "ethernet-10mbit"
+network_delay_ms = 50
+request_bytes = 1000
+[axes]
+protocol = ["jpaxos", "spaxos"]
+"""
+"""The leader of JPaxos sends each request twice. Each host of S-Paxos receives it once."""
+
+LINK_RPS = 10e6 / 8 / 1008
+
+
+def run(folder: Path, **chosen: object):
+    (folder / "zones.toml").write_text(ZONES)
+    return paxoscope.run(folder / "zones.toml", out=folder / "results", parallel=1, **chosen)
+
+
+def rates(results) -> dict[str, float]:
+    return results.points.groupby("protocol")["throughput_rps"].max().to_dict()
+
+
+@pytest.fixture(scope="module")
+def found(tmp_path_factory: pytest.TempPathFactory):
+    return run(tmp_path_factory.mktemp("peaks"), peak=True, loads_below_peak=3)
+
+
+def test_the_peaks_are_what_the_links_can_carry(found) -> None:
+    assert rates(found) == pytest.approx({"jpaxos": LINK_RPS / 2, "spaxos": LINK_RPS}, rel=0.05)
+    peaks = found.points[found.points["peak_role"] == "at"]
+    assert peaks["limited_by"].isin(RESOURCES).all()
+    assert found.findings.comparison.ratio == pytest.approx(2, rel=0.05)
+    assert "--peak" not in repr(found)
+
+
+def test_smaller_loads_have_the_settings_of_their_peak(found) -> None:
+    for _, curve in found.points.groupby("protocol"):
+        assert list(curve["peak_role"]) == ["below"] * 3 + ["at"]
+        assert curve["throughput_rps"].is_monotonic_increasing
+        assert (curve[["window", "dissemination_window", "batch_bytes_max"]].nunique() == 1).all()
+    assert len(found.figure("latency_by_throughput").data) >= 4
+
+
+def test_the_report_shows_the_chosen_settings_and_the_limits(found) -> None:
+    page = found.report().read_text()
+    section = page[page.index("Settings at the peaks") :].partition("</section>")[0]
+    peak = found.points.query("peak_role == 'at' and protocol == 'jpaxos'").iloc[0]
+    assert f">{peak['window']}<" in section
+    assert "uplink of the leader" in section
+
+
+def test_trials_are_stored_but_do_not_count(found) -> None:
+    assert "trial" in set(store.all_runs(found.folder)["peak_role"])
+    assert "trial" not in set(paxoscope.runs(found.folder)["peak_role"])
+
+
+def test_a_finished_search_runs_nothing_again(found) -> None:
+    before = store.all_runs(found.folder)[["run_id", "wall_s"]]
+    run(found.folder.parent, peak=True, loads_below_peak=3)
+    assert store.all_runs(found.folder)[["run_id", "wall_s"]].equals(before)
+
+
+def test_an_interrupted_search_goes_on_with_its_next_trial() -> None:
+    """Without a computed capacity for reads, the search needs several trials."""
+    base = {"backend": "simulation", "profile": "ethernet-10mbit", "network_delay_ms": 20}
+    base |= {"workload": "ycsb-c", "kv_keys": 20, "reads_from": "any_replica"}
+    suite = parse({"name": "reads", "peak": True, "base": base})
+    plan, rows = PeakPlan(suite, {}), {}
+    for _ in range(2):
+        (trial,) = plan.expected
+        rows[trial.run_id] = benchmark.measure(suite, trial)
+        plan.searches[0].add(rows[trial.run_id])
+        assert PeakPlan(suite, rows).expected == plan.expected
+    assert len(rows) == 2
+
+
+def test_a_setting_of_the_user_stays_and_is_named_if_it_limits(tmp_path: Path) -> None:
+    results = run(tmp_path, peak=True, window=2, batch_bytes_max=4096)
+    jpaxos = results.points.query("protocol == 'jpaxos'").iloc[0]
+    assert (jpaxos["window"], jpaxos["batch_bytes_max"], jpaxos["limited_by"]) == (
+        2,
+        4096,
+        "window",
+    )
+    assert "window = 2" in results.findings.reason
+    assert "times" not in results.findings.sentence
+
+
+def test_the_printed_command_leads_from_a_full_window_to_the_peaks(tmp_path: Path) -> None:
+    small = {"batch_bytes_max": 8192, "dissemination_batch_bytes_max": 8192}
+    results = run(tmp_path, clients=[100, 200], duration_s=8, **small)
+    assert set(results.points["limited_by"]) == {"window", "dissemination_window"}
+    assert "times" not in results.findings.sentence
+    _, *arguments = shlex.split(results.findings.reason.partition("run: ")[2])
+    assert Command(*arguments, "--out", str(results.folder), "--no-report").ended().code == 0
+    assert paxoscope.load(results.folder).findings.comparison.ratio == pytest.approx(2, rel=0.05)
+
+
+def test_only_a_lower_bound_is_stated_if_the_faster_protocol_has_no_peak(tmp_path: Path) -> None:
+    results = run(tmp_path, peak=True, clients=300, dissemination_window=40)
+    assert list(results.points["limited_by"]) == ["uplink", "clients"]
+    assert "at least" in results.findings.sentence
+    assert "--set clients=auto" in results.findings.reason
+
+
+def test_a_precision_applies_to_the_peaks(tmp_path: Path) -> None:
+    results = run(tmp_path, peak=True, precision=10, jitter_ms=1, protocol="jpaxos")
+    (peak,) = results.points.to_dict("records")
+    assert peak["repeats"] >= 3
+    assert peak["throughput_rps_high"] <= 1.1 * peak["throughput_rps"]
+
+
+def test_the_search_chooses_the_option_with_the_highest_capacity(tmp_path: Path) -> None:
+    """With one relay group, the leader sends each request once."""
+    (peak,) = run(tmp_path, peak=True, protocol="pigraft", replicas=5).points.to_dict("records")
+    assert peak["protocol_options"] == "relay_groups=1"
+    assert peak["throughput_rps"] == pytest.approx(LINK_RPS, rel=0.1)
+
+
+def test_runs_with_faults_have_no_peak_and_run_as_they_are(tmp_path: Path) -> None:
+    results = run(tmp_path, peak=True, clients=5, faults="1 kill host follower")
+    assert list(results.runs["tuned"]) == ["", ""]
+
+
+@settings(max_examples=5, derandomize=True, deadline=None)
+@given(
+    change=st.sampled_from(
+        [{"client_actors": 7}, {"client_groups": 200}, {"duration_s": 30}, {"window": 200}, {"seed": 9}]
+    )
+)  # fmt: skip
+def test_a_setting_that_should_not_matter_does_not_move_the_ratio(
+    found, tmp_path_factory, change
+) -> None:
+    changed = run(tmp_path_factory.mktemp("changed"), peak=True, **change)
+    ratio = found.findings.comparison.ratio
+    assert changed.findings.comparison.ratio == pytest.approx(ratio, rel=0.05)
+
+
+@pytest.mark.parametrize("task", [(1, "jpaxos"), (3, "multipaxos"), (4, "pigpaxos"), (6, "raft")])
+def test_drawn_hosts_reach_their_capacity(task: tuple[int, str]) -> None:
+    assert benchmark.search(task).share >= benchmark.REACHED_SHARE
