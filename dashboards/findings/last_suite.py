@@ -14,7 +14,7 @@ from dashboards.setting_labels import defaults
 from experiments.results import store
 from experiments.results.peaks import CHOSEN, as_asked
 from experiments.results.statistics import POINT
-from experiments.run_config import NAMES
+from experiments.run_config import NAMES, config_of, has_peak
 from experiments.suite import AUTO, Suite
 
 
@@ -27,6 +27,10 @@ def is_of_last_suite(table: pd.DataFrame, folder: Path) -> "pd.Series[bool]":
     with suppress(ValueError):
         suite = msgspec.convert(store.read_suite(folder), Suite)
         asked = as_asked(table).assign(tuned=table["tuned"] != "")
+        if suite.peak:  # It runs these as they are.
+            asked["tuned"] |= np.array(
+                [not has_peak(config_of(r)) for r in table.to_dict("records")]
+            )
         varying = [key for key in varying_settings(asked, POINT) if key != "suite"]
         for names, rows in asked.groupby([*NAMES]):
             values = _values(suite, *map(str, names))

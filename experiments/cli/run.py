@@ -20,6 +20,7 @@ from experiments.analysis.result_checks import (
 from experiments.errors import EXIT_FAILED, InputError
 from experiments.results import statistics, store
 from experiments.results.store import ResultsWriter, Row
+from experiments.run_config import has_peak
 from experiments.runner.backends import announcement, run_with_progress
 from experiments.runner.peak_search import at_peaks
 from experiments.runner.progress_display import peak_settings, points_table, warn_of_other_version
@@ -110,6 +111,9 @@ def finish(
     `command` resumes it after an interruption, by default that of this process.
     """
     suite = load_possible(path_or_name, overrides, console)
+    if suite.peak and not all(map(has_peak, suite.points())):
+        why = "Runs with faults, and simulated hosts without a profile, have no peak"
+        console.print(f"{why}. They use the settings of the suite.", style="yellow", soft_wrap=True)
     folder = out or suite.default_folder
     with ResultsWriter(folder, suite) as results:
         if runs := pending_runs(suite, results):

@@ -7,6 +7,7 @@ were found (`at_peaks`). Repeats and a precision apply to that suite.
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import lru_cache
 
 from msgspec.structs import asdict, replace
 
@@ -14,7 +15,7 @@ from experiments.results import store
 from experiments.results.peaks import AT, TRIAL
 from experiments.results.store import ResultsError, ResultsWriter, Row
 from experiments.results.tables import OK, is_valid
-from experiments.run_config import RunConfig
+from experiments.run_config import RunConfig, has_peak
 from experiments.runner.peak_settings import PeakSettings, Trial
 from experiments.runner.time_estimate import SweepProgress, run_s
 from experiments.suite import RunSpec, Suite, run_of
@@ -84,8 +85,12 @@ class PeakPlan:
         return [search.next for search in self.searches if search.next is not None]
 
     def suite_at_peaks(self) -> Suite:
-        """Return the suite of the points that the searches which have ended have found."""
-        found = (point for each in self.searches if not each.next for point in each.points())
+        """Return the suite of the points that the searches which have ended have found.
+
+        Points that have no peak stay as they are.
+        """
+        found = [point for each in self.searches if not each.next for point in each.points()]
+        found += [point for point in self._suite.points() if not has_peak(point)]
         return SuiteAtPeaks(**asdict(self._suite) | {"peak": False}, found=tuple(found))
 
     def parts(self, runs: Iterable[RunSpec]) -> Iterator[Iterator[RunSpec]]:
@@ -120,13 +125,18 @@ class PeakPlan:
             progress.expect([search.next] if search.next else [], instead_of=[])
 
 
+_settings = lru_cache(maxsize=4096)(PeakSettings)
+"""A first guess computes many capacities, and a sweep makes its plan several times."""
+
+
 def _searches(suite: Suite) -> Iterator[Search]:
     """Yield a search for each point. Points that differ only in their clients share one."""
     loads: dict[tuple[RunConfig, frozenset[str]], list[int]] = {}
     for point, fixed in suite.asked():
-        loads.setdefault((replace(point, clients=1), fixed), []).append(point.clients)
+        if has_peak(point):
+            loads.setdefault((replace(point, clients=1), fixed), []).append(point.clients)
     for (point, fixed), clients in loads.items():
-        settings = PeakSettings(replace(point, clients=max(clients)), fixed)
+        settings = _settings(replace(point, clients=max(clients)), fixed)
         yield Search(suite, settings, clients if "clients" in fixed else ())
 
 

@@ -108,6 +108,7 @@ class PeakSettings:
         length = asked.run_length if "run_length" in fixed else "fixed"
         self._trial = replace(self._asked, peak_role=TRIAL, run_length=length)
         self._names = batch_settings(asked)
+        self._capacities: dict[WorkloadConfig, float] = {}
 
     def next_trial(self, trials: Sequence[Trial]) -> RunConfig | None:
         """Return the settings to try after these trials, or None if the search has ended."""
@@ -227,9 +228,12 @@ class PeakSettings:
         changes = {"window": WINDOW_MAX, "dissemination_window": batches or 4}
         if batch_bytes and self._names.size in self._free:
             changes[self._names.size] = batch_bytes
-        with suppress(Exception):  # A user's protocol or service may fail. The run reports that.
-            return capacity(replace(_ordered(config), **changes)).throughput_rps
-        return math.inf
+        changed = replace(_ordered(config), **changes)
+        if changed not in self._capacities:
+            self._capacities[changed] = math.inf
+            with suppress(Exception):  # A user's protocol or service may fail. Its run says so.
+                self._capacities[changed] = capacity(changed).throughput_rps
+        return self._capacities[changed]
 
     def _batch_requests(self, config: RunConfig) -> int:
         if not PROTOCOLS.find(config.protocol).batches_requests:

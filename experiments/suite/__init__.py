@@ -43,7 +43,6 @@ from experiments.run_config import (
     identity,
     implied,
     one_of,
-    peak_conflicts,
     setting_unit,
 )
 from experiments.suite.cases import Cases, override
@@ -241,16 +240,7 @@ def _without(keys: Collection[str], settings: Mapping[str, Any]) -> dict[str, An
 
 def _check_conflicts(suite: Suite) -> None:
     """Raise InputError for the first point with conflicting settings."""
-    found = [
-        (
-            config,
-            next(
-                itertools.chain(conflicts(config), peak_conflicts(config) if suite.peak else ()),
-                None,
-            ),
-        )
-        for config in suite.points()
-    ]
+    found = [(config, next(conflicts(config), None)) for config in suite.points()]
     valid = {config.case for config, _ in found} - {config.case for config, each in found if each}
     for config, conflict in found:
         if conflict is not None:

@@ -28,9 +28,15 @@ def row(**settings: object) -> dict:
         ({**SLOW, "clients": 60, "egress_mbit_s": 0}, "downlink of every host"),
         ({**CPU, "clients": 60}, "CPU of the leader"),
         ({**CPU, "clients": 90, "protocol": "spaxos"}, "CPU of every host"),
-        ({**SLOW, "clients": 60, "crash_model": "full", "disk_mb_s": 0.1, "window": 8}, "disk of every host"),
+        (
+            {**SLOW, "clients": 60, "crash_model": "full", "disk_mb_s": 0.1, "window": 8},
+            "disk of every host",
+        ),
         (FAR, "window"),
-        ({**FAR, "protocol": "spaxos", "dissemination_batch_bytes_max": 2100}, "dissemination_window"),
+        (
+            {**FAR, "protocol": "spaxos", "dissemination_batch_bytes_max": 2100},
+            "dissemination_window",
+        ),
         ({**FAR, "protocol": "multipaxos"}, "window"),
         ({**FAR, "window": 40, "clients": 10}, "clients"),
         ({**FAR, "window": 40, "pending_requests_max": 4}, "pending_requests_max"),
@@ -39,7 +45,7 @@ def row(**settings: object) -> dict:
         ({**SLOW, "arrival_rate_rps": 2000, "clients": 100}, "uplink of the leader"),
         ({**SLOW, "clients": 60, "faults": "1 kill host follower"}, ""),
     ],
-)  # fmt: skip
+)
 def test_a_run_names_what_limited_it(settings: dict, limit: str) -> None:
     assert limits.limit_name(row(**settings)) == limit
 

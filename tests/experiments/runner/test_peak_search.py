@@ -146,9 +146,15 @@ def test_runs_with_faults_have_no_peak_and_run_as_they_are(tmp_path: Path) -> No
 @settings(max_examples=5, derandomize=True, deadline=None)
 @given(
     change=st.sampled_from(
-        [{"client_actors": 7}, {"client_groups": 200}, {"duration_s": 30}, {"window": 200}, {"seed": 9}]
+        [
+            {"client_actors": 7},
+            {"client_groups": 200},
+            {"duration_s": 30},
+            {"window": 200},
+            {"seed": 9},
+        ]
     )
-)  # fmt: skip
+)
 def test_a_setting_that_should_not_matter_does_not_move_the_ratio(
     found, tmp_path_factory, change
 ) -> None:
