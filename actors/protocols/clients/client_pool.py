@@ -96,6 +96,7 @@ class ClientPool:
         self._hosts = config.replicas
         self._timeouts = RetryTimeouts(config)
         self._rows_per_frame = config.requests_per_frame
+        self._aligns_first_frames = config.is_limited and client_actor > 0
         self._out = EffectBuffer()
         self._sequences: U32s = np.zeros(config.clients, U32)
         self._outstanding = np.zeros(config.clients, np.bool_)
@@ -401,8 +402,16 @@ class ClientPool:
     ) -> None:
         sequences = self._sequences[_index(rows)]
         requests = RequestBatch(rows, sequences, self._workload.commands(rows, sequences))
-        for frame in requests.encode_chunks(self._rows_per_frame):
-            self._out.send(receiver, Reads(frame) if kind is Reads else Requests(frame, are_copies))
+        parts: Sequence[RequestBatch] = (requests,)
+        if self._aligns_first_frames and not self._completed:
+            # Cut them where a single client actor would, so that hosts form the same pieces.
+            hosts = self._read_host if kind is Reads else self._target_host
+            before = int(np.count_nonzero(hosts[: rows.item(0)] == receiver.number))
+            parts = requests.split(min(len(rows), -before % self._rows_per_frame))
+        for part in filter(len, parts):
+            for frame in part.encode_chunks(self._rows_per_frame):
+                message = Reads(frame) if kind is Reads else Requests(frame, are_copies)
+                self._out.send(receiver, message)
 
     def _record_latencies(self, responses_s: Floats) -> None:
         time_s = self._now - self._started_at

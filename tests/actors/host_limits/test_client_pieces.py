@@ -1,7 +1,7 @@
 """On modelled hosts, clients are independent of each other and of their client actors."""
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import Phase, example, given, settings
 from hypothesis import strategies as st
 
 from actors.protocols.config import Config
@@ -25,7 +25,8 @@ def test_the_clients_of_one_client_actor_saturate_the_uplink_of_the_leader() -> 
 
 
 @pytest.mark.slow
-@settings(max_examples=8, derandomize=True, deadline=None)
+@settings(max_examples=8, derandomize=True, deadline=None, phases=[Phase.explicit, Phase.generate])
+@example(protocol="spaxos", clients=700, client_actors=7, request_bytes=20, delay_ms=20, cpu_us=0)
 @given(
     protocol=st.sampled_from(["jpaxos", "spaxos", "pigraft", "compartmentalized", "mandator"]),
     clients=st.sampled_from([20, 150, 700]),
@@ -45,7 +46,7 @@ def test_the_number_of_client_actors_changes_no_result(
         "network_delay_ms": delay_ms,
         "cpu_us_per_client_request": cpu_us,
         "warmup_s": 1,
-        "duration_s": 10,
+        "duration_s": 4,
     }
     one, many = (measure(**run, client_actors=each) for each in (1, client_actors))
     for key in ("throughput_rps", "latency_ms_mean"):

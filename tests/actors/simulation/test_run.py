@@ -201,7 +201,9 @@ def test_a_run_whose_leaders_are_too_busy_says_how_to_keep_them(
 
 @pytest.mark.parametrize(("protocol", "replicas"), [("jpaxos", 101), ("spaxos", 31)])
 def test_many_replicas_agree(protocol: str, replicas: int) -> None:
-    hosts = WorkloadConfig(protocol=protocol, replicas=replicas, clients=3, network_delay_ms=20.0)
+    # All clients move together, so that the last sample of metrics sees the last execution.
+    load = {"clients": 3, "client_groups": 1}
+    hosts = WorkloadConfig(protocol=protocol, replicas=replicas, network_delay_ms=20.0, **load)
     measurements = simulate_run(hosts, 0.3)
     assert measurements.safety_violation == "ok"
     executed = {

@@ -37,7 +37,7 @@ def test_a_suite_that_several_figures_share_is_run_once() -> None:
 
 @pytest.mark.slow
 def test_jpaxos_reaches_the_peak_that_the_profile_was_fitted_to() -> None:
-    suite = load_suite("srds12_clients", ["protocol=jpaxos", "clients=1000", "duration_s=4"])
+    suite = load_suite("srds12_clients", ["protocol=jpaxos", "clients=4000", "duration_s=4"])
     (config,) = suite.points()
     found = to_tables(simulate_run(config.workload_config(), config.load_s))
     numbers = statistics.run_metrics(config, found.tables)

@@ -166,7 +166,7 @@ SATURATED = {
     "requests_per_frame_max": 128,
     "window": 4,
     "dissemination_window": 4,
-    "clients": 8000,
+    "clients": 20_000,  # Where the CPU limits, a batch is a piece: one in 32 clients.
 }
 CASES = [
     *(("ethernet-100mbit", protocol, 3) for protocol in ("jpaxos", "spaxos")),

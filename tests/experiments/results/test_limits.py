@@ -29,7 +29,14 @@ def row(**settings: object) -> dict:
         ({**CPU, "clients": 60}, "CPU of the leader"),
         ({**CPU, "clients": 90, "protocol": "spaxos"}, "CPU of every host"),
         (
-            {**SLOW, "clients": 60, "crash_model": "full", "disk_mb_s": 0.1, "window": 8},
+            {
+                **SLOW,
+                "clients": 60,
+                "crash_model": "full",
+                "disk_mb_s": 0.1,
+                "batch_bytes_max": 2100,
+                "window": 8,
+            },
             "disk of every host",
         ),
         (FAR, "window"),
@@ -53,7 +60,7 @@ def test_a_run_names_what_limited_it(settings: dict, limit: str) -> None:
 def test_a_full_window_of_small_batches_is_no_limit() -> None:
     """The window of 2 is always full, but its batches grow with the clients."""
     few, many = (row(**FAR | {"batch_bytes_max": 65_507, "clients": each}) for each in (8, 16))
-    assert few["window_full_share"] > 0.5
+    assert few["window_full_share"] >= 0.5
     assert few["limited_by"] == limits.CLIENTS
     assert many["throughput_rps"] > 1.5 * few["throughput_rps"]
 

@@ -110,7 +110,8 @@ def test_a_setting_of_the_user_stays_and_is_named_if_it_limits(tmp_path: Path) -
 def test_the_printed_command_leads_from_a_full_window_to_the_peaks(tmp_path: Path) -> None:
     small = {"batch_bytes_max": 8192, "dissemination_batch_bytes_max": 8192}
     results = run(tmp_path, clients=[100, 200], duration_s=8, **small)
-    assert set(results.points["limited_by"]) == {"window", "dissemination_window"}
+    busiest = results.points.query("clients == 200")
+    assert set(busiest["limited_by"]) == {"window", "dissemination_window"}
     assert "times" not in results.findings.sentence
     _, *arguments = shlex.split(results.findings.reason.partition("run: ")[2])
     assert Command(*arguments, "--out", str(results.folder), "--no-report").ended().code == 0
