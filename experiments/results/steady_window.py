@@ -41,6 +41,9 @@ BURST_SHARE_MAX = 0.02
 SLOWER_MIN = 10
 """Requests above the 99th percentile that a run needs."""
 
+DRAWN_REQUESTS_MIN = 4000
+"""Requests that a run needs if a workload draws them. With fewer, their mix is off by over 3%."""
+
 GROWTH = 1.1
 """By how much a run gets longer until it is judged again."""
 
@@ -83,6 +86,7 @@ class SteadyWindow:
             filling_requests(config),
             bins_min=_BINS_MIN if config.backend == "simulation" else _BINS_MIN_ON_RAY,
             batch_requests=max(0, open_batches(config)[0]),
+            requests_min=100 * SLOWER_MIN if config.service == "null" else DRAWN_REQUESTS_MIN,
         )
 
     def is_enough(self, tables: Sequence[LatencyTable], loaded_s: float = 0.0) -> bool:
@@ -107,6 +111,7 @@ def steady_window(
     *,
     bins_min: int = _BINS_MIN,
     batch_requests: int = 0,
+    requests_min: int = 100 * SLOWER_MIN,
 ) -> Window | None:
     """Return the steady part of a run, or None if it should take longer.
 
@@ -128,7 +133,7 @@ def steady_window(
     length = (count - first) // PARTS
     window = steps[count - length * PARTS :]
     answered = window.sum(axis=0)
-    if not length or len(window) * bins < bins_min or 0.01 * answered.sum() < SLOWER_MIN:
+    if not length or len(window) * bins < bins_min or answered.sum() < requests_min:
         return None
     round_trips = len(window) * bins * BIN_S / percentile_s(answered, 50)
     if min(batch_requests / answered.sum(), 1 / round_trips) > BURST_SHARE_MAX:
