@@ -266,7 +266,7 @@ def _compare_readers(points: pd.DataFrame, folder: Path | None) -> Findings:
     )
     if not all(map(is_peak, pair)):
         sentence = f"{name} reaches at least {theme.format_significant(times.low)} times {how}."
-        if not is_peak(worst):
+        if not (is_peak(worst) and times.low > 1):
             sentence = f"{name} did not reach its peak, so the reads cannot be compared yet."
         names = [f"With reads_from = {each['reads_from']}, it" for each in pair]
         limited = " ".join(

@@ -29,11 +29,11 @@ def headline_of(
         ending = "" if main.is_equal or main.may_be_chance else f", {saturation(of_slower)}"
         return f"{when}{_ratio(main, 'peak throughput')}{ending}.", _reason(main, runs)
     why, advice = what_limited(main.limits), how_to_reach_peaks(main.limits, folder)
-    if is_peak(of_slower):
+    if is_peak(of_slower) and not (main.is_equal or main.may_be_chance):
         least = f"{faster} reaches {at_least(main)} the peak throughput of {slower}"
         return f"{when}{least}, {saturation(of_slower)}.", f"{why} {advice}"
-    missed = f"{slower} did not reach its peak"
-    if not is_peak(of_faster):
+    missed = f"{faster if is_peak(of_slower) else slower} did not reach its peak"
+    if not (is_peak(of_slower) or is_peak(of_faster)):
         missed = f"{'n' if when else 'N'}either {slower} nor {faster} reached its peak"
     sentence = f"{when}{missed}, so the protocols cannot be compared yet."
     observed = f"Under these conditions, {_ratio(main, 'throughput')}."

@@ -29,6 +29,9 @@ from experiments.results.peaks import has_peaks, with_most_clients
 USUAL_HOSTS = 5
 """The number of hosts in the main sentence, if it was measured."""
 
+_SO_FAR = " so far"
+"""Qualifies the lack of a gain if the protocol with offloading did not reach its peak."""
+
 
 def relief_in_words(
     points: pd.DataFrame, folder: Path | None = None
@@ -95,7 +98,8 @@ def _told(cells: pd.DataFrame) -> str:
     gains_there = [*_by_network(cells)]
     sizes = {each.sizes for each in gains_there if each.times}
     if not sizes:
-        return "no higher throughput"
+        is_bound = any(each.is_bound for each in gains_there)
+        return f"no higher throughput{_SO_FAR if is_bound else ''}"
     parts, noun = [], " the peak throughput"
     for each in gains_there:
         which = f" ({each.sizes})" if len(sizes) > 1 else ""
@@ -104,14 +108,19 @@ def _told(cells: pd.DataFrame) -> str:
             parts.append(f"{bound} {_format(each.times)} times{noun} at {each.network}{which}")
             noun = ""
         else:
-            parts.append(f"no more at {each.network}")
+            parts.append(f"no more{_SO_FAR if each.is_bound else ''} at {each.network}")
     return listed(parts) + (f" ({min(sizes)})" if len(sizes) == 1 else "")
 
 
 def _fact(found: pd.DataFrame, protocol: str, hosts: int, title: str) -> Fact:
-    gains_there = [*_by_network(_at(found, protocol, hosts))]
+    cells = _at(found, protocol, hosts)
+    gains_there = [*_by_network(cells)]
     most = max(each.times for each in gains_there)
     value = f"up to {_format(most)} times" if most else "No gain"
+    if not cells[OF_PEAK].all():
+        value = "No peak"
+    elif any(each.is_bound for each in gains_there):
+        value = f"at least {_format(most)} times" if most else f"No gain{_SO_FAR}"
     parts = [
         f"{each.network}: {_format(each.times)} times ({each.sizes})"
         if each.times

@@ -27,7 +27,8 @@ def times_of(comparison: Comparison) -> str:
 def at_least(comparison: Comparison) -> str:
     """Return a lower bound of the ratio of throughputs, such as "at least 2.4 times"."""
     low = ratio(comparison.faster, comparison.slower, "throughput_rps").low
-    return f"at least {math.floor(10 * low) / 10:g} times"
+    steps = 10 if low >= 1.1 else 100
+    return f"at least {math.floor(steps * low) / steps:g} times"
 
 
 def each_of(points: Iterable[Row], measure: str, unit: str) -> str:

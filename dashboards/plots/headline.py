@@ -23,7 +23,7 @@ _CHARACTER_PIXELS = 9
 
 @theme.plot(
     "Requests answered per second",
-    "Each line is a protocol. It becomes flat when a resource is full.",
+    "Each line is a protocol. It becomes flat when a resource is saturated.",
 )
 def throughput(comparison: Comparison) -> go.Figure:
     """Plot the throughput of each protocol, with its name at the end of the line."""

@@ -220,6 +220,12 @@ def runs_of(
     return with_limits(pd.DataFrame(rows))
 
 
+def at_peak(runs: pd.DataFrame, resource: str = "CPU of the leader") -> pd.DataFrame:
+    """Return a copy of the runs in which `resource` is saturated and limits the throughput."""
+    limit = resource.partition(" ")[0]
+    return runs.assign(limited_by=limit, busiest_resource=resource, busiest_share=1.0)
+
+
 def failed(runs: pd.DataFrame, row: int, **verdict: str) -> pd.DataFrame:
     """Return a copy of the runs in which `row` has another verdict and no results."""
     changed = runs.copy()

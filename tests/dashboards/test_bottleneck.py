@@ -6,7 +6,9 @@ from typing import Any
 import pandas as pd
 import pytest
 
-from dashboards.bottleneck import capacities, explain
+from dashboards.bottleneck import BottleneckSummary, capacities, explain
+from experiments.results.limits import evidence, limited_by
+from experiments.run_config import config_of
 from tests.dashboards.result_set import counters_of, runs_of
 
 RUN = runs_of(("jpaxos",), clients=(1_000,), repeats=1).iloc[0].to_dict()
@@ -26,31 +28,37 @@ def counters(run: dict[str, Any], cores: float = 0.5) -> pd.DataFrame:
     return table.assign(cpu_s=0.1 * cores * share, modelled_cpu_s=0.1 * cores * share)
 
 
+def explained(run: dict[str, Any], table: pd.DataFrame) -> BottleneckSummary:
+    """Explain a run after finding its limit from the counters, as a sweep does."""
+    measured = run | evidence(config_of(run), table, run)
+    return explain(measured | {"limited_by": limited_by(measured)}, table)
+
+
 def test_without_limits_the_usage_of_the_machine_is_shown() -> None:
-    explanation = explain(RUN | {"nodes": 1}, counters(RUN, cores=1.0))
-    assert explanation.headline == "No limits are modelled"
+    explanation = explained(RUN | {"nodes": 1}, counters(RUN, cores=1.0))
+    assert explanation.headline == "At its peak: limited by the CPU of the leader"
     # The leader's host, two others, and the clients.
     assert "kept 1.30 of this machine's 2 cores busy" in explanation.sentences[0]
     assert "The leader's host used 1.00 cores, each other host 0.100" in explanation.sentences[1]
 
 
 def test_a_slower_run_keeps_no_more_cores_busy_than_the_machine_has() -> None:
-    explanation = explain(RUN | {"nodes": 1, "dilation": 2.0}, counters(RUN, cores=2.0))
+    explanation = explained(RUN | {"nodes": 1, "dilation": 2.0}, counters(RUN, cores=2.0))
     assert "kept 1.30 of this machine's 2 cores busy" in explanation.sentences[0]
     assert "The leader's host used 1.00 cores, each other host 0.100" in explanation.sentences[1]
 
 
 def test_without_limits_the_usage_of_several_nodes_is_added() -> None:
-    explanation = explain(RUN | {"nodes": 3}, counters(RUN, cores=1.0))
+    explanation = explained(RUN | {"nodes": 3}, counters(RUN, cores=1.0))
     assert "kept 1.30 cores busy. The hosts ran on 3 nodes." in explanation.sentences[0]
     assert "machine" not in " ".join(explanation.sentences)
 
 
 def test_a_simulation_without_limits_depends_only_on_the_network() -> None:
-    explanation = explain(
+    explanation = explained(
         RUN | {"backend": "simulation", "network_delay_ms": 0.1}, counters(RUN, cores=0.0)
     )
-    assert explanation.headline == "No limits are modelled"
+    assert explanation.headline == "Below its peak: limited by the load of 1,000 clients"
     assert explanation.sentences == [
         "Hosts process messages in no time. Only the network takes time."
     ]
@@ -58,8 +66,8 @@ def test_a_simulation_without_limits_depends_only_on_the_network() -> None:
 
 def test_without_a_cpu_model_the_network_can_be_the_bottleneck() -> None:
     run = RUN | {"egress_mbit_s": 1.0, "capacity_rps": 1e9, "bottleneck": "egress of the leader"}
-    explanation = explain(run, counters(run, cores=0.0))
-    assert explanation.headline == "At its limit: network out of host 0 (leader)"
+    explanation = explained(run, counters(run, cores=0.0))
+    assert explanation.headline == "At its peak: limited by the uplink of the leader"
 
 
 def test_cpu_is_limited_only_if_it_is_modelled() -> None:
@@ -71,25 +79,25 @@ def test_cpu_is_limited_only_if_it_is_modelled() -> None:
 
 def test_a_run_at_its_computed_limit_names_the_bottleneck() -> None:
     run = LIMITED | {"throughput_rps": 1.01 * LIMITED["capacity_rps"]}
-    explanation = explain(run, counters(run, cores=1.02))
-    assert explanation.headline == "At its limit: CPU of the leader"
+    explanation = explained(run, counters(run, cores=1.02))
+    assert explanation.headline == "At its peak: limited by the CPU of the leader"
     assert "This run reached 100% of that" in explanation.sentences[0]
     assert "CPU 100% (10%)" in explanation.sentences[1]
 
 
 def test_a_saturated_host_is_named_even_below_the_computed_limit() -> None:
     run = LIMITED | {"capacity_rps": 2 * RUN["throughput_rps"]}
-    assert explain(run, counters(run, cores=0.95)).headline == (
-        "At its limit: CPU of host 0 (leader)"
+    assert explained(run, counters(run, cores=0.95)).headline == (
+        "At its peak: limited by the CPU of the leader"
     )
 
 
 @pytest.mark.parametrize(
     ("rate_rps", "answered_rps", "words"),
     [
-        (0.0, 100.0, "The clients limit it"),
-        (100.0, 100.0, "The load limits it: the hosts answered the offered 100 requests/s."),
-        (9_000.0, 100.0, "The clients offered 9.00 k requests/s."),
+        (0.0, 100.0, "the load of 1,000 clients"),
+        (100.0, 100.0, "the offered rate of 100 requests/s"),
+        (9_000.0, 100.0, "the load of 1,000 clients"),
     ],
 )
 def test_a_run_below_its_limit_names_another_reason(
@@ -100,11 +108,12 @@ def test_a_run_below_its_limit_names_another_reason(
         "throughput_rps": answered_rps,
         "capacity_rps": 100 * answered_rps,
     }
-    explanation = explain(run, counters(run))
-    assert explanation.headline == "Not at its limit: 1% of what these hosts can do"
-    assert explanation.sentences[-1].startswith(words)
+    explanation = explained(run, counters(run))
+    assert explanation.headline == f"Below its peak: limited by {words}"
+    assert "This run reached 1% of that" in explanation.sentences[0]
+    assert explanation.sentences[-1] == "To find the peak, run the suite with --peak."
 
 
 def test_a_tiny_share_of_the_limit_is_not_shown_as_0() -> None:
     run = LIMITED | {"capacity_rps": 1e4 * RUN["throughput_rps"]}
-    assert "less than 1%" in explain(run, counters(run)).headline
+    assert "less than 1%" in explained(run, counters(run)).sentences[0]

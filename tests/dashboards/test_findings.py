@@ -12,6 +12,7 @@ from experiments.results.statistics import aggregate_repeats
 from experiments.suite import Suite
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import (
+    at_peak,
     counters_of,
     failed,
     results_in_regions,
@@ -30,18 +31,54 @@ def fact_of(runs: pd.DataFrame, title: str) -> Fact:
 
 
 def faster(runs: pd.DataFrame, protocol: str, times: float) -> pd.DataFrame:
-    """Return runs in which `protocol` has `times` times the throughput of the other."""
+    """Return runs in which `protocol` has `times` times the peak throughput of the other."""
     rate = runs["clients"] * 10.0
-    return runs.assign(throughput_rps=rate.where(runs["protocol"] != protocol, times * rate))
+    rate = rate.where(runs["protocol"] != protocol, times * rate)
+    return at_peak(runs).assign(throughput_rps=rate)
+
+
+def below_peak(runs: pd.DataFrame, *protocols: str) -> pd.DataFrame:
+    """Return runs in which the protocols had too few clients to reach their peaks."""
+    return runs.assign(
+        limited_by=runs["limited_by"].mask(runs["protocol"].isin(protocols), "clients")
+    )
 
 
 def test_the_faster_protocol_is_named_with_how_much_faster_it_is() -> None:
     runs = runs_of(clients=(10, 1000))
     assert findings_of(faster(runs, "spaxos", 2.4)).sentence.startswith(
-        "S-Paxos answers 2.40 times"
+        "S-Paxos reaches 2.40 times"
     )
-    assert findings_of(faster(runs, "jpaxos", 3)).sentence.startswith("JPaxos answers 3.00 times")
-    assert "about as many requests" in findings_of(faster(runs, "jpaxos", 1.05)).sentence
+    assert findings_of(faster(runs, "jpaxos", 3)).sentence.startswith("JPaxos reaches 3.00 times")
+    assert "about the same peak throughput" in findings_of(faster(runs, "jpaxos", 1.05)).sentence
+
+
+def test_the_ratio_is_a_lower_bound_if_only_the_slower_protocol_has_a_peak() -> None:
+    runs = below_peak(faster(runs_of(clients=(10, 1000)), "spaxos", 2.48), "spaxos")
+    found = findings_of(runs)
+    assert found.sentence == (
+        "S-Paxos reaches at least 2.4 times the peak throughput of JPaxos, whose leader saturates "
+        "its CPU."
+    )
+    assert found.reason.startswith("S-Paxos was limited by the load of 1,000 clients.")
+    assert "--peak" in found.reason
+
+
+@pytest.mark.parametrize(
+    ("times", "protocols", "missed"),
+    [
+        (2, ["jpaxos"], "JPaxos did not reach its peak"),
+        (2, ["jpaxos", "spaxos"], "Neither JPaxos nor S-Paxos reached its peak"),
+        (1.05, ["spaxos"], "S-Paxos did not reach its peak"),
+    ],
+)
+def test_the_sentence_has_no_ratio_without_a_peak_that_is_clearly_lower(
+    times: float, protocols: list[str], missed: str
+) -> None:
+    runs = faster(runs_of(clients=(10, 1000)), "spaxos", times)
+    found = findings_of(below_peak(runs, *protocols))
+    assert found.sentence == f"{missed}, so the protocols cannot be compared yet."
+    assert found.reason.endswith("paxoscope run SUITE --peak")
 
 
 def test_a_difference_within_the_scatter_of_repeats_is_no_clear_result() -> None:
@@ -50,8 +87,8 @@ def test_a_difference_within_the_scatter_of_repeats_is_no_clear_result() -> None
     noisy = {key: scatter * runs[key] for key in ("throughput_rps", "latency_ms_mean")}
     found = findings_of(runs.assign(**noisy))
     assert found.sentence == (
-        "S-Paxos answers 1.30 times as many requests as JPaxos (0.700 to 2.41), which may be "
-        "chance."
+        "S-Paxos reaches 1.30 times (0.700 to 2.41) the peak throughput of JPaxos, which may be "
+        "noise."
     )
     assert not found.reason
     fact = fact_of(runs.assign(**noisy), "With only 3 clients")
@@ -78,7 +115,7 @@ def test_points_without_replies_are_left_out_of_latencies() -> None:
         throughput_rps=runs["throughput_rps"].mask(idle, 0.0),
         latency_ms_mean=runs["latency_ms_mean"].mask(idle),
     )
-    assert findings_of(runs).sentence.startswith("S-Paxos answers 2.00")
+    assert findings_of(runs).sentence.startswith("S-Paxos reaches 2.00")
 
 
 def test_a_saturated_leader_is_the_reason() -> None:
@@ -86,15 +123,15 @@ def test_a_saturated_leader_is_the_reason() -> None:
     bottleneck = runs["protocol"].map(
         {"jpaxos": "CPU of the leader", "spaxos": "CPU of every host"}
     )
-    found = findings_of(runs.assign(capacity_rps=10_000.0, bottleneck=bottleneck))
-    assert found.sentence.endswith("once JPaxos's leader is full.")
-    assert found.reason.startswith("In JPaxos one host does most of the work.")
-    assert "once" not in findings_of(runs).sentence
+    found = findings_of(runs.assign(busiest_resource=bottleneck))
+    assert found.sentence.endswith("of JPaxos, whose leader saturates its CPU.")
+    assert found.reason == "S-Paxos offloads the leader, and is limited by the CPU of every host."
+    assert "leader" not in findings_of(at_peak(runs, "CPU of every host")).sentence
 
 
 def test_the_reason_names_leaders_if_they_limit_both_protocols() -> None:
     runs = faster(runs_of(("jpaxos", "multipaxos"), clients=(10, 1000)), "jpaxos", 2)
-    found = findings_of(runs.assign(capacity_rps=10_000.0, bottleneck="CPU of the leader"))
+    found = findings_of(at_peak(runs, "CPU of the leader"))
     assert found.reason.startswith("Both are limited by their leader")
 
 
@@ -118,7 +155,7 @@ def test_reads_from_any_replica_are_a_fact_and_no_hosts_without_limits() -> None
     local = faster(runs_of(clients=(10, 100, 1000)).assign(**limited), "jpaxos", 1.05)
     local = local.assign(reads_from="any_replica", capacity_rps=float("inf"))
     found = findings_of(pd.concat([local, ordered], ignore_index=True))
-    assert found.sentence.startswith("S-Paxos answers 2.00")
+    assert found.sentence.startswith("S-Paxos reaches 2.00")
     assert "When any replica answers reads" in [each.title for each in found.facts]
     assert "Without limits on hosts" not in [each.title for each in found.facts]
 
@@ -127,7 +164,7 @@ def test_equal_peaks_do_not_hide_a_difference_with_fewer_clients() -> None:
     """With 500 clients JPaxos answers 2.8 times as many requests, with 8,000 about as many."""
     clients = (3, 500, 8000)
     limited = faster(runs_of(clients=clients), "spaxos", 2).assign(egress_mbit_s=100.0)
-    shared = runs_of(clients=clients).assign(case="this machine")
+    shared = at_peak(runs_of(clients=clients)).assign(case="this machine")
     rates = {"jpaxos": (2e3, 28e3, 29e3), "spaxos": (2e3, 10e3, 28e3)}
     shared["throughput_rps"] = [
         rates[protocol][clients.index(count)]
@@ -135,7 +172,7 @@ def test_equal_peaks_do_not_hide_a_difference_with_fewer_clients() -> None:
     ]
     fact = fact_of(pd.concat([limited, shared], ignore_index=True), "Without limits on hosts")
     assert fact.value == "JPaxos is ahead"
-    assert fact.text.startswith("With 500 clients, JPaxos answers 2.80 times as many. At most 28.0")
+    assert fact.text.startswith("With 500 clients, JPaxos reaches 2.80 times as much. At most 28.0")
 
 
 def test_latencies_at_equal_throughput_name_the_clients_that_it_takes() -> None:
@@ -174,7 +211,7 @@ def test_the_finding_names_the_number_of_hosts_if_it_varies() -> None:
         ignore_index=True,
     )
     found = findings_of(runs)
-    assert found.sentence.startswith("With 7 hosts, S-Paxos answers 3.50")
+    assert found.sentence.startswith("With 7 hosts, S-Paxos reaches 3.50")
     assert [(fact.title, fact.value[:4]) for fact in found.facts[:1]] == [("With 3 hosts", "1.50")]
 
 
@@ -234,7 +271,8 @@ def test_protocols_are_compared_up_to_the_last_load_that_both_have() -> None:
     lost = runs.index[(runs["clients"] == 1000) & (runs["protocol"] == "spaxos")]
     found = findings_of(failed(runs, lost[0], outcome="no quorum", safety=""))
     assert found.sentence == (
-        "With up to 100 clients, S-Paxos answers 2.00 times as many requests as JPaxos."
+        "With up to 100 clients, S-Paxos reaches 2.00 times the peak throughput of JPaxos, whose "
+        "leader saturates its CPU."
     )
 
 
@@ -250,8 +288,10 @@ def test_protocols_are_compared_at_equal_numbers_of_hosts() -> None:
         ],
         ignore_index=True,
     )
-    found = findings_of(runs)
-    assert found.sentence == "With 9 hosts, JPaxos and S-Paxos answer about as many requests."
+    found = findings_of(at_peak(runs))
+    assert (
+        found.sentence == "With 9 hosts, JPaxos and S-Paxos reach about the same peak throughput."
+    )
     assert [(fact.title, fact.value) for fact in found.facts[:1]] == [
         ("With 5 hosts", "About the same")
     ]
@@ -276,15 +316,15 @@ def test_after_tuning_the_best_accepted_settings_of_each_protocol_are_compared(
         for protocol, key in own.items()
         for window in range(3, 13 if protocol == "spaxos" else 9)
     ]
-    runs = pd.concat(tables, ignore_index=True)
+    runs = at_peak(pd.concat(tables, ignore_index=True))
     found = findings_of(runs)
-    assert found.sentence.startswith("S-Paxos answers 1.50 times")
+    assert found.sentence.startswith("S-Paxos reaches 1.50 times")
     assert found.conditions.endswith("best settings found.")
     other = runs.assign(case="fast", throughput_rps=1000 / runs["throughput_rps"])
     assert findings_of(pd.concat([runs, other], ignore_index=True)).sentence == found.sentence
     (tmp_path / "suite.toml").write_text("p99_ms_max = 10")
     found = find(runs, aggregate_repeats(runs), tmp_path)
-    assert found.sentence.startswith("S-Paxos answers 1.25 times")
+    assert found.sentence.startswith("S-Paxos reaches 1.25 times")
     assert found.conditions.endswith("found with a 99th percentile of at most 10 ms.")
     (tmp_path / "suite.toml").write_text("p99_ms_max = 1")
     found = find(runs, aggregate_repeats(runs), tmp_path)
@@ -299,9 +339,9 @@ def test_a_single_protocol_is_compared_by_who_answers_reads() -> None:
         )
         for reader, rate, latency_ms in rows
     ]
-    found = findings_of(pd.concat(tables, ignore_index=True))
+    found = findings_of(at_peak(pd.concat(tables, ignore_index=True)))
     assert found.sentence == (
-        "JPaxos answers 3.00 times as many requests if any replica answers reads."
+        "JPaxos reaches 3.00 times the peak throughput if any replica answers reads."
     )
     assert found.reason.endswith(
         "the leader with a lease answers reads: 2.00 ms instead of 4.10 ms."
@@ -310,7 +350,7 @@ def test_a_single_protocol_is_compared_by_who_answers_reads() -> None:
 
 def test_a_single_protocol_is_shown_with_its_best_throughput() -> None:
     runs = runs_of(("jpaxos",), clients=(10,)).assign(throughput_rps=1234.0)
-    assert findings_of(runs).sentence == "JPaxos answers up to 1.23 k requests/s."
+    assert findings_of(runs).sentence == "JPaxos reaches 1.23 k requests/s."
 
 
 def test_without_a_valid_run_there_is_no_comparison() -> None:
@@ -392,7 +432,7 @@ def test_each_workload_has_its_own_comparison() -> None:
         ignore_index=True,
     )
     found = findings_of(runs)
-    assert found.sentence.startswith("With A, S-Paxos answers 2.00")
+    assert found.sentence.startswith("With A, S-Paxos reaches 2.00")
     assert [(fact.title, fact.value[:4]) for fact in found.facts] == [("With B", "3.00")]
 
 
@@ -477,7 +517,10 @@ def test_the_settings_that_were_run_last_are_compared(tmp_path: Path) -> None:
     settings = {"replicas": 5, "warmup_s": 2.0, "duration_s": 1.0}
     write_results(tmp_path, runs, Suite(name="synthetic", base=settings, axes=axes))
     shown = find(last, aggregate_repeats(last), tmp_path)
-    assert shown.sentence == "JPaxos answers 3.00 times as many requests as MultiPaxos."
+    assert shown.sentence == (
+        "JPaxos reaches 3.00 times the peak throughput of MultiPaxos, whose leader saturates its "
+        "CPU."
+    )
     found = find(runs, aggregate_repeats(runs), tmp_path)
     assert found.sentence == shown.sentence
     assert found.conditions.endswith(" 12 runs with earlier settings are not compared.")
@@ -492,7 +535,7 @@ def test_all_runs_are_compared_if_those_that_were_run_last_have_one_protocol(
         tmp_path, runs, Suite(name="synthetic", base=settings, axes={"clients": [10, 1000]})
     )
     found = find(runs, aggregate_repeats(runs), tmp_path)
-    assert found.sentence.startswith("S-Paxos answers 2.00 times")
+    assert found.sentence.startswith("S-Paxos reaches 2.00 times")
 
 
 def test_all_runs_are_compared_if_those_that_were_run_last_have_failed(tmp_path: Path) -> None:
@@ -503,7 +546,7 @@ def test_all_runs_are_compared_if_those_that_were_run_last_have_failed(tmp_path:
     runs = pd.concat([before, last], ignore_index=True)
     write_results(tmp_path, runs, Suite(name="synthetic", base=settings, axes=axes))
     found = find(runs, aggregate_repeats(runs), tmp_path)
-    assert found.sentence.startswith("S-Paxos answers 2.00 times")
+    assert found.sentence.startswith("S-Paxos reaches 2.00 times")
     assert "earlier settings" not in found.conditions
 
 

@@ -225,9 +225,10 @@ def _settings(points: pd.DataFrame, comparison: Comparison | None) -> dict[str, 
     if comparison is None:
         return {}
     varied = distinguishing_settings(points, KEYS)
-    return {
-        key: comparison.slower[key] for key in varied if key not in {PROTOCOL, comparison.along}
-    }
+    slower, faster = comparison.slower, comparison.faster
+    # A search chooses settings for each protocol. A filter by them would hide the other one.
+    free = {PROTOCOL, comparison.along, *slower["tuned"].split(), *faster["tuned"].split()}
+    return {key: slower[key] for key in varied if key not in free and slower[key] == faster[key]}
 
 
 def _runs_link(name: str, settings: Mapping[str, Any]) -> str:

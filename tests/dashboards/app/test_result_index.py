@@ -108,7 +108,7 @@ def test_repeats_are_counted_separately_for_each_folder(tmp_path: Path) -> None:
 def test_warnings_about_a_folder_include_those_about_its_runs(tmp_path: Path) -> None:
     """Also warnings about a growing queue, a busy client actor and lost messages."""
     bad = {"dropped": 9.0, "cpu_cores_busiest_client_actor": 0.99, "in_flight_last_third": 1e6}
-    runs = runs_of(clients=(1,)).assign(arrival_rate_rps=1e3, **bad)
+    runs = runs_of(clients=(1,)).assign(arrival_rate_rps=1e3, limited_by="client actor", **bad)
     runs.to_parquet(tmp_path / "runs.parquet")
     warnings = ResultIndex(tmp_path).warnings(["."])
     assert {"growing-queue", "saturated-client-actor", "lost-messages"} <= set(warnings["rule"])
@@ -213,7 +213,8 @@ def test_folders_with_broken_links_are_ignored(tmp_path: Path) -> None:
 def render_pages(results: ResultIndex, name: str) -> None:
     """Render all pages that show a result folder."""
     run_id = results.runs([name])["run_id"].iloc[0]
-    assert "cannot be" not in texts(findings.layout(results, urlencode({"folder": name})))
+    first_page = texts(findings.layout(results, urlencode({"folder": name})))
+    assert "cannot be" not in first_page.replace("cannot be compared yet", "")
     runs_page.layout(results, urlencode({"folders": name}))
     text = texts(layout(results, urlencode({"folder": name, "run": run_id})))
     assert "Everything that was recorded" in text

@@ -185,7 +185,7 @@ def test_the_report_of_a_folder_can_be_downloaded(client: FlaskClient) -> None:
     expected = "attachment; filename=paxoscope-before.html"
     assert answer.headers["Content-Disposition"] == expected
     assert answer.text.startswith("<!doctype html>")
-    assert "as many requests" in answer.text
+    assert "the throughput of S-Paxos" in answer.text
 
 
 @pytest.mark.parametrize(

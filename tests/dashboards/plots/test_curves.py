@@ -143,7 +143,7 @@ def test_a_hover_label_names_the_protocol_and_the_group(grouped: pd.DataFrame) -
 
 def offered_points(*rows: tuple[float, float], duration_s: float = 100.0) -> pd.DataFrame:
     table = pd.DataFrame(rows, columns=["arrival_rate_rps", "throughput_rps"])
-    return table.assign(duration_s=duration_s)
+    return table.assign(duration_s=duration_s, observed_ms_p50=1.0, observed_ms_p99=2.0)
 
 
 def test_open_loop_points_are_sorted_by_offered_load() -> None:

@@ -10,7 +10,7 @@ from dashboards.findings import find
 from dashboards.plots.relief import GAIN, gains, has_relief, relief
 from dashboards.report import figures
 from experiments.results.statistics import aggregate_repeats
-from tests.dashboards.result_set import runs_of
+from tests.dashboards.result_set import at_peak, runs_of
 
 TIMES = "\N{MULTIPLICATION SIGN}"
 
@@ -30,11 +30,10 @@ def relieved_runs(gain_of_large: float = 2.0) -> pd.DataFrame:
                 egress_mbit_s=mbit_s,
                 throughput_rps=np.where(has_relays, 1000 * gain, 1000),
                 latency_ms_p50=np.where(has_relays, 0.6, 0.4),
-                bottleneck="CPU of the leader",
                 run_id=runs["run_id"] + f"-{size}-{mbit_s}",
             )
         )
-    return pd.concat(tables, ignore_index=True)
+    return at_peak(pd.concat(tables, ignore_index=True), "CPU of the leader")
 
 
 @pytest.fixture
@@ -63,18 +62,38 @@ def test_the_main_sentence_says_for_which_requests_relays_help(points: pd.DataFr
     found = find(relieved_runs(), points)
     assert found.plot is relief
     assert found.sentence == (
-        "With relays, Raft on 5 hosts answers up to 2.0 times as many requests at 1 Gbit/s and no "
-        "more at 10 Gbit/s (from 4,000 bytes on)."
+        "With relays, Raft on 5 hosts reaches up to 2.0 times the peak throughput at 1 Gbit/s and "
+        "no more at 10 Gbit/s (from 4,000 bytes on)."
     )
-    assert found.reason == "Where it does not help, the leader's CPU is full of clients' requests."
+    assert (
+        found.reason
+        == "Where it does not help, the leader saturates its CPU with the requests of clients."
+    )
     assert found.facts[0].value == "+50% with relays"
 
 
 def test_relays_that_never_help_are_called_useless() -> None:
     runs = relieved_runs(gain_of_large=1.05)
     found = find(runs, aggregate_repeats(runs))
-    assert found.sentence == "With relays, Raft on 5 hosts answers no more requests."
+    assert found.sentence == "With relays, Raft on 5 hosts reaches no higher throughput."
     assert found.facts[1].value == "No gain"
+
+
+@pytest.mark.parametrize(
+    ("protocol", "ending", "value"),
+    [
+        ("raft", "so the gain from relays is not known.", "No peak"),
+        ("pigraft", "no higher throughput so far.", "No gain so far"),
+    ],
+)
+def test_relays_are_not_called_useless_without_both_peaks(
+    protocol: str, ending: str, value: str
+) -> None:
+    runs = relieved_runs(gain_of_large=1.05)
+    runs.loc[runs["protocol"] == protocol, "limited_by"] = "clients"
+    found = find(runs, aggregate_repeats(runs))
+    assert found.sentence.endswith(ending)
+    assert found.facts[1].value == value
 
 
 def test_the_figure_needs_a_leader_without_relief_and_a_low_load(points: pd.DataFrame) -> None:

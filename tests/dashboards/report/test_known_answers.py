@@ -67,8 +67,12 @@ def near(*values: float, share: float = 0.01) -> Any:
 
 @pytest.fixture(scope="module")
 def closed_loop(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Return runs with 1, 10 and 40 clients. By Little's law, each gets 125 replies/s."""
-    return simulated(tmp_path_factory.mktemp("closed_loop"), {"clients": [1, 10, 40]})
+    """Return runs with 1, 10 and 40 clients. By Little's law, each gets 125 replies/s.
+
+    The clients send in lockstep, so that no request waits for the window.
+    """
+    folder = tmp_path_factory.mktemp("closed_loop")
+    return simulated(folder, {"clients": [1, 10, 40]}, client_groups=1)
 
 
 def test_throughput_is_the_number_of_clients_divided_by_the_latency(closed_loop: Path) -> None:
@@ -97,7 +101,8 @@ def test_the_headline_compares_the_message_delays_of_protocols(tmp_path: Path) -
     folder = simulated(tmp_path, {"protocol": ["jpaxos", "spaxos"]})
     runs = store.runs(folder)
     found = find(runs, aggregate_repeats(runs), folder)
-    assert found.sentence == "JPaxos answers 1.51 times as many requests as S-Paxos."
+    assert found.sentence.startswith("Neither S-Paxos nor JPaxos reached its peak")
+    assert "JPaxos reaches 1.51 times the throughput of S-Paxos." in found.reason
     assert found.comparison is not None
     rates = {trace.name: trace.y[0] for trace in headline.throughput(found.comparison).data}
     assert (rates["JPaxos"], rates["S-Paxos"]) == near(1e3 / JPAXOS_MS, 1e3 / (6 * DELAY_MS))

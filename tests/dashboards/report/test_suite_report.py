@@ -25,6 +25,7 @@ from experiments.results.store import (
 )
 from experiments.suite import Suite
 from tests.dashboards.result_set import (
+    at_peak,
     counters_of,
     failed,
     results_in_regions,
@@ -231,10 +232,10 @@ def no_figures(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.usefixtures("no_figures")
 def test_the_report_begins_with_the_main_finding() -> None:
-    runs = runs_of(clients=(10, 100), repeats=1)
+    runs = at_peak(runs_of(clients=(10, 100), repeats=1))
     runs["throughput_rps"] = [1e5, 2e6, 1e5, 5e5]
     words = re.sub(r"<[^>]*>", "", render(runs))
-    assert "JPaxos answers 4.00 times as many requests as S-Paxos." in words
+    assert "JPaxos reaches 4.00 times the peak throughput of S-Paxos, whose leader" in words
 
 
 def test_text_from_the_data_cannot_become_markup(page: str) -> None:
@@ -255,7 +256,7 @@ def test_errors_are_the_first_warnings() -> None:
     runs = failed(runs_of(clients=(16_000,)), 0, outcome="<b>", safety="")
     html = render(runs.assign(duration_s=5.0, warmup_s=0.0, service="kv"))
     listed = html[html.index(WARNINGS_HEADING) : html.index("<h2>All runs</h2>")]
-    assert listed.index("failed: &lt;b&gt;") < listed.index("5 runs")
+    assert listed.index("The reason was: &lt;b&gt;") < listed.index("5 runs")
     assert "Warm up longer with --set warmup_s=SECONDS." in listed
 
 
@@ -269,7 +270,8 @@ def test_a_warning_names_the_runs_that_it_concerns() -> None:
 
 @pytest.mark.usefixtures("no_figures")
 def test_without_warnings_there_is_no_section_for_them() -> None:
-    assert WARNINGS_HEADING not in render(runs_of(clients=(16_000,)).assign(duration_s=5.0))
+    runs = at_peak(runs_of(clients=(16_000,)))
+    assert WARNINGS_HEADING not in render(runs.assign(duration_s=5.0))
 
 
 def test_a_report_with_only_failed_runs_has_no_figures() -> None:

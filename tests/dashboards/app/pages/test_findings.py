@@ -12,7 +12,7 @@ from dashboards.app.pages import findings
 from dashboards.app.result_index import ResultIndex
 from tests.dashboards.app.browsing import Site, click_a_point, open_site
 from tests.dashboards.report.test_suite_report import write_results
-from tests.dashboards.result_set import results_with_faults, runs_of
+from tests.dashboards.result_set import at_peak, results_with_faults, runs_of
 from tests.support.page_content import drawn_by_code, graphs, links, texts
 
 pytestmark = pytest.mark.slow
@@ -26,7 +26,7 @@ def without_row_names(figures: dict[str, go.Figure]) -> dict[str, go.Figure]:
 def test_the_page_starts_with_the_finding_and_its_points_open_their_runs(site: Site) -> None:
     page = site.open("/")
     heading = page.get_by_role("heading", level=1)
-    expect(heading).to_have_text(re.compile("answer"))
+    expect(heading).to_have_text(re.compile("Neither .* reached its peak"))
     expect(page.get_by_text("How busy each host is")).to_be_visible()
     click_a_point(page, page.locator(".ag-row-selected"))
 
@@ -67,7 +67,7 @@ def test_results_with_faults_are_shown_over_time(
 
 
 def test_the_sentence_and_each_fact_link_to_their_runs(tmp_path: Path) -> None:
-    write_results(tmp_path / "one", runs_of(replicas=(3, 5), clients=(10, 1000)))
+    write_results(tmp_path / "one", at_peak(runs_of(replicas=(3, 5), clients=(10, 1000))))
     found = links(findings.layout(ResultIndex(tmp_path), ""))
     for start in ("With 5 hosts", "JPaxos |"):
         (linked,) = (to for words, to in found.items() if words.startswith(start))
@@ -82,3 +82,12 @@ def test_a_damaged_table_removes_only_its_own_figure(root: Path, tmp_path: Path)
     page = findings.layout(ResultIndex(tmp_path), "")
     assert list(graphs(page)) == ["throughput"]
     assert "cannot be read" in texts(page)
+
+
+def test_links_do_not_filter_by_the_settings_that_a_search_chose(tmp_path: Path) -> None:
+    runs = at_peak(runs_of(clients=(1000,))).assign(tuned="clients window", peak_role="at")
+    windows = runs["protocol"].map({"jpaxos": 4, "spaxos": 8})
+    write_results(tmp_path / "one", runs.assign(window=windows))
+    found = links(findings.layout(ResultIndex(tmp_path), ""))
+    (linked,) = (to for words, to in found.items() if words.startswith("JPaxos |"))
+    assert "window" not in linked[0]

@@ -61,8 +61,9 @@ def test_a_run_has_its_figures_and_the_code_that_draws_them(
     assert list(drawn) == ["over-time", "hosts", "distribution"]
     assert drawn_by_code(shown, monkeypatch) == drawn
     text = texts(shown)
-    assert re.search(r"Not at its limit: \d+% of what these hosts can do", text)
-    assert text.index("its limit") < text.index("99.9th percentile")
+    assert "Below its peak: limited by" in text
+    assert re.search(r"This run reached \d+% of that", text)
+    assert text.index("its peak") < text.index("99.9th percentile")
     assert "CPU of all hosts | not modelled" in text
 
 
