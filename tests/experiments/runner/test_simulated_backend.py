@@ -90,8 +90,8 @@ def test_reads_with_a_lease_take_one_round_trip_and_writes_take_two() -> None:
     assert (found["missed_read_share"], found["loading_share"]) == (0, 0)
 
 
-STORE = {"service": "kv", "kv_writes": "put", "kv_keys": 560}
-"""With 5 clients and a round trip of 4 ms, this store is loaded after 0.45 s."""
+STORE = {"service": "kv", "kv_writes": "put", "kv_keys": 560, "window": 5}
+"""With an instance for each of 5 clients, a request takes 4 ms, and loading takes 0.45 s."""
 
 
 def test_a_window_of_fixed_length_begins_when_the_store_is_loaded() -> None:
