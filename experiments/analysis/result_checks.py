@@ -149,7 +149,8 @@ RULES: Mapping[str, Rule] = {
         "A client actor used {cpu_cores_busiest_client_actor:.0%} of a core, so the run measured "
         "the clients and not the protocol",
         "Spread the clients over more cores with --set client_actors=NUMBER, or use fewer.",
-        lambda runs: runs["limited_by"] == limits.CLIENT_ACTOR,
+        # It also inflates the latency of a run that something else limits.
+        lambda runs: runs["cpu_cores_busiest_client_actor"] >= limits.REAL_SATURATED_SHARE,
         ("throughput", "latency"),
     ),
     "busy-machine": Rule(

@@ -20,6 +20,7 @@ from msgspec.structs import replace
 
 from actors.protocols.config import WRITES_PER_SYNC
 from actors.protocols.registry import PROTOCOLS
+from actors.protocols.spaxos.batch_ids import ID_BYTES
 from experiments.results.capacity import (
     BALANCE_TOLERANCE,
     LARGE_BATCH_BYTES,
@@ -81,6 +82,10 @@ def _causes(run: Row, config: RunConfig) -> Iterator[tuple[str, bool]]:
     yield MACHINE, run["machine_share"] >= REAL_SATURATED_SHARE
     names = batch_settings(config)
     yield names.window, run["backlog_share"] > BACKLOG_SHARE_MAX
+    # With coordinators, the leader has a window of its own. It limits if few ids fit an instance.
+    has_few_ids = config.batch_bytes_max // ID_BYTES < config.dissemination_window * names.hosts
+    is_full = run["window_full_share"] > BACKLOG_SHARE_MAX
+    yield WINDOWS[0], names.hosts > 1 and has_few_ids and is_full
     yield BACKPRESSURE, config.clients > config.pending_requests_max * names.hosts
     yield CLIENTS, True
 

@@ -13,6 +13,7 @@ from tests.support.simulated import point
 
 SLOW = {"profile": "ethernet-10mbit", "request_bytes": 1000, "warmup_s": 1, "duration_s": 2}
 FAR = {**SLOW, "network_delay_ms": 20, "batch_bytes_max": 2100, "clients": 40}
+ONE_ID = {"batch_bytes_max": 1, "dissemination_batch_bytes_max": 1}
 CPU = {"network_delay_ms": 1, "cpu_us_per_client_request": 1000, "warmup_s": 1, "duration_s": 2}
 
 
@@ -45,6 +46,7 @@ def row(**settings: object) -> dict:
             "dissemination_window",
         ),
         ({**FAR, "protocol": "multipaxos"}, "window"),
+        ({**FAR, **ONE_ID, "protocol": "spaxos", "dissemination_window": 40}, "window"),
         ({**FAR, "window": 40, "clients": 10}, "clients"),
         ({**FAR, "window": 40, "pending_requests_max": 4}, "pending_requests_max"),
         ({**CPU, "clients": 60, "cpu_us_per_message": 500, "batch_bytes_max": 64}, "batch size"),
