@@ -59,7 +59,7 @@ def run(
             if json_file is not None and rows:
                 content = msgspec.json.encode(rows, enc_hook=np.generic.item)  # nan becomes null.
                 json_file.write_bytes(msgspec.json.format(content, indent=1) + b"\n")
-    console.print(points_table(suite, {row["run_id"]: row for row in rows}))
+    console.print(points_table(suite, {row["run_id"]: row for row in rows}, console.width))
     console.print(_memory_table(rows))
     return 0 if all(map(is_valid, rows)) else EXIT_FAILED
 

@@ -75,7 +75,7 @@ def run(
     if len(of_suite) > POINTS_MAX * suite.runs_per_point:
         console.print("Too many points for a table here: see the report, or `paxoscope dashboard`.")
     else:
-        console.print(points_table(suite, ended.rows))
+        console.print(points_table(suite, ended.rows, console.width))
         if 0 < len(chosen := [*peak_settings(suite)]) <= PEAKS_MAX:
             console.print(Text("\n  ".join(["Settings at the peaks:", *chosen])), soft_wrap=True)
     of_folder = store.distinct(ended.stored)

@@ -6,7 +6,8 @@
 1. Open-loop clients got the rate that they offered.
 2. A resource of a host was saturated. If small batches wasted it, their size is the limit.
 3. A client actor, or the machine that all actors share, was saturated.
-4. Full batches waited for the window, or hosts applied backpressure.
+4. Full batches, or between regions any batches, waited for the window, or hosts applied
+   backpressure.
 5. Nothing was busy and nothing waited, so there were too few clients.
 """
 
@@ -59,6 +60,9 @@ BATCH_LOSS_SHARE_MAX = 0.15
 BACKLOG_SHARE_MAX = 0.5
 """Share of the time for which a full batch may wait for the window."""
 
+WINDOW_FULL_SHARE_MAX = 2 / 3
+"""Share of the time for which the window may be full if the hosts are in several regions."""
+
 EVIDENCE = ("busiest_share", "batch_loss_share", "backlog_share", "machine_share")
 """The numbers that `evidence` returns, beside the text `busiest_resource`."""
 
@@ -86,6 +90,8 @@ def _causes(run: Row, config: RunConfig) -> Iterator[tuple[str, bool]]:
     has_few_ids = config.batch_bytes_max // ID_BYTES < config.dissemination_window * names.hosts
     is_full = run["window_full_share"] > BACKLOG_SHARE_MAX
     yield WINDOWS[0], names.hosts > 1 and has_few_ids and is_full
+    # Between regions, even a batch that is not full waits for up to a long round trip.
+    yield "window", bool(config.regions) and run["window_full_share"] > WINDOW_FULL_SHARE_MAX
     yield BACKPRESSURE, config.clients > config.pending_requests_max * names.hosts
     yield CLIENTS, True
 

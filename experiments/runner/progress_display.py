@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import islice
 from textwrap import wrap
 from typing import Self
 
@@ -9,11 +10,12 @@ import numpy as np
 import pandas as pd
 from rich import box
 from rich.progress import BarColumn, MofNCompleteColumn
+from rich.segment import Segment
 from rich.table import Table
 from rich.text import Text
 
 from experiments.results import environment
-from experiments.results.limits import WINDOWS, limit_name
+from experiments.results.limits import BACKPRESSURE, WINDOWS, limit_name
 from experiments.results.offered_load import has_no_steady_value
 from experiments.results.peaks import AT
 from experiments.results.store import Row
@@ -41,6 +43,9 @@ _MEASURES = {
 }
 _METRICS_WITHOUT_FAULTS = {"CPU\nµs/req": "cpu_us_per_request"}
 _UNDER_FAULTS = {"wait\ns": "unavailability_s", "recovery\ns": "recovery_s"}
+_OPTIONAL = ("cpu_us_per_request", "limited_by", "latency_ms_p50")
+"""The columns that a narrow terminal does not show, the least important first."""
+_SHORT_LIMITS = {**dict.fromkeys(WINDOWS, "window"), BACKPRESSURE: "pending requests", "": "-"}
 _WORD_MAX = 10
 """The longest word of a swept setting, or of its values, that is not broken in two."""
 
@@ -123,8 +128,21 @@ def warn_of_other_version(console: Terminal, runs: pd.DataFrame) -> None:
         console.print(Text(f"{words}. {advice}.", "yellow"), soft_wrap=True)
 
 
-def points_table(suite: Suite, rows: Mapping[str, Row]) -> Table:
-    """Return a table of the points: medians over the valid runs in `rows`, which are by run_id."""
+def points_table(suite: Suite, rows: Mapping[str, Row], width: int = 80) -> Table:
+    """Return a table of the points: medians over the valid runs in `rows`, which are by run_id.
+
+    As many of the `_OPTIONAL` columns are omitted as are needed to fit into `width` characters.
+    """
+    console = Terminal(width=width)
+    for count in range(len(_OPTIONAL)):
+        table = _points_table(suite, rows, omitted=_OPTIONAL[:count])
+        head = islice(Segment.split_lines(console.render(table)), 5)
+        if max(map(Segment.get_line_length, head)) <= width:
+            return table
+    return _points_table(suite, rows, omitted=_OPTIONAL)
+
+
+def _points_table(suite: Suite, rows: Mapping[str, Row], omitted: Sequence[str]) -> Table:
     swept = [key for key in suite.varying_settings if key not in DEFAULT_POINT_KEYS]
     table = Table(
         title=Text(suite.name),
@@ -138,8 +156,8 @@ def points_table(suite: Suite, rows: Mapping[str, Row]) -> Table:
     shortfalls: list[str] = []
     has_faults = any(each.faults for each in suite.points())
     measures = _MEASURES | (_UNDER_FAULTS if has_faults else _METRICS_WITHOUT_FAULTS)
-    if len(swept) > 1 and not has_faults:  # Otherwise the table is wider than most terminals.
-        measures = _MEASURES
+    measures = {header: key for header, key in measures.items() if key not in omitted}
+    has_limit = not has_faults and "limited_by" not in omitted
     table.add_column("protocol", no_wrap=True)
     for header in ("n", "clients"):
         table.add_column(header, justify="right", no_wrap=True)
@@ -154,7 +172,7 @@ def points_table(suite: Suite, rows: Mapping[str, Row]) -> Table:
         )
     for header in [*measures, *(["\N{PLUS-MINUS SIGN}\n%"] if plan else [])]:
         table.add_column(header, justify="right", no_wrap=True)
-    if not has_faults:
+    if has_limit:
         table.add_column("limited\nby", min_width=8, overflow="fold")
     table.add_column("runs", min_width=4, overflow="fold")
     for point in suite.points():
@@ -173,7 +191,7 @@ def points_table(suite: Suite, rows: Mapping[str, Row]) -> Table:
                 verdict = Text.assemble((f"{len(valid)} ", "green"), verdict)
             if known.shortfall:
                 shortfalls.append(f"{describe_point(suite, point)}: {known.shortfall}")
-        limit = [] if has_faults else [_limit(valid)]
+        limit = [_limit(valid)] if has_limit else []
         table.add_row(*settings, *medians, *limit, verdict)
         reasons |= dict.fromkeys(failure_reason(row) for row in ran if row and not is_valid(row))
     if reasons or shortfalls:
@@ -193,7 +211,7 @@ def _limit(rows: Sequence[Row]) -> str:
     """Return what limited the one of these valid runs that has the median throughput."""
     ordered = sorted(rows, key=lambda row: row["throughput_rps"])
     limit = ordered[(len(rows) - 1) // 2]["limited_by"] if rows else ""
-    return "window" if limit in WINDOWS else limit or "-"
+    return _SHORT_LIMITS.get(limit, limit)
 
 
 def _broken(key: str) -> str:

@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.inspect import FloatType, IntType, LiteralType
 
-from actors.host_limits.profiles import PROFILES
+from actors.host_limits.profiles import DISKS, PROFILES
 from actors.protocols.registry import PROTOCOLS
 from actors.services.registry import SERVICES
 from actors.services.workloads import WORKLOADS
@@ -22,6 +22,7 @@ TEXTS = {
     "protocol_options": ["", "relay_groups=3", "a=1 b=2"],
     "service": [*SERVICES.shipped()],
     "profile": [*PROFILES],
+    "disk": [*DISKS],
     "workload": [*WORKLOADS],
     "regions": ["", "aws-2020", "paris tokyo 220.5", "a b 1000, a c 2, b c 3"],
     "kv_trace": ["", "trace.csv"],

@@ -253,8 +253,8 @@ FILE_ERRORS = {
     "[axes]\nclients = []": "clients = []: must be different values, at least one",
     "replicas = 3": "replicas: belongs under [base]",
     "repeat = 3": (
-        "repeat: must be one of name, description, repeats, precision, repeats_max, p99_ms_max, "
-        "base, axes, cases; did you mean repeats?"
+        "repeat: must be one of name, description, repeats, precision, repeats_max, peak, "
+        "loads_below_peak, p99_ms_max, base, axes, cases; did you mean repeats?"
     ),
     "[base]\nrepeats = 2": "repeats: belongs at the top of the file, above [base]",
     "[cases.x]\ndescription = 'x'": "description: belongs at the top of the file, above [base]",
@@ -275,8 +275,8 @@ FILE_ERRORS = {
     ),
     "[cases.a]\nclients = [5, 6]": "case 'a': clients: must be one value; lists go under [axes]",
     "[case.a]\nclients = 5": (
-        "case: must be one of name, description, repeats, precision, repeats_max, p99_ms_max, "
-        "base, axes, cases; did you mean cases?"
+        "case: must be one of name, description, repeats, precision, repeats_max, peak, "
+        "loads_below_peak, p99_ms_max, base, axes, cases; did you mean cases?"
     ),
     "[base]\nprotocol = jpaxos": (
         "not valid TOML: Invalid value (at line 2, column 12); text needs quotes"

@@ -3,7 +3,6 @@
 import math
 import re
 
-import msgspec
 import pandas as pd
 import pytest
 
@@ -11,20 +10,30 @@ from experiments.analysis.result_checks import (
     COLUMNS,
     PERCENTILE,
     RULES,
-    WINDOW_FULL_SHARE,
     at_percentile,
     check_comparable,
     check_results,
     group_by_rule,
     sustained_load,
 )
-from experiments.results.statistics import run_metrics
-from experiments.run_config import RunConfig
+from experiments.results import environment
+from experiments.results.limits import limited_by
 from experiments.runner.simulated_backend import simulate
+from experiments.runner.sweep import row_of
+from experiments.suite import expand, parse
 from tests.dashboards.result_set import failed, runs_of
 
-FAULTLESS = runs_of(clients=(1_000, 16_000)).assign(duration_s=5.0)
-"""Valid results: warmed up, long and repeated, with enough clients to fill the open batches."""
+FAULTLESS = runs_of(clients=(1_000, 16_000)).assign(
+    duration_s=5.0,
+    limited_by="CPU",
+    busiest_resource="CPU of the leader",
+    busiest_share=0.95,
+    batch_loss_share=0.0,
+    backlog_share=0.0,
+    machine_share=0.5,
+)
+"""Valid results: warmed up, long and repeated, with enough clients to saturate the leader."""
+TOP = FAULTLESS[FAULTLESS["clients"] == 16_000]
 SINGLE = FAULTLESS.iloc[:1]
 OPEN = SINGLE.assign(arrival_rate_rps=10_000.0, throughput_rps=10_000.0)
 
@@ -34,6 +43,13 @@ def rules(runs: pd.DataFrame, percentile: str = PERCENTILE) -> dict[str, str]:
     found = at_percentile(check_results(runs), percentile)
     of_first = found[found["run_id"] == runs["run_id"].iloc[0]]
     return dict(zip(of_first["rule"], of_first["words"], strict=True))
+
+
+def judged(runs: pd.DataFrame = FAULTLESS, **columns: object) -> pd.DataFrame:
+    """Return runs with other values, and the limit that follows. By default, no host is busy."""
+    idle = {"busiest_resource": "CPU of the leader", "busiest_share": 0.4, "backlog_share": 0.0}
+    runs = runs.assign(**(idle | {"machine_share": 0.5} | columns))
+    return runs.assign(limited_by=[*map(limited_by, runs.to_dict("records"))])
 
 
 def numbers(words: str) -> list[str]:
@@ -151,12 +167,17 @@ def test_a_measured_window_must_not_load_the_store() -> None:
 
 @pytest.mark.parametrize(
     ("settings", "is_reported"),
-    [({"kv_writes": "put"}, True), ({"kv_trace": "x"}, True), ({}, False)],
+    [
+        ({"kv_writes": "put"}, True),
+        ({"kv_get_fraction": 1.0}, True),
+        ({"kv_writes": "put", "kv_trace": "x"}, False),
+        ({}, False),
+    ],
 )
 def test_reads_of_a_loaded_store_should_find_something(
     settings: dict[str, object], is_reported: bool
 ) -> None:
-    """In a store that is empty at first, some find nothing."""
+    """In a store that is empty at first, some find nothing. A trace has its own misses."""
     runs = FAULTLESS.assign(missed_read_share=0.5, **settings)
     assert ("missed-reads" in rules(runs)) == is_reported
 
@@ -309,28 +330,31 @@ def test_closed_loop_clients_have_no_queue() -> None:
     assert "growing-queue" not in rules(grown(1.0, 9_999.0).assign(arrival_rate_rps=0.0))
 
 
+@pytest.mark.parametrize("protocol", ["jpaxos", "spaxos", "multipaxos"])
+def test_too_few_clients_to_saturate_a_host_are_reported(protocol: str) -> None:
+    runs = runs_of((protocol,), clients=(4_000,)).assign(duration_s=5.0)
+    assert numbers(rules(judged(runs))["client-bound"]) == ["4,000", "40%"]
+    assert "client-bound" not in rules(judged(runs, backlog_share=0.9))
+
+
 @pytest.mark.parametrize(
-    ("protocol", "clients", "is_reported"),
-    [
-        ("jpaxos", 4_600, True),  # 2 batches of 2,339 requests.
-        ("jpaxos", 4_700, False),
-        ("spaxos", 14_000, True),  # As many for each of 3 hosts.
-        ("spaxos", 14_100, False),
-        ("multipaxos", 2, True),  # One request per instance.
-        ("multipaxos", 3, False),
-    ],
+    "what", [{"clients": 3}, {"regions": "aws-2020"}, {"faults": "1 kill host leader"}]
 )
-def test_too_few_clients_to_fill_the_open_batches_are_reported(
-    protocol: str, clients: int, is_reported: bool
-) -> None:
-    runs = runs_of((protocol,), clients=(clients,)).assign(duration_s=5.0)
-    assert ("client-bound" in rules(runs)) == is_reported
+def test_runs_that_do_not_measure_a_peak_are_never_client_bound(what: dict[str, object]) -> None:
+    assert "client-bound" not in rules(judged(SINGLE, **what))
+
+
+def test_a_run_that_answers_its_offered_rate_is_not_client_bound() -> None:
+    assert "client-bound" not in rules(judged(OPEN))
 
 
 @pytest.mark.parametrize("what", [{"backend": "null_actor"}, {"protocol": "unreplicated"}])
-def test_runs_without_ordering_are_never_client_bound(what: dict[str, str]) -> None:
-    runs = runs_of(("jpaxos",), clients=(100,)).assign(duration_s=5.0, replicas=1, **what)
-    assert "client-bound" not in rules(runs)
+def test_runs_without_ordering_are_client_bound_only_if_their_host_is_idle(
+    what: dict[str, str],
+) -> None:
+    runs = SINGLE.assign(replicas=1, **what)
+    assert "client-bound" in rules(judged(runs))
+    assert "client-bound" not in rules(judged(runs, busiest_share=0.95))
 
 
 def test_only_the_point_with_the_most_clients_can_be_client_bound() -> None:
@@ -339,9 +363,46 @@ def test_only_the_point_with_the_most_clients_can_be_client_bound() -> None:
     assert set(reported["clients"]) == {100}
 
 
-def test_a_run_at_its_computed_capacity_is_not_client_bound() -> None:
+def test_a_run_that_saturates_a_host_is_not_client_bound() -> None:
     runs = runs_of(("jpaxos",), clients=(100,)).assign(duration_s=5.0)
-    assert "client-bound" not in rules(runs.assign(capacity_rps=runs["throughput_rps"]))
+    assert "client-bound" not in rules(judged(runs, busiest_share=0.95))
+
+
+def test_small_batches_are_reported_if_they_waste_a_saturated_resource() -> None:
+    wasteful = judged(TOP, busiest_share=0.95, batch_loss_share=0.4)
+    ((rule, words),) = rules(wasteful).items()
+    assert (rule, numbers(words)) == ("small-batches", ["40%"])
+    assert words.startswith("The CPU of the leader was saturated")
+    assert not rules(judged(wasteful, busiest_share=0.95, batch_loss_share=0.1))
+    assert "small-batches" not in rules(judged(wasteful, busiest_share=0.4))
+
+
+@pytest.mark.parametrize(
+    "evidence", [{"backlog_share": 0.9}, {"busiest_share": 0.95, "batch_loss_share": 0.4}]
+)
+def test_windows_and_batches_are_reported_only_for_the_most_clients(
+    evidence: dict[str, float],
+) -> None:
+    runs = judged(FAULTLESS, **evidence)
+    assert set(check_results(runs).merge(runs, on="run_id")["clients"]) == {16_000}
+
+
+@pytest.mark.parametrize(
+    ("settings", "is_reported"),
+    [
+        ({}, True),
+        ({"disk_sync_ms": 1.0}, False),
+        ({"disk_mb_s": 100.0}, False),
+        ({"backend": "ray"}, False),
+        ({"crash_model": FAULTLESS["crash_model"]}, False),
+        ({"faults": "1 kill host leader"}, False),
+    ],
+)
+def test_a_simulated_disk_without_limits_is_reported(
+    settings: dict[str, object], is_reported: bool
+) -> None:
+    runs = FAULTLESS.assign(backend="simulation", crash_model="full").assign(**settings)
+    assert ("unmodelled-disk" in rules(runs)) == is_reported
 
 
 # --- Problems during a run ----------------------------------------------------------------------
@@ -358,48 +419,53 @@ def test_losses_caused_by_injected_faults_are_not_reported() -> None:
     assert "lost-messages" not in rules(runs)
 
 
-def test_a_full_window_between_regions_is_named_with_one_that_would_do() -> None:
-    """Each of five client actors sends together, and 1,000 requests fit into one batch."""
-    far = FAULTLESS.assign(
-        regions="aws-2020",
-        client_actors=5,
-        window=2,
-        window_full_share=0.9,
-        cpu_cores_leader_host=0.2,
-    )
-    words = "The throughput is too low: the window of 2 was full, and 6 would do"
-    assert rules(far) == {"full-window": words}
-    for no_limit in (
-        {"window_full_share": 0.5},
-        {"window": 6},
-        {"capacity_rps": far["throughput_rps"]},
-        {"cpu_cores_leader_host": 0.95},
-        {"regions": ""},
-    ):
-        assert "full-window" not in rules(far.assign(**no_limit)), no_limit
+@pytest.mark.parametrize(
+    ("protocol", "setting"), [("jpaxos", "window"), ("spaxos", "dissemination_window")]
+)
+def test_a_full_window_is_named_if_no_host_is_saturated(protocol: str, setting: str) -> None:
+    runs = TOP[TOP["protocol"] == protocol].assign(**{setting: 7})
+    for regions in ("", "aws-2020"):
+        ((rule, words),) = rules(judged(runs, backlog_share=0.9, regions=regions)).items()
+        assert (rule, numbers(words)) == ("full-window", ["7", "40%"])
+        assert f" {setting} = 7," in words
+    assert "full-window" not in rules(judged(runs, backlog_share=0.5))
+    assert "full-window" not in rules(judged(runs, backlog_share=0.9, busiest_share=0.95))
+
+
+def test_between_regions_a_full_window_is_reported_without_a_full_batch() -> None:
+    far = judged(TOP, regions="aws-2020", window_full_share=0.9)
+    assert [*rules(far)] == ["full-window"]
+    for no_limit in ({"window_full_share": 0.5}, {"busiest_share": 0.95}, {"regions": ""}):
+        assert "full-window" not in rules(judged(far, **no_limit)), no_limit
+
+
+def test_backpressure_is_reported_like_a_full_window() -> None:
+    words = rules(judged(TOP, pending_requests_max=1_000))["full-window"]
+    assert "pending_requests_max = 1,000" in words
 
 
 @pytest.mark.slow
-def test_the_named_window_is_large_enough() -> None:
-    """Measured in virtual time: a larger one has the same throughput."""
-    settings = RunConfig(
-        backend="simulation",
-        protocol="pigpaxos",
-        replicas=5,
-        clients=250,
-        client_actors=5,
-        regions="aws-2021",
-        network_delay_ms=0.1,
-        suspect_timeout_ms=2000,
-        retransmit_timeout_ms=1000,
-    )
-    windows = 2, 6, 64
-    configs = [msgspec.structs.replace(settings, window=window) for window in windows]
-    measured = [run_metrics(config, simulate(config).tables) for config in configs]
-    small, named, large = (numbers["throughput_rps"] for numbers in measured)
+def test_a_window_between_regions_is_reported_only_if_a_larger_one_has_more_throughput() -> None:
+    """Measured in virtual time."""
+    base = {
+        "backend": "simulation",
+        "protocol": "pigpaxos",
+        "replicas": 5,
+        "clients": 250,
+        "client_actors": 5,
+        "client_groups": 1,  # The clients of an actor send together, so they need one instance.
+        "regions": "aws-2021",
+        "network_delay_ms": 0.1,
+        "suspect_timeout_ms": 2000,
+        "retransmit_timeout_ms": 1000,
+    }
+    suite = parse({"name": "s", "repeats": 1, "base": base, "axes": {"window": [2, 6, 64]}})
+    runs = sorted(expand(suite), key=lambda run: run.config.window)
+    rows = [row_of(suite, run, simulate(run.config), environment.describe()) for run in runs]
+    small, enough, large = (row["throughput_rps"] for row in rows)
     assert small < 0.9 * large
-    assert named == pytest.approx(large, rel=0.02)
-    assert measured[0]["window_full_share"] > WINDOW_FULL_SHARE > measured[1]["window_full_share"]
+    assert enough == pytest.approx(large, rel=0.02)
+    assert ["full-window" in rules(pd.DataFrame([row])) for row in rows] == [True, False, False]
 
 
 def test_leaders_that_are_replaced_without_a_fault_are_reported() -> None:
@@ -422,10 +488,8 @@ def test_rejected_connections_are_reported_if_they_take_notable_cpu() -> None:
 def test_a_client_actor_that_keeps_a_core_busy_is_saturated(
     cores: float, is_reported: bool
 ) -> None:
-    expected = {"saturated-client-actor": "The system can do more: its clients used 95% of a core"}
-    assert rules(FAULTLESS.assign(cpu_cores_busiest_client_actor=cores)) == (
-        expected if is_reported else {}
-    )
+    words = rules(judged(cpu_cores_busiest_client_actor=cores)).get("saturated-client-actor", "")
+    assert numbers(words) == (["95%"] if is_reported else [])
 
 
 @pytest.mark.parametrize(

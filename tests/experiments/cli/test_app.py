@@ -78,12 +78,12 @@ def test_a_sweep_ends_with_a_table_of_its_points(bench: Bench) -> None:
     header, *rows = [
         re.split(r"  +", line.strip()) for line in table.splitlines() if line.strip(" ─")
     ]
-    assert header == ["protocol", "n", "clients", "req/s", "ms", "ms", "µs/req", "runs"]
-    assert [(*row[:4], *row[-2:]) for row in rows] == [
-        ("jpaxos", "3", "1", "70", "21,429", "ok"),
-        ("jpaxos", "3", "1,000", "70,000", "21.4", "ok"),
-        ("spaxos", "3", "1", "70", "21,429", "ok"),
-        ("spaxos", "3", "1,000", "70,000", "21.4", "ok"),
+    assert header == ["protocol", "n", "clients", "req/s", "ms", "ms", "µs/req", "by", "runs"]
+    assert [(*row[:4], *row[-3:]) for row in rows] == [
+        ("jpaxos", "3", "1", "70", "21,429", "clients", "ok"),
+        ("jpaxos", "3", "1,000", "70,000", "21.4", "clients", "ok"),
+        ("spaxos", "3", "1", "70", "21,429", "clients", "ok"),
+        ("spaxos", "3", "1,000", "70,000", "21.4", "clients", "ok"),
     ]
     for fact in ("few-repeats: ", "1 of the 3 repeats", "4 runs", "--set repeats=3"):
         assert fact in warnings
@@ -95,7 +95,7 @@ def test_without_a_terminal_every_run_prints_one_plain_line(bench: Bench) -> Non
     assert [line.split("]")[0] for line in lines[1:5]] == ["[1/4", "[2/4", "[3/4", "[4/4"]
     assert (
         "protocol=jpaxos clients=1,000: 70,000 req/s, p50 8.13 ms, p99 8.13 ms, "
-        "CPU 21.4 µs/req, safe"
+        "CPU 21.4 µs/req, limited by clients, safe"
     ) in {line.split("] ")[1] for line in lines[1:5]}
 
 
@@ -259,7 +259,8 @@ def test_the_report_is_written_and_its_path_printed(
     monkeypatch.setattr("dashboards.report.suite_report", report, raising=False)
     result = _invoke("run", str(bench.suite), "--out", str(bench.out))
     finding, path = result.stdout.splitlines()[-2:]
-    assert finding == "JPaxos and S-Paxos answer about as many requests."
+    assert finding.startswith("JPaxos and S-Paxos were limited by the load of 1,000 clients. ")
+    assert "JPaxos and S-Paxos reach about the same throughput." in finding
     assert path == f"report: {bench.out / 'report.html'}"
     again = _invoke("report", str(bench.out))
     assert again.stdout == f"report: {bench.out / 'report.html'}\n"
@@ -270,7 +271,7 @@ def test_the_terminal_and_the_report_have_the_same_main_finding(bench: Bench) ->
     for protocols in ("[jpaxos, spaxos]", "raft"):
         options = "--out", str(bench.out), "--set", f"protocol={protocols}"
         result = _invoke("run", str(bench.suite), *options)
-        sentence = "JPaxos and S-Paxos answer about as many requests."
+        sentence = "JPaxos and S-Paxos reach about the same throughput."
         assert sentence in result.stdout
         html = (bench.out / "report.html").read_text()
         assert sentence in re.sub("<[^>]*>", "", html)

@@ -106,7 +106,7 @@ def test_points_in_only_one_set_are_listed_and_do_not_fail(tmp_path: Path) -> No
 
 
 def test_warnings_are_shown_for_each_set_and_for_both_together(tmp_path: Path) -> None:
-    settled = runs_of(clients=(16_000,)).assign(duration_s=5.0)
+    settled = runs_of(clients=(16_000,)).assign(duration_s=5.0, limited_by="CPU")
     cold = settled.assign(warmup_s=0.0, requests_per_frame_max=1)
     words = compared(tmp_path, settled, cold).stdout
     assert "Warnings about A " not in words.replace("about A and B", "")

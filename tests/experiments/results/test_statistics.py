@@ -597,6 +597,7 @@ def _runs(*rows: tuple[str, int, float], outcome: str = "ok", safety: str = "ok"
             | verdicts
             | dict.fromkeys(statistics.METRICS, value)
             | {"capacity_rps": math.nan, "bottleneck": ""}
+            | {"limited_by": "clients", "busiest_resource": "", "busiest_share": value / 100}
             | {"protocol": protocol, "seed": repeat, "repeat": repeat}
             for protocol, repeat, value in rows
         ]
@@ -619,6 +620,13 @@ def test_each_point_has_its_own_median() -> None:
         "jpaxos": 11,
         "spaxos": 20,
     }
+
+
+def test_a_point_has_the_limit_of_the_repeat_with_its_median_throughput() -> None:
+    runs = _runs(("spaxos", 0, 50), ("jpaxos", 0, 30), ("jpaxos", 1, 10), ("jpaxos", 2, 20))
+    points = statistics.aggregate_repeats(runs.assign(limited_by=["disk", "CPU", "CPU", "uplink"]))
+    limits = points.set_index("protocol")["limited_by"].to_dict()
+    assert limits == {"jpaxos": "uplink", "spaxos": "disk"}
 
 
 def test_failed_and_unsafe_runs_do_not_count() -> None:

@@ -12,6 +12,7 @@ import pyarrow.parquet as pq
 import pytest
 
 from experiments.results import atomic_files, store
+from experiments.results.limits import EVIDENCE
 from experiments.results.store import (
     ADDED_COLUMNS,
     RESULTS_FORMAT,
@@ -44,6 +45,7 @@ def row_of(run_id: str, **values: object) -> Row:
     row |= dict.fromkeys(("bottleneck", "started_at", "cpu_model", "os", "commit"), "x")
     row |= dict.fromkeys(("paxoscope_version", "python_version", "ray_version"), "x")
     row["own_digests"] = ""
+    row |= {"limited_by": "clients", "busiest_resource": "", **dict.fromkeys(EVIDENCE, 0.0)}
     texts = {"suite": "s", "outcome": "ok", "safety": "ok", "run_id": run_id}
     version = {"results_format": RESULTS_FORMAT}
     return row | msgspec.structs.asdict(RunConfig()) | texts | version | values

@@ -129,7 +129,7 @@ def test_a_finished_point_runs_again_if_a_new_protocol_is_compared_with_it(
 def test_a_point_that_stays_inexact_says_why(sweeps: Sweeps) -> None:
     assert Counter(sweeps.run(scattered(0.2))) == {"jpaxos": 3, "spaxos": 12}
     text = " ".join(sweeps.screen.getvalue().split())
-    assert " 0.9 3 ok " in text
+    assert " 0.9 clients 3 ok " in text
     reason = "after 12 runs, because single runs differ by 17%"
     assert f"protocol=spaxos: throughput within 20.1% {reason}" in text
 
@@ -213,7 +213,8 @@ def test_a_point_in_virtual_time_without_chance_runs_once(sweeps: Sweeps) -> Non
     base = SUITE.base | {"backend": "simulation", "network_delay_ms": 1.0}
     fixed = replace(SUITE, base=base | {"run_length": "fixed"})
     assert Counter(sweeps.run(measured, fixed)) == {"jpaxos": 1, "spaxos": 1}
-    assert "0.9  1 ok" in sweeps.screen.getvalue(), "the width of a bucket of latencies"
+    text = " ".join(sweeps.screen.getvalue().split())
+    assert " 0.9 clients 1 ok" in text, "the width of a bucket of latencies"
 
 
 def test_a_run_whose_results_depend_on_its_length_is_not_exact(sweeps: Sweeps) -> None:

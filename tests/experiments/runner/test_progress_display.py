@@ -3,6 +3,7 @@ import math
 import re
 
 import msgspec
+import pytest
 from rich.table import Table
 
 from experiments.analysis.result_checks import check_results
@@ -10,7 +11,7 @@ from experiments.cli.run import warnings_table
 from experiments.results.store import Row
 from experiments.results.tables import OK
 from experiments.runner.progress_display import ProgressDisplay, points_table
-from experiments.suite import Suite, describe_run, expand
+from experiments.suite import Suite, describe_run, expand, load_suite, shipped_suites
 from experiments.terminal import Terminal
 from tests.dashboards.result_set import failed, runs_of
 
@@ -26,11 +27,12 @@ RUNS = expand(SUITE)
 def _row(throughput_rps: float = 1000.0, outcome: str = OK, safety: str = OK) -> Row:
     measures = ("latency_ms_p50", "latency_ms_p95", "latency_ms_p99", "cpu_us_per_request")
     verdicts = {"outcome": outcome, "safety": safety, "wall_s": 9.0, "dilation": 1.0}
-    return dict.fromkeys(measures, 1.5) | verdicts | {"throughput_rps": throughput_rps}
+    limit = {"limited_by": "uplink", "busiest_resource": "uplink of the leader"}
+    return dict.fromkeys(measures, 1.5) | verdicts | limit | {"throughput_rps": throughput_rps}
 
 
 def _printed(rows: dict[str, Row], suite: Suite = SUITE, width: int = 160) -> str:
-    return _rendered(points_table(suite, rows), width)
+    return _rendered(points_table(suite, rows, width), width)
 
 
 def _rendered(table: Table, width: int = 80) -> str:
@@ -46,7 +48,7 @@ def test_a_point_shows_the_median_of_its_repeats_and_its_settings() -> None:
     cells = next(line for line in table.splitlines() if "jpaxos" in line).split()
     assert cells == [
         *("jpaxos", "3", "4,000", "2"),
-        *("1,234,567", "1.50", "1.50", "1.50", "ok"),
+        *("1,234,567", "1.50", "1.50", "1.50", "uplink", "ok"),
     ]
 
 
@@ -54,13 +56,14 @@ def test_a_missing_number_is_shown_as_a_dash() -> None:
     """For instance the CPU of a simulated run whose hosts have no modelled CPU."""
     row = _row() | {"cpu_us_per_request": math.nan}
     table = _printed({run.run_id: row for run in RUNS})
-    assert re.search(r"1\.50 +1\.50 +- +ok", table)
+    assert re.search(r"1\.50 +1\.50 +- +uplink +ok", table)
     console = Terminal(file=io.StringIO(), width=160)
     with ProgressDisplay(console, SUITE, RUNS) as display:
         display.started(RUNS[0])
         display.finished(RUNS[0], row)
     assert isinstance(console.file, io.StringIO)
-    assert "p99 1.50 ms, CPU not modelled, safe" in console.file.getvalue()
+    ending = "p99 1.50 ms, CPU not modelled, limited by uplink of the leader, safe"
+    assert ending in console.file.getvalue()
 
 
 def test_a_point_counts_its_valid_repeats_and_each_reason_is_below_the_table_once() -> None:
@@ -110,8 +113,23 @@ def test_the_table_fits_80_columns_and_nothing_in_it_is_cut() -> None:
     assert max(map(len, table.splitlines())) <= 80
     assert "\N{HORIZONTAL ELLIPSIS}" not in table
     head = table[: table.index("\N{BOX DRAWINGS LIGHT HORIZONTAL}")].split()
-    assert {"protocol", "clients", "requests_", "frame_max", "req/s", "p50", "µs/req"} <= {*head}
+    assert {"protocol", "clients", "requests_", "frame_max", "req/s", "p50", "runs"} <= {*head}
     assert " unreplicated " in table
+
+
+@pytest.mark.parametrize("name", shipped_suites())
+def test_the_verdicts_of_every_shipped_suite_are_visible_on_80_columns(name: str) -> None:
+    suite = load_suite(name)
+    row = _row(123_456.0) | {"unavailability_s": 0.7, "recovery_s": 0.9}
+    table = _printed({run.run_id: row for run in expand(suite)}, suite, width=80)
+    assert {"123,456", "runs", "ok"} <= {*table.split()}
+    assert "\N{HORIZONTAL ELLIPSIS}" not in table
+
+
+def test_a_narrow_table_omits_the_cpu_before_the_limit() -> None:
+    rows = {run.run_id: _row() for run in RUNS}
+    for width, shown in {80: {"CPU", "limited"}, 68: {"limited"}, 58: set()}.items():
+        assert {"CPU", "limited"} & {*_printed(rows, width=width).split()} == shown
 
 
 def test_long_values_of_a_swept_setting_are_folded_on_80_columns() -> None:

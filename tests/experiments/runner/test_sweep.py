@@ -12,6 +12,7 @@ import pytest
 
 from experiments.errors import RunFailed
 from experiments.results import environment, store
+from experiments.results.limits import EVIDENCE
 from experiments.results.statistics import aggregate_repeats
 from experiments.results.store import (
     CONFIGURATION_COLUMNS,
@@ -21,8 +22,8 @@ from experiments.results.store import (
     Row,
 )
 from experiments.results.tables import RunResult
-from experiments.run_config import RunConfig
-from experiments.runner.sweep import RunEvent, _row, pending_runs, run_all
+from experiments.run_config import NEW_SETTINGS, RunConfig
+from experiments.runner.sweep import RunEvent, pending_runs, row_of, run_all
 from experiments.suite import RunSpec, Suite, expand, load_suite
 from tests.support.fake_backend import REQUESTS_PER_CLIENT_AND_BIN, FakeBackend, measured
 
@@ -380,8 +381,25 @@ def test_results_of_the_release_stay_finished(tmp_path: Path) -> None:
         released = run._replace(
             run_id=run.earlier_ids[-1], config=msgspec.structs.replace(run.config, own_files="")
         )
-        row = _row(typed, released, measured(released.config)) | environment.describe()
+        row = row_of(typed, released, measured(released.config), environment.describe())
         del row["own_files"], row["own_digests"]
         writer.save_run(row, measured(released.config).tables)
     with ResultsWriter(tmp_path / "results", normal) as writer:
         assert pending_runs(typed, writer) == pending_runs(normal, writer) == []
+
+
+def test_a_sweep_resumes_in_a_folder_whose_runs_have_no_limit(tmp_path: Path) -> None:
+    """Earlier releases did not store it, so it is derived from their other columns."""
+    first, *others = expand(SUITE)
+    with ResultsWriter(tmp_path, SUITE) as writer, FakeBackend() as backend:
+        run_all(SUITE, [first], backend=backend, results=writer, observers=[])
+    path = tmp_path / store.RUNS_FILE
+    added = ["limited_by", "busiest_resource", *EVIDENCE, *NEW_SETTINGS]
+    pd.read_parquet(path).drop(columns=added).to_parquet(path)
+    with ResultsWriter(tmp_path, SUITE) as writer, FakeBackend() as backend:
+        assert pending_runs(SUITE, writer) == others
+        run_all(SUITE, others, backend=backend, results=writer, observers=[])
+        resumed = writer.table()
+    for table in (resumed, store.runs(tmp_path)):
+        assert [*table["limited_by"]] == ["clients"] * (1 + len(others))
+        assert [*table["tuned"]] == [""] * (1 + len(others))
