@@ -256,6 +256,7 @@ class PeakSettings:
         if limits.is_peak(row):  # More load makes larger batches, which waste less of it.
             return load, options
         steps: Mapping[str, Sequence[Step]] = {
+            "window": (self._wider_leader_window, load),  # Unless it is the next one.
             self._names.window: (self._wider_window, batches, options),
             limits.CLIENTS: (load, self._wider_window),
             limits.BATCH_SIZE: (load, batches, self._narrower_window, options),
@@ -274,6 +275,10 @@ class PeakSettings:
     def _wider_window(self, config: RunConfig, factor: float) -> Iterator[RunConfig]:
         if config.clients > getattr(config, self._names.window):  # Otherwise it is never full.
             yield from self._more_in_flight(config, self._names.window, factor)
+
+    def _wider_leader_window(self, config: RunConfig, factor: float) -> Iterator[RunConfig]:
+        """Let the leader order the ids of more batches at once."""
+        yield self._with(config, {"window": math.ceil(4 * config.window * factor)})
 
     def _narrower_window(self, config: RunConfig, _: float) -> Iterator[RunConfig]:
         """Make requests wait for each other, so that batches fill."""
@@ -357,7 +362,7 @@ class PeakSettings:
 
     def _key(self, config: RunConfig) -> tuple[object, ...]:
         """Return what makes a trial a new one."""
-        shape = (config.clients, config.client_actors, config.protocol_options)
+        shape = (config.clients, config.client_actors, config.protocol_options, config.window)
         batches = (getattr(config, key) for key in (self._names.window, self._names.size))
         return (*shape, *batches)
 
