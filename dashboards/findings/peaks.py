@@ -52,7 +52,7 @@ def how_to_reach_peaks(points: Sequence[Row], folder: Path | None) -> str:
     given = _given_settings(folder, {each["case"] for each in missed})
     freed = [word for key in _FREED if key in given for word in ("--set", f"{key}={AUTO}")]
     if not freed and all(each["tuned"] for each in missed):
-        return "The search ended there, because no other setting raised the throughput."
+        return "The search for the peak ended before a resource was saturated."
     if missed[0]["backend"] == "simulation" and not missed[0]["busiest_resource"]:
         freed += ["--set", "profile=srds12"]  # Without limits, there is no peak.
     suite = _shown(folder / store.SUITE_FILE) if folder else "SUITE"

@@ -81,7 +81,7 @@ def _is_late(lost: pd.DataFrame) -> "pd.Series[bool]":
     return (lost["outcome"] != "ok") & (lost["safety"] != "")
 
 
-_FIND_PEAK = "Use --peak. To let it choose a setting of the suite, add --set NAME=auto."
+_FIND_PEAK = "Let --peak choose this setting. If the suite sets it, add --set NAME=auto."
 _OFFER_LESS = "To measure latency, lower the offered rate with --set arrival_rate_rps=NUMBER."
 
 RULES: Mapping[str, Rule] = {

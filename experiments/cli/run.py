@@ -22,7 +22,7 @@ from experiments.results import statistics, store
 from experiments.results.store import ResultsWriter, Row
 from experiments.run_config import has_peak
 from experiments.runner.backends import announcement, run_with_progress
-from experiments.runner.peak_search import at_peaks
+from experiments.runner.peak_search import at_peaks, peak_plan
 from experiments.runner.progress_display import peak_settings, points_table, warn_of_other_version
 from experiments.runner.signals import signals_as_exceptions
 from experiments.runner.sweep import pending_runs, plan_of, rows_of
@@ -113,7 +113,11 @@ def finish(
     suite = load_possible(path_or_name, overrides, console)
     if suite.peak and not all(map(has_peak, suite.points())):
         why = "Runs with faults, and simulated hosts without a profile, have no peak"
-        console.print(f"{why}. They use the settings of the suite.", style="yellow", soft_wrap=True)
+        console.print(
+            f"{why}. What the suite does not set has its default, such as window = 2.",
+            style="yellow",
+            soft_wrap=True,
+        )
     folder = out or suite.default_folder
     with ResultsWriter(folder, suite) as results:
         if runs := pending_runs(suite, results):
@@ -125,12 +129,13 @@ def finish(
             )
         else:
             console.print_progress(f"{suite.name}: all runs are finished")
+        is_searching = suite.peak and bool(peak_plan(suite, results, again=False).expected)
         suite = at_peaks(suite, results)
         rows = rows_of(planned := expand(suite), results)
         # Some are missing if the user's files changed during the sweep.
         has_all = len(rows) == len(planned)
         is_complete = not plan_of(suite, results).expected if suite.precision else has_all
-        ended = Finished(suite, folder, results.table(), rows, is_complete)
+        ended = Finished(suite, folder, results.table(), rows, is_complete and not is_searching)
     if not runs:
         warn_of_other_version(console, ended.runs)
     return ended

@@ -9,6 +9,7 @@ from itertools import chain
 import pandas as pd
 from pandas.api.types import is_numeric_dtype
 
+from experiments.results.statistics import POINT, is_valid, varying
 from experiments.suite import AUTO
 
 TRIAL, BELOW, AT = "trial", "below", "at"
@@ -28,6 +29,23 @@ def as_asked(table: pd.DataFrame) -> pd.DataFrame:
         is_chosen = table["tuned"].isin([text for text, keys in names.items() if key in keys])
         chosen[key] = table[key].mask(is_chosen, CHOSEN if is_numeric_dtype(table[key]) else AUTO)
     return table.assign(**chosen, peak_role="")
+
+
+def found_by_searches(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return runs without valid trials, unless there is nothing else, and without earlier finds.
+
+    A precision gives a peak longer runs. These replace the shorter ones of an earlier sweep.
+    """
+    is_trial = (runs["peak_role"] == TRIAL) & is_valid(runs)
+    if is_trial.all():
+        return runs
+    runs = runs[~is_trial]
+    # All valid runs at the peak of a search have one place, and so have those of each lower load.
+    places = as_asked(runs).assign(peak_role=runs["peak_role"])
+    places["clients"] = runs["clients"].mask(runs["peak_role"] == AT, places["clients"])
+    place, point = (each.groupby(varying(each, POINT)).ngroup() for each in (places, runs))
+    is_latest = point == point.groupby(place).transform("last")
+    return runs[is_latest | (runs["peak_role"] == TRIAL)].reset_index(drop=True)
 
 
 def has_peaks(table: pd.DataFrame) -> bool:

@@ -33,7 +33,7 @@ from experiments.results import journal, table_files
 from experiments.results.atomic_files import make_folder, replace_file, replace_files
 from experiments.results.journal import JOURNAL_FILE, Journal
 from experiments.results.limits import with_limits
-from experiments.results.peaks import TRIAL
+from experiments.results.peaks import found_by_searches
 from experiments.results.statistics import METRICS, OPERATIONS, PERCENTILES, is_valid, varying
 from experiments.results.table_files import digest, parse, read_file
 from experiments.run_config import ADDED_SETTINGS, RunConfig
@@ -144,10 +144,10 @@ def distinct(table: pd.DataFrame) -> pd.DataFrame:
 
     A run that took as long as needed is left out once it was repeated with a fixed length. In
     virtual time, the seed determines everything. So of valid runs that are otherwise equal, only
-    the last one counts. Trials of a search for the peak count only while there is nothing else.
+    the last one counts. Of searches for peaks, only `found_by_searches` count.
     """
-    if (is_trial := table["peak_role"] == TRIAL).any() and not is_trial.all():
-        table = table[~is_trial].reset_index(drop=True)
+    if table["tuned"].any():
+        table = found_by_searches(table)
     lengths = ["run_length", "dilation"]
     if len(table[lengths].assign(seed=table["seed"] - table["repeat"]).drop_duplicates()) == 1:
         return table  # Saves much time.

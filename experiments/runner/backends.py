@@ -105,11 +105,12 @@ def run_with_progress(
     with with_hint(lambda: _resume_hint(suite, runs, results, command)):
         found = suite
         if suite.peak:
-            if (searches := peak_plan(suite, results)).expected:
-                sweep(suite, searches.expected, searches)
+            searches = peak_plan(suite, results)
+            if trials := searches.expected:
+                sweep(suite, trials, searches)
             found = at_peaks(suite, results)
             copy_trials(found, pending_runs(found, results), results)
-            if runs := pending_runs(found, results):
+            if (runs := pending_runs(found, results)) and trials:
                 console.print_progress(announcement(found, runs, parallel))
         sweep(found, runs, plan_of(found, results, runs) if suite.precision else None)
 

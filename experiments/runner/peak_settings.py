@@ -30,7 +30,7 @@ from experiments.results.capacity import (
 )
 from experiments.results.peaks import AT, BELOW, TRIAL
 from experiments.results.store import Row
-from experiments.results.tables import is_valid
+from experiments.results.tables import OK, is_valid
 from experiments.run_config import (
     BIN_S,
     ENVELOPE_BYTES,
@@ -136,6 +136,8 @@ class PeakSettings:
         """Return the settings of the peak. If it `is_precise`, runs may take longer than trials."""
         valid = [each for each in trials if is_valid(each[1])]
         config = trials[0][0]  # If it has failed, its reason is the result.
+        if trials[-1][1]["safety"] not in (OK, ""):  # A violation must not hide behind a peak.
+            return replace(trials[-1][0], peak_role=AT)
         if valid:
             most_rps = max(row["throughput_rps"] for _, row in valid)
             near = [each for each in valid if GAIN * each[1]["throughput_rps"] >= most_rps]
@@ -157,9 +159,10 @@ class PeakSettings:
     def below(self, peak: RunConfig, peak_rps: float, clients: int) -> RunConfig:
         """Return the settings of the peak with fewer clients, and the times that these need."""
         config = replace(peak, clients=clients, peak_role=BELOW)
-        if peak.run_length != "fixed" or not peak_rps > 0:
+        if not peak_rps > 0:
             return config
-        return self._with(config, self._times(config, peak_rps))
+        config = self._with(config, self._times(config, peak_rps))
+        return config if peak.run_length == "fixed" else self._longer(config)
 
     # --- The first guess ---
 

@@ -95,6 +95,19 @@ def test_an_interrupted_search_goes_on_with_its_next_trial() -> None:
     assert len(rows) == 2
 
 
+def test_an_unsafe_trial_becomes_the_result_of_its_search() -> None:
+    base = {"backend": "simulation", "profile": "ethernet-10mbit", "network_delay_ms": 50}
+    suite = parse({"name": "unsafe", "peak": True, "loads_below_peak": 0, "base": base})
+    (search,) = PeakPlan(suite, {}).searches
+    row = {"outcome": "ok", "safety": "ok", "throughput_rps": 10.0, "capacity_rps": 100.0}
+    row |= {"limited_by": "clients", "busiest_share": 0.5, "dilation": 1.0}
+    search.add(row)
+    unsafe = search.next.config
+    search.add(row | {"safety": "replicas disagree"})
+    assert search.next is None
+    assert [each.clients for each in search.points()] == [unsafe.clients]
+
+
 def test_a_setting_of_the_user_stays_and_is_named_if_it_limits(tmp_path: Path) -> None:
     results = run(tmp_path, peak=True, window=2, batch_bytes_max=4096)
     jpaxos = results.points.query("protocol == 'jpaxos'").iloc[0]
@@ -126,8 +139,9 @@ def test_only_a_lower_bound_is_stated_if_the_faster_protocol_has_no_peak(tmp_pat
 
 
 def test_a_precision_applies_to_the_peaks(tmp_path: Path) -> None:
-    results = run(tmp_path, peak=True, precision=10, jitter_ms=1, protocol="jpaxos")
-    (peak,) = results.points.to_dict("records")
+    for precision in (0, 10):  # The longer runs replace the first one.
+        results = run(tmp_path, peak=True, precision=precision, jitter_ms=1, protocol="jpaxos")
+    (peak,) = paxoscope.load(results.folder).points.to_dict("records")
     assert peak["repeats"] >= 3
     assert peak["throughput_rps_high"] <= 1.1 * peak["throughput_rps"]
 
