@@ -449,7 +449,7 @@ def reproduce(
         typer.Option(metavar="ID", help="Only the runs that this claim needs. Repeatable."),
     ] = None,
     quick: Annotated[
-        bool, typer.Option("--quick", help="Fewer and shorter runs: at most 3 minutes.")
+        bool, typer.Option("--quick", help="Fewer and shorter runs: a few minutes.")
     ] = False,
     out: Annotated[
         Path | None,

@@ -62,7 +62,7 @@ def layout(results: ResultIndex, query: str) -> Any:
     """Return the page for the `folder` in the query of a link, or for the latest reproduction."""
     names = results.reproductions()
     if not names:
-        text = f"There is no reproduction in {results.root} yet. This takes 3 minutes:"
+        text = f"There is no reproduction in {results.root} yet. This takes a few minutes:"
         return empty_state("Nothing to show yet", text, "paxoscope reproduce --quick")
     requested = parse_qs(query).get("folder", [""])[-1]
     name = requested if requested in names else names[0]
