@@ -99,7 +99,7 @@ def test_an_unsafe_trial_becomes_the_result_of_its_search() -> None:
     base = {"backend": "simulation", "profile": "ethernet-10mbit", "network_delay_ms": 50}
     suite = parse({"name": "unsafe", "peak": True, "loads_below_peak": 0, "base": base})
     (search,) = PeakPlan(suite, {}).searches
-    row = {"outcome": "ok", "safety": "ok", "throughput_rps": 10.0, "capacity_rps": 100.0}
+    row = {"outcome": "ok", "safety": "ok", "throughput_rps": 8500.0, "capacity_rps": 17e3}
     row |= {"limited_by": "clients", "busiest_share": 0.5, "dilation": 1.0}
     search.add(row)
     unsafe = search.next.config
