@@ -1,3 +1,5 @@
 """Suites, sweeps, results and the command line."""
 
+from actors.plugins import old_imports as old_imports
+
 __version__ = "0.1.0"

@@ -15,13 +15,13 @@ from typer.testing import CliRunner
 
 from actors.checker.scenarios import Case, run_case
 from actors.protocols.registry import PROTOCOLS
-from experiments.analysis import message_counts
-from experiments.analysis.case_options import check_protocols
-from experiments.analysis.playground import play, read_script
+from experiments.checking import message_counts
+from experiments.checking.case_options import check_protocols
 from experiments.cli.app import app
 from experiments.errors import InputError
-from experiments.run_config import RunConfig
 from experiments.runner.simulated_backend import simulate
+from experiments.suite.run_config import RunConfig
+from experiments.teaching.playground import play, read_script
 
 if TYPE_CHECKING:
     from experiments.runner.ray_backend import RayBackend

@@ -24,7 +24,7 @@ COMMAND = f"{sysconfig.get_path('scripts')}/paxoscope"
 
 PROGRAM = """
 import paxoscope
-from experiments.run_config import RunConfig
+from experiments.suite.run_config import RunConfig
 from experiments.runner.simulated_backend import run_parallel
 
 run = RunConfig(clients=10, network_delay_ms=1, warmup_s=0.1, duration_s=0.2)

@@ -15,14 +15,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from functools import wraps
 from typing import ParamSpec, cast
 
-from actors.checker.raft_specification import RaftSpecification
-from actors.checker.specification import ReplicatedLogSpecification
-from actors.protocols.execution.service import ReadableService
-from actors.protocols.paxos.durable_state import PromiseRecord
-from actors.protocols.raft.replicated_log import RaftLog
-from actors.protocols.request_batch import ByteStringArray
-from actors.protocols.types import ReplicaId, leader_of
-from actors.simulation.history import (
+from actors.checker.history import (
     FrameIndex,
     History,
     Invocation,
@@ -32,6 +25,13 @@ from actors.simulation.history import (
     untag_command,
     untagged,
 )
+from actors.checker.raft_specification import RaftSpecification
+from actors.checker.specification import ReplicatedLogSpecification
+from actors.protocols.execution.service import ReadableService
+from actors.protocols.log.durable_state import PromiseRecord
+from actors.protocols.raft.replicated_log import RaftLog
+from actors.protocols.request_batch import ByteStringArray
+from actors.protocols.types import ReplicaId, leader_of
 
 SHOWN_BYTES = 24
 

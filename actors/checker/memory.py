@@ -10,8 +10,8 @@ from collections.abc import Iterator, Mapping
 
 from actors.checker.checkers import checker
 from actors.protocols.config import Config
+from actors.protocols.log.log import ENTRY_BYTES
 from actors.protocols.node import Node
-from actors.protocols.paxos.log import ENTRY_BYTES
 from actors.protocols.types import NodeId
 
 COLLECTION_MAX = 20

@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 from unittest import mock
 
 from actors.checker.scenarios import Case, run_case
-from actors.protocols.paxos.log import ENTRY_BYTES, Entry, Log
+from actors.protocols.log.log import ENTRY_BYTES, Entry, Log
 from actors.protocols.raft.entries import RaftEntries
 from actors.protocols.types import Instance, View
 

@@ -15,7 +15,7 @@ from actors.checker.attacks.reads import ReadAttacks
 from actors.checker.attacks.restarts import RestartAttacks
 from actors.checker.attacks.views import ViewAttacks
 from actors.checker.faults import FAULTS_S, Draw, Fault
-from actors.protocols.paxos.quorums import bits
+from actors.protocols.log.quorums import bits
 from actors.protocols.types import ReplicaId
 from actors.simulation.system import System
 

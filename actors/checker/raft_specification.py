@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from actors.checker.specification import ReplicatedLogSpecification
+from actors.protocols.log.durable_state import AnyRecord, LearnRecord
 from actors.protocols.messages import PrepareOk
-from actors.protocols.paxos.durable_state import AnyRecord, LearnRecord
 from actors.protocols.raft.entries import view_of
 from actors.protocols.types import Instance, ReplicaId, View, leader_of
 

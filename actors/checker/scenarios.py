@@ -22,13 +22,13 @@ from msgspec.structs import replace
 
 from actors.checker.checkers import check_all, leadership, liveness
 from actors.checker.faults import FAULTS_S, FaultScheduler
+from actors.checker.history import RecordedClients, Recorder
 from actors.checker.memory import memory
 from actors.checker.nemesis import FaultGenerator
 from actors.checker.settings import draw_config, draw_network
 from actors.protocols.node import Node
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import NodeId, ReplicaId, describe_error
-from actors.simulation.history import RecordedClients, Recorder
 from actors.simulation.process import Process
 from actors.simulation.recording import Recording
 from actors.simulation.simulator import Simulator, gc_disabled

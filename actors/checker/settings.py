@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from actors.checker.attacks.reads import LEASE_S
 from actors.protocols.config import CrashModel, ReadsFrom, WorkloadConfig
-from actors.protocols.paxos.reads import LEASE_HEARTBEATS
+from actors.protocols.log.reads import LEASE_HEARTBEATS
 from actors.protocols.registry import PROTOCOLS
 from actors.simulation.network import Network
 

@@ -8,6 +8,15 @@ anything wrong in the end.
 from collections import defaultdict
 from collections.abc import Iterator
 
+from actors.protocols.log.durable_state import (
+    AcceptRecord,
+    AnyRecord,
+    CommitRecord,
+    LearnRecord,
+    PromiseRecord,
+    StartRecord,
+)
+from actors.protocols.log.quorums import Quorums, bits
 from actors.protocols.messages import (
     Accepted,
     Lease,
@@ -17,15 +26,6 @@ from actors.protocols.messages import (
     ReadIndex,
     Replies,
 )
-from actors.protocols.paxos.durable_state import (
-    AcceptRecord,
-    AnyRecord,
-    CommitRecord,
-    LearnRecord,
-    PromiseRecord,
-    StartRecord,
-)
-from actors.protocols.paxos.quorums import Quorums, bits
 from actors.protocols.types import Instance, ReplicaId, View, leader_of
 
 LEASE_SHARE = 0.8

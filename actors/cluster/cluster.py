@@ -30,11 +30,11 @@ from actors.protocols.clients.answer_log import Answers
 from actors.protocols.clients.client_pool import client_range
 from actors.protocols.clients.latency_histogram import LatencyTable
 from actors.protocols.clients.loading import LOADING_S_MAX, loading_requests
-from actors.protocols.clients.run_verdict import check_run
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.execution.safety_check import ExecutionSummary
 from actors.protocols.execution.service import Workload
 from actors.protocols.types import NodeId
+from actors.protocols.verdict.run_verdict import check_run
+from actors.protocols.verdict.safety_check import ExecutionSummary
 from actors.runtime.machine import CpuInterval, background_cpu_share, cpu_used
 from actors.runtime.metrics import EnoughRule, EventRow, MetricsTable, RunMetrics, end_of_bin_s
 from actors.services.registry import SERVICES

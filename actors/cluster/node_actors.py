@@ -30,11 +30,11 @@ from actors.protocols.clients.loading import loading_failure
 from actors.protocols.clients.operation_latency import OperationLatencies
 from actors.protocols.clients.regions import parse
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.execution.safety_check import ExecutionSummary
 from actors.protocols.node import Node
 from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.request_batch import U32s
 from actors.protocols.types import NodeId, ReplicaId, Role, View, describe_error, is_host_local
+from actors.protocols.verdict.safety_check import ExecutionSummary
 from actors.runtime.journal import RecordFile
 from actors.runtime.machine import CpuInterval, clock_id, cpu_used
 from actors.runtime.metrics import MetricsTable

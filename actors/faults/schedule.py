@@ -17,8 +17,8 @@ from typing import Literal, NamedTuple, cast, get_args
 
 import msgspec
 
+from actors.plugins.spelling import NUMBER, did_you_mean, format_number, parse_number, plain
 from actors.protocols.types import NodeId, ReplicaId, Role
-from actors.spelling import NUMBER, did_you_mean, format_number, parse_number, plain
 
 Verb = Literal["kill", "restart", "pause", "resume", "suspect", "cut", "heal", "slow"]
 

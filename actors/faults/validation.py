@@ -11,9 +11,9 @@ from actors.faults.schedule import (
     Target,
     describe_position,
 )
+from actors.plugins.spelling import format_number
 from actors.protocols.config import CrashModel
 from actors.protocols.types import ReplicaId
-from actors.spelling import format_number
 
 
 def check(

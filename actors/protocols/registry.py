@@ -11,14 +11,14 @@ from typing import Protocol as TypingProtocol
 import msgspec
 
 import actors.protocols
-from actors.extensions import Extensions
+from actors.plugins.extensions import Extensions
 from actors.protocols.config import AcceptTo, CrashModel, ReadsFrom, WorkloadConfig
 from actors.protocols.execution.executor import Executor
 from actors.protocols.execution.service import Service
+from actors.protocols.log.quorums import Majority, Quorums
+from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import SHARED_MESSAGES, Accept, Message, Propose
 from actors.protocols.node import Node
-from actors.protocols.paxos.quorums import Majority, Quorums
-from actors.protocols.paxos.replicated_log import ReplicatedLog
 from actors.protocols.types import ReplicaId, Role
 
 Records = Sequence[bytes]

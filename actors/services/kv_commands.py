@@ -34,7 +34,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from actors.protocols.config import SCANNED_KEYS_MAX
-from actors.protocols.execution.linearizability import INITIAL, NOTHING, Accesses
+from actors.protocols.execution.accesses import INITIAL, NOTHING, Accesses
 from actors.protocols.request_batch import U32, VARIABLE_SIZE, Bytes, ByteStringArray
 from actors.services.sampling import Hashes
 

@@ -6,7 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.execution.linearizability import INITIAL, NOTHING
+from actors.protocols.execution.accesses import INITIAL, NOTHING
 from actors.protocols.request_batch import U32s
 from actors.services.kv_commands import HAS_VALUE, NUMBER_BYTES, Commands, Operation, Sizes
 from actors.services.kv_workload import DrawnWorkload, count_requests

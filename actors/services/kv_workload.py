@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.execution.linearizability import INITIAL, Accesses
+from actors.protocols.execution.accesses import INITIAL, Accesses
 from actors.protocols.request_batch import Bytes, ByteStringArray, U32s
 from actors.services.kv_commands import (
     NUMBER_BYTES,

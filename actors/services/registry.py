@@ -9,7 +9,7 @@ from collections.abc import Callable
 import msgspec
 
 import actors.services
-from actors.extensions import Extensions
+from actors.plugins.extensions import Extensions
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.execution.service import Service, Workload
 

@@ -16,9 +16,9 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from actors.plugins.user_code import file_version
 from actors.protocols.request_batch import U32, Bytes, U32s
 from actors.services.sampling import Hashes
-from actors.user_code import file_version
 
 FILE_BYTES_MAX = 2_000_000_000
 """About 100 million requests."""

@@ -7,9 +7,9 @@ import math
 
 from actors.faults.schedule import FaultSchedule
 from actors.protocols.clients.loading import loading_failure
-from actors.protocols.clients.run_verdict import check_run
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.types import NodeId, describe_error
+from actors.protocols.verdict.run_verdict import check_run
 from actors.runtime.metrics import BIN_S, EnoughRule, RunMetrics, end_of_bin_s
 from actors.services.registry import SERVICES
 from actors.simulation.fault_injector import FaultInjector

@@ -1,24 +1,38 @@
 """A simulated replicated system with clients, and the faults that can happen to it."""
 
 from functools import partial
-from typing import cast
+from typing import Protocol, cast
 
 import numpy as np
 
 from actors.protocols.clients.client_pool import ClientPool
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.execution.safety_check import ExecutionSummary, check_safety
+from actors.protocols.execution.service import Service
 from actors.protocols.node import ConnectionObserver, Node
 from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.request_batch import U32s
 from actors.protocols.types import NodeId, ReplicaId, RestartError, is_host_local, leader_of
+from actors.protocols.verdict.safety_check import ExecutionSummary, check_safety
 from actors.services.registry import SERVICES
-from actors.simulation.history import Recorder
 from actors.simulation.network import Network
+from actors.simulation.process import DrainObserver, Process
 from actors.simulation.simulator import Simulator, notice_disconnect
 from actors.simulation.trace import Log
 
 SETTLING_STEP_S = 0.01
+
+
+class Observer(Protocol):
+    """Supplies the parts of a system through which its history is recorded."""
+
+    def clients(self, client_actor: int) -> ClientPool:
+        """Create the clients of a client actor."""
+
+    def service(self, host: ReplicaId) -> Service:
+        """Create the service for a new incarnation of a replica."""
+
+    def watch(self, host: ReplicaId, node: ReplicaNode, process: Process) -> DrainObserver:
+        """Return the observer of that replica's effects."""
 
 
 class System:
@@ -35,7 +49,7 @@ class System:
         log: Log | None = None,
         *,
         world: Simulator | None = None,
-        recorder: Recorder | None = None,
+        recorder: Observer | None = None,
     ) -> None:
         self.config = config
         self.clients: list[ClientPool] = []

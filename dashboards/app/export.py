@@ -8,7 +8,7 @@ import numpy as np
 import pandas as pd
 from dash import ALL, ClientsideFunction, Dash, Input, Output, State, dcc, html
 
-from dashboards.markup import plain_text, plain_values
+from dashboards.style.markup import plain_text, plain_values
 
 _ITEMS = {
     "link": "Copy link",

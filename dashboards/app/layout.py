@@ -12,9 +12,9 @@ from dash import ALL, ClientsideFunction, Dash, Input, Output, State, _dash_rend
 from flask import Response, request
 from packaging.version import Version
 
-from dashboards import theme
 from dashboards.app import export
 from dashboards.report import plotly_script
+from dashboards.style import theme
 
 _WIDTH_MAX_PIXELS = 1920
 """Largest width of the content. Longer lines are hard to read, and figures gain nothing."""

@@ -26,12 +26,12 @@ from experiments.analysis.result_checks import (
     check_comparable,
     check_results,
 )
-from experiments.reproduction.figures import SCORECARD
 from experiments.results import progress_file, statistics, store
 from experiments.results.atomic_files import link_out
 from experiments.results.progress_file import PROGRESS_FILE, STALE_AFTER_S, Progress
+from experiments.results.reproduction_files import SCORECARD
 from experiments.results.store import RUNS_FILE, ResultsError
-from experiments.run_config import NEW_SETTINGS, RunConfig
+from experiments.suite.run_config import NEW_SETTINGS, RunConfig
 
 DEPTH_MAX = 3
 """Levels below the root that are searched. The suites of a reproduction lie two levels down."""

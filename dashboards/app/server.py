@@ -72,7 +72,7 @@ def create(results: ResultIndex, hosts: Sequence[str] | None = security.LOOPBACK
         title="Paxoscope",
         update_title="",  # The title stays the same during callbacks.
         assets_folder=str(Path(__file__).parent / "assets"),
-        assets_path_ignore=["playground"],  # Modules, which `playground.js` imports.
+        external_stylesheets=playground.STYLE_SHEETS,
         serve_locally=True,
         suppress_callback_exceptions=True,  # Callbacks name components of other pages.
     )

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from dashboards.bottleneck import capacities
+from dashboards.findings.bottleneck import capacities
 from dashboards.plots.curves import Curve, split_into_curves
 from experiments.results.limits import is_peak
 from experiments.results.peaks import AT, as_asked, has_peaks

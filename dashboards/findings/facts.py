@@ -7,7 +7,6 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from dashboards import theme
 from dashboards.findings.comparison import (
     LATENCY,
     LOADS,
@@ -24,6 +23,7 @@ from dashboards.findings.comparison import (
 from dashboards.findings.peaks import what_limited
 from dashboards.findings.words import at_least, each_of, names_of, times_of
 from dashboards.plots.curves import Curve
+from dashboards.style import theme
 from experiments.analysis.result_checks import sustained_load
 from experiments.results.limits import is_peak
 from experiments.results.statistics import interval, ratio

@@ -10,12 +10,12 @@ import numpy as np
 import pandas as pd
 
 from dashboards.plots.curves import varying_settings
-from dashboards.setting_labels import defaults
+from dashboards.style.setting_labels import defaults
 from experiments.results import store
 from experiments.results.peaks import CHOSEN, as_asked
 from experiments.results.statistics import POINT
-from experiments.run_config import NAMES, config_of, has_peak
 from experiments.suite import AUTO, Suite
+from experiments.suite.run_config import NAMES, config_of, has_peak
 
 
 def is_of_last_suite(table: pd.DataFrame, folder: Path) -> "pd.Series[bool]":

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import msgspec
 
-from dashboards import theme
 from dashboards.findings.comparison import Row
 from dashboards.findings.words import listed
+from dashboards.style import theme
 from experiments.results import limits, store
 from experiments.suite import AUTO, Suite
 

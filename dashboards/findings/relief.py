@@ -6,8 +6,7 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from dashboards import theme
-from dashboards.bottleneck import capacities
+from dashboards.findings.bottleneck import capacities
 from dashboards.findings.comparison import Row
 from dashboards.findings.facts import Fact
 from dashboards.findings.peaks import how_to_reach_peaks, what_limited
@@ -23,6 +22,7 @@ from dashboards.plots.relief import (
     unrelieved,
     way,
 )
+from dashboards.style import theme
 from experiments.results.limits import RESOURCES, is_peak
 from experiments.results.peaks import has_peaks, with_most_clients
 

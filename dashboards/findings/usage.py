@@ -6,7 +6,7 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 
-from dashboards.bottleneck import RESOURCES, capacities
+from dashboards.findings.bottleneck import RESOURCES, capacities
 from dashboards.findings.comparison import Comparison
 from experiments.results.statistics import (
     POINT,

@@ -6,9 +6,9 @@ from html import unescape
 
 import pandas as pd
 
-from dashboards import theme
-from dashboards.bottleneck import capacities
+from dashboards.findings.bottleneck import capacities
 from dashboards.findings.comparison import Comparison, Row, protocols_of
+from dashboards.style import theme
 from experiments.results.statistics import REPEATS_FOR_CONFIDENCE, ratio
 
 

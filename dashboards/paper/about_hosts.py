@@ -4,11 +4,11 @@ from collections.abc import Iterator
 
 import pandas as pd
 
-from dashboards import theme
 from dashboards.findings import listed
 from dashboards.paper.wording import count, either, for_each, percent, span, values
-from dashboards.setting_labels import defaults
-from dashboards.world_map import place_name
+from dashboards.plots.world_map import place_name
+from dashboards.style import theme
+from dashboards.style.setting_labels import defaults
 from experiments.analysis.fault_words import describe_faults
 from experiments.analysis.placement import placement
 

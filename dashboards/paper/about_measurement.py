@@ -16,7 +16,7 @@ from experiments.results.statistics import (
     is_valid,
     measured_window,
 )
-from experiments.run_config import WINDOW_ERROR_MAX
+from experiments.suite.run_config import WINDOW_ERROR_MAX
 
 DESCRIBED = ("seed", "warmup_s", "duration_s", "cooldown_s", "run_length", "tuned", "peak_role")
 

@@ -9,7 +9,7 @@ from dashboards.findings import listed
 from dashboards.paper.message_sizes import SIZES
 from dashboards.paper.references import cite
 from dashboards.paper.wording import count, either, for_each, percent, span, values
-from dashboards.setting_labels import defaults
+from dashboards.style.setting_labels import defaults
 
 _MIX = ["kv_get_fraction", "kv_reads", "kv_writes"]
 _POPULARITY = ["kv_zipf_skew", "kv_popular_keys", "kv_conflict_fraction"]

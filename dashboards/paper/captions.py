@@ -10,7 +10,6 @@ from pathlib import PurePath
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import theme
 from dashboards.findings import listed
 from dashboards.paper.about_hosts import CPU_COSTS, bandwidth
 from dashboards.paper.about_measurement import kind_of_intervals
@@ -25,12 +24,13 @@ from dashboards.plots.time_series.events import has_faults, select_runs
 from dashboards.plots.time_series.faults import runs_with_faults
 from dashboards.plots.time_series.partitions import AFTER_S, costs_of_broken_links
 from dashboards.plots.transport_cost import transport_costs
+from dashboards.style import theme
 from experiments.analysis.fault_words import describe_faults
 from experiments.analysis.placement import placement
 from experiments.analysis.result_checks import KEPT_UP_SHARE
 from experiments.results.peaks import has_peaks
 from experiments.results.statistics import aggregate_repeats, is_valid
-from experiments.run_config import BIN_S
+from experiments.suite.run_config import BIN_S
 
 
 def of_table(runs: pd.DataFrame) -> str:

@@ -7,16 +7,16 @@ from pathlib import Path
 import pandas as pd
 
 from dashboards.findings import accepted_p99_ms
-from dashboards.markup import latex_text, markdown_text
 from dashboards.paper import captions, images, references
 from dashboards.paper.methods import cited, methods
 from dashboards.paper.references import LATEX, MARKDOWN
 from dashboards.paper.tables import result_table, to_latex, to_markdown
 from dashboards.report import figures
+from dashboards.style.markup import latex_text, markdown_text
 from experiments.errors import InputError
-from experiments.reproduction.bundle import PAPER
 from experiments.results import statistics, store
 from experiments.results.atomic_files import make_folder, replace_files
+from experiments.results.bundle import PAPER
 from experiments.results.table_files import digest
 
 LATEX_FILE, MARKDOWN_FILE, REFERENCES_FILE = "results.tex", "results.md", "references.bib"

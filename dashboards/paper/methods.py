@@ -11,15 +11,15 @@ from pathlib import Path
 
 import pandas as pd
 
-from dashboards import theme
 from dashboards.findings import listed
 from dashboards.paper import about_hosts, about_measurement, about_workload, references
 from dashboards.paper.message_sizes import with_message_sizes
 from dashboards.paper.references import Language, cite
 from dashboards.paper.wording import count, values
-from dashboards.setting_labels import defaults
+from dashboards.style import theme
+from dashboards.style.setting_labels import defaults
 from experiments.results.statistics import is_valid
-from experiments.run_config import IMPLIED
+from experiments.suite.run_config import IMPLIED
 
 _KEY_SETTINGS = ("window", "batch_bytes_max")
 """Settings that readers need even if they have their default."""

@@ -12,9 +12,9 @@ from typing import Any
 import numpy as np
 import plotly.graph_objects as go
 
-from dashboards.markup import plain_values
 from dashboards.paper.print_style import SMALL_TEXT, TEXT
 from dashboards.paper.text_size import height_of, width_of, wrap
+from dashboards.style.markup import plain_values
 
 # All sizes are in pixels.
 _GAP = 6

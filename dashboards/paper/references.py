@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection
 from importlib.resources import files
 from typing import NamedTuple
 
-from dashboards.markup import latex_text, markdown_text
+from dashboards.style.markup import latex_text, markdown_text
 
 _ENTRIES = {
     match[1]: match[0]

@@ -7,10 +7,10 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from dashboards import setting_labels, theme
-from dashboards.markup import latex_text, markdown_text
 from dashboards.plots.curves import SETTINGS, distinguishing_settings, size_name
 from dashboards.plots.time_series.events import has_faults
+from dashboards.style import setting_labels, theme
+from dashboards.style.markup import latex_text, markdown_text
 from experiments.results.statistics import (
     ENDS,
     Interval,

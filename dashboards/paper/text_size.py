@@ -1,6 +1,6 @@
 """Estimates how much space texts take in Helvetica, and breaks them into lines."""
 
-from dashboards.markup import plain_text
+from dashboards.style.markup import plain_text
 
 _LINE = 1.25
 """Height of a line, relative to its font."""

@@ -6,8 +6,8 @@ from typing import Any
 
 import pandas as pd
 
-from dashboards import theme
 from dashboards.findings import listed
+from dashboards.style import theme
 
 _VALUES_MAX = 3
 """More numbers are given as a range."""

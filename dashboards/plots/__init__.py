@@ -9,5 +9,5 @@ Most take `points`, the result of `experiments.results.statistics.aggregate_repe
     runs = store.runs(Path("results/demo"))
     throughput_by_clients(statistics.aggregate_repeats(runs)).show()
 
-Each function is a `dashboards.theme.Plot`. Its `description` explains how to read the figure.
+Each function is a `dashboards.style.theme.Plot`. Its `description` explains how to read the figure.
 """

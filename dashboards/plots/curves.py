@@ -11,13 +11,13 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import setting_labels, theme
+from dashboards.style import setting_labels, theme
 from experiments.results.limits import limit_name
 from experiments.results.peaks import as_asked, without_lower_loads
 from experiments.results.statistics import POINT
 from experiments.results.store import CONFIGURATION_COLUMNS
-from experiments.run_config import NAMES
 from experiments.suite import SHOWN_CHOICES
+from experiments.suite.run_config import NAMES
 
 PERCENTILES = {
     "p50": "latency_ms_p50",

@@ -7,9 +7,9 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import theme
 from dashboards.findings import LOADS, VARIED, Comparison, HostLoad, compared_point
 from dashboards.plots.curves import measured_line
+from dashboards.style import theme
 from experiments.results.statistics import interval
 
 _HEIGHT_PIXELS = 330

@@ -7,9 +7,9 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import setting_labels, theme
-from dashboards.bottleneck import capacities
+from dashboards.findings.bottleneck import capacities
 from dashboards.plots.curves import marker_attributes, split_into_curves, varies
+from dashboards.style import setting_labels, theme
 from experiments.results.statistics import medians, usage_by_run
 
 PANELS = {

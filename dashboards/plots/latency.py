@@ -8,7 +8,7 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import theme, world_map
+from dashboards.plots import world_map
 from dashboards.plots.curves import (
     LATENCIES,
     PERCENTILES,
@@ -21,6 +21,7 @@ from dashboards.plots.curves import (
     ring_around,
     split_into_curves,
 )
+from dashboards.style import theme
 from experiments.results.statistics import (
     distribution,
     in_window,

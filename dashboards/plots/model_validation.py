@@ -8,8 +8,8 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import theme
 from dashboards.plots.curves import bar_labels, groups_layout, hover_text, marker_attributes
+from dashboards.style import theme
 
 # --- Computed capacity, virtual time and Ray ----------------------------------------------------
 

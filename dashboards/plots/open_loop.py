@@ -6,8 +6,8 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import theme
 from dashboards.plots.curves import Curve, hover_text, measured_line, split_into_curves
+from dashboards.style import theme
 from experiments.results.offered_load import sustained_load
 
 

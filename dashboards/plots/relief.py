@@ -8,7 +8,6 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import theme
 from dashboards.plots.curves import (
     SETTINGS,
     grouped_bars,
@@ -18,6 +17,7 @@ from dashboards.plots.curves import (
     measure_axis,
     varying_settings,
 )
+from dashboards.style import theme
 from experiments.results.limits import RESOURCES, is_peak
 from experiments.results.peaks import as_asked, with_most_clients
 

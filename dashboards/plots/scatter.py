@@ -8,9 +8,9 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import theme
 from dashboards.plots.curves import measured_line, split_into_curves
-from dashboards.setting_labels import label
+from dashboards.style import theme
+from dashboards.style.setting_labels import label
 
 FACETS_PER_ROW = 3
 

@@ -6,7 +6,6 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import theme
 from dashboards.plots.curves import (
     Curve,
     group_names,
@@ -17,6 +16,7 @@ from dashboards.plots.curves import (
     size_name,
     split_into_curves,
 )
+from dashboards.style import theme
 from experiments.results.peaks import without_lower_loads
 
 

@@ -6,7 +6,7 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import theme
+from dashboards.style import theme
 from experiments.results.statistics import host_us_per_message, medians, ratio
 from experiments.results.store import CONFIGURATION_COLUMNS
 

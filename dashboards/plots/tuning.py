@@ -5,7 +5,6 @@ import math
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import theme
 from dashboards.plots.curves import (
     SETTINGS,
     group_names,
@@ -19,6 +18,7 @@ from dashboards.plots.curves import (
     split_into_curves,
     varying_settings,
 )
+from dashboards.style import theme
 from experiments.results.peaks import as_asked, with_most_clients
 from experiments.results.statistics import ENDS, PERCENTILES
 

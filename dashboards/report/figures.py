@@ -11,7 +11,6 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import theme
 from dashboards.findings import (
     Findings,
     accepted_p99_ms,
@@ -68,11 +67,12 @@ from dashboards.plots.tuning import (
     reads_and_writes,
     throughput_by_batch_and_window,
 )
+from dashboards.style import theme
 from experiments.errors import InputError
 from experiments.reproduction.figures import FIGURES as OF_REPRODUCTION
 from experiments.results import statistics, store
 from experiments.results.peaks import BELOW, as_asked
-from experiments.run_config import one_of
+from experiments.suite.run_config import one_of
 
 
 def names(folder: Path, runs: pd.DataFrame | None = None) -> list[str]:

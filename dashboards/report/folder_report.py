@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from dashboards.report import reproduction_report, suite_report
-from experiments.reproduction.figures import SCORECARD
+from experiments.results.reproduction_files import SCORECARD
 
 
 def render(folder: Path) -> str:

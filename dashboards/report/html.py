@@ -1,14 +1,13 @@
 """Renders the templates of reports as self-contained HTML pages."""
 
-from importlib import resources
-
 import plotly.graph_objects as go
 import plotly.io
 from jinja2 import Environment, PackageLoader, StrictUndefined
 from markupsafe import Markup
 
-from dashboards import theme
-from dashboards.report import player, plotly_script
+from dashboards.playground import player
+from dashboards.report import plotly_script
+from dashboards.style import theme
 
 PLOTLY_CONFIG = {
     "responsive": True,
@@ -32,8 +31,6 @@ def embed_figure(figure: go.Figure) -> Markup:
     return Markup(f'<div class="figure">{html}</div>')  # noqa: S704 - Plotly escapes texts.
 
 
-_ASSETS = resources.files("dashboards.app") / "assets"
-
 _ENVIRONMENT = Environment(
     loader=PackageLoader("dashboards.report"),
     autoescape=True,
@@ -47,7 +44,7 @@ _ENVIRONMENT.globals |= {
     "font": Markup(theme.FONT),  # noqa: S704 - a constant.
     "plotly": lambda: Markup(plotly_script.text()),  # noqa: S704 - Plotly's own script.
     "player": lambda: Markup(player.script()),  # noqa: S704 - our own script.
-    "asset": lambda name: Markup((_ASSETS / name).read_text("utf-8")),  # noqa: S704 - our files.
+    "player_style": lambda: Markup(player.style()),  # noqa: S704 - our own style sheets.
     "scheme": theme.SCHEMES["light"],
     "warnings_heading": "Warnings about runs",
 }

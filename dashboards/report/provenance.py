@@ -6,10 +6,11 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from dashboards import theme
-from dashboards.setting_labels import repeat_name
-from experiments.reproduction.figures import COMMANDS, Figure
+from dashboards.style import theme
+from dashboards.style.setting_labels import repeat_name
+from experiments.reproduction.figures import Figure
 from experiments.results import statistics
+from experiments.results.reproduction_files import COMMANDS
 from experiments.results.tables import failure_reason
 from experiments.runner.time_estimate import format_duration
 

@@ -17,26 +17,20 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import findings, theme
-from dashboards.lessons import LESSONS
+from dashboards import findings
+from dashboards.playground import player
+from dashboards.playground.lessons import LESSONS
 from dashboards.plots import host_usage, latency, model_validation, open_loop, throughput, tuning
 from dashboards.plots.time_series.faults import runs_with_faults
-from dashboards.report import html, player, provenance, suite_report
+from dashboards.report import html, provenance, suite_report
 from dashboards.report.figures import draw as draw_plot
 from dashboards.report.run_table import environment, summarise_warnings
+from dashboards.style import theme
 from experiments.analysis.result_checks import at_percentile, check_results
-from experiments.reproduction.figures import (
-    DEFAULT,
-    EVALUATIONS,
-    FIGURES,
-    MESSAGES,
-    OPTIONS_FILE,
-    SCORECARD,
-    Evaluation,
-    Figure,
-)
+from experiments.reproduction.figures import DEFAULT, EVALUATIONS, FIGURES, Evaluation, Figure
 from experiments.results import statistics, store
 from experiments.results.atomic_files import replace_file
+from experiments.results.reproduction_files import MESSAGES, OPTIONS_FILE, SCORECARD
 from experiments.results.store import RUNS_FILE, ResultsError, read_table
 
 COUNTS = Path(MESSAGES) / "counts.parquet"

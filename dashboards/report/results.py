@@ -7,7 +7,7 @@ from pathlib import Path
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import findings, theme
+from dashboards import findings
 from dashboards.findings import Findings
 from dashboards.paper import images
 from dashboards.paper.methods import methods
@@ -15,6 +15,7 @@ from dashboards.paper.references import MARKDOWN
 from dashboards.paper.tables import result_table, to_latex
 from dashboards.plots.curves import varying_settings
 from dashboards.report import figures, html, suite_report
+from dashboards.style import theme
 from experiments.analysis.result_checks import (
     RuleSummary,
     at_percentile,

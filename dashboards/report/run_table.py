@@ -8,15 +8,15 @@ from typing import Any, NamedTuple
 import msgspec
 import pandas as pd
 
-from dashboards import setting_labels, theme
 from dashboards.plots.curves import SETTINGS, distinguishing_settings
 from dashboards.plots.time_series.events import has_faults
+from dashboards.style import setting_labels, theme
 from experiments.analysis.result_checks import RuleSummary, at_percentile, group_by_rule
 from experiments.results.limits import limit_name
 from experiments.results.peaks import AT
 from experiments.results.statistics import OPERATIONS, has_own_latencies, is_valid, medians
-from experiments.run_config import RunConfig
 from experiments.suite import SHOWN_CHOICES
+from experiments.suite.run_config import RunConfig
 
 _MEASURES = {
     "throughput_rps": "requests/s",

@@ -8,7 +8,6 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import theme
 from dashboards.findings import (
     Findings,
     accepted_p99_ms,
@@ -17,13 +16,13 @@ from dashboards.findings import (
     host_load,
     listed,
 )
-from dashboards.markup import shorten
 from dashboards.paper.methods import methods
 from dashboards.paper.references import PLAIN
 from dashboards.paper.tables import intervals, to_latex
 from dashboards.plots import headline
 from dashboards.plots.curves import busiest
 from dashboards.plots.time_series.events import has_faults
+from dashboards.plots.world_map import place_name
 from dashboards.report import html
 from dashboards.report.figures import draw, of_report
 from dashboards.report.run_table import (
@@ -33,7 +32,8 @@ from dashboards.report.run_table import (
     run_table,
     summarise_warnings,
 )
-from dashboards.world_map import place_name
+from dashboards.style import theme
+from dashboards.style.markup import shorten
 from experiments.analysis.result_checks import at_percentile, check_results
 from experiments.analysis.warm_up import enough_warmup_s
 from experiments.results import statistics, store

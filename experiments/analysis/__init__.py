@@ -1,1 +1,1 @@
-"""Compares results, checks them for mistakes and counts messages."""
+"""Analysis of results: comparisons between folders, warnings, and the warm-up."""

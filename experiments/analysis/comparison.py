@@ -23,9 +23,9 @@ from experiments.results.precision import WIDENING, student_t_975
 from experiments.results.statistics import POINT
 from experiments.results.store import CONFIGURATION_COLUMNS, Row
 from experiments.results.tables import failure_reason
-from experiments.run_config import NAMES, format_value
 from experiments.runner.sweep import is_valid
 from experiments.suite import DEFAULT_POINT_KEYS
+from experiments.suite.run_config import NAMES, format_value
 
 THRESHOLD = 0.05
 """The default share by which a point may become worse."""

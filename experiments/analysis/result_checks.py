@@ -18,7 +18,7 @@ from experiments.results.capacity import open_batches
 from experiments.results.peaks import as_asked
 from experiments.results.precision import WITHOUT_SEED
 from experiments.results.statistics import PERCENTILES, POINT, is_valid, measured_window, varying
-from experiments.run_config import BIN_S, config_of
+from experiments.suite.run_config import BIN_S, config_of
 
 Severity = Literal["error", "warning", "note"]
 """error: the numbers do not count. warning: they may mislead. note: they may be incomplete."""

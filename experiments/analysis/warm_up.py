@@ -8,7 +8,7 @@ import numpy as np
 import pandas as pd
 
 from experiments.results.statistics import measured_window, replies_by_bin
-from experiments.run_config import BIN_S
+from experiments.suite.run_config import BIN_S
 
 STEADY_SHARE = 0.05
 """Share by which the throughput may always differ from the later mean."""

@@ -338,7 +338,7 @@ def playground(
 ) -> None:
     """Watch the protocols message by message, and break them."""
     from dashboards.app import server
-    from experiments.analysis import case_options
+    from experiments.checking import case_options
 
     case_options.check_protocols(protocol or ())
     query = f"?lesson=4&protocols={','.join(protocol)}" if protocol else ""
@@ -384,7 +384,7 @@ def check(
     """Test the protocols under simulated faults."""
     from actors.checker.scenarios import Case
     from actors.protocols.registry import replicated_protocols
-    from experiments.analysis import case_options
+    from experiments.checking import case_options
     from experiments.cli import check as checking
 
     sources = {name: context.get_parameter_source(name) for name in context.params}
@@ -425,7 +425,7 @@ def messages(
 ) -> int:
     """Count the messages per request, and check the formulas."""
     from actors.protocols.registry import replicated_protocols
-    from experiments.analysis import message_counts as counting
+    from experiments.checking import message_counts as counting
 
     return counting.run(
         protocol or replicated_protocols(), replicas or counting.REPLICAS, json_file
@@ -504,7 +504,7 @@ def submit(
     parallel: _Parallel = None,
 ) -> int:
     """Run a suite as a job on a Ray cluster. Skip finished runs."""
-    from experiments.cli.remote_jobs import submit as remote
+    from experiments.jobs import submit as remote
 
     return remote.submit(
         suite,
@@ -521,7 +521,7 @@ def submit(
 @app.command(rich_help_panel=_CLUSTER)
 def attach(job: _Job, address: _Head, out: _Results = None) -> int:
     """Follow a job until it ends, then fetch its results."""
-    from experiments.cli.remote_jobs import fetch as remote
+    from experiments.jobs import fetch as remote
 
     return remote.attach(job, address, out)
 
@@ -529,7 +529,7 @@ def attach(job: _Job, address: _Head, out: _Results = None) -> int:
 @app.command(rich_help_panel=_CLUSTER)
 def fetch(job: _Job, address: _Head, out: _Results = None) -> None:
     """Fetch the finished runs of a job, also while it runs."""
-    from experiments.cli.remote_jobs import fetch as remote
+    from experiments.jobs import fetch as remote
 
     remote.fetch(job, address, out)
 
@@ -537,6 +537,6 @@ def fetch(job: _Job, address: _Head, out: _Results = None) -> None:
 @app.command(rich_help_panel=_CLUSTER)
 def stop(job: _Job, address: _Head) -> None:
     """Stop a job. Its finished runs can still be fetched."""
-    from experiments.cli.remote_jobs import fetch as remote
+    from experiments.jobs import fetch as remote
 
     remote.stop(job, address)

@@ -23,8 +23,8 @@ from actors.checker.mutant import DetectedMutant, find_failing_seed
 from actors.checker.mutants import MUTANTS
 from actors.checker.scenarios import SCENARIOS_IN_TURN, Case, run_case, sizes_in_turn
 from actors.protocols.registry import PROTOCOLS, replicated_protocols
-from experiments.analysis.case_options import SEED_MAX, case_settings, check_names
-from experiments.analysis.minimizing import minimize
+from experiments.checking.case_options import SEED_MAX, case_settings, check_names
+from experiments.checking.minimizing import minimize
 from experiments.errors import EXIT_FAILED, InputError
 from experiments.runner.backends import worker_pool
 from experiments.runner.local_pool import map_unordered

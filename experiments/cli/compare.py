@@ -16,8 +16,8 @@ from experiments.analysis.result_checks import at_percentile, check_comparable, 
 from experiments.cli.run import warnings_table
 from experiments.errors import EXIT_FAILED, InputError
 from experiments.results import store
-from experiments.run_config import format_value
 from experiments.runner.progress_display import format_measure
+from experiments.suite.run_config import format_value
 from experiments.terminal import Terminal
 
 _WIDTH = 80

@@ -9,12 +9,12 @@ from rich.progress import BarColumn, MofNCompleteColumn, Progress, TimeRemaining
 from rich.table import Table
 from rich.text import Text
 
-from experiments.analysis.exercises.catalogue import EXERCISES, find_exercise
-from experiments.analysis.exercises.judge import Verdict
-from experiments.analysis.exercises.limited_judge import Limits, judge_files
 from experiments.cli.check import playground_address, playground_command
 from experiments.errors import EXIT_FAILED, InputError
 from experiments.results.atomic_files import make_folder, replace_file
+from experiments.teaching.exercises.catalogue import EXERCISES, find_exercise
+from experiments.teaching.exercises.judge import Verdict
+from experiments.teaching.exercises.limited_judge import Limits, judge_files
 from experiments.terminal import Terminal
 
 

@@ -5,7 +5,7 @@ from typing import Any
 from rich.table import Table
 from rich.text import Text
 
-from actors.extensions import Extensions
+from actors.plugins.extensions import Extensions
 from actors.protocols.registry import PROTOCOLS
 from actors.services.registry import SERVICES
 from experiments.runner.time_estimate import expected_s, format_duration

@@ -50,7 +50,7 @@ def paper(
 ) -> None:
     """Write figures, table, methods and references for a paper, in LaTeX and Markdown."""
     from dashboards.paper import document, images
-    from experiments.reproduction.bundle import PAPER
+    from experiments.results.bundle import PAPER
 
     path = out or folder / PAPER
     width_cm = images.parse_width(width) if width else document.width_in(path)
@@ -71,7 +71,7 @@ def bundle(
     """Pack results into one archive, for artifact evaluation."""
     from dashboards.paper import document
     from dashboards.report import suite_report
-    from experiments.reproduction import bundle as bundling
+    from experiments.results import bundle as bundling
     from experiments.results.store import RUNS_FILE
 
     if (folder / RUNS_FILE).is_file():

@@ -20,13 +20,13 @@ from experiments.analysis.result_checks import (
 from experiments.errors import EXIT_FAILED, InputError
 from experiments.results import statistics, store
 from experiments.results.store import ResultsWriter, Row
-from experiments.run_config import has_peak
 from experiments.runner.backends import announcement, run_with_progress
 from experiments.runner.peak_search import at_peaks, peak_plan
 from experiments.runner.progress_display import peak_settings, points_table, warn_of_other_version
 from experiments.runner.signals import signals_as_exceptions
 from experiments.runner.sweep import pending_runs, plan_of, rows_of
 from experiments.suite import Suite, expand, load_suite
+from experiments.suite.run_config import has_peak
 from experiments.terminal import Terminal, visible
 
 POINTS_MAX = 1000

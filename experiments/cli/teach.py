@@ -43,8 +43,8 @@ def grade(
     ] = None,
 ) -> int:
     """Judge solutions of the exercises. Exit with 1 if one fails."""
-    from experiments.analysis.exercises.limited_judge import Limits
     from experiments.cli import grade as exercising
+    from experiments.teaching.exercises.limited_judge import Limits
 
     return exercising.grade(files, Limits(seconds, memory_mb), json_file, hint)
 
@@ -61,7 +61,7 @@ def site(
     ] = False,
 ) -> None:
     """Write the playground and the exercises as a static web site, which needs no Python."""
-    from dashboards.app.site import build
+    from dashboards.playground.site import build
 
     size = build.write(folder, results=results or (), offline=offline)
     typer.echo(visible(f"site: {folder / 'index.html'}, {size / 1e6:.1f} MB in all"))

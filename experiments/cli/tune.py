@@ -20,12 +20,12 @@ from actors.runtime.cores import available_cores
 from experiments.cli.run import write_report
 from experiments.errors import EXIT_FAILED, InputError
 from experiments.results.store import ResultsWriter, Row
-from experiments.run_config import KINDS, Value, format_value
 from experiments.runner.backends import backends_for, this_command
 from experiments.runner.progress_display import format_measure
 from experiments.runner.signals import with_hint
 from experiments.runner.sweep import Backend, is_valid, pending_runs, plan_of, rows_of, run_all
 from experiments.suite import Suite, expand, load_suite, repeats
+from experiments.suite.run_config import KINDS, Value, format_value
 from experiments.terminal import Terminal
 
 SEED = 1

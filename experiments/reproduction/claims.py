@@ -11,7 +11,7 @@ from typing import Literal, NamedTuple
 
 import pandas as pd
 
-from experiments.analysis import message_counts
+from experiments.checking import message_counts
 from experiments.results import statistics
 
 CLAIMED_TO_GROW_UP_TO = 11

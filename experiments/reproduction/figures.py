@@ -10,12 +10,6 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-SCORECARD = "scorecard.json"
-COMMANDS = "commands.txt"
-OPTIONS_FILE = "kind.json"
-MESSAGES = "messages"
-"""Files beside the folders of the suites: see `dashboards.report.reproduction_report`."""
-
 
 class Figure(NamedTuple):
     """A figure of the evaluation."""

@@ -14,12 +14,13 @@ from rich import box
 from rich.table import Table
 from rich.text import Text
 
-from experiments.analysis import message_counts
+from experiments.checking import message_counts
 from experiments.errors import EXIT_FAILED, InputError
 from experiments.reproduction import figures
 from experiments.reproduction.claims import CLAIMS, points_of, scorecard
 from experiments.results import store
 from experiments.results.atomic_files import link_out, replace_file
+from experiments.results.reproduction_files import COMMANDS, MESSAGES, OPTIONS_FILE, SCORECARD
 from experiments.results.store import RUNS_FILE, ResultsWriter
 from experiments.runner.backends import run_with_progress, this_command
 from experiments.runner.peak_search import at_peaks
@@ -133,7 +134,7 @@ def _lock_options(folder: Path, kind: dict[str, object]) -> None:
     """Reserve a folder for these options, because quick and full runs must not be mixed."""
     if link := link_out(folder, folder):
         raise InputError(f"{link}: leads out of {folder}; choose --out")
-    path = folder / figures.OPTIONS_FILE
+    path = folder / OPTIONS_FILE
     try:
         existing = json.loads(path.read_bytes()) if path.is_file() else kind
     except ValueError as error:
@@ -173,19 +174,19 @@ def _write_all(
     """Write the files beside the suites' folders that the report needs."""
     rows = _earlier_scores(folder) | {score["id"]: score for score in scores}
     ordered = [rows[claim.claim_id] for claim in CLAIMS if claim.claim_id in rows]
-    path = folder / figures.COMMANDS
+    path = folder / COMMANDS
     before = path.read_text(errors="replace").splitlines() if path.is_file() else []
     commands = dict.fromkeys([*before, this_command()])
-    replace_file(folder / figures.SCORECARD, f"{json.dumps(ordered, indent=1)}\n".encode())
+    replace_file(folder / SCORECARD, f"{json.dumps(ordered, indent=1)}\n".encode())
     replace_file(path, "".join(f"{each}\n" for each in commands).encode())
     if "messages" in figure_ids:
-        message_counts.write(folder / figures.MESSAGES)
+        message_counts.write(folder / MESSAGES)
 
 
 def _earlier_scores(folder: Path) -> dict[str, object]:
     """Return the rows of the scorecard by id, or none if it is missing or damaged."""
     try:
-        return {row["id"]: row for row in json.loads((folder / figures.SCORECARD).read_bytes())}
+        return {row["id"]: row for row in json.loads((folder / SCORECARD).read_bytes())}
     except (OSError, ValueError, TypeError, KeyError):
         return {}
 

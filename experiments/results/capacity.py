@@ -30,7 +30,7 @@ from actors.services.kv_filling import filling_requests
 from actors.services.registry import SERVICES
 from actors.transport.codec import encode
 from actors.transport.framing import FRAME_BYTES_MIN
-from experiments.run_config import RunConfig
+from experiments.suite.run_config import RunConfig
 
 BALANCE_TOLERANCE = 1.15
 """Hosts whose capacities differ by at most this factor count as used equally."""

@@ -36,7 +36,7 @@ from experiments.results.statistics import (
     sums_in_window,
     usage_by_host,
 )
-from experiments.run_config import RunConfig, config_of
+from experiments.suite.run_config import RunConfig, config_of
 
 Row = Mapping[Any, Any]
 

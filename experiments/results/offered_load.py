@@ -15,7 +15,7 @@ import pandas as pd
 from numpy.typing import ArrayLike, NDArray
 
 from experiments.results.capacity import capacity
-from experiments.run_config import RunConfig
+from experiments.suite.run_config import RunConfig
 
 KEPT_UP_SHARE = 0.97
 """Share of the offered requests that a system must answer to keep up."""

@@ -33,7 +33,7 @@ from experiments.results.offered_load import (
     sustained_load,
 )
 from experiments.results.window_latency import is_lower_bound
-from experiments.run_config import RunConfig
+from experiments.suite.run_config import RunConfig
 
 Floats = NDArray[np.float64]
 

@@ -12,7 +12,7 @@ from msgspec import Struct
 
 from actors.runtime.metrics import EventRow
 from experiments.results.atomic_files import replace_file
-from experiments.run_config import RunConfig
+from experiments.suite.run_config import RunConfig
 
 PROGRESS_FILE = "progress.json"
 

@@ -21,7 +21,7 @@ from experiments.results.capacity import open_batches
 from experiments.results.offered_load import overloaded
 from experiments.results.steady_window import PARTS, changes_without_a_part
 from experiments.results.window_latency import lower_bounds, percentiles_ms, waiting_at
-from experiments.run_config import BIN_S, RunConfig
+from experiments.suite.run_config import BIN_S, RunConfig
 
 # Tables of runs have few rows and many columns of text. Arrow makes access to them slower.
 pd.set_option("mode.string_storage", "python")

@@ -22,7 +22,7 @@ from actors.protocols.clients.latency_histogram import (
 )
 from actors.services.kv_filling import filling_requests
 from experiments.results.capacity import open_batches
-from experiments.run_config import BIN_S, WINDOW_ERROR_MAX, RunConfig
+from experiments.suite.run_config import BIN_S, WINDOW_ERROR_MAX, RunConfig
 
 ROUND_TRIPS_MIN = 3
 """Replies that each client gets in the warm-up."""

@@ -36,8 +36,8 @@ from experiments.results.limits import with_limits
 from experiments.results.peaks import found_by_searches
 from experiments.results.statistics import METRICS, OPERATIONS, PERCENTILES, is_valid, varying
 from experiments.results.table_files import digest, parse, read_file
-from experiments.run_config import ADDED_SETTINGS, RunConfig
 from experiments.suite import Suite
+from experiments.suite.run_config import ADDED_SETTINGS, RunConfig
 
 ResultsError = table_files.ResultsError
 Row = journal.Row

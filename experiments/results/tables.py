@@ -16,7 +16,7 @@ from actors.runtime.metrics import BIN_S, RunMetrics
 from experiments.results.statistics import measured_window
 from experiments.results.steady_window import SteadyWindow
 from experiments.results.store import COUNTERS_COLUMNS, EVENTS_COLUMNS, LATENCY_COLUMNS, TABLES
-from experiments.run_config import RunConfig
+from experiments.suite.run_config import RunConfig
 
 OK = "ok"
 

@@ -19,7 +19,7 @@ import pandas as pd
 
 from actors.faults.schedule import LOAD_HAS_ENDED
 from actors.protocols.clients.latency_histogram import Counts, bucket_value_s, merge, percentile_s
-from experiments.run_config import BIN_S, WINDOW_ERROR_MAX, RunConfig
+from experiments.suite.run_config import BIN_S, WINDOW_ERROR_MAX, RunConfig
 
 PERCENTILES = {
     "latency_ms_p50": 50.0,

@@ -15,10 +15,10 @@ from experiments.results import store
 from experiments.results.peaks import AT, TRIAL
 from experiments.results.store import ResultsError, ResultsWriter, Row
 from experiments.results.tables import OK, is_valid
-from experiments.run_config import RunConfig, has_peak
 from experiments.runner.peak_settings import PeakSettings, Trial
 from experiments.runner.time_estimate import SweepProgress, run_s
 from experiments.suite import RunSpec, Suite, run_of
+from experiments.suite.run_config import RunConfig, has_peak
 
 
 class Search:

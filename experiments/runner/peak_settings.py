@@ -31,7 +31,8 @@ from experiments.results.capacity import (
 from experiments.results.peaks import AT, BELOW, TRIAL
 from experiments.results.store import Row
 from experiments.results.tables import OK, is_valid
-from experiments.run_config import (
+from experiments.runner.time_estimate import run_s
+from experiments.suite.run_config import (
     BIN_S,
     ENVELOPE_BYTES,
     KINDS,
@@ -41,7 +42,6 @@ from experiments.run_config import (
     value_bytes_max,
     window_max,
 )
-from experiments.runner.time_estimate import run_s
 
 _TIMEOUTS = {
     "retransmit_timeout_ms": 2,

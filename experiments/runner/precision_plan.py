@@ -25,9 +25,9 @@ from experiments.results.precision import (
 )
 from experiments.results.store import Row
 from experiments.results.tables import is_valid
-from experiments.run_config import RunConfig
 from experiments.runner.time_estimate import SweepProgress, run_s
 from experiments.suite import RunSpec, Suite, repeats
+from experiments.suite.run_config import RunConfig
 
 
 class PointPlan:

@@ -21,7 +21,6 @@ from experiments.results.peaks import AT
 from experiments.results.store import Row
 from experiments.results.tables import failure_reason
 from experiments.results.window_latency import is_lower_bound
-from experiments.run_config import format_value
 from experiments.runner.peak_search import PeakPlan
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.sweep import is_valid
@@ -34,6 +33,7 @@ from experiments.suite import (
     describe_run,
     repeats,
 )
+from experiments.suite.run_config import format_value
 from experiments.terminal import LiveProgress, PlainColumn, Terminal
 
 _MEASURES = {

@@ -22,11 +22,11 @@ from experiments.errors import ConnectionFailed, RunFailed
 from experiments.results import statistics
 from experiments.results.steady_window import SteadyWindow
 from experiments.results.tables import OK, RunResult, to_tables
-from experiments.run_config import RunConfig
 from experiments.runner.ray_connection import RayConnection
 from experiments.runner.signals import run_async
 from experiments.runner.sweep import RunEvent, carry_out
 from experiments.suite import RunSpec
+from experiments.suite.run_config import RunConfig
 
 LAG_MS_MAX = 1.0
 """The mean lateness at which limited hosts are still valid: timers alone fire up to 1 ms late."""

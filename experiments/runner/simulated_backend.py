@@ -9,10 +9,10 @@ from actors.simulation.run import SimulationError, simulate_run
 from experiments.errors import RunFailed
 from experiments.results.steady_window import SteadyWindow
 from experiments.results.tables import RunResult, to_tables
-from experiments.run_config import RunConfig
 from experiments.runner.local_pool import LocalWorkerPool, WorkerPool, map_unordered
 from experiments.runner.sweep import RunEvent, carry_out, failure
 from experiments.suite import RunSpec
+from experiments.suite.run_config import RunConfig
 
 
 class SimulatedBackend:

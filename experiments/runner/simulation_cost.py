@@ -20,7 +20,7 @@ from actors.services.registry import SERVICES
 from actors.simulation.host_simulator import DISK_SYNC_MAX_S
 from experiments.results.capacity import capacity, open_batches
 from experiments.results.steady_window import BURST_SHARE_MAX, ROUND_TRIPS_MIN, SLOWER_MIN
-from experiments.run_config import BIN_S, RunConfig
+from experiments.suite.run_config import BIN_S, RunConfig
 
 
 class Work(NamedTuple):

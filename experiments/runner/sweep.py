@@ -26,11 +26,11 @@ from experiments.results.store import (
     Row,
 )
 from experiments.results.tables import OK, RunResult
-from experiments.run_config import RunConfig, digest_own_files
 from experiments.runner.peak_search import at_peaks, peak_plan
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.signals import signals_deferred
 from experiments.suite import RunSpec, Suite, expand, run_id_of
+from experiments.suite.run_config import RunConfig, digest_own_files
 
 is_valid = tables.is_valid
 

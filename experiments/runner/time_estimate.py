@@ -10,9 +10,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from actors.runtime.cores import available_cores
-from experiments.run_config import RunConfig
 from experiments.runner import simulation_cost
 from experiments.suite import RunSpec
+from experiments.suite.run_config import RunConfig
 
 OVERHEAD_S = 4.0
 """Assumed time that a run on Ray takes beyond its load, until one has finished."""

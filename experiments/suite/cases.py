@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Any
 
 from experiments.errors import InputError
-from experiments.run_config import IMPLIED, check_setting, format_value
+from experiments.suite.run_config import IMPLIED, check_setting, format_value
 
 Cases = Mapping[str, Mapping[str, Any]]
 """The settings of each case, by its name."""

@@ -31,8 +31,8 @@ import uvloop
 
 from actors.cluster.cluster import Cluster
 from actors.protocols.clients.answer_log import ANSWER, AnswerLog, Answers
-from actors.protocols.clients.run_verdict import check_answers
 from actors.protocols.config import WorkloadConfig
+from actors.protocols.verdict.run_verdict import check_answers
 from actors.services import kv
 from experiments.results import statistics
 from experiments.results.tables import to_tables

@@ -26,11 +26,11 @@ from actors.protocols.config import WINDOW_MAX
 from actors.protocols.registry import PROTOCOLS, replicated_protocols
 from experiments.results.capacity import LARGE_BATCH_BYTES, batch_settings, capacity
 from experiments.results.store import Row
-from experiments.run_config import RunConfig
 from experiments.runner.peak_search import PeakPlan
 from experiments.runner.simulated_backend import simulate
 from experiments.runner.sweep import carry_out, row_of
 from experiments.suite import RunSpec, Suite, parse
+from experiments.suite.run_config import RunConfig
 
 REACHED_SHARE = 0.9
 

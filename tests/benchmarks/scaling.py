@@ -34,12 +34,12 @@ from experiments.analysis.result_checks import check_results
 from experiments.results import environment, statistics, store
 from experiments.results.store import ResultsWriter, Row
 from experiments.results.tables import RunResult, to_tables
-from experiments.run_config import RunConfig
 from experiments.runner.monitor import ProgressWriter
 from experiments.runner.ray_connection import RayConnection
 from experiments.runner.sweep import row_of
 from experiments.runner.time_estimate import SweepProgress
 from experiments.suite import RunSpec, Suite, expand, load_suite
+from experiments.suite.run_config import RunConfig
 from tests.benchmarks import virtual_time
 from tests.support import fake_backend
 

@@ -26,7 +26,7 @@ from typing import Any
 
 from playwright.sync_api import Browser, Page
 
-from dashboards.app.site import build
+from dashboards.playground.site import build
 from tests.dashboards.app.browsing import chromium
 
 # Notes the time when the page no longer waits for Python.

@@ -15,10 +15,10 @@ from contextlib import suppress
 from msgspec.structs import replace
 
 from experiments.errors import InputError, RunFailed
-from experiments.run_config import BIN_S, RunConfig
 from experiments.runner.simulated_backend import simulate
 from experiments.runner.time_estimate import run_s
 from experiments.suite import load_suite, shipped_suites
+from experiments.suite.run_config import BIN_S, RunConfig
 
 FACTOR_MAX = 3
 """The target: by how much the announced time of a suite may be too long or too short."""

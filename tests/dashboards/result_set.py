@@ -17,7 +17,7 @@ from experiments.results.store import (
     RESULTS_FORMAT,
     TIMELINE_COLUMNS,
 )
-from experiments.run_config import RunConfig
+from experiments.suite.run_config import RunConfig
 
 BIN_S = 0.1
 BINS = 12

@@ -33,7 +33,7 @@ from actors.simulation.system import System
 from actors.simulation.trace import Event
 from dashboards import plots
 from dashboards.app import server
-from dashboards.theme import Plot
+from dashboards.style.theme import Plot
 from experiments.analysis.comparison import VERDICTS
 from experiments.analysis.result_checks import RULES
 from experiments.reproduction.claims import CLAIMS
@@ -46,10 +46,10 @@ from experiments.results.store import (
     TABLES,
     Row,
 )
-from experiments.run_config import RunConfig
 from experiments.runner.monitor import METRICS
 from experiments.runner.sweep import run_all
 from experiments.suite import Suite, expand, load_suite
+from experiments.suite.run_config import RunConfig
 from tests.actors.transport.strategies import OWN_MESSAGES
 from tests.support import loopback
 from tests.support.fake_backend import FakeBackend

@@ -9,7 +9,7 @@ from typer.testing import CliRunner
 
 from actors.checker.scenarios import Case, run_case
 from actors.protocols.registry import PROTOCOLS
-from experiments.analysis import message_counts
+from experiments.checking import message_counts
 from experiments.cli.app import app
 from experiments.cli.check import scenario_of
 from tests.docs.test_docs import ROOT, blocks, rows, section

@@ -13,9 +13,9 @@ from experiments.results.store import (
     TIMELINE_COLUMNS,
 )
 from experiments.results.tables import RunResult
-from experiments.run_config import BIN_S, RunConfig
 from experiments.runner.sweep import RunEvent, carry_out
 from experiments.suite import RunSpec
+from experiments.suite.run_config import BIN_S, RunConfig
 
 REQUESTS_PER_CLIENT_AND_BIN = 7
 

@@ -16,9 +16,9 @@ from actors.cluster.node_actors import (
     ReplicaActor,
 )
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.execution.safety_check import check_safety
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import NodeId
+from actors.protocols.verdict.safety_check import check_safety
 from actors.transport.transport import TransportAddress
 
 LOOPBACK = "127.0.0.1"

@@ -1,7 +1,7 @@
 """Sample data for the progress file of a running sweep."""
 
 from experiments.results.progress_file import CurrentRun, HostUsage, ProgressSample
-from experiments.run_config import RunConfig
+from experiments.suite.run_config import RunConfig
 
 
 def moment(

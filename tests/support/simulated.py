@@ -3,9 +3,9 @@
 from typing import Any
 
 from experiments.results.statistics import run_metrics
-from experiments.run_config import RunConfig
 from experiments.runner.simulated_backend import simulate
 from experiments.suite import parse
+from experiments.suite.run_config import RunConfig
 
 
 def point(**settings: object) -> RunConfig:

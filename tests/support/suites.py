@@ -4,8 +4,8 @@ import itertools
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from experiments.run_config import RunConfig
 from experiments.suite import expand, load_suite
+from experiments.suite.run_config import RunConfig
 
 
 def begin_with(

@@ -6,8 +6,8 @@ from functools import partial
 from typing import cast
 
 from actors.checker.faults import FAULTS_S, Condition, Fault, Hosts, always
+from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import Message
-from actors.protocols.paxos.replicated_log import ReplicatedLog
 from actors.protocols.registry import ReplicaNode
 from actors.protocols.types import NodeId, ReplicaId
 from actors.simulation.system import System

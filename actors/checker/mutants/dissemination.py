@@ -13,10 +13,10 @@ from actors.checker.mutant import BOTH, MANDATOR, SPAXOS, mutant
 from actors.protocols.config import Config
 from actors.protocols.execution.client_sessions import ClientSessions
 from actors.protocols.execution.executor import Executor
-from actors.protocols.paxos.durable_state import (
+from actors.protocols.log.durable_state import (
     DurableState,
 )
-from actors.protocols.paxos.lagging.recovery import IncarnationVector
+from actors.protocols.log.recovery import IncarnationVector
 from actors.protocols.request_batch import RequestBatch
 from actors.protocols.spaxos.batch_ids import SequenceSet, decode_ids
 from actors.protocols.spaxos.coordinator import SPaxosCoordinator

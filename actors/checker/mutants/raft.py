@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from msgspec.structs import replace
 
 from actors.checker.mutant import RAFT, mutant
+from actors.protocols.log.failure_detector import FailureDetector
 from actors.protocols.messages import PrepareOk, RequestVote
-from actors.protocols.paxos.failure_detector import FailureDetector
 from actors.protocols.raft.entries import RaftEntries, encode_entry, value_of
 from actors.protocols.raft.raft import Raft
 from actors.protocols.types import Instance, ReplicaId, View, leader_of

@@ -7,12 +7,12 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from actors.checker.mutant import COMPARTMENTALIZED, PIGPAXOS, mutant
-from actors.protocols.jpaxos.compartmentalized import CompartmentalizedReplica
-from actors.protocols.jpaxos.pigpaxos import PigPaxosReplica, RelayedPropose
 from actors.protocols.jpaxos.routes import RoutedPropose, RoutedReplica
+from actors.protocols.log.quorums import Grid, bits
+from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import Accept, Votes
-from actors.protocols.paxos.quorums import Grid, bits
-from actors.protocols.paxos.replicated_log import ReplicatedLog
+from actors.protocols.relays.compartmentalized import CompartmentalizedReplica
+from actors.protocols.relays.pigpaxos import PigPaxosReplica, RelayedPropose
 from actors.protocols.types import Instance, NodeId, ReplicaId, View
 
 

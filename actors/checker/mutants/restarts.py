@@ -10,12 +10,7 @@ from msgspec.structs import replace
 
 from actors.checker.mutant import BOTH, SPAXOS, mutant
 from actors.protocols.execution.executor import ExecutionDigests, Executor
-from actors.protocols.messages import (
-    PrepareOk,
-    SnapshotChunk,
-)
-from actors.protocols.node import Effect, Send
-from actors.protocols.paxos.durable_state import (
+from actors.protocols.log.durable_state import (
     AcceptRecord,
     AnyRecord,
     Checkpoint,
@@ -23,14 +18,19 @@ from actors.protocols.paxos.durable_state import (
     LearnRecord,
     PromiseRecord,
 )
-from actors.protocols.paxos.lagging.recovery import Recovery
-from actors.protocols.paxos.lagging.snapshot_transfer import (
+from actors.protocols.log.log import Log
+from actors.protocols.log.recovery import Recovery
+from actors.protocols.log.replicated_log import ReplicatedLog
+from actors.protocols.log.snapshot_transfer import (
     SnapshotTransfer,
     StateSnapshot,
 )
-from actors.protocols.paxos.log import Log
+from actors.protocols.messages import (
+    PrepareOk,
+    SnapshotChunk,
+)
+from actors.protocols.node import Effect, Send
 from actors.protocols.paxos.paxos import NO_OP, Paxos
-from actors.protocols.paxos.replicated_log import ReplicatedLog
 from actors.protocols.request_batch import RequestBatch
 from actors.protocols.types import Instance, ReplicaId, View
 from actors.services.kv import KvService

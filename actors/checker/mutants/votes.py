@@ -5,6 +5,10 @@
 from collections.abc import Iterable, Iterator
 
 from actors.checker.mutant import BOTH, mutant
+from actors.protocols.log.backoff import ExponentialBackoff
+from actors.protocols.log.failure_detector import FailureDetector
+from actors.protocols.log.log import Entry, Log, VoteSet
+from actors.protocols.log.quorums import Quorums
 from actors.protocols.messages import (
     Accept,
     Accepted,
@@ -12,11 +16,7 @@ from actors.protocols.messages import (
     PrepareOk,
     Propose,
 )
-from actors.protocols.paxos.failure_detector import FailureDetector
-from actors.protocols.paxos.lagging.backoff import ExponentialBackoff
-from actors.protocols.paxos.log import Entry, Log, VoteSet
 from actors.protocols.paxos.paxos import NO_OP, Paxos
-from actors.protocols.paxos.quorums import Quorums
 from actors.protocols.types import Instance, ReplicaId, View, leader_of
 
 # --- Quorums and votes ----------------------------------------------------------------------------

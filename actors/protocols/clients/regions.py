@@ -10,8 +10,8 @@ from collections.abc import Iterable, Sequence
 from functools import cache
 from itertools import combinations
 
+from actors.plugins.spelling import NUMBER, find_name, format_number, parse_number, plain
 from actors.protocols.types import ReplicaId
-from actors.spelling import NUMBER, find_name, format_number, parse_number, plain
 
 TABLES = {
     # Average round trips of `ping`, from the authors of fantoch (https://github.com/vitorenesduarte/fantoch).

@@ -1,1 +1,1 @@
-"""Admission, batching and execution of requests, and the safety check."""
+"""Admission, batching and execution of requests."""

@@ -5,7 +5,7 @@ from typing import Protocol, runtime_checkable
 import numpy as np
 from numpy.typing import NDArray
 
-from actors.protocols.execution.linearizability import Accesses
+from actors.protocols.execution.accesses import Accesses
 from actors.protocols.request_batch import Bytes, ByteStringArray, U32s
 
 

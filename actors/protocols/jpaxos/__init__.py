@@ -1,1 +1,1 @@
-"""JPaxos, and protocols that only route its messages differently."""
+"""JPaxos, and its baselines without batching and without replication."""

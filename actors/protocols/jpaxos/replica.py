@@ -15,12 +15,12 @@ from actors.protocols.execution.client_sessions import ClientSessions
 from actors.protocols.execution.executor import Executor
 from actors.protocols.execution.service import Service
 from actors.protocols.jpaxos.routes import RoutedReplica
+from actors.protocols.log.durable_state import DurableState
+from actors.protocols.log.quorums import Majority, Quorums
+from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import Message, Requests
 from actors.protocols.node import Effect
-from actors.protocols.paxos.durable_state import DurableState
 from actors.protocols.paxos.paxos import NO_OP
-from actors.protocols.paxos.quorums import Majority, Quorums
-from actors.protocols.paxos.replicated_log import ReplicatedLog
 from actors.protocols.registry import LEADER, Formula, Protocol, Round, order
 from actors.protocols.request_batch import RequestBatch
 from actors.protocols.types import Instance, NodeId, ReplicaId

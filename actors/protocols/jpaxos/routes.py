@@ -19,10 +19,10 @@ from msgspec import field
 from msgspec.structs import replace
 
 from actors.protocols.config import Config
+from actors.protocols.log.quorums import bits
+from actors.protocols.log.replica import LogReplica
 from actors.protocols.messages import Accept, Alive, Message, Propose, Votes
 from actors.protocols.node import Effect, EffectBuffer, Send
-from actors.protocols.paxos.quorums import bits
-from actors.protocols.paxos.replica import LogReplica
 from actors.protocols.types import (
     Instance,
     LocalProtocolError,

@@ -5,7 +5,7 @@ state is lost.
 """
 
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.paxos.replica import FixedLeaderReplica
+from actors.protocols.log.replica import FixedLeaderReplica
 from actors.protocols.registry import Protocol, Round
 
 

@@ -1,1 +1,1 @@
-"""The replicated log that all protocols share."""
+"""Multi-Paxos: the rules by which the replicated log decides, unless a protocol has others."""

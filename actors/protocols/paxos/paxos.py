@@ -8,8 +8,8 @@
 
 from collections.abc import Mapping
 
+from actors.protocols.log.consensus import ACCEPTED_BYTES, NO_OP, RETRANSMIT, Consensus
 from actors.protocols.messages import Accept, Accepted, Prepare, PrepareOk, Propose
-from actors.protocols.paxos.consensus import ACCEPTED_BYTES, NO_OP, RETRANSMIT, Consensus
 from actors.protocols.types import Instance, NodeId, ReplicaId, View
 
 __all__ = ["ACCEPTED_BYTES", "NO_OP", "RETRANSMIT", "Paxos"]

@@ -6,7 +6,7 @@ journal, and under later leaders.
 
 from collections.abc import Iterator
 
-from actors.protocols.paxos.log import Log
+from actors.protocols.log.log import Log
 from actors.protocols.types import Instance, View
 
 VIEW_BYTES = 8

@@ -18,6 +18,8 @@ import heapq
 from collections.abc import Mapping
 from typing import Any
 
+from actors.protocols.log.consensus import NO_OP, Consensus
+from actors.protocols.log.log import Entry
 from actors.protocols.messages import (
     Accept,
     Accepted,
@@ -27,8 +29,6 @@ from actors.protocols.messages import (
     Propose,
     RequestVote,
 )
-from actors.protocols.paxos.consensus import NO_OP, Consensus
-from actors.protocols.paxos.log import Entry
 from actors.protocols.raft.entries import RaftEntries, encode_entry, value_of, view_of
 from actors.protocols.types import Instance, NodeId, ReplicaId, View
 

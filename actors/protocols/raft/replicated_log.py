@@ -5,8 +5,8 @@ from typing import Any
 from msgspec.structs import replace
 
 from actors.protocols.config import Config
-from actors.protocols.paxos.lagging.snapshot_transfer import StateSnapshot
-from actors.protocols.paxos.replicated_log import ReplicatedLog
+from actors.protocols.log.replicated_log import ReplicatedLog
+from actors.protocols.log.snapshot_transfer import StateSnapshot
 from actors.protocols.raft.entries import RaftEntries, encode_entry, value_of, view_of
 from actors.protocols.raft.raft import Raft
 from actors.protocols.types import ReplicaId

@@ -15,10 +15,10 @@ from typing import NamedTuple
 from actors.protocols.config import Config
 from actors.protocols.execution.batcher import Batcher
 from actors.protocols.execution.client_sessions import ClientSessions
+from actors.protocols.log.backoff import ResendDelay, Transmission
+from actors.protocols.log.durable_state import DurableState
 from actors.protocols.messages import Message, Requests
 from actors.protocols.node import Effect, EffectBuffer
-from actors.protocols.paxos.durable_state import DurableState
-from actors.protocols.paxos.lagging.backoff import ResendDelay, Transmission
 from actors.protocols.paxos.paxos import RETRANSMIT
 from actors.protocols.request_batch import RequestBatch
 from actors.protocols.spaxos.dissemination import stable_up_to

@@ -18,10 +18,10 @@ from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 
 from actors.protocols.config import Config
+from actors.protocols.log.backoff import ExponentialBackoff
+from actors.protocols.log.durable_state import DurableState, PayloadRecord
+from actors.protocols.log.recovery import IncarnationVector
 from actors.protocols.node import EffectBuffer
-from actors.protocols.paxos.durable_state import DurableState, PayloadRecord
-from actors.protocols.paxos.lagging.backoff import ExponentialBackoff
-from actors.protocols.paxos.lagging.recovery import IncarnationVector
 from actors.protocols.request_batch import RequestBatch
 from actors.protocols.spaxos.batch_ids import SequenceSet
 from actors.protocols.spaxos.messages import BatchAck, BatchPayload, BatchQuery, BatchStatus

@@ -20,10 +20,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
 from actors.protocols.config import Config, WorkloadConfig
+from actors.protocols.log.durable_state import DurableState
+from actors.protocols.log.recovery import IncarnationVector
 from actors.protocols.messages import Message
 from actors.protocols.node import Effect, EffectBuffer
-from actors.protocols.paxos.durable_state import DurableState
-from actors.protocols.paxos.lagging.recovery import IncarnationVector
 from actors.protocols.registry import LEADER, NUMBER, Formula, Protocol, Round
 from actors.protocols.spaxos.batch_ids import SequenceSet, decode_ids
 from actors.protocols.spaxos.coordinator import SPaxosCoordinator

@@ -14,13 +14,13 @@ from collections.abc import Iterator, Sequence
 from actors.protocols.config import Config
 from actors.protocols.execution.executor import Executor
 from actors.protocols.execution.service import Service
+from actors.protocols.log.durable_state import DurableState
+from actors.protocols.log.failure_detector import HEARTBEAT
+from actors.protocols.log.recovery import IncarnationVector
+from actors.protocols.log.replica import LogReplica
+from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import Message, Reads
 from actors.protocols.node import Effect, EffectBuffer
-from actors.protocols.paxos.durable_state import DurableState
-from actors.protocols.paxos.failure_detector import HEARTBEAT
-from actors.protocols.paxos.lagging.recovery import IncarnationVector
-from actors.protocols.paxos.replica import LogReplica
-from actors.protocols.paxos.replicated_log import ReplicatedLog
 from actors.protocols.request_batch import RequestBatch
 from actors.protocols.spaxos.batch_ids import ID_BYTES, SequenceSet, decode_ids, encode_ids
 from actors.protocols.spaxos.dissemination import ACK, FETCH, Dissemination

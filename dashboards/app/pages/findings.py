@@ -9,7 +9,6 @@ import dash_mantine_components as dmc
 import pandas as pd
 from dash import Dash, Input, Output, State, dcc, html
 
-from dashboards import theme
 from dashboards.app.components import (
     error_alert,
     graph,
@@ -23,11 +22,12 @@ from dashboards.app.pages import paper, playground
 from dashboards.app.pages.runs.url_state import KEYS, PROTOCOL, RunsState, filter_by
 from dashboards.app.result_index import ResultIndex
 from dashboards.findings import Comparison, Fact, Findings, compared_runs, host_load
-from dashboards.lessons import REQUEST_BYTES
+from dashboards.playground.lessons import REQUEST_BYTES
 from dashboards.plots import headline
 from dashboards.plots.curves import distinguishing_settings
 from dashboards.report import figures
 from dashboards.report.reproduction_report import judged
+from dashboards.style import theme
 from experiments.results import store
 from experiments.results.store import ResultsError
 

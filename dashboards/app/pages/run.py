@@ -13,7 +13,6 @@ import msgspec
 import numpy as np
 import pandas as pd
 
-from dashboards import bottleneck, theme
 from dashboards.app.components import (
     error_alert,
     graph,
@@ -25,17 +24,19 @@ from dashboards.app.components import (
     warnings_for_column,
 )
 from dashboards.app.result_index import ResultIndex
+from dashboards.findings import bottleneck
 from dashboards.plots.curves import cpu_per_request
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.latency import latency_distribution
 from dashboards.plots.time_series.events import events_in_window, has_faults
 from dashboards.plots.time_series.run import run_over_time
 from dashboards.report.provenance import BACKENDS
-from dashboards.setting_labels import format_value, repeat_name
+from dashboards.style import theme
+from dashboards.style.setting_labels import format_value, repeat_name
 from experiments.analysis.result_checks import PERCENTILE, RULES, at_percentile, check_results
 from experiments.results import statistics, store
 from experiments.results.store import ResultsError
-from experiments.run_config import RunConfig
+from experiments.suite.run_config import RunConfig
 
 _TABLES = ("timeline", "latency", "counters", "events")
 _VERDICT = (

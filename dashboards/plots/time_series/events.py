@@ -6,9 +6,9 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from dashboards.markup import figure_text
 from dashboards.plots.curves import SETTINGS, split_into_curves
-from dashboards.setting_labels import repeat_name
+from dashboards.style.markup import figure_text
+from dashboards.style.setting_labels import repeat_name
 from experiments.results.statistics import FAULTS, is_valid, measured_window
 
 MAX_RUNS = 12

@@ -8,11 +8,11 @@ from typing import Any, NamedTuple
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import setting_labels, theme
 from dashboards.plots.curves import PERCENTILES
 from dashboards.plots.time_series.events import Event, FaultyRun, events_in_window, select_runs
+from dashboards.style import setting_labels, theme
 from experiments.results.statistics import measured_window, over_time
-from experiments.run_config import BIN_S
+from experiments.suite.run_config import BIN_S
 
 _DASHES = {"p50": "solid", "p99": "dash"}
 _TINT = 0.25

@@ -6,11 +6,11 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import theme
 from dashboards.plots.curves import group_names
 from dashboards.plots.time_series.events import events_in_window
+from dashboards.style import theme
 from experiments.results import statistics
-from experiments.run_config import BIN_S
+from experiments.suite.run_config import BIN_S
 
 AFTER_S = 2.0
 """The end of the measured window in which clients should have what they had before."""

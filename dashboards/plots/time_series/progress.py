@@ -6,9 +6,9 @@ from typing import Any, NamedTuple
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import theme
 from dashboards.plots.time_series.events import Event, events_in_window
 from dashboards.plots.time_series.faults import event_texts, legend_above, phase_shapes
+from dashboards.style import theme
 from experiments.results.progress_file import CurrentRun, ProgressSample
 from experiments.results.store import EVENTS_COLUMNS
 

@@ -8,8 +8,7 @@ import pandas as pd
 import plotly.graph_objects as go
 from numpy.typing import NDArray
 
-from dashboards import theme
-from dashboards.bottleneck import capacities
+from dashboards.findings.bottleneck import capacities
 from dashboards.plots.time_series.events import events_in_window
 from dashboards.plots.time_series.faults import (
     event_markers,
@@ -19,13 +18,14 @@ from dashboards.plots.time_series.faults import (
     two_columns,
     whole_panel,
 )
+from dashboards.style import theme
 from experiments.results.statistics import (
     measured_window,
     percentiles_by_bin,
     replies_by_bin,
     usage_by_host,
 )
-from experiments.run_config import BIN_S
+from experiments.suite.run_config import BIN_S
 
 PERCENTILES = {"p50": 50.0, "p99": 99.0, "p99.9": 99.9}
 

@@ -9,12 +9,7 @@ from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from actors.checker.checkers import SAFETY, check_all, leadership, liveness, real_time, replies
-from actors.protocols.paxos.durable_state import AcceptRecord, LearnRecord, PromiseRecord
-from actors.protocols.paxos.quorums import Majority
-from actors.protocols.request_batch import ByteStringArray
-from actors.protocols.types import BatchId
-from actors.services import kv
-from actors.simulation.history import (
+from actors.checker.history import (
     ExecutionLog,
     History,
     Invocation,
@@ -24,6 +19,11 @@ from actors.simulation.history import (
     Response,
     tag_command,
 )
+from actors.protocols.log.durable_state import AcceptRecord, LearnRecord, PromiseRecord
+from actors.protocols.log.quorums import Majority
+from actors.protocols.request_batch import ByteStringArray
+from actors.protocols.types import BatchId
+from actors.services import kv
 from tests.actors.services import store
 
 REPLICAS = 3

@@ -8,7 +8,7 @@ from actors.checker.memory import COLLECTION_MAX, memory
 from actors.protocols.clients.client_pool import ClientPool
 from actors.protocols.config import Config, WorkloadConfig
 from actors.protocols.jpaxos.replica import JPaxosReplica
-from actors.protocols.paxos.log import ENTRY_BYTES
+from actors.protocols.log.log import ENTRY_BYTES
 from actors.protocols.types import NodeId
 from actors.services.null import NullService
 

@@ -11,8 +11,8 @@ import paxoscope
 from actors.checker.mutant import JPAXOS, Mutant, cases, find_failing_seed
 from actors.checker.mutants import MUTANTS
 from actors.checker.scenarios import Case, run_case
-from actors.protocols.paxos.log import Entry
-from actors.protocols.paxos.quorums import Quorums
+from actors.protocols.log.log import Entry
+from actors.protocols.log.quorums import Quorums
 from experiments.cli import check
 
 pytestmark = pytest.mark.slow

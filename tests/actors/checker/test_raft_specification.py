@@ -3,15 +3,15 @@
 from collections.abc import Sequence
 
 from actors.checker.raft_specification import RaftSpecification
-from actors.protocols.messages import Message, ReadIndex
-from actors.protocols.paxos.durable_state import (
+from actors.protocols.log.durable_state import (
     AcceptRecord,
     AnyRecord,
     CommitRecord,
     LearnRecord,
     PromiseRecord,
 )
-from actors.protocols.paxos.quorums import Majority
+from actors.protocols.log.quorums import Majority
+from actors.protocols.messages import Message, ReadIndex
 from actors.protocols.raft.entries import encode_entry
 from actors.protocols.types import Instance, ReplicaId, View
 

@@ -9,11 +9,11 @@ import pytest
 from actors.checker import scenarios
 from actors.checker.scenarios import SCENARIOS, SCENARIOS_IN_TURN, Case, run_case
 from actors.protocols.execution.client_sessions import ClientSessions
+from actors.protocols.log.durable_state import DurableState
+from actors.protocols.log.log import Log
+from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import Message, Requests
-from actors.protocols.paxos.durable_state import DurableState
-from actors.protocols.paxos.log import Log
 from actors.protocols.paxos.paxos import Paxos
-from actors.protocols.paxos.replicated_log import ReplicatedLog
 from actors.protocols.spaxos.coordinator import SPaxosCoordinator
 from actors.protocols.spaxos.dissemination import Dissemination
 from actors.protocols.types import Instance, NodeId

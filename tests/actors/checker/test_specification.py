@@ -5,6 +5,15 @@ from collections.abc import Sequence
 import pytest
 
 from actors.checker.specification import ReplicatedLogSpecification
+from actors.protocols.log.durable_state import (
+    AcceptRecord,
+    AnyRecord,
+    CommitRecord,
+    LearnRecord,
+    PromiseRecord,
+    StartRecord,
+)
+from actors.protocols.log.quorums import Grid, Majority, Quorums
 from actors.protocols.messages import (
     Accepted,
     Lease,
@@ -14,15 +23,6 @@ from actors.protocols.messages import (
     ReadIndex,
     Replies,
 )
-from actors.protocols.paxos.durable_state import (
-    AcceptRecord,
-    AnyRecord,
-    CommitRecord,
-    LearnRecord,
-    PromiseRecord,
-    StartRecord,
-)
-from actors.protocols.paxos.quorums import Grid, Majority, Quorums
 from actors.protocols.types import Instance, ReplicaId, View
 
 Step = tuple[ReplicaId, AnyRecord | Message]

@@ -2,9 +2,9 @@
 
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.execution.executor import Executor
+from actors.protocols.log.durable_state import AnyRecord, decode
 from actors.protocols.messages import Message, Requests
 from actors.protocols.node import Node, Store
-from actors.protocols.paxos.durable_state import AnyRecord, decode
 from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.types import NodeId, ReplicaId
 from tests.actors.protocols.manual_network import (

@@ -4,8 +4,8 @@ import pytest
 
 from actors.faults.schedule import LOAD_HAS_ENDED, FaultSchedule, parse
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.execution.safety_check import OK
 from actors.protocols.types import NodeId, RestartError
+from actors.protocols.verdict.safety_check import OK
 from actors.simulation.fault_injector import FaultInjector
 from actors.simulation.network import Network
 from actors.simulation.system import System

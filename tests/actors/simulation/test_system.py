@@ -6,9 +6,9 @@ import numpy as np
 import pytest
 
 from actors.protocols.config import AcceptTo, WorkloadConfig
-from actors.protocols.execution.safety_check import OK
 from actors.protocols.registry import replicated_protocols
 from actors.protocols.types import NodeId, is_host_local
+from actors.protocols.verdict.safety_check import OK
 from actors.simulation.network import Network
 from actors.simulation.system import System
 from actors.simulation.trace import Event

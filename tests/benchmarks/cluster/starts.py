@@ -29,9 +29,9 @@ import ray.util
 from ray._private.state import actors  # The public list needs Ray's dashboard.
 
 from actors.cluster.cluster import Cluster
-from experiments.run_config import RunConfig
 from experiments.runner.ray_backend import RayBackend
 from experiments.suite import Suite, expand
+from experiments.suite.run_config import RunConfig
 
 SETTLED_AFTER = 3
 """Repetitions after which Ray has created everything that it keeps, such as idle workers."""

@@ -11,7 +11,6 @@ import pytest
 from dash import html
 from playwright.sync_api import Browser, Download, Page, expect
 
-from dashboards import theme
 from dashboards.app import server
 from dashboards.app.components import graph
 from dashboards.app.export import figure_to_table, to_csv
@@ -19,6 +18,7 @@ from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.latency import latency_by_clients
 from dashboards.plots.throughput import throughput_by_clients
 from dashboards.plots.tuning import ablation, throughput_by_batch_and_window
+from dashboards.style import theme
 from experiments.results.statistics import aggregate_repeats
 from tests.dashboards.app.browsing import open_site
 from tests.dashboards.result_set import counters_of, runs_of

@@ -7,12 +7,12 @@ from urllib.parse import urlsplit
 import pytest
 from playwright.sync_api import Page, expect
 
-from dashboards import theme
 from dashboards.app import layout, server
 from dashboards.app.components import graph
 from dashboards.app.result_index import ResultIndex
 from dashboards.plots.throughput import throughput_by_clients
 from dashboards.report import plotly_script
+from dashboards.style import theme
 from experiments.results.statistics import aggregate_repeats
 from tests.dashboards.app.browsing import POINTS, Site
 from tests.dashboards.result_set import runs_of

@@ -19,7 +19,7 @@ from dashboards.app.result_index import ResultIndex, SweepWatcher
 from experiments.results import progress_file, statistics, store
 from experiments.results.progress_file import PROGRESS_FILE, STALE_AFTER_S, Progress
 from experiments.results.store import ResultsError
-from experiments.run_config import RunConfig
+from experiments.suite.run_config import RunConfig
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import runs_of
 from tests.experiments.results.test_progress_file import PROGRESS

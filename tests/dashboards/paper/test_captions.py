@@ -5,7 +5,6 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
-from dashboards import theme
 from dashboards.paper import captions
 from dashboards.paper.images import for_paper
 from dashboards.plots.latency import latency_by_throughput
@@ -14,6 +13,7 @@ from dashboards.plots.throughput import throughput_by_clients, throughput_by_req
 from dashboards.plots.time_series.faults import runs_with_faults
 from dashboards.plots.tuning import readers, reads_and_writes
 from dashboards.report import figures
+from dashboards.style import theme
 from experiments.results.statistics import aggregate_repeats
 from tests.dashboards.result_set import results_with_faults, runs_of
 

@@ -2,7 +2,6 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from dashboards import theme
 from dashboards.plots.curves import (
     grouped_bars,
     groups_layout,
@@ -11,6 +10,7 @@ from dashboards.plots.curves import (
     split_into_curves,
 )
 from dashboards.plots.open_loop import open_loop_points
+from dashboards.style import theme
 from experiments.results.statistics import aggregate_repeats
 from tests.dashboards.result_set import results_with_faults, runs_of
 

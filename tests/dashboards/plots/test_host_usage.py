@@ -1,11 +1,11 @@
 import pytest
 
-from dashboards import theme
 from dashboards.plots.host_usage import (
     PANELS,
     usage_of_hosts,
     usage_under_most_clients,
 )
+from dashboards.style import theme
 from tests.dashboards.result_set import counters_of, runs_of, unchanged
 
 pytestmark = pytest.mark.slow

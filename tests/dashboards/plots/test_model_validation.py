@@ -3,13 +3,13 @@ import pandas as pd
 import plotly.graph_objects as go
 import pytest
 
-from dashboards import theme
 from dashboards.plots.model_validation import (
     BAR_LABELS,
     calibration,
     capacity_and_throughput,
     throughput_by_split,
 )
+from dashboards.style import theme
 from experiments.results.statistics import aggregate_repeats
 from tests.dashboards.result_set import failed, runs_of, unchanged
 

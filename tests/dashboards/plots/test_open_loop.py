@@ -1,11 +1,11 @@
 import pandas as pd
 import pytest
 
-from dashboards import theme
 from dashboards.plots.open_loop import (
     LOAD_PANELS,
     latency_at_equal_load,
 )
+from dashboards.style import theme
 from experiments.results.statistics import aggregate_repeats
 from tests.dashboards.result_set import runs_of, unchanged
 

@@ -3,13 +3,13 @@
 import pandas as pd
 import pytest
 
-from dashboards import theme
 from dashboards.plots.latency import latency_by_clients, latency_by_throughput
 from dashboards.plots.throughput import (
     throughput_by_clients,
     throughput_by_replicas,
     throughput_by_request_size,
 )
+from dashboards.style import theme
 from experiments.results.statistics import aggregate_repeats
 from tests.dashboards.result_set import runs_of, unchanged
 

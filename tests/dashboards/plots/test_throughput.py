@@ -3,7 +3,6 @@ import pandas as pd
 import plotly.graph_objects as go
 import pytest
 
-from dashboards import theme
 from dashboards.plots.throughput import (
     CAPACITY_LABEL,
     has_workloads,
@@ -14,6 +13,7 @@ from dashboards.plots.throughput import (
     throughput_by_workload,
     throughput_lines,
 )
+from dashboards.style import theme
 from experiments.results.statistics import aggregate_repeats
 from tests.dashboards.result_set import runs_of
 

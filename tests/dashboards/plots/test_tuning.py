@@ -4,7 +4,6 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from dashboards import theme
 from dashboards.plots.tuning import (
     READERS,
     ablation,
@@ -14,6 +13,7 @@ from dashboards.plots.tuning import (
     readers,
     throughput_by_batch_and_window,
 )
+from dashboards.style import theme
 from experiments.results.statistics import aggregate_repeats
 from experiments.suite import load_suite
 from tests.dashboards.result_set import runs_of

@@ -11,7 +11,6 @@ import numpy as np
 import plotly.graph_objects as go
 import pytest
 
-from dashboards import theme
 from dashboards.findings import compared_runs, find, host_load
 from dashboards.plots import headline
 from dashboards.plots.host_usage import usage_of_hosts
@@ -27,6 +26,7 @@ from dashboards.plots.throughput import throughput_by_clients, throughput_by_wor
 from dashboards.plots.time_series.faults import runs_with_faults
 from dashboards.plots.tuning import best_settings, readers, reads_and_writes
 from dashboards.report.figures import draw
+from dashboards.style import theme
 from experiments.results import store
 from experiments.results.statistics import aggregate_repeats
 from experiments.results.store import ResultsWriter

@@ -2,8 +2,8 @@ from pathlib import Path
 
 import pandas as pd
 
-from dashboards import theme
 from dashboards.report import provenance
+from dashboards.style import theme
 from experiments.reproduction.figures import FIGURES
 from tests.dashboards.result_set import failed, runs_of
 

@@ -7,7 +7,7 @@ import pandas as pd
 import pytest
 
 from dashboards.report import plotly_script, reproduction_report
-from experiments.analysis import message_counts
+from experiments.checking import message_counts
 from experiments.reproduction.figures import FIGURES
 from experiments.results.store import ResultsError
 from experiments.suite import Suite

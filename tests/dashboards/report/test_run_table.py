@@ -1,7 +1,7 @@
 import pandas as pd
 
-from dashboards import theme
 from dashboards.report.run_table import constant_settings, environment, run_table
+from dashboards.style import theme
 from experiments.analysis.result_checks import check_results
 from tests.dashboards.result_set import failed, results_with_faults, runs_of
 

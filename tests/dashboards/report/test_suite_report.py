@@ -9,11 +9,11 @@ import pandas as pd
 import pyarrow.compute as pc
 import pytest
 
-from dashboards import theme
 from dashboards.plots.open_loop import latency_at_equal_load
 from dashboards.plots.throughput import throughput_by_clients
 from dashboards.plots.transport_cost import transport_costs
 from dashboards.report import plotly_script, suite_report
+from dashboards.style import theme
 from experiments.results.atomic_files import replace_files
 from experiments.results.store import (
     RUNS_FILE,

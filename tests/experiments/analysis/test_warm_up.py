@@ -2,7 +2,7 @@ import pandas as pd
 import pytest
 
 from experiments.analysis.warm_up import enough_warmup_s
-from experiments.run_config import BIN_S
+from experiments.suite.run_config import BIN_S
 
 
 @pytest.mark.parametrize(

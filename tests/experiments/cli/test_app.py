@@ -19,9 +19,9 @@ from experiments.results import environment, store
 from experiments.results.statistics import aggregate_repeats
 from experiments.results.store import ResultsWriter
 from experiments.results.tables import RunResult
-from experiments.run_config import RunConfig
 from experiments.runner.sweep import RunEvent
 from experiments.suite import RunSpec, Suite
+from experiments.suite.run_config import RunConfig
 from tests.support.fake_backend import FakeBackend, measured
 
 SUITE = """

@@ -9,7 +9,7 @@ import pytest
 from typer.testing import CliRunner
 
 from actors.checker.scenarios import SCENARIOS, SCENARIOS_IN_TURN, Case
-from experiments.analysis import case_options
+from experiments.checking import case_options
 from experiments.cli import check
 from experiments.cli.app import app
 from experiments.errors import InputError, WorkerLost

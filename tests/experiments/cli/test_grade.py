@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from experiments.analysis.exercises.catalogue import find_exercise
 from experiments.cli.app import app
-from tests.experiments.analysis.exercises.solutions import solution
+from experiments.teaching.exercises.catalogue import find_exercise
+from tests.experiments.teaching.exercises.solutions import solution
 
 RULE = "return replicas > (len(self.others) + 1) / 2"
 

@@ -11,9 +11,9 @@ from experiments.cli import tune
 from experiments.cli.app import app
 from experiments.results import store
 from experiments.results.tables import RunResult
-from experiments.run_config import RunConfig
 from experiments.runner.sweep import Backend
 from experiments.suite import RunSpec, expand, load_suite
+from experiments.suite.run_config import RunConfig
 from tests.support.fake_backend import FakeBackend, measured
 
 pytestmark = pytest.mark.slow

@@ -13,9 +13,9 @@ from experiments.cli.app import app
 from experiments.errors import RunFailed
 from experiments.results import environment
 from experiments.results.tables import RunResult
-from experiments.run_config import RunConfig
 from experiments.runner import backends
 from experiments.suite import RunSpec
+from experiments.suite.run_config import RunConfig
 from tests.support.fake_backend import FakeBackend, measured
 
 pytestmark = pytest.mark.slow

@@ -7,8 +7,8 @@ import pandas as pd
 import pytest
 
 import paxoscope
-from dashboards import theme
 from dashboards.plots.open_loop import open_loop_points
+from dashboards.style import theme
 from experiments.results.offered_load import overload_sign
 
 RUN = {"arrival_rate_rps": 6250.0, "throughput_rps": 6150.0, "duration_s": 5.0}

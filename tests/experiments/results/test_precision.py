@@ -6,7 +6,7 @@ import pytest
 
 from experiments.results.precision import Exactness, exactness, is_random, reaches_apart
 from experiments.results.statistics import medians
-from experiments.run_config import RunConfig
+from experiments.suite.run_config import RunConfig
 from tests.benchmarks.precision.coverage import DEVIATIONS, HARD_SCATTERS, SCATTERS, coverage
 
 SIMULATED = {"backend": "simulation", "profile": "srds12"}

@@ -8,8 +8,8 @@ from msgspec.structs import replace
 
 from actors.services.workloads import WORKLOADS
 from experiments.results.statistics import run_metrics
-from experiments.run_config import RunConfig
 from experiments.runner.simulated_backend import simulate
+from experiments.suite.run_config import RunConfig
 
 LOADS: tuple[dict[str, Any], ...] = (
     {},

@@ -13,7 +13,7 @@ from actors.faults import schedule
 from actors.protocols.clients import latency_histogram
 from experiments.results import statistics
 from experiments.results.store import LATENCY_COLUMNS, TIMELINE_COLUMNS
-from experiments.run_config import RunConfig
+from experiments.suite.run_config import RunConfig
 
 CONFIG = RunConfig(warmup_s=0.2, duration_s=0.3)
 """Its window is the bins 2, 3 and 4."""

@@ -7,7 +7,7 @@ from numpy.typing import NDArray
 
 from actors.protocols.clients.latency_histogram import BUCKETS, LatencyTimeline
 from experiments.results.steady_window import SteadyWindow, Window, steady_window
-from experiments.run_config import RunConfig
+from experiments.suite.run_config import RunConfig
 
 FAST, SLOW = 400, 700
 """Buckets of 1.3 ms and of 0.3 s."""

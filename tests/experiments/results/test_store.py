@@ -22,8 +22,8 @@ from experiments.results.store import (
     ResultsWriter,
     Row,
 )
-from experiments.run_config import ADDED_SETTINGS, RunConfig, identity
 from experiments.suite import Suite, expand, load_suite
+from experiments.suite.run_config import ADDED_SETTINGS, RunConfig, identity
 from tests.support.fake_backend import measured
 
 SUITE = Suite(name="s")

@@ -5,12 +5,12 @@ from typing import Any
 
 import pytest
 
-from dashboards import theme
+from dashboards.style import theme
 from experiments.results import statistics
 from experiments.results.precision import exactness
 from experiments.results.window_latency import is_lower_bound
-from experiments.run_config import RunConfig
 from experiments.runner.simulated_backend import simulate
+from experiments.suite.run_config import RunConfig
 
 OPEN_LOOP = {
     "backend": "simulation",

@@ -5,13 +5,13 @@ import sys
 import pytest
 
 from experiments.errors import InputError
-from experiments.run_config import RunConfig
 from experiments.runner.backends import backends_for
 from experiments.runner.local_pool import LocalWorkerPool
 from experiments.runner.ray_backend import RayBackend
 from experiments.runner.ray_pool import RayWorkerPool
 from experiments.runner.simulated_backend import SimulatedBackend
 from experiments.suite import RunSpec
+from experiments.suite.run_config import RunConfig
 
 LIVE = RunSpec("live", RunConfig(), 0)
 SIM = RunSpec("sim", RunConfig(backend="simulation", network_delay_ms=1.0), 0)

@@ -10,13 +10,13 @@ from experiments.errors import RunFailed
 from experiments.results import statistics, store
 from experiments.results.store import ResultsWriter
 from experiments.results.tables import RunResult
-from experiments.run_config import RunConfig
 from experiments.runner import backends
 from experiments.runner.backends import run_with_progress
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.progress_display import points_table
 from experiments.runner.sweep import pending_runs, plan_of, rows_of
 from experiments.suite import RunSpec, Suite, expand
+from experiments.suite.run_config import RunConfig
 from experiments.terminal import Terminal
 from tests.support.fake_backend import FakeBackend, measured
 

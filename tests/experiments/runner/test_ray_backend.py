@@ -23,7 +23,6 @@ from experiments.results import statistics, steady_window, store
 from experiments.results.steady_window import Window
 from experiments.results.store import EVENTS_COLUMNS, TABLES, ResultsWriter
 from experiments.results.tables import RunResult
-from experiments.run_config import RunConfig
 from experiments.runner.ray_backend import (
     DOUBLINGS_MAX,
     STOOD_STILL,
@@ -33,6 +32,7 @@ from experiments.runner.ray_backend import (
 from experiments.runner.ray_connection import RayConnection
 from experiments.runner.sweep import pending_runs, run_all
 from experiments.suite import Suite, expand
+from experiments.suite.run_config import RunConfig
 from tests.experiments.runner.test_sweep import Recorder
 from tests.support.fake_backend import measured
 from tests.support.on_ray import (

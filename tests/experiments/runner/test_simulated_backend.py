@@ -13,12 +13,12 @@ from experiments.errors import RunFailed
 from experiments.results import statistics, store
 from experiments.results.store import TABLES, ResultsWriter
 from experiments.results.tables import RunResult
-from experiments.run_config import RunConfig
 from experiments.runner import simulated_backend
 from experiments.runner.local_pool import LocalWorkerPool
 from experiments.runner.simulated_backend import SimulatedBackend, run_parallel, simulate
 from experiments.runner.sweep import Backend, pending_runs, run_all
 from experiments.suite import RunSpec, Suite
+from experiments.suite.run_config import RunConfig
 from tests.experiments.runner.test_sweep import Recorder
 from tests.support.fake_backend import FakeBackend
 

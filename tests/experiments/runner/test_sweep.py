@@ -22,9 +22,9 @@ from experiments.results.store import (
     Row,
 )
 from experiments.results.tables import RunResult
-from experiments.run_config import NEW_SETTINGS, RunConfig
 from experiments.runner.sweep import RunEvent, pending_runs, row_of, run_all
 from experiments.suite import RunSpec, Suite, expand, load_suite
+from experiments.suite.run_config import NEW_SETTINGS, RunConfig
 from tests.support.fake_backend import REQUESTS_PER_CLIENT_AND_BIN, FakeBackend, measured
 
 SUITE = Suite(

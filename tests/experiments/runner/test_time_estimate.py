@@ -3,7 +3,6 @@ from typing import Any
 import msgspec
 import pytest
 
-from experiments.run_config import RunConfig
 from experiments.runner import time_estimate
 from experiments.runner.time_estimate import (
     OVERHEAD_S,
@@ -13,6 +12,7 @@ from experiments.runner.time_estimate import (
     format_duration,
 )
 from experiments.suite import RunSpec
+from experiments.suite.run_config import RunConfig
 
 CONFIG = RunConfig(warmup_s=1.0, duration_s=8.0, cooldown_s=1.0)
 RUNS = [RunSpec(f"{repeat}", CONFIG, repeat) for repeat in range(3)]

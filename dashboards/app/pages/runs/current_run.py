@@ -11,10 +11,10 @@ from typing import Any
 import dash_mantine_components as dmc
 from dash import Dash, Input, Output, State, dcc, html, no_update
 
-from dashboards import theme
 from dashboards.app.components import error_alert, graph, tile
 from dashboards.app.result_index import ResultIndex, SweepWatcher, WatchedSweep
 from dashboards.plots.time_series.progress import fault_events, new_data, run_in_progress
+from dashboards.style import theme
 from experiments.results.progress_file import CurrentRun, Progress, ProgressSample
 from experiments.runner.time_estimate import format_duration
 

@@ -5,10 +5,10 @@ from types import MappingProxyType
 
 import msgspec
 
-from dashboards import theme
 from dashboards.plots.curves import LATENCIES
 from dashboards.plots.scatter import Axis
-from experiments.run_config import RunConfig
+from dashboards.style import theme
+from experiments.suite.run_config import RunConfig
 
 LATENCY = "latency"
 """The metric that has a column for each percentile."""

@@ -24,7 +24,6 @@ from dash import (
 )
 from dash.exceptions import PreventUpdate
 
-from dashboards import theme
 from dashboards.app.components import (
     error_alert,
     graph,
@@ -58,7 +57,8 @@ from dashboards.plots.curves import (
     distinguishing_settings,
     varying_settings,
 )
-from dashboards.setting_labels import label
+from dashboards.style import theme
+from dashboards.style.setting_labels import label
 from experiments.analysis.result_checks import PERCENTILE
 from experiments.results.statistics import is_valid
 from experiments.results.store import ResultsError

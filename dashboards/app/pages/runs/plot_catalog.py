@@ -10,7 +10,6 @@ from typing import NamedTuple
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import theme
 from dashboards.app.pages.runs.metrics import SETTINGS, axis_of
 from dashboards.app.pages.runs.url_state import KEYS, PROTOCOL, RunsState, usual_x
 from dashboards.app.result_index import ResultIndex
@@ -20,6 +19,7 @@ from dashboards.plots.curves import rows_of, varies, varying_settings
 from dashboards.plots.scatter import Axis, label_by_folder, scatter_plot
 from dashboards.plots.time_series.faults import runs_with_faults
 from dashboards.report.figures import SUITS, draw
+from dashboards.style import theme
 
 
 @dataclass(frozen=True)

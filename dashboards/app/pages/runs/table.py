@@ -8,7 +8,6 @@ import dash_ag_grid as dag
 import msgspec
 import pandas as pd
 
-from dashboards import theme
 from dashboards.app.export import to_csv
 from dashboards.app.pages.runs.current_run import describe
 from dashboards.app.pages.runs.metrics import SETTINGS
@@ -17,6 +16,7 @@ from dashboards.app.result_index import ResultIndex, WatchedSweep
 from dashboards.paper.tables import intervals, to_latex
 from dashboards.plots.curves import distinguishing_settings
 from dashboards.plots.time_series.events import has_faults
+from dashboards.style import theme
 from experiments.results.limits import limit_name
 from experiments.results.statistics import ENDS, has_own_latencies, is_valid, ratio
 from experiments.results.tables import failure_reason

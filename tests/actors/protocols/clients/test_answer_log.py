@@ -5,7 +5,7 @@ import pytest
 
 from actors.protocols.clients import answer_log
 from actors.protocols.clients.answer_log import AnswerLog
-from actors.protocols.execution.linearizability import Accesses
+from actors.protocols.execution.accesses import Accesses
 from actors.protocols.request_batch import U32, Bytes, ByteStringArray, RequestBatch, U32s
 
 

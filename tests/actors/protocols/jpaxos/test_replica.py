@@ -4,6 +4,7 @@ import pytest
 
 from actors.protocols.config import AcceptTo, WorkloadConfig
 from actors.protocols.jpaxos.replica import BATCH, JPaxosReplica
+from actors.protocols.log.catch_up import CATCH_UP
 from actors.protocols.messages import (
     Accept,
     CatchUpResponse,
@@ -15,7 +16,6 @@ from actors.protocols.messages import (
     Replies,
     Requests,
 )
-from actors.protocols.paxos.lagging.catch_up import CATCH_UP
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.spaxos.messages import BatchAck, BatchPayload, BatchStatus
 from actors.protocols.types import NodeId, RemoteProtocolError

@@ -1,6 +1,10 @@
 """Replicas of Raft that lag or have restarted keep a log without gaps."""
 
 from actors.protocols.config import Config
+from actors.protocols.log.catch_up import CATCH_UP
+from actors.protocols.log.consensus import NO_OP
+from actors.protocols.log.durable_state import DurableState
+from actors.protocols.log.failure_detector import HEARTBEAT
 from actors.protocols.messages import (
     Accept,
     Alive,
@@ -12,10 +16,6 @@ from actors.protocols.messages import (
     SnapshotQuery,
 )
 from actors.protocols.node import EffectBuffer, ReplaceRecords, Store
-from actors.protocols.paxos.consensus import NO_OP
-from actors.protocols.paxos.durable_state import DurableState
-from actors.protocols.paxos.failure_detector import HEARTBEAT
-from actors.protocols.paxos.lagging.catch_up import CATCH_UP
 from actors.protocols.raft.entries import RaftEntries, encode_entry
 from actors.protocols.raft.replicated_log import RaftLog
 from tests.actors.protocols.manual_network import OrderedValues, replica

@@ -3,8 +3,8 @@
 import pytest
 
 from actors.protocols.config import Config
+from actors.protocols.log.consensus import NO_OP, RETRANSMIT
 from actors.protocols.messages import Accept, Append, PrepareOk, RequestVote
-from actors.protocols.paxos.consensus import NO_OP, RETRANSMIT
 from actors.protocols.raft.entries import encode_entry, value_of
 from actors.protocols.raft.replicated_log import RaftLog
 from actors.protocols.types import ReplicaId

@@ -5,10 +5,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from actors.protocols.config import Config
+from actors.protocols.log.durable_state import DurableState
+from actors.protocols.log.recovery import IncarnationVector
 from actors.protocols.messages import Message
 from actors.protocols.node import EffectBuffer, Send, SetTimer
-from actors.protocols.paxos.durable_state import DurableState
-from actors.protocols.paxos.lagging.recovery import IncarnationVector
 from actors.protocols.spaxos.batch_ids import SequenceSet
 from actors.protocols.spaxos.dissemination import (
     ACK,

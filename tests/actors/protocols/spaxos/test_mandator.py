@@ -2,8 +2,8 @@
 
 import pytest
 
+from actors.protocols.log.failure_detector import HEARTBEAT
 from actors.protocols.messages import Accept, Decide, Propose
-from actors.protocols.paxos.failure_detector import HEARTBEAT
 from actors.protocols.spaxos.mandator import MandatorReplica
 from actors.protocols.spaxos.messages import BatchAck, BatchPayload, BatchStatus
 from actors.protocols.types import BatchId, RemoteProtocolError

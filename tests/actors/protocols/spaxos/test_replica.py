@@ -3,6 +3,7 @@
 import pytest
 
 from actors.protocols.config import AcceptTo, Config
+from actors.protocols.log.catch_up import CATCH_UP
 from actors.protocols.messages import (
     Accept,
     CatchUpQuery,
@@ -14,7 +15,6 @@ from actors.protocols.messages import (
     Replies,
     Requests,
 )
-from actors.protocols.paxos.lagging.catch_up import CATCH_UP
 from actors.protocols.paxos.paxos import NO_OP
 from actors.protocols.spaxos.batch_ids import decode_ids, encode_ids
 from actors.protocols.spaxos.coordinator import SPaxosCoordinator

@@ -10,7 +10,7 @@ import pytest
 from dashboards.app.pages.run import MEANINGS, layout, run_link
 from dashboards.app.result_index import ResultIndex
 from experiments.results import store
-from experiments.run_config import RunConfig
+from experiments.suite.run_config import RunConfig
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import failed, results_with_faults, runs_of
 from tests.support.page_content import drawn_by_code, graphs, links, texts

@@ -1,9 +1,9 @@
 import plotly.graph_objects as go
 import pytest
 
-from dashboards import theme
 from dashboards.plots.time_series.events import Event
 from dashboards.plots.time_series.faults import labels, runs_with_faults
+from dashboards.style import theme
 from tests.dashboards.result_set import SCENARIOS, results_with_faults, unchanged
 
 pytestmark = pytest.mark.slow

@@ -4,8 +4,8 @@ import pandas as pd
 import plotly.graph_objects as go
 import pytest
 
-from dashboards import theme
 from dashboards.plots.time_series.run import run_over_time
+from dashboards.style import theme
 from tests.dashboards.result_set import FaultResults, counters_of, results_with_faults
 
 pytestmark = pytest.mark.slow

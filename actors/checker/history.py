@@ -1,0 +1,607 @@
+"""The history of a simulated run, recorded without changes to the nodes.
+
+A wrapper around the workload tags each command with its client and sequence. A wrapper around the
+service removes the tag and records the order of execution. So any protocol and service can be
+recorded. Client frames are stored as they are, and decoded when a `History` is requested.
+
+A frame index says when something happened: after that many client frames of the run. Unlike times,
+frame indices separate a cause from its effect when both happen at the same time.
+"""
+
+import struct
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property, partial
+from itertools import islice
+from typing import NamedTuple, cast
+
+import msgspec
+import numpy as np
+from numpy.typing import NDArray
+
+from actors.protocols.clients.arrivals import ClosedLoop
+from actors.protocols.clients.client_pool import ClientPool
+from actors.protocols.config import ReadsFrom, WorkloadConfig
+from actors.protocols.execution.service import ReadableService, ReadableWorkload, Service, Workload
+from actors.protocols.log.durable_state import (
+    AcceptRecord,
+    AnyRecord,
+    CommitRecord,
+    LearnRecord,
+    PayloadRecord,
+    PromiseRecord,
+    StartRecord,
+    decode,
+)
+from actors.protocols.log.log import Entry
+from actors.protocols.log.quorums import Majority, Quorums
+from actors.protocols.log.reads import lease_length_s
+from actors.protocols.log.replicated_log import ReplicatedLog
+from actors.protocols.messages import (
+    Append,
+    Lease,
+    Message,
+    Prepare,
+    PrepareOk,
+    Propose,
+    ReadIndex,
+    Reads,
+    Redirect,
+    Replies,
+    Requests,
+    RequestVote,
+)
+from actors.protocols.node import Effect, Send
+from actors.protocols.raft.entries import value_of
+from actors.protocols.registry import PROTOCOLS, ReplicaNode
+from actors.protocols.request_batch import (
+    HEADER_BYTES,
+    REQUEST_HEADER_BYTES,
+    U32,
+    VARIABLE_SIZE,
+    ByteStringArray,
+    RequestBatch,
+    U32s,
+)
+from actors.protocols.spaxos.batch_ids import decode_ids
+from actors.protocols.spaxos.replica import SPaxosReplica
+from actors.protocols.types import (
+    BatchId,
+    Instance,
+    NodeId,
+    RemoteProtocolError,
+    ReplicaId,
+    View,
+)
+from actors.services.registry import SERVICES
+from actors.simulation.process import DrainObserver, Process
+
+FrameIndex = int
+
+_STAMP = struct.Struct("<II")
+DRAWN_AHEAD = 16
+_SENT_IN_PHASE_1 = (Prepare, RequestVote, PrepareOk)
+_SENT_FOR_READS: dict[ReadsFrom, tuple[type[Message], ...]] = {
+    "log": (),
+    "any_replica": (ReadIndex,),
+    "leader": (Lease, Replies),
+}
+"""The messages that reads without order rely on."""
+_SNAPSHOT = msgspec.msgpack.Decoder(tuple[bytes, list[bytes]])
+
+
+# --- The history --------------------------------------------------------------------------------
+
+
+class Request(NamedTuple):
+    """Identifies a request."""
+
+    client: int
+    sequence: int
+
+    def __str__(self) -> str:
+        return f"request {self.sequence} of client {self.client}"
+
+
+def tag_command(request: Request, command: bytes) -> bytes:
+    """Return the command with its tag in front: client u32, sequence u32."""
+    return _STAMP.pack(*request) + command
+
+
+def request_of(command: bytes) -> Request:
+    """Return the request in the tag of a command. Missing bytes count as 0."""
+    if len(command) < _STAMP.size:
+        command = command.ljust(_STAMP.size, b"\0")
+    return Request._make(_STAMP.unpack_from(command))
+
+
+def untag_command(command: bytes) -> bytes:
+    """Return a tagged command without its tag."""
+    return command[_STAMP.size :]
+
+
+def untagged(commands: Iterable[bytes]) -> ByteStringArray:
+    """Return tagged commands without their tags, as a service takes them."""
+    return ByteStringArray.from_bytes_list([*map(untag_command, commands)])
+
+
+class Invocation(NamedTuple):
+    """A client sends a request, for the first time or again. `command` is tagged."""
+
+    moment: FrameIndex
+    at_s: float
+    request: Request
+    command: bytes
+
+
+class Response(NamedTuple):
+    """A client receives a reply, even if it no longer waits for one."""
+
+    moment: FrameIndex
+    at_s: float
+    request: Request
+    reply: bytes
+
+
+class ClientOperation(NamedTuple):
+    """A request and the first reply to it, if there is one."""
+
+    sent: Invocation
+    replied: Response | None
+
+
+@dataclass(frozen=True, eq=False)
+class ExecutionLog:
+    """What one incarnation of a replica executed. Incarnations are numbered from 0.
+
+    After a restart from a snapshot, the log begins with the commands that led to the snapshot.
+    """
+
+    host: ReplicaId
+    incarnation: int
+    commands: list[bytes]
+    """Tagged commands in order of execution."""
+    moments: list[FrameIndex]
+    """When each command was executed here, or installed with a snapshot."""
+    settled: bool = False
+    """Whether the replica is up and had enough time to execute everything."""
+    undone: Sequence[tuple[bytes, FrameIndex]] = ()
+    """Later commands, and when they were executed. A crash may have undone them."""
+    is_replaced: bool = False
+    """Whether the replica installed a snapshot that contradicts this log."""
+    state: bytes | None = None
+    """Snapshot of the service after these commands, if the replica has settled."""
+
+    @cached_property
+    def requests(self) -> list[Request]:
+        """The request of each command."""
+        return [request_of(command) for command in self.commands]
+
+    def __str__(self) -> str:
+        incarnation = f" in incarnation {self.incarnation}" if self.incarnation else ""
+        return f"replica {self.host}{incarnation}" + (
+            " before a snapshot" if self.is_replaced else ""
+        )
+
+
+class LogStep(NamedTuple):
+    """A replica promises a view, accepts a value, takes values for decided or informs a reader.
+
+    A `StartRecord` means that it has forgotten its promises, and makes none until it rejoins. There
+    is a `LearnRecord` for each decision in the log of a replica, however it has learnt of it.
+    """
+
+    at_s: float
+    host: ReplicaId
+    record: AnyRecord | Message
+
+
+class Proposal(NamedTuple):
+    """A leader proposes a batch for the first time in its view.
+
+    `holders` are replicas that store the batch or have executed it, at most as many as stability
+    needs.
+    """
+
+    at_s: float
+    leader: ReplicaId
+    instance: Instance
+    batch: BatchId
+    holders: tuple[ReplicaId, ...]
+
+
+@dataclass(frozen=True)
+class History:
+    """Input of the checkers."""
+
+    service: Callable[[], Service]
+    """Creates the replicated service in its initial state, without tags."""
+    stable_holders: int
+    """Number of replicas that must store a batch before it is proposed."""
+    events: Sequence[Invocation | Response]
+    orders: Sequence[ExecutionLog]
+    proposals: Sequence[Proposal] = ()
+    steps: Sequence[LogStep] = ()
+    """What the replicas do with their logs. Steps that a crash undoes are left out."""
+    replicas: int = 0
+    quorums: Quorums = field(default_factory=lambda: Majority(0))
+    reads: Collection[Request] = ()
+    """Requests that were answered without being ordered."""
+    lease_s: float = 0.0
+    log_type: type[ReplicatedLog] = ReplicatedLog
+    """Determines which steps are allowed."""
+
+    @cached_property
+    def calls(self) -> dict[Request, ClientOperation]:
+        """All requests, in the order in which they were first sent."""
+        calls: dict[Request, ClientOperation] = {}
+        for event in self.events:
+            call = calls.get(event.request)
+            if isinstance(event, Invocation):
+                if call is None:
+                    calls[event.request] = ClientOperation(event, None)
+            elif call is not None and call.replied is None:
+                calls[event.request] = ClientOperation(call.sent, event)
+        return calls
+
+    @cached_property
+    def distinct_orders(self) -> list[ExecutionLog]:
+        """Execution logs that are no prefix of another, longest first. A correct run has one.
+
+        If nothing was executed, this is an empty log.
+        """
+        distinct: list[ExecutionLog] = []
+        for order in sorted(self.orders, key=lambda order: -len(order.commands)):
+            length = len(order.commands)
+            if not any(longer.commands[:length] == order.commands for longer in distinct):
+                distinct.append(order)
+        return distinct or [ExecutionLog(0, 0, [], [])]
+
+    @cached_property
+    def replayed(self) -> tuple[list[bytes], bytes]:
+        """Replies and final state of a new service that executes the longest log."""
+        service = self.service()
+        replies = service.execute(untagged(self.distinct_orders[0].commands))
+        return list(replies.values()), service.snapshot()
+
+
+# --- What records it ----------------------------------------------------------------------------
+
+
+class TaggedWorkload:
+    """A workload whose commands contain their request.
+
+    Commands are generated ahead, because a simulation requests few at a time.
+    """
+
+    def __init__(self, workload: Workload) -> None:
+        self._workload = workload
+        self._drawn: dict[Request, bytes] = {}
+
+    def commands(self, clients: U32s, sequences: U32s) -> ByteStringArray:
+        """Return the tagged command of each (client, sequence)."""
+        requests = [*map(Request, clients.tolist(), sequences.tolist())]
+        if missing := [each for each in requests if each not in self._drawn]:
+            self._draw(missing)
+        return ByteStringArray.from_bytes_list([self._drawn[each] for each in requests])
+
+    def reads(self, commands: ByteStringArray) -> NDArray[np.bool_]:
+        """Return which of the tagged commands change nothing."""
+        return cast(ReadableWorkload, self._workload).reads(untagged(commands.values()))
+
+    def _draw(self, requests: Sequence[Request]) -> None:
+        """Generate the commands of requests and the next commands of their clients."""
+        drawn = [
+            Request(client, sequence)
+            for client, first in requests
+            for sequence in range(first, first + DRAWN_AHEAD)
+        ]
+        clients, sequences = np.array([*zip(*drawn, strict=True)], U32)
+        commands = self._workload.commands(clients, sequences).values()
+        for request, command in zip(drawn, commands, strict=True):
+            self._drawn[request] = tag_command(request, command)
+
+
+class RecordedReplica:
+    """What one incarnation of a replica executes, decides and stores.
+
+    The replica uses it as its service. It executes tagged commands and records their order.
+    """
+
+    def __init__(self, service: Service, moment: Callable[[], FrameIndex]) -> None:
+        self.order: list[bytes] = []
+        """Tagged commands executed so far, including those in an installed snapshot."""
+        self.moments: list[FrameIndex] = []
+        self.replaced: list[tuple[list[bytes], list[FrameIndex]]] = []
+        """Former `order` and `moments` that an installed snapshot contradicts."""
+        self.synced: int | None = None
+        """Number of commands that a crash cannot undo, or None for all."""
+        self.is_synced = True
+        """Whether a crash could undo nothing now."""
+        self.steps_noted = False
+        """Whether steps are noted that may follow the messages of the next drain."""
+        self.node: ReplicaNode | None = None
+        self.decided: Instance = 0
+        """Earlier decisions are recorded."""
+        self.has_joined = False
+        self.has_restored = False
+        """Whether it has installed a snapshot, and so lacks payloads that it needs no more."""
+        self._service = service
+        self._moment = moment
+
+    def execute(self, commands: ByteStringArray) -> ByteStringArray:
+        """Execute the commands without their tags."""
+        values = list(commands.values())
+        self.order += values
+        self.moments += [self._moment()] * len(values)
+        return self._service.execute(untagged(values))
+
+    def read(self, commands: ByteStringArray) -> ByteStringArray:
+        """Answer tagged commands that change nothing."""
+        return cast(ReadableService, self._service).read(untagged(commands.values()))
+
+    def state(self) -> bytes:
+        """Return a snapshot of the recorded service only."""
+        return self._service.snapshot()
+
+    def snapshot(self) -> bytes:
+        """Return the state and the commands that led to it."""
+        return msgspec.msgpack.encode((self.state(), self.order))
+
+    def restore(self, snapshot: bytes) -> None:
+        """Install state and commands. Raises RemoteProtocolError if this is not a snapshot."""
+        try:
+            state, order = _SNAPSHOT.decode(snapshot)
+        except msgspec.MsgspecError as error:
+            raise RemoteProtocolError(f"not a snapshot with its order: {error}") from error
+        self.has_restored = True
+        self._service.restore(state)
+        if order[: len(self.order)] != self.order:
+            self.replaced.append((self.order, self.moments))
+            self.moments = []
+        self.moments = [*self.moments, *[self._moment()] * (len(order) - len(self.moments))]
+        self.order = order
+
+
+class _Rationed(ClosedLoop):
+    """Clients that stop after `last` requests each. `sent` counts those so far."""
+
+    def __init__(self, sent: U32s, last: U32s) -> None:
+        super().__init__()
+        self._sent = sent
+        self._last = last
+
+    def release(self, clients: U32s) -> None:
+        super().release(clients[self._sent[clients] < self._last[clients]])
+
+
+class RecordedClients(ClientPool):
+    """Closed-loop clients that record what they send and receive."""
+
+    def __init__(self, client_actor: int, config: WorkloadConfig, recorder: "Recorder") -> None:
+        workload = TaggedWorkload(SERVICES.find(config.service).workload(config))
+        client_facing_role = PROTOCOLS.find(config.protocol).client_facing_role
+        super().__init__(client_actor, config, workload, client_facing_role)
+        self._recorder = recorder
+
+    def end_after(self, requests: U32s) -> None:
+        """Stop each client after a total number of requests."""
+        self._arrival_process = _Rationed(self._sequences, requests)
+
+    def on_message(self, sender: NodeId, message: Message, now: float) -> None:
+        """Process a message from a host."""
+        super().on_message(sender, message, now)
+        silent = self._recorder.silent
+        if isinstance(message, Replies):
+            self._recorder.add_frame(Response, message.replies)
+            silent.discard(sender.number)
+        elif isinstance(message, Redirect) and message.leader not in silent:
+            silent.discard(sender.number)
+
+    def drain(self) -> Sequence[Effect]:
+        """Return the effects and record the requests in them."""
+        effects = super().drain()
+        for effect in effects:
+            if isinstance(effect, Send) and isinstance(effect.message, Requests | Reads):
+                self._recorder.add_frame(Invocation, effect.message.requests)
+                if isinstance(effect.message, Reads):
+                    self._recorder.reads.update(each for each, _ in _rows(effect.message.requests))
+        return effects
+
+
+class Recorder:
+    """Records the history of a run.
+
+    It creates services and clients that record, and observes the replicas. `clock` returns the
+    simulated time in seconds.
+    """
+
+    def __init__(self, config: WorkloadConfig, clock: Callable[[], float]) -> None:
+        self.silent: set[ReplicaId] = set()
+        """Hosts that have not served a client since they were added to this set."""
+        self.reads: set[Request] = set()
+        """Requests that need no order."""
+        self._config = config
+        self._service = SERVICES.find(config.service).service
+        self._clock = clock
+        self._frames: FrameIndex = 0
+        self._events: list[Invocation | Response] = []
+        self._replicas: list[list[RecordedReplica]] = [[] for _ in range(config.replicas)]
+        self._noted_messages = {*_SENT_IN_PHASE_1, *_SENT_FOR_READS[config.reads_from]}
+        # Values contain batch ids only if coordinators disseminate payloads.
+        if PROTOCOLS.find(config.protocol).coordinator is not None:
+            self._noted_messages |= {Propose, Append}
+        self._proposed: set[tuple[View, Instance]] = set()
+        self._proposals: list[Proposal] = []
+        self._stable_holders = config.replicas // 2 + 1
+        self._lease_s = lease_length_s(config)
+        self._synced_payloads: list[set[BatchId]] = [set() for _ in range(config.replicas)]
+        self._steps: list[LogStep] = []
+        self._log_type = ReplicatedLog
+
+    # --- Clients ---
+
+    def clients(self, client_actor: int) -> RecordedClients:
+        """Create the clients of a client actor."""
+        return RecordedClients(client_actor, self._config, self)
+
+    def add_frame(self, kind: type[Invocation | Response], frame: bytes) -> None:
+        """Record the requests or replies in a frame that is sent or received now."""
+        moment, at_s = self._frames, self._clock()
+        self._events += [kind(moment, at_s, request, payload) for request, payload in _rows(frame)]
+        self._frames += 1
+
+    # --- Replicas ---
+
+    def service(self, host: ReplicaId) -> RecordedReplica:
+        """Create the service for a new incarnation of a replica."""
+        recorded = RecordedReplica(self._service(), lambda: self._frames)
+        self._replicas[host].append(recorded)
+        return recorded
+
+    def watch(self, host: ReplicaId, node: ReplicaNode, process: Process) -> DrainObserver:
+        """Return the drain observer of the replica that uses the newest service of a host."""
+        recorded = self._replicas[host][-1]
+        recorded.node = node
+        self._log_type = type(node.ordering)
+        journal = node.ordering.journal
+        if journal.persists_votes:
+            process.disk.observer = lambda record: self._note_step(host, node, *decode([record]))
+        else:
+            journal.observer = lambda record: self._note_step(host, node, record)
+        if node.ordering.is_recovering:
+            self._steps.append(LogStep(self._clock(), host, StartRecord(journal.epoch)))
+        elif not (process.has_sent or process.disk.records):  # Nothing before has left a trace.
+            self._steps = [step for step in self._steps if step.host != host]
+        return partial(self._observe, host, recorded, node.ordering)
+
+    def _note_step(self, host: ReplicaId, node: ReplicaNode, record: AnyRecord) -> None:
+        if isinstance(record, PayloadRecord):
+            self._synced_payloads[host].add(BatchId(record.origin, record.sequence))
+        if isinstance(record, PromiseRecord) and node.ordering.is_recovering:
+            return  # It has joined a view, but does not vote yet.
+        if isinstance(record, PromiseRecord | AcceptRecord | LearnRecord | CommitRecord):
+            self._steps.append(LogStep(self._clock(), host, record))
+            if not node.ordering.journal.persists_votes:  # A disk notes them after their drain.
+                self._replicas[host][-1].steps_noted = True
+
+    def _observe(
+        self,
+        host: ReplicaId,
+        recorded: RecordedReplica,
+        ordering: ReplicatedLog,
+        effects: Sequence[Effect] | None,
+        is_synced: bool,
+    ) -> None:
+        """Record what a replica decided and executed before this drain.
+
+        Unless `is_synced`, a crash may undo that, and no message has revealed it. Then it counts
+        only after the next sync.
+        """
+        if not recorded.has_joined:
+            recorded.has_joined = not ordering.is_recovering
+        for effect in effects or ():
+            if isinstance(effect, Send) and type(effect.message) in self._noted_messages:
+                self._note_message(host, effect.message, recorded)
+        recorded.steps_noted = effects is None  # Then the next drain has those of several events.
+        recorded.is_synced = is_synced
+        if not is_synced:
+            recorded.synced = recorded.synced or 0
+            return
+        recorded.synced = len(recorded.order)
+        log = ordering.log
+        if log.first_undecided > recorded.decided:
+            first = max(recorded.decided, log.first_retained)  # A snapshot may have skipped some.
+            for instance in range(first, log.first_undecided):
+                self._steps.append(self._decision(host, instance, log.entry(instance)))
+            recorded.decided = log.first_undecided
+
+    def _decision(self, host: ReplicaId, instance: Instance, entry: Entry) -> LogStep:
+        return LogStep(self._clock(), host, LearnRecord(instance, entry.value))
+
+    def _note_message(self, host: ReplicaId, message: Message, recorded: RecordedReplica) -> None:
+        if isinstance(message, Propose):
+            self._note_proposal(host, message)
+        elif not (recorded.steps_noted and isinstance(message, Lease | ReadIndex)):
+            # Otherwise it may have promised or voted after it wrote this message.
+            self._steps.append(LogStep(self._clock(), host, message))
+
+    def _note_proposal(self, leader: ReplicaId, message: Propose) -> None:
+        proposed = message.view, message.instance
+        if proposed in self._proposed:
+            return  # A retransmission.
+        self._proposed.add(proposed)
+        is_entry = isinstance(message, Append)
+        for batch in decode_ids(value_of(message.value) if is_entry else message.value):
+            replicas = range(self._config.replicas)
+            holders = (host for host in replicas if self._holds(host, batch, leader))
+            enough = tuple(islice(holders, self._stable_holders))
+            proposal = Proposal(self._clock(), leader, message.instance, batch, enough)
+            self._proposals.append(proposal)
+
+    def _holds(self, host: ReplicaId, batch: BatchId, leader: ReplicaId) -> bool:
+        """Return whether a replica stores a batch. Former incarnations count until it rejoins.
+
+        With a journal, it must have synced the batch. The proposal of the leader waits for that.
+        """
+        for recorded in reversed(self._replicas[host]):
+            if cast(SPaxosReplica, recorded.node).has_payload(batch):
+                is_synced = batch in self._synced_payloads[host] or recorded.has_restored
+                return is_synced or host == leader or self._config.crash_model != "full"
+            if recorded.has_joined:
+                break
+        return False
+
+    # --- The result ---
+
+    def history(self, settled: Collection[ReplicaId] = ()) -> History:
+        """Return the history so far.
+
+        `settled` are the replicas that are up and had enough time, after the last fault, to execute
+        every acknowledged request.
+        """
+        return History(
+            self._service,
+            self._stable_holders,
+            list(self._events),
+            list(self._orders(settled)),
+            list(self._proposals),
+            [*self._steps, *self._decided_out_of_order()],
+            self._config.replicas,
+            PROTOCOLS.find(self._config.protocol).quorums(self._config.replicas),
+            self.reads,
+            self._lease_s,
+            self._log_type,
+        )
+
+    def _orders(self, settled: Collection[ReplicaId]) -> Iterator[ExecutionLog]:
+        for host, incarnations in enumerate(self._replicas):
+            for number, recorded in enumerate(incarnations):
+                is_settled = host in settled and recorded is incarnations[-1]
+                synced = None if is_settled else recorded.synced
+                order, moments = recorded.order[:synced], recorded.moments[:synced]
+                undone = list(zip(recorded.order, recorded.moments, strict=True))[len(order) :]
+                state = recorded.state() if is_settled else None
+                yield ExecutionLog(host, number, order, moments, is_settled, undone, state=state)
+                for former in recorded.replaced:  # The replica was up, so unsynced commands count.
+                    yield ExecutionLog(host, number, *former, is_replaced=True)
+
+    def _decided_out_of_order(self) -> Iterator[LogStep]:
+        """Yield decisions after the first undecided instance, also of crashed replicas."""
+        for host, incarnations in enumerate(self._replicas):
+            for recorded in incarnations:
+                if recorded.node and recorded.is_synced:  # Otherwise its votes may be lost.
+                    log = recorded.node.ordering.log
+                    for instance, entry in log.entries_from(recorded.decided):
+                        if entry.decided:
+                            yield self._decision(host, instance, entry)
+
+
+def _rows(frame: bytes) -> Iterator[tuple[Request, bytes]]:
+    count, size = RequestBatch.header(frame)
+    if count == 1 and size != VARIABLE_SIZE:  # Most frames have one row and need no arrays.
+        yield request_of(frame[HEADER_BYTES:]), frame[HEADER_BYTES + REQUEST_HEADER_BYTES :]
+        return
+    rows = RequestBatch.decode(frame)
+    requests = map(Request, rows.clients.tolist(), rows.sequences.tolist())
+    yield from zip(requests, rows.payloads.values(), strict=True)

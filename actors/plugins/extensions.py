@@ -1,0 +1,199 @@
+"""Finds protocols and services by name: those that ship, and a user's own.
+
+A new file that defines one is enough to add it to a package. A file in the current folder is found
+by its name: `chain` is `chain.py`. One in any other module is named `my_package.module:ATTRIBUTE`.
+"""
+
+import importlib.util
+import os
+import pkgutil
+import re
+import sys
+from collections.abc import Callable, Sequence
+from functools import cache
+from importlib.abc import InspectLoader
+from importlib.machinery import ModuleSpec
+from pathlib import Path
+from types import ModuleType
+from typing import Any, Generic, TypeVar
+
+from actors.plugins.spelling import did_you_mean, find_name
+from actors.plugins.user_code import digest_module, find_in_current_folder
+
+Kind = TypeVar("Kind")
+
+
+class Extensions(Generic[Kind]):
+    """Everything of one kind in a package: its modules define it as an attribute like `SERVICE`.
+
+    Each has a `name`, which is the value of the setting that selects it. `check` raises ValueError
+    if one of your own is invalid.
+    """
+
+    def __init__(
+        self,
+        kind: type[Kind],
+        package: ModuleType,
+        attribute: str,
+        check: Callable[[Kind], None] = lambda _: None,
+    ) -> None:
+        self._kind = kind
+        self._package = package
+        self._attribute = attribute
+        self._word = attribute.lower()
+        self._check = check
+        self._imported: dict[str, Kind] = {}
+        self._loaded: dict[str, Kind] = {}
+
+    def shipped(self) -> dict[str, Kind]:
+        """Return those of the package by name, in alphabetical order."""
+        package = self._package
+        return _shipped(package.__name__, tuple(package.__path__), self._attribute)
+
+    def known(self) -> dict[str, Kind]:
+        """Return the shipped ones, and those of your own that this process has found before."""
+        return {**self.shipped(), **self._imported, **self._loaded}
+
+    def in_current_folder(self) -> list[str]:
+        """Return the names of the files in the current folder that define one."""
+        files = sorted(Path.cwd().glob("*.py"))
+        readable = [path for path in files if path.is_file() and os.access(path, os.R_OK)]
+        sources = {path.stem: path.read_text(errors="replace") for path in readable}
+        return [name for name, source in sources.items() if _defines(source, self._attribute)]
+
+    def name_of(self, label: str) -> str:
+        """Return the name for a label such as "S-Paxos", or for the path of a file in this folder.
+
+        An unknown label is returned unchanged.
+        """
+        if label.endswith(".py") and os.path.isfile(label):
+            *packages, module = Path(os.path.relpath(label)).with_suffix("").parts
+            if ".." in packages:
+                return label
+            if packages or module in self.shipped():
+                return ".".join([*packages, f"{module}:{self._attribute}"])
+            return module
+        if label in (shipped := self.shipped()) or ":" in label or Path(f"{label}.py").is_file():
+            return label
+        return find_name(label, [*shipped, *self.in_current_folder()])
+
+    def find(self, name: str) -> Kind:
+        """Return one by its name, that of a file in the current folder, or `module:ATTRIBUTE`.
+
+        Raise LookupError, which lists the existing names, if there is none.
+        """
+        known = self.shipped()
+        if name in known:
+            return known[name]
+        if name in self._loaded:
+            return self._loaded[name]
+        if ":" in name:
+            return self._import(name)
+        if Path(f"{name}.py").is_file():
+            if not name.isidentifier():
+                why = "the name of its file may have only letters, digits and _"
+                raise LookupError(f"no {self._word} {name!r}: {why}")
+            return self._import(name)
+        names = [*self.in_current_folder(), *known]
+        no_file = f"; there is no {name}.py in this folder" if name.isidentifier() else ""
+        hint = did_you_mean(name, names) or no_file
+        raise LookupError(f"no {self._word} {name!r}: there are {', '.join(names)}{hint}")
+
+    def load(self, name: str, source: str) -> Kind:
+        """Return the one that a text defines, and find it by `name` from now on.
+
+        Needs no file, so it also works in a browser. Raises whatever the code raises, TypeError if
+        it defines none, and ValueError if that is invalid.
+        """
+        module = ModuleType(f"{name} from a text")
+        sys.modules[module.__name__] = module  # Classes look up their annotations there.
+        exec(compile(source, f"{name}.py", "exec"), module.__dict__)  # noqa: S102 - as an import.
+        found = getattr(module, self._attribute, None)
+        if not isinstance(found, self._kind):
+            raise TypeError(f"it must define {self._attribute}")
+        self._check(found)
+        self._loaded[name] = found
+        return found
+
+    def digest(self, name: str) -> str:
+        """Return a digest of your own code behind a name; empty for a shipped one."""
+        if name in self.shipped():
+            return ""
+        path = "" if ":" in name else os.path.abspath(f"{name}.py")
+        return digest_module(name.partition(":")[0], path)
+
+    def _import(self, name: str) -> Kind:
+        sys.meta_path.append(_CurrentFolder)
+        try:
+            found = (
+                pkgutil.resolve_name(name)
+                if ":" in name
+                else getattr(_import_file(name), self._attribute)
+            )
+            if isinstance(found, self._kind):
+                self._check(found)
+        except (Exception, SystemExit) as error:  # A user's module may raise anything.
+            reason = " ".join(f"{type(error).__name__}: {error}".split())
+            raise LookupError(f"no {self._word} {name!r}: {reason}") from error
+        finally:
+            sys.meta_path.remove(_CurrentFolder)
+        if not isinstance(found, self._kind):
+            raise LookupError(f"no {self._word} {name!r}: that is a {type(found).__name__}")
+        self._imported[name] = found
+        return found
+
+
+def _import_file(name: str) -> ModuleType:
+    """Import a file of the current folder by its name, also if Python has a module like `queue`."""
+    path = os.path.realpath(f"{name}.py")
+    spec = importlib.util.find_spec(name)
+    if spec and spec.origin and os.path.realpath(spec.origin) == path:
+        return importlib.import_module(name)
+    other_name = f"{name} in {path}"
+    if other_name not in sys.modules:
+        spec = importlib.util.spec_from_file_location(other_name, path)
+        assert spec is not None
+        assert spec.loader is not None
+        sys.modules[other_name] = module = importlib.util.module_from_spec(spec)
+        try:
+            spec.loader.exec_module(module)
+        except BaseException:
+            del sys.modules[other_name]
+            raise
+    return sys.modules[other_name]
+
+
+@cache
+def _shipped(package: str, path: tuple[str, ...], attribute: str) -> dict[str, Any]:
+    """Import all modules below a package that define an attribute; return its values by name."""
+    modules = pkgutil.walk_packages(path, f"{package}.")
+    names = [module.name for module in modules if _defines(_source(module.name), attribute)]
+    found = [getattr(importlib.import_module(name), attribute) for name in names]
+    by_name = {each.name: each for each in sorted(found, key=lambda each: each.name)}
+    assert len(by_name) == len(found), f"two {attribute.lower()}s have the same name"
+    return by_name
+
+
+def _source(module: str) -> str:
+    spec = importlib.util.find_spec(module)
+    assert spec is not None
+    assert isinstance(spec.loader, InspectLoader)
+    return spec.loader.get_source(module) or ""
+
+
+def _defines(source: str, attribute: str) -> bool:
+    """Return whether a module with this source defines an attribute."""
+    return re.search(rf"^{attribute}\b", source, re.MULTILINE) is not None
+
+
+class _CurrentFolder:
+    """Finds modules in the current folder that exist nowhere else.
+
+    The last entry of `sys.path` would come before editable installs. The search ends with the
+    import of the extension, since packages also try to import optional modules.
+    """
+
+    @staticmethod
+    def find_spec(name: str, path: Sequence[str] | None, _: object = None) -> ModuleSpec | None:
+        """Find a module that is in no package. All others are found next to their package."""
+        return find_in_current_folder(name) if path is None else None

@@ -1,0 +1,1 @@
+"""The replicated log that protocols share: leadership, durability, reads and catch-up."""

@@ -1,0 +1,392 @@
+"""What Multi-Paxos and Raft have in common: views, promises, and the open instances of a leader.
+
+- The leader of view v is replica v mod n. View 0 needs no promises, because nothing was accepted
+  before it.
+- A replica joins a view on any message of that view, and ignores messages of lower views.
+- A promise (`PrepareOk`) covers the instances from its `undecided` on. A candidate leads once a
+  quorum has promised and it knows every decision that these replicas knew.
+- A replica accepts only so far ahead that everything it has accepted fits one promise.
+- `Propose` includes the leader's vote. With `accept_to = "all"`, each replica counts the votes.
+  With `"leader"`, the leader counts them and announces its first undecided instance.
+- Safety does not depend on time. Timers only resend messages that may have been lost.
+
+A subclass says what a promise contains, what a new leader does with it, and which proposals a
+replica accepts.
+"""
+
+from collections.abc import Mapping
+
+from actors.protocols.config import Config
+from actors.protocols.log.backoff import ExponentialBackoff, ResendDelay, Transmission
+from actors.protocols.log.durable_state import DurableState
+from actors.protocols.log.log import Entry, Log
+from actors.protocols.log.quorums import Quorums, bits
+from actors.protocols.log.recovery import IncarnationVector
+from actors.protocols.messages import Accept, Decide, Prepare, PrepareOk, Propose
+from actors.protocols.node import EffectBuffer
+from actors.protocols.types import (
+    Instance,
+    NodeId,
+    RemoteProtocolError,
+    ReplicaId,
+    View,
+    leader_of,
+    other_replicas,
+)
+
+NO_OP = b""
+"""The value that fills a gap. Protocols never propose it."""
+
+RETRANSMIT = "retransmit"
+
+ACCEPTED_BYTES = 64
+"""Upper bound for the size of an `Accepted`, not counting its value."""
+
+
+class Consensus:
+    """One replica's acceptor and learner and, in its own views, proposer."""
+
+    prepare_type: type[Prepare] = Prepare
+    """The message that requests a promise."""
+    propose_type: type[Propose] = Propose
+    """The message that proposes a value."""
+
+    def __init__(
+        self,
+        me: ReplicaId,
+        config: Config,
+        log: Log,
+        out: EffectBuffer,
+        *,
+        journal: DurableState,
+        epochs: IncarnationVector,
+        quorums: Quorums,
+        announce_at_once: bool,
+    ) -> None:
+        self.view: View = 0
+        self.leader: ReplicaId = 0
+        """Leader of the current view."""
+        self.is_leader = me == 0 and journal.epoch == 1
+        """Whether this replica leads and has completed the first phase."""
+        self._promises: dict[ReplicaId, PrepareOk] | None = None  # Only candidates collect them.
+        self._next: Instance = 0
+        self.first_of_view: Instance = 0
+        """The first instance that this leader has not taken over from earlier views."""
+        self._me = me
+        self._replicas = config.replicas
+        self._quorums = quorums
+        self._window = config.window
+        self._ahead_bytes_max = config.frame_bytes_max // 2
+        self._value_bytes_max = 0  # The largest value so far.
+        self._log = log
+        self._journal = journal
+        self._epochs = epochs
+        self._out = out
+        self._others = other_replicas(me, config.replicas)
+        self._accepts_to_all = config.accept_to == "all"
+        self._announce_at_once = announce_at_once and not self._accepts_to_all
+        self._announced: Instance = 0
+        self._proposals: dict[Instance, Transmission] = {}
+        """The last proposal of each open instance."""
+        self._retransmit_s = config.retransmit_timeout_ms / 1e3
+        self._resend_delay = ResendDelay(self._retransmit_s)
+        self._last_votes: list[tuple[Instance, float]] = [(-1, 0.0)] * config.replicas
+        """The instance of each replica's latest vote, and when it has arrived."""
+        self._retransmit_set = False
+        self._backoff = ExponentialBackoff()  # Of Prepare.
+        self.views_started = 0
+        """Views that this replica has started."""
+        self.is_isolated = False
+        """Whether this leader has lost contact with a majority. It then resends nothing."""
+
+    # --- What a protocol defines ---
+
+    def on_prepare(self, sender: ReplicaId, message: Prepare) -> None:
+        """Join the view of a candidate, and send it a promise."""
+        raise NotImplementedError
+
+    def on_propose(self, sender: ReplicaId, message: Propose, now: float) -> None:
+        """Accept the leader's value, if that is allowed."""
+        raise NotImplementedError
+
+    def learn_decided_below(self, view: View, undecided: Instance) -> None:
+        """Record decisions that the leader of `view` has announced, as far as they are here."""
+        raise NotImplementedError
+
+    def _prepare(self) -> Prepare:
+        """Return the request for promises of the current view."""
+        return Prepare(self.view, self._log.first_undecided)
+
+    def _take_over(self, promises: Mapping[ReplicaId, PrepareOk], now: float) -> None:
+        """Propose again, as a new leader, what earlier views may have decided."""
+        raise NotImplementedError
+
+    def _propose(self, instance: Instance, value: bytes, now: float) -> None:
+        """Accept a value as the leader, and open its instance."""
+        raise NotImplementedError
+
+    def _proposal(self, instance: Instance, value: bytes) -> Propose:
+        """Return the proposal of an open instance."""
+        return Propose(self.view, instance, value, self._log.first_undecided)
+
+    # --- State ---
+
+    @property
+    def is_candidate(self) -> bool:
+        """Whether this replica is in the first phase of its own view."""
+        return self._promises is not None
+
+    @property
+    def promises(self) -> int:
+        """The replicas that have promised this candidate's view, with one bit for each."""
+        return bits(self._promises or ())
+
+    @property
+    def owns_orphaned_view(self) -> bool:
+        """Whether this replica should lead the current view, but neither does nor tries.
+
+        A former incarnation has started that view, and nobody else would end it.
+        """
+        return self.leader == self._me and not self.is_leader and self._promises is None
+
+    @property
+    def next_own_view(self) -> View:
+        """The lowest higher view that this replica leads."""
+        view = self.view + 1
+        return view + (self._me - view) % self._replicas
+
+    @property
+    def next_instance(self) -> Instance:
+        """The instance that this leader will open next."""
+        return self._next
+
+    @property
+    def open_instances(self) -> int:
+        """Undecided instances that this leader has opened."""
+        return self._next - self._log.first_undecided if self.is_leader else 0
+
+    @property
+    def can_propose(self) -> bool:
+        """Whether this replica leads and its window has a free slot."""
+        return self.is_leader and self._next - self._log.first_undecided < self._window
+
+    def proposed_values(self) -> list[bytes]:
+        """Return the values of the instances that this leader has opened, in order."""
+        return [
+            entry.value
+            for i in range(self._log.first_undecided, self._next)
+            if (entry := self._log.find(i)) is not None
+        ]
+
+    def propose(self, value: bytes, now: float) -> None:
+        """Propose `value` in the next instance. Requires `can_propose`."""
+        assert self.can_propose, "the window is full, or this replica does not lead"
+        assert value != NO_OP, "the empty value is the no-op"
+        self._propose(self._next, value, now)
+
+    def fill_up_to(self, instance: Instance, now: float) -> None:
+        """Propose the no-op in all instances below `instance` that this leader has not opened."""
+        while self.is_leader and self._next < instance:
+            self._propose(self._next, NO_OP, now)
+
+    # --- Becoming leader ---
+
+    def start_view(self, now: float) -> None:
+        """Start this replica's own next view."""
+        self.views_started += 1
+        self._advance_view(self.next_own_view)
+        self._promises = {self._me: PrepareOk(self.view, self._log.first_undecided, [], [])}
+        self._out.broadcast(self._others, self._prepare())
+        self._backoff.reset()
+        self._backoff.record_attempt(between_ticks=self._retransmit_set)
+        self._set_retransmit(now)
+        self.try_become_leader(now)
+
+    def on_prepare_ok(self, sender: ReplicaId, message: PrepareOk, now: float) -> None:
+        """Collect promises."""
+        self._epochs.learn_all(sender, message.epochs)
+        if message.view == self.view and self._promises is not None:
+            if sender not in self._promises:
+                self._backoff.reset()
+            self._promises[sender] = message
+            self.try_become_leader(now)
+
+    def on_view_joined(self, replica: ReplicaId, view: View) -> None:
+        """Record that `replica` is in `view`.
+
+        If it is the candidate's view and the promise is missing, a message was lost. So the backoff
+        is reset.
+        """
+        if self._promises is not None and view == self.view and replica not in self._promises:
+            self._backoff.reset()
+
+    def try_become_leader(self, now: float) -> None:
+        """Lead, if this candidate knows all decisions that a quorum of its promises knew.
+
+        It does not wait for all promises, because a replica that knew more may have crashed. If it
+        must still catch up, the catch-up calls this again.
+        """
+        if self._promises is None:
+            return
+        promises = self._promises = {
+            r: promise
+            for r, promise in self._promises.items()
+            if not self._is_stale_promise(r, promise)
+        }
+        known = bits(r for r, promise in promises.items() if self._has_decisions_of(promise))
+        if not self._quorums.can_promise(known):
+            return
+        self._promises = None
+        self.is_leader = True
+        self._take_over(promises, now)
+        self.first_of_view = self._next
+
+    def _has_decisions_of(self, promise: PrepareOk) -> bool:
+        """Return whether this candidate has what the sender of a promise knew to be decided."""
+        return promise.undecided <= self._log.first_undecided
+
+    def _is_stale_promise(self, replica: ReplicaId, promise: PrepareOk) -> bool:
+        """Return whether a former incarnation of `replica` made this promise."""
+        return bool(promise.epochs) and promise.epochs[replica] < self._epochs[replica]
+
+    # --- Ordering ---
+
+    def _open(self, instance: Instance, value: bytes, now: float) -> None:
+        """Send a proposal that this leader has accepted, and count its vote."""
+        self._next = instance + 1
+        self._proposals[instance] = self._resend_delay.send(now)
+        self._out.broadcast(self._others, self._proposal(instance, value))
+        self._set_retransmit(now)
+        self._record_votes(instance, self.view, (self._me,), now)
+
+    def record_resent(self, instance: Instance, now: float) -> None:
+        """Record that an open proposal was sent again, by another way."""
+        if (proposal := self._proposals.get(instance)) is not None:
+            self._proposals[instance] = self._resend_delay.resend(proposal, now)
+
+    def is_too_far_ahead(self, instance: Instance, value: bytes) -> bool:
+        """Return whether the values up to this instance might not fit a promise."""
+        self._value_bytes_max = max(self._value_bytes_max, len(value))
+        fitting = self._ahead_bytes_max // (self._value_bytes_max + ACCEPTED_BYTES)
+        return instance >= self._log.first_undecided + max(self._window, fitting)
+
+    def on_accept(self, sender: ReplicaId, message: Accept, now: float) -> None:
+        """Count the vote."""
+        if message.view < self.view:
+            return  # A newer leader has learnt of the values that these votes could decide.
+        self._advance_view(message.view)
+        self._last_votes[sender] = message.instance, now
+        self._record_votes(message.instance, message.view, (sender,), now)
+
+    def on_decide(self, sender: ReplicaId, message: Decide) -> None:
+        """Learn decisions that the leader has announced (`accept_to = "leader"`)."""
+        if self._follow(sender, message.view):
+            self.learn_decided_below(message.view, message.undecided)
+
+    def _record_votes(
+        self, instance: Instance, view: View, voters: tuple[ReplicaId, ...], now: float
+    ) -> None:
+        if instance < self._log.first_retained:
+            return  # Every replica has executed it.
+        if self._log.find(instance) is None and self.is_too_far_ahead(instance, b""):
+            return  # Votes of an unreachable leader's followers would fill the memory.
+        entry = self._log.entry(instance)
+        for voter in voters:
+            entry.votes.add(view, voter)
+        if not entry.decided and entry.has_quorum(self._quorums):
+            self._decide(instance, entry, now)
+
+    def _decide(self, instance: Instance, entry: Entry, now: float) -> None:
+        self._log.decide(instance, entry.value)
+        if (proposal := self._proposals.pop(instance, None)) is not None:
+            self._resend_delay.record_answer(proposal, now)
+
+    def broadcast_commit(self) -> None:
+        """Announce new decisions, if the other replicas do not count the votes."""
+        if (
+            self._announce_at_once
+            and self.is_leader
+            and self._log.first_undecided > self._announced
+        ):
+            self._announced = self._log.first_undecided
+            self._out.broadcast(self._others, Decide(self.view, self._log.first_undecided))
+
+    # --- Views and time ---
+
+    def restore(self, view: View) -> None:
+        """Continue in `view` as a follower, after a restart."""
+        self.view = max(self.view, view)
+        self.leader = leader_of(self.view, self._replicas)
+        self.is_leader = False
+
+    def observe_view(self, view: View) -> None:
+        """Join `view` if it is higher than the current one."""
+        self._advance_view(view)
+
+    def _follow(self, leader: ReplicaId, view: View) -> bool:
+        """Join the view of a leader or candidate. Return false if it is lower than this one."""
+        if view < self.view:
+            return False  # The sender learns of the newer view from a Prepare or Alive.
+        if leader_of(view, self._replicas) != leader:
+            raise RemoteProtocolError(f"replica {leader} is not the leader of view {view}")
+        self._advance_view(view)
+        return True
+
+    def _advance_view(self, view: View) -> None:
+        if view > self.view:
+            self._journal.promise(view)
+            self.view = view
+            self.leader = leader_of(view, self._replicas)
+            self.is_leader = False
+            self._promises = None
+            self._proposals.clear()
+
+    def on_retransmit(self, now: float) -> None:
+        """Resend messages that may have been lost to the replicas that have not answered."""
+        self._retransmit_set = False
+        if self._promises is not None:
+            if self._backoff.tick():
+                # A restart may undo decisions that this candidate waits for. Then it asks again.
+                enough = {r for r, each in self._promises.items() if self._has_decisions_of(each)}
+                missing = [other for other in self._others if other.number not in enough]
+                self._out.broadcast(missing, self._prepare())
+                self._backoff.record_attempt()
+        elif self.is_leader and not self.is_isolated:
+            self._retransmit_proposals(now)
+        if self._promises is not None or self._proposals:
+            self._set_retransmit(now)
+
+    def _retransmit_proposals(self, now: float) -> None:
+        for instance, proposal in list(self._proposals.items()):
+            entry = self._log.find(instance)
+            if entry is None or entry.decided:
+                del self._proposals[instance]  # Catch-up has fetched it.
+            elif proposal.is_due(now):
+                missing = self._missing_voters(instance, entry, now - proposal.delay_s)
+                if missing:
+                    self._out.broadcast(missing, self._proposal(instance, entry.value))
+                    self._proposals[instance] = self._resend_delay.resend(proposal, now)
+
+    def _missing_voters(self, instance: Instance, entry: Entry, sent_at: float) -> list[NodeId]:
+        """Return the replicas that have probably not received an open proposal.
+
+        Links keep the order of messages. So if a replica has voted for an earlier proposal after
+        `sent_at`, this one may still arrive.
+        """
+        missing = []
+        for other in self._others:
+            voted, voted_at = self._last_votes[other.number]
+            is_on_its_way = voted < instance and voted_at > sent_at
+            if other.number not in entry.votes and not is_on_its_way:
+                missing.append(other)
+        return missing
+
+    @property
+    def retransmit_s(self) -> float:
+        """How long to wait for an answer before sending again."""
+        return self._resend_delay.next_s
+
+    def _set_retransmit(self, now: float) -> None:
+        if not self._retransmit_set and self._others:
+            self._retransmit_set = True
+            self._out.set_timer(RETRANSMIT, now + self._retransmit_s)

@@ -1,0 +1,438 @@
+"""The replicated log that all protocols share.
+
+It combines consensus with failure detection, catch-up, snapshots and recovery. A protocol uses it
+in a loop:
+
+- The leader calls `propose` while `can_propose`.
+- Every replica executes the values from `take_decided`, in order, and calls `mark_executed`.
+
+A replica that needs instances which others have dropped fetches a snapshot.
+"""
+
+from collections.abc import Callable
+from typing import Any
+
+from actors.protocols.config import Config
+from actors.protocols.execution.executor import Executor
+from actors.protocols.log.catch_up import CATCH_UP, CatchUp
+from actors.protocols.log.consensus import RETRANSMIT, Consensus
+from actors.protocols.log.durable_state import DurableState
+from actors.protocols.log.failure_detector import HEARTBEAT, SUSPECT
+from actors.protocols.log.leadership import Leadership
+from actors.protocols.log.quorums import Majority, Quorums
+from actors.protocols.log.reads import LeaderLease, LocalReads
+from actors.protocols.log.recovery import RECOVER, IncarnationVector, Recovery
+from actors.protocols.log.snapshot_transfer import SNAPSHOT, SnapshotTransfer
+from actors.protocols.log.stored_log import PayloadStore, StoredLog
+from actors.protocols.messages import (
+    Accept,
+    Alive,
+    CatchUpQuery,
+    CatchUpResponse,
+    Decide,
+    Lease,
+    LogTruncated,
+    Message,
+    Prepare,
+    PrepareOk,
+    Propose,
+    ReadIndex,
+    ReadIndexQuery,
+    RecoveryQuery,
+    RecoveryResponse,
+    SnapshotChunk,
+    SnapshotQuery,
+)
+from actors.protocols.node import EffectBuffer
+from actors.protocols.paxos.paxos import Paxos
+from actors.protocols.types import (
+    Instance,
+    NodeId,
+    RemoteProtocolError,
+    ReplicaId,
+    View,
+    other_replicas,
+)
+
+Handler = Callable[[ReplicaId, Any, float], None]
+
+
+class ReplicatedLog(StoredLog):
+    """One replica's copy of the log.
+
+    It takes snapshots of `executor`, and restores snapshots into it. `payloads` and the `epochs`
+    that it uses are required only if values contain ids of payloads. By default majorities decide.
+
+    With `accept_to = "leader"`, the leader announces decisions with its next message, or
+    immediately if `announce_at_once`.
+    """
+
+    _consensus_type: type[Consensus] = Paxos
+
+    def __init__(
+        self,
+        me: ReplicaId,
+        config: Config,
+        journal: DurableState,
+        out: EffectBuffer,
+        executor: Executor,
+        *,
+        payloads: PayloadStore | None = None,
+        epochs: IncarnationVector | None = None,
+        quorums: Quorums | None = None,
+        announce_at_once: bool = False,
+    ) -> None:
+        super().__init__(config, journal, executor, payloads)
+        self.quorums = quorums or Majority(config.replicas)
+        self._me = me
+        self._epochs = epochs or IncarnationVector(me, config, journal.epoch)
+        self._out = out
+        self._others = other_replicas(me, config.replicas)
+        self._consensus = self._consensus_type(
+            me,
+            config,
+            self.log,
+            out,
+            journal=journal,
+            epochs=self._epochs,
+            quorums=self.quorums,
+            announce_at_once=announce_at_once,
+        )
+        self._catch_up = CatchUp(me, config, self.log, journal, out)
+        self._snapshots = SnapshotTransfer(config, out)
+        self._recovery = Recovery(me, config, self._epochs, out)
+        self._answers_reads = config.reads_from != "log"
+        self._lease = LeaderLease(me, config, self.quorums, out)
+        self._leadership = Leadership(
+            me,
+            config,
+            out,
+            quorums=self.quorums,
+            consensus=self._consensus,
+            lease=self._lease,
+            recovery=self._recovery,
+            stored=self,
+        )
+        self.reads = LocalReads(
+            me,
+            config,
+            out,
+            executor,
+            consensus=self._consensus,
+            log=self.log,
+            lease=self._lease,
+            quorums=self.quorums,
+            incarnation=journal.epoch,
+        )
+        self._last_persisted_commit: Instance = 0
+        self._snapshots_installed = 0
+        self._handlers: dict[type, Handler] = {
+            self._consensus.prepare_type: self._on_prepare,
+            PrepareOk: self._on_prepare_ok,
+            self._consensus.propose_type: self._on_propose,
+            Accept: self._consensus.on_accept,
+            Decide: self._on_decide,
+            Alive: self._on_alive,
+            CatchUpQuery: self._on_catch_up_query,
+            CatchUpResponse: self._on_catch_up_response,
+            LogTruncated: self._on_log_truncated,
+            SnapshotQuery: self._on_snapshot_query,
+            SnapshotChunk: self._on_snapshot_chunk,
+            RecoveryQuery: self._on_recovery_query,
+            RecoveryResponse: self._on_recovery_response,
+            Lease: self._on_lease,
+            ReadIndexQuery: self.reads.on_query,
+            ReadIndex: lambda sender, message, _: self.reads.on_index(sender, message),
+        }
+        self._timers: dict[str, Callable[[float], None]] = {
+            HEARTBEAT: self._on_heartbeat,
+            SUSPECT: self._leadership.on_suspect,
+            CATCH_UP: lambda now: self._catch_up.on_timer(self.leader, now),
+            RETRANSMIT: self._consensus.on_retransmit,
+            SNAPSHOT: self._snapshots.on_timer,
+            RECOVER: self._recovery.send_queries,
+        }
+        self._restore(journal.recovered_records)
+
+    # --- Interface for protocols ---
+
+    @property
+    def view(self) -> int:
+        """The current view."""
+        return self._consensus.view
+
+    @property
+    def leader(self) -> ReplicaId:
+        """The leader of the current view."""
+        return self._consensus.leader
+
+    @property
+    def is_leader(self) -> bool:
+        """Whether this replica leads and has completed the first phase."""
+        return self._consensus.is_leader
+
+    @property
+    def promises(self) -> int:
+        """The replicas that have promised this candidate's view, with one bit for each."""
+        return self._consensus.promises
+
+    @property
+    def can_propose(self) -> bool:
+        """Whether this replica leads and its window has a free slot."""
+        return self._consensus.can_propose
+
+    @property
+    def open_instances(self) -> int:
+        """Undecided instances that this leader has opened."""
+        return self._consensus.open_instances
+
+    @property
+    def retransmit_s(self) -> float:
+        """How long a leader waits for an answer before it sends again."""
+        return self._consensus.retransmit_s
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether this replica knows of no undecided instance."""
+        return self.log.first_undecided - self.log.first_retained == len(self.log)
+
+    def propose(self, value: bytes, now: float) -> None:
+        """Propose `value` in the next instance. Requires `can_propose`."""
+        self._consensus.propose(value, now)
+
+    def record_resent(self, instance: Instance, now: float) -> None:
+        """Record that a protocol has sent an open proposal again by itself."""
+        self._consensus.record_resent(instance, now)
+
+    def proposed_values(self) -> list[bytes]:
+        """Return the undecided values that this leader has proposed."""
+        return self._consensus.proposed_values()
+
+    def learn(self, view: View, instance: Instance, value: bytes, now: float) -> None:
+        """Record a value that was decided in `view`, which another replica has announced."""
+        # Enter the view first: "Why announced decisions are safe" in docs/protocols.md.
+        self._consensus.observe_view(view)
+        entry = self.log.find(instance)
+        is_known = instance < self.log.first_undecided or (entry is not None and entry.decided)
+        if not is_known and not self._consensus.is_too_far_ahead(instance, value):
+            self.log.decide(instance, value)
+            self.journal.learn(instance, value)
+            self._consensus.try_become_leader(now)
+
+    def mark_executed(self, instance: Instance) -> None:
+        """Record that this replica has executed all instances up to `instance`."""
+        self.executed = instance + 1
+        if self._answers_reads:
+            self.reads.answer(self.executed)
+
+    def finish_step(self, now: float) -> None:
+        """Announce and store new decisions, and rejoin if possible. Call it once per drain."""
+        if self._recovery.in_progress:
+            self._try_rejoin(now)
+        self._consensus.broadcast_commit()
+        undecided = self.log.first_undecided
+        has_progressed = undecided > self._last_persisted_commit
+        if has_progressed:
+            self._last_persisted_commit = undecided
+            self._leadership.inform_leaderless(now)
+        if self.journal.needs_checkpoint:
+            self._write_checkpoint()
+        elif has_progressed:
+            self.journal.decide(undecided)
+        if self._answers_reads and not self.is_recovering:
+            self.reads.finish_step(self.executed, now)
+
+    def _restore_view(self, view: View) -> None:
+        self._consensus.restore(view)
+
+    def start(self, now: float) -> None:
+        """Start the timers, or the recovery if this replica has forgotten its votes."""
+        self.journal.start()
+        if self.journal.epoch > 1:
+            self._lease.restart(now)
+        if self.is_recovering:
+            self._recovery.send_queries(now)
+        else:
+            self._leadership.start(now)
+
+    @property
+    def is_recovering(self) -> bool:
+        """Whether this replica has restarted and not rejoined yet."""
+        return self._recovery.in_progress
+
+    def suspect_leader(self, now: float) -> None:
+        """Start this replica's own next view, unless it has granted a lease."""
+        self._leadership.suspect_leader(now)
+
+    def send_log_truncated(self, replica: ReplicaId) -> None:
+        """Tell `replica` to fetch a snapshot, because the requested data was dropped.
+
+        A recovering replica gives no snapshots, so it does not offer one.
+        """
+        if not self.is_recovering:
+            self._out.send(NodeId("replica", replica), LogTruncated(self.executed))
+
+    def gauges(self) -> dict[str, float]:
+        """Return the view, leadership, open instances and length of the log."""
+        return {
+            "view": self.view,
+            "leads": float(self.is_leader),
+            "open_instances": self.open_instances,
+            "log_instances": len(self.log),
+            "recovering": float(self.is_recovering),
+        }
+
+    def counts(self) -> dict[str, float]:
+        """Return the numbers of decisions, started views and transferred snapshots."""
+        return {
+            "instances_decided": self.log.first_undecided,
+            "views_begun": self._consensus.views_started,
+            "snapshots_given": self._snapshots.sent_count,
+            "snapshots_installed": self._snapshots_installed,
+        }
+
+    # --- Events ---
+
+    def accepts(self, message: Message) -> bool:
+        """Return whether `message` is one of the log's messages."""
+        return type(message) in self._handlers
+
+    def on_message(
+        self, sender: NodeId, message: Message, now: float, *, is_relayed: bool = False
+    ) -> None:
+        """Handle a message of another replica, which `is_relayed` if a third one has sent it."""
+        if sender not in self._others:
+            raise RemoteProtocolError(f"{sender} is not another replica")
+        if self.is_recovering and type(message) not in _ALLOWED_WHILE_RECOVERING:
+            return
+        view = self._consensus.view
+        if not is_relayed and type(message) not in _SENT_WHILE_RECOVERING:
+            self._leadership.record_message(sender.number, now)
+        self._handlers[type(message)](sender.number, message, now)
+        if self._consensus.view > view:
+            self._leadership.check(now)
+
+    def on_disconnect(self, peer: NodeId, now: float) -> None:
+        """Suspect the leader soon if its connection has broken."""
+        self._leadership.on_disconnect(peer, now)
+
+    def on_timer(self, name: str, now: float) -> bool:
+        """Handle a timer; return whether it is one of the log's timers."""
+        handler = self._timers.get(name)
+        if handler is not None:
+            handler(now)
+        return handler is not None
+
+    def _on_prepare(self, sender: ReplicaId, message: Prepare, now: float) -> None:
+        if not self._lease.is_granted(now):  # Otherwise the candidate asks again.
+            self._consensus.on_prepare(sender, message)
+
+    def _on_prepare_ok(self, sender: ReplicaId, message: PrepareOk, now: float) -> None:
+        self._catch_up.record_peer_progress(sender, message.undecided, now)
+        self._consensus.on_prepare_ok(sender, message, now)
+        self._catch_up_now(sender)
+
+    def _catch_up_now(self, sender: ReplicaId) -> None:
+        """Catch up without delay if no leader will send the missing decisions."""
+        if self._consensus.is_candidate or not self._leadership.has_leader:
+            self._catch_up.request_now(sender)
+
+    def _on_propose(self, sender: ReplicaId, message: Propose, now: float) -> None:
+        self._consensus.on_propose(sender, message, now)
+        self._catch_up.record_peer_progress(sender, message.undecided, now)
+
+    def _on_decide(self, sender: ReplicaId, message: Decide, now: float) -> None:
+        self._consensus.on_decide(sender, message)
+        self._catch_up.record_peer_progress(sender, message.undecided, now)
+
+    def _on_alive(self, sender: ReplicaId, message: Alive, now: float) -> None:
+        self._consensus.observe_view(message.view)
+        self._consensus.on_view_joined(sender, message.view)
+        if sender == self.leader and message.view == self.view:
+            self._consensus.learn_decided_below(message.view, message.undecided)
+        self._catch_up.record_peer_progress(sender, message.undecided, now)
+        self._catch_up_now(sender)
+        self.executed_by[sender] = max(self.executed_by[sender], message.executed)
+        self._snapshots.release(sender, message.executed)
+        self._truncate()
+        self._leadership.on_alive(sender, message, now)
+
+    def _truncate(self) -> None:
+        self.executed_by[self._me] = self.executed
+        self._truncate_below(min(self.executed_by))
+
+    def _on_catch_up_query(self, sender: ReplicaId, message: CatchUpQuery, _: float) -> None:
+        self._catch_up.on_query(sender, message, self.view)
+
+    def _on_catch_up_response(
+        self, sender: ReplicaId, message: CatchUpResponse, now: float
+    ) -> None:
+        # Enter the view first: "Why announced decisions are safe" in docs/protocols.md.
+        self._consensus.observe_view(message.view)
+        self._catch_up.on_response(sender, message, self.leader)
+        self._consensus.try_become_leader(now)
+
+    def _on_heartbeat(self, now: float) -> None:
+        self._truncate()
+        self._leadership.on_heartbeat(now)
+        self.reads.on_heartbeat(now)
+
+    def _on_lease(self, sender: ReplicaId, message: Lease, now: float) -> None:
+        if message.view == self.view and self.is_leader:
+            self._lease.on_granted(sender, message)
+        elif message.view == self.view and sender == self.leader:
+            self._lease.grant(sender, message, now)
+
+    # --- Snapshots ---
+
+    def _on_log_truncated(self, sender: ReplicaId, message: LogTruncated, now: float) -> None:
+        if message.instance >= self.executed:
+            self._snapshots.fetch(sender, now)
+
+    def _on_snapshot_query(self, sender: ReplicaId, message: SnapshotQuery, _: float) -> None:
+        self._snapshots.on_query(
+            sender, message, self._take_snapshot, self.view, self.log.first_retained
+        )
+
+    def _on_snapshot_chunk(self, sender: ReplicaId, message: SnapshotChunk, now: float) -> None:
+        # Enter the view first: "Why announced decisions are safe" in docs/protocols.md.
+        self._consensus.observe_view(message.view)
+        self._snapshots.abandon(self.executed)
+        snapshot = self._snapshots.on_chunk(sender, message, now)
+        if snapshot is not None and self._is_newer(snapshot):
+            self._install_snapshot(snapshot)
+            self._snapshots_installed += 1
+            if self.journal.persists_votes:
+                self._write_checkpoint()  # Before later votes, which do not fit the old journal.
+            self._catch_up.on_progress(sender, self.leader)
+            self._consensus.try_become_leader(now)
+
+    # --- Recovery ---
+
+    def _on_recovery_query(self, sender: ReplicaId, message: RecoveryQuery, now: float) -> None:
+        if self._epochs.learn(sender, message.epoch):
+            return  # Sent by a former incarnation.
+        if sender == self.leader:
+            self._leadership.on_restart(sender, now)
+        elif self.leader != self._me or self.is_leader:
+            # A candidate does not answer, because it does not know yet which instances are open.
+            opened = self._consensus.next_instance if self.is_leader else 0
+            self._recovery.respond(sender, self.view, opened, self._held_payloads())
+
+    def _on_recovery_response(
+        self, sender: ReplicaId, message: RecoveryResponse, now: float
+    ) -> None:
+        self._epochs.learn_all(sender, message.epochs)
+        self._recovery.on_response(sender, message, now)
+
+    def _try_rejoin(self, now: float) -> None:
+        view = self._recovery.finish(self.executed, self._held_payloads())
+        if view is not None:
+            self._consensus.restore(view)
+            self.journal.promise(self.view)
+            self._leadership.start(now)
+
+
+_SENT_WHILE_RECOVERING = {RecoveryQuery, CatchUpQuery, SnapshotQuery}
+"""A replica sends these even if it has restarted and does not vote yet."""
+_ALLOWED_WHILE_RECOVERING = {Alive, CatchUpResponse, LogTruncated, SnapshotChunk, RecoveryResponse}

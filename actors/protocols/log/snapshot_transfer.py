@@ -1,0 +1,177 @@
+"""Transfers snapshots to replicas that need instances which others have dropped from their logs.
+
+- The source takes a snapshot on request and sends it in chunks. The receiver requests one chunk
+  after the other.
+- A missing answer may mean that the source has failed, or that the network is slow. So the receiver
+  learns how long answers take, and repeats a query after a multiple of that.
+- Repeated queries for the first chunk go to the latest replica that has offered a snapshot. The
+  first answer counts, however late.
+- After `MAX_ATTEMPTS` without an answer, the receiver gives the source up.
+- The source drops a snapshot with its last chunk. A query for a dropped one gets the first chunk of
+  a new one.
+- Each receiver gets a snapshot of its own. With a shared one, a receiver would have to start again
+  whenever another one needs a newer snapshot.
+"""
+
+from collections.abc import Callable
+from typing import NamedTuple
+
+from actors.protocols.config import Config
+from actors.protocols.log.backoff import RESEND_FACTOR_MAX, ResendDelay, Transmission
+from actors.protocols.messages import SnapshotChunk, SnapshotQuery
+from actors.protocols.node import EffectBuffer
+from actors.protocols.types import Instance, NodeId, RemoteProtocolError, ReplicaId, View
+
+SNAPSHOT = "snapshot"
+
+MAX_ATTEMPTS = 3
+"""Queries for one chunk before the source is given up."""
+SNAPSHOT_BYTES_MAX = 1 << 34
+
+
+class StateSnapshot(NamedTuple):
+    """The state after executing all instances below `instance`, in `batches` batches."""
+
+    instance: Instance
+    batches: int
+    state: bytes
+
+
+class SnapshotTransfer:
+    """Both sides of the transfer: sends snapshots to others, and receives one."""
+
+    def __init__(self, config: Config, out: EffectBuffer) -> None:
+        self.sent_count = 0
+        """Snapshots sent completely."""
+        self._out = out
+        self._chunk_bytes_max = config.response_bytes_max
+        self._outgoing: dict[ReplicaId, StateSnapshot] = {}
+        self._source: ReplicaId | None = None
+        self._incoming_id = 0  # Number of its batches; 0 = any snapshot.
+        self._incoming_instance: Instance = 0
+        self._parts: list[bytes] = []
+        self._received_bytes = 0
+        self._retransmit_s = config.retransmit_timeout_ms / 1e3
+        self._delay = ResendDelay(self._retransmit_s, RESEND_FACTOR_MAX)
+        self._query = self._delay.send(0.0)
+        self._attempts = 0  # Queries for the next chunk.
+        self._queried: set[ReplicaId] = set()  # Since the last snapshot.
+
+    # --- Source ---
+
+    def on_query(
+        self,
+        sender: ReplicaId,
+        message: SnapshotQuery,
+        take: Callable[[], StateSnapshot],
+        view: View,
+        start: Instance,
+    ) -> None:
+        """Send the requested chunk of a snapshot, or the first chunk of a new one.
+
+        `take` takes a new snapshot. `view` is the current view. `start` is the first instance in
+        the log: a receiver could not continue from an older snapshot.
+        """
+        snapshot = self._outgoing.get(sender)
+        if snapshot is None or snapshot.instance < start:
+            snapshot = self._outgoing[sender] = take()
+        # A late query does not replace the snapshot. Otherwise two series of queries would do so in
+        # turn. Chunks of snapshots after equally many batches fit together.
+        offset = message.offset if message.batches == snapshot.batches else 0
+        whole = snapshot.state
+        part = whole[offset : offset + self._chunk_bytes_max]
+        chunk = SnapshotChunk(view, snapshot.batches, snapshot.instance, offset, len(whole), part)
+        self._out.send(NodeId("replica", sender), chunk)
+        if offset + len(part) >= len(whole):
+            del self._outgoing[sender]
+            self.sent_count += 1
+
+    def release(self, receiver: ReplicaId, executed: Instance) -> None:
+        """Drop the snapshot of a receiver that has executed more, and so needs it no longer."""
+        snapshot = self._outgoing.get(receiver)
+        if snapshot is not None and snapshot.instance < executed:
+            del self._outgoing[receiver]
+
+    # --- Receiver ---
+
+    def fetch(self, source: ReplicaId, now: float) -> None:
+        """Request a snapshot from `source`, which offers one, unless a transfer is in progress."""
+        if self._source is None:
+            self._source = source
+            # The last query may still be answered. Too many copies would delay that.
+            delay, last = self._delay, self._query
+            self._request_chunk(delay.resend(last, now) if self._queried else delay.send(now))
+        elif not self._parts:
+            self._source = source
+
+    def on_chunk(
+        self, sender: ReplicaId, message: SnapshotChunk, now: float
+    ) -> StateSnapshot | None:
+        """Store a chunk and request the next one; return the snapshot if it is complete."""
+        if not len(message.part) <= message.total_bytes <= SNAPSHOT_BYTES_MAX:
+            raise RemoteProtocolError(f"invalid snapshot size: {message.total_bytes} bytes")
+        if not self._parts and message.offset == 0 and sender in self._queried:
+            self._source = sender
+        if sender != self._source:
+            return None
+        if message.batches != self._incoming_id:
+            self._reset(message.batches)
+        if message.offset != self._received_bytes:
+            return None  # A repeated chunk, or one of another snapshot.
+        self._delay.record_answer(self._query, now)
+        if not self._parts:
+            # The source may take an equal snapshot after an empty value. Raft's begins with the
+            # view of the last entry, which belongs to the instance in the same chunk.
+            self._incoming_instance = message.instance
+        self._parts.append(message.part)
+        self._received_bytes += len(message.part)
+        if self._received_bytes < message.total_bytes:
+            self._request_chunk(self._delay.send(now))
+            return None
+        state = b"".join(self._parts)
+        snapshot = StateSnapshot(self._incoming_instance, message.batches, state)
+        self._finish()
+        return snapshot
+
+    def abandon(self, executed: Instance) -> None:
+        """End the transfer if this replica has executed more without the snapshot."""
+        if self._parts and self._incoming_instance < executed:
+            self._finish()
+
+    def on_timer(self, now: float) -> None:
+        """Repeat the query, or give the source up."""
+        if self._source is None:
+            return
+        if self._attempts == MAX_ATTEMPTS:
+            self._stop()  # Catch-up continues and finds another source.
+            return
+        self._query = self._delay.resend(self._query, now)
+        self._send_query(self._source)
+
+    def _request_chunk(self, query: Transmission) -> None:
+        assert self._source is not None
+        self._query = query
+        self._attempts = 0
+        self._send_query(self._source)
+
+    def _send_query(self, source: ReplicaId) -> None:
+        self._attempts += 1
+        self._queried.add(source)
+        query = SnapshotQuery(self._incoming_id, self._received_bytes)
+        self._out.send(NodeId("replica", source), query)
+        self._out.set_timer(SNAPSHOT, self._query.sent_at + self._query.delay_s)
+
+    def _reset(self, batches: int) -> None:
+        self._incoming_id = batches
+        self._parts.clear()
+        self._received_bytes = 0
+
+    def _finish(self) -> None:
+        """Forget all sources, and how slow they were: the network may be faster next time."""
+        self._queried.clear()
+        self._delay = ResendDelay(self._retransmit_s, RESEND_FACTOR_MAX)
+        self._stop()
+
+    def _stop(self) -> None:
+        self._source = None
+        self._reset(0)

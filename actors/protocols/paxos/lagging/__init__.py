@@ -1,1 +1,0 @@
-"""What a replica fetches from others if it lags or has restarted."""

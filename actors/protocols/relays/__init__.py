@@ -1,0 +1,1 @@
+"""Protocols whose leader offloads its fan-out to other hosts: relays and proxy leaders."""

@@ -1,0 +1,132 @@
+"""Checks the safety of a run.
+
+All replicas must have executed the same, and each acknowledged request exactly once. The check uses
+summaries that replicas return at the end of a run, so it works on all backends.
+`actors.protocols.verdict.run_verdict` checks the replies, too.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from operator import itemgetter
+
+import numpy as np
+from numpy.typing import NDArray
+
+from actors.protocols.execution.executor import Digest, Executor
+from actors.protocols.types import ReplicaId
+
+OK = "ok"
+
+
+@dataclass(frozen=True)
+class ExecutionSummary:
+    """What one replica has executed. Arrays are indexed by client."""
+
+    host: ReplicaId
+    batches: int
+    requests: int
+    """Requests that the service has executed."""
+    digests: dict[int, Digest]
+    """Stored digests, by the number of executed batches."""
+    executions: NDArray[np.uint32]
+    """Requests that the service has executed, by client."""
+    last: NDArray[np.uint32]
+    """Sequence of the last executed request, by client."""
+
+    @classmethod
+    def of(cls, host: ReplicaId, executor: Executor) -> "ExecutionSummary":
+        """Return the summary of a replica."""
+        return cls(
+            host,
+            executor.batches,
+            executor.requests,
+            executor.digests.by_batch_count(),
+            executor.execution_count.copy(),
+            executor.last_sequence.copy(),
+        )
+
+
+def check_safety(
+    replicas: Sequence[ExecutionSummary],
+    acknowledged: NDArray[np.uint32],
+    reads: NDArray[np.uint32] | int = 0,
+) -> str:
+    """Return "ok", or the violations in one line.
+
+    `acknowledged` holds the number of answered requests by client, and `reads` how many of them
+    were not ordered. A client sends its requests one at a time and numbers them from 1. So if k
+    others were answered, k or k + 1 must have been executed.
+    """
+    replicas = sorted(replicas, key=lambda replica: replica.host)
+    problems = [
+        _different_digests(replicas) or _too_far_behind(replicas) or _different_requests(replicas),
+        _check_exactly_once(replicas, acknowledged, reads),
+    ]
+    return join_problems(*problems)
+
+
+def join_problems(*problems: str) -> str:
+    """Return "ok", or all problems in one line."""
+    return "; ".join(problem for problem in problems if problem not in ("", OK)) or OK
+
+
+def _different_digests(replicas: Sequence[ExecutionSummary]) -> str:
+    """Compare all digests that at least two replicas have stored."""
+    if not replicas:
+        return "no replica is left to check"
+    kept_by: dict[int, ExecutionSummary] = {}
+    differing = [
+        (count, kept_by[count], replica)
+        for replica in replicas
+        for count, digest in replica.digests.items()
+        if digest != kept_by.setdefault(count, replica).digests[count]
+    ]
+    if not differing:
+        return ""
+    count, one, other = min(differing, key=itemgetter(0))
+    (batches, _), (other_batches, _) = one.digests[count], other.digests[count]
+    what = "gave different replies" if batches == other_batches else "executed differently"
+    return f"hosts {one.host} and {other.host} {what} within the first {count} batches"
+
+
+def _too_far_behind(replicas: Sequence[ExecutionSummary]) -> str:
+    """Find a replica whose last digest cannot be compared, because no other has stored it."""
+    for replica in replicas:
+        ahead = [other for other in replicas if other.batches > replica.batches]
+        if ahead and not any(replica.batches in other.digests for other in ahead):
+            return f"host {replica.host} lags too far behind to be compared at its end"
+    return ""
+
+
+def _different_requests(replicas: Sequence[ExecutionSummary]) -> str:
+    """Compare the requests of replicas that have executed equally many batches."""
+    first: dict[int, ExecutionSummary] = {}
+    for replica in replicas:
+        other = first.setdefault(replica.batches, replica)
+        if (replica.executions != other.executions).any() or (replica.last != other.last).any():
+            return (
+                f"hosts {other.host} and {replica.host} executed different requests "
+                f"of the same {replica.batches} batches"
+            )
+    return ""
+
+
+def _check_exactly_once(
+    replicas: Sequence[ExecutionSummary],
+    acknowledged: NDArray[np.uint32],
+    reads: NDArray[np.uint32] | int,
+) -> str:
+    most = max((replica.batches for replica in replicas), default=0)
+    for replica in replicas:
+        lost = np.count_nonzero(replica.executions + reads < acknowledged)
+        if lost and replica.batches == most:
+            return f"{lost} clients have an acknowledged request that host {replica.host} left out"
+        executions = replica.executions.astype(np.int64)
+        # The array counts a client once per batch, even if the batch repeats it.
+        if executions.sum() != replica.requests or (executions > replica.last).any():
+            return f"host {replica.host} executed a request more than once"
+        if (executions + reads < replica.last).any():
+            return f"host {replica.host} left out a request and executed a later one"
+        if (executions + reads > acknowledged.astype(np.int64) + 1).any():
+            return f"host {replica.host} executed a request that its client cannot have sent"
+    return ""

@@ -1,0 +1,130 @@
+"""Explains what limited the throughput of a run.
+
+`experiments.results.limits` finds the limit.
+"""
+
+import math
+from collections.abc import Iterator, Mapping
+from typing import Any, NamedTuple
+
+import pandas as pd
+
+from dashboards.style import theme
+from experiments.results import limits
+from experiments.results.statistics import in_window, measured_window, usage_by_host
+
+
+class Resource(NamedTuple):
+    """A resource that a host can have a limited amount of."""
+
+    name: str
+    setting: str
+    """The setting with the limit. 0 means unlimited."""
+
+
+RESOURCES: Mapping[str, Resource] = {
+    "cpu_cores": Resource("CPU", "modelled_cores"),
+    "network_mbit_s_out": Resource("uplink", "egress_mbit_s"),
+    "network_mbit_s_in": Resource("downlink", "ingress_mbit_s"),
+}
+"""Resources by their column in `experiments.results.statistics.usage_by_host`."""
+
+_CPU_MODEL = (
+    "cpu_us_per_client_request",
+    "cpu_us_per_executed_request",
+    "cpu_us_per_message",
+    "cpu_ns_per_byte",
+)
+
+
+class BottleneckSummary(NamedTuple):
+    """Text that explains what limited the throughput of a run."""
+
+    headline: str
+    sentences: list[str]
+
+
+def capacities(run: Mapping[Any, Any]) -> dict[str, float]:
+    """Return the limit of each of `RESOURCES` on a host of this run, or inf without a limit.
+
+    `run` is a row of the table of runs.
+    """
+    found = {measure: run[each.setting] or math.inf for measure, each in RESOURCES.items()}
+    if not any(run[key] for key in _CPU_MODEL):
+        found["cpu_cores"] = math.inf  # `modelled_cores` limits only modelled CPU.
+    return found
+
+
+def explain(run: Mapping[Any, Any], counters: pd.DataFrame) -> BottleneckSummary:
+    """Explain what limited a valid run.
+
+    `run` is a row of the table of runs, and `counters` are the counters of that run.
+    """
+    used = usage_by_host(counters, *measured_window(run))
+    has = {measure: most for measure, most in capacities(run).items() if math.isfinite(most)}
+    if has:
+        # The measured throughput can slightly exceed the computed capacity. An unknown one is nan.
+        reached = min(run["throughput_rps"] / run["capacity_rps"], 1.0)
+        sentences = [_computed(run, reached), *_shares(used, has)]
+    else:
+        sentences = [*_on_this_machine(run, counters, used)]
+    if not run["limited_by"]:
+        reason = "faults were injected" if run["faults"] else "no request was answered"
+        return BottleneckSummary(f"No steady limit: {reason}", sentences)
+    limit = limits.limit_in_words(run)
+    if limits.is_peak(run):
+        return BottleneckSummary(f"At its peak: limited by {limit}", sentences)
+    advice = ["To find the peak, run the suite with --peak."] if has and not run["tuned"] else []
+    return BottleneckSummary(f"Below its peak: limited by {limit}", [*sentences, *advice])
+
+
+def _computed(run: Mapping[Any, Any], reached: float) -> str:
+    if not math.isfinite(run["capacity_rps"]):
+        return "The capacity of these hosts is not known for this protocol."
+    return (
+        f"The computed capacity is {theme.format_si(run['capacity_rps'], 'requests/s')}. "
+        f"This run reached {_share(reached)} of that."
+    )
+
+
+def _share(part: float) -> str:
+    return f"{part:.0%}" if part >= 0.01 else "less than 1%"
+
+
+def _shares(used: pd.DataFrame, has: Mapping[str, float]) -> Iterator[str]:
+    """Compare the utilisation of the leader's host with that of the other hosts."""
+    # Modelled usage includes work that has only begun, so it can slightly exceed the capacity.
+    shares = (used[[*has]] / pd.Series(has)).clip(upper=1.0)
+    leader, others = shares[used["leads"]], shares[~used["leads"]]
+    said = [
+        f"{RESOURCES[measure].name} {leader[measure].mean():.0%} ({others[measure].mean():.0%})"
+        for measure in has
+    ]
+    if len(leader) and len(others):
+        yield f"Usage of the leader's host (average of the other hosts): {', '.join(said)}."
+
+
+def _on_this_machine(
+    run: Mapping[Any, Any], counters: pd.DataFrame, used: pd.DataFrame
+) -> Iterator[str]:
+    """Describe the CPU usage of the machine or the Ray nodes that ran the hosts and clients."""
+    if run["backend"] == "simulation":
+        yield "Hosts process messages in no time. Only the network takes time."
+        return
+    start_s, length_s = measured_window(run)
+    window = in_window(counters, start_s, length_s)
+    # CPU time is real, but the time of a run may be slowed down by its dilation.
+    cores = float(window["cpu_s"].sum()) / (length_s * run["dilation"])
+    used = used.assign(cpu_cores=used["cpu_cores"] / run["dilation"])
+    busy = f"All hosts and clients together kept {theme.format_significant(cores)}"
+    if run["nodes"] > 1:  # The table has the cores of one node only.
+        yield f"{busy} cores busy. The hosts ran on {run['nodes']:.0f} nodes."
+    else:
+        there = f"of this machine's {run['cores']:.0f} cores"
+        yield f"{busy} {there} busy. The result depends on this machine."
+    leader, others = used[used["leads"]], used[~used["leads"]]
+    if len(leader) and len(others):
+        yield (
+            f"The leader's host used {theme.format_significant(leader['cpu_cores'].mean())} cores, "
+            f"each other host {theme.format_significant(others['cpu_cores'].mean())} on average."
+        )

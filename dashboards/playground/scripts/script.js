@@ -1,0 +1,91 @@
+// Changes scripts. A script holds the settings of plays as in a link: see `Script` in
+// experiments/teaching/playground.py. No function changes it in place, so that each can be undone.
+//
+// Messages are known by their numbers, which differ behind a change. So each change drops what
+// happens to later messages.
+
+const DURATION_MAX_MS = 500;
+const CONSEQUENCES_MS = 150; // Clients get replies again, even if only the leader was cut off.
+const RESENT_MS = 60; // A lost message is sent again.
+
+const EVENT = /^(\+?) ?(\d+(?:\.\d+)?)( ?ms)?(?: ?\.\.\S+)?\s+(.*)$/; // Time and words of a fault.
+
+export function withSettings(script, settings) {
+    return { ...script, ...settings, lose: "", delay: "" };
+}
+
+// Add faults at a time, such as "kill host 0".
+export function withFaults(script, plays, time, faults) {
+    const at = Math.max(0, time);
+    const events = faults.map((fault) => `${Number((at / 1000).toFixed(6))} ${fault}`);
+    return {
+        ...lasting(script, at + CONSEQUENCES_MS),
+        ...settingsOf(changedMessages(script, plays).filter(({ message }) => message.sent <= at)),
+        faults: [...eventsOf(script), ...events].join("; "),
+    };
+}
+
+// Delay a message by some milliseconds, or lose it.
+export function withMessage(script, plays, play, message, delay = null) {
+    const changed = {
+        key: delay === null ? "lose" : "delay",
+        words: [play.protocol, message.number, delay].filter((word) => word !== null).join(" "),
+    };
+    const others = changedMessages(script, plays).filter(isBefore(play, message));
+    return {
+        ...lasting(script, message.sent + RESENT_MS + (delay ?? 0)),
+        ...settingsOf([...others, changed]),
+    };
+}
+
+// Return all that a script does to hosts, links and messages: when, in words, and the script
+// without it.
+export function interventions(script, plays) {
+    const changes = changedMessages(script, plays);
+    const events = eventsOf(script);
+    let before = 0;
+    const faults = events.map((event, number) => {
+        const [, plus, time, unit, words] = event.match(EVENT) ?? ["", "", 0, "", event];
+        const at = (plus ? before : 0) + time * (unit ? 1 : 1000);
+        before = at;
+        const kept = settingsOf(changes.filter(({ message }) => message.sent <= at));
+        const without = { ...script, ...kept, faults: events.toSpliced(number, 1).join("; ") };
+        return { at, name: words.replace(/^kill/, "crash"), without };
+    });
+    const messages = changes.map(({ key, play, message }) => ({
+        at: message.left,
+        name: `${play.label}: ${key === "lose" ? "lost" : "delayed"} message`,
+        without: { ...script, ...settingsOf(changes.filter(isBefore(play, message))) },
+    }));
+    return [...faults, ...messages];
+}
+
+function eventsOf(script) {
+    return (script.faults ?? "").split(/\s*;\s*/).filter(Boolean);
+}
+
+function changedMessages(script, plays) {
+    return ["lose", "delay"].flatMap((key) =>
+        (script[key] ?? "").split(/\s*,\s*/).flatMap((words) => {
+            const [name, number] = words.split(" ");
+            const play = plays.find((each) => each.protocol === name);
+            const message = play?.messages[number - play.first];
+            return message ? [{ key, words, play, message }] : [];
+        }),
+    );
+}
+
+function settingsOf(changes) {
+    const words = (key) => changes.filter((each) => each.key === key).map((each) => each.words);
+    return { lose: words("lose").join(", "), delay: words("delay").join(", ") };
+}
+
+// Return a test for what a change of a message does not affect: other plays, and earlier messages.
+function isBefore(play, message) {
+    return (other) => other.play !== play || other.message.number < message.number;
+}
+
+function lasting(script, until) {
+    const duration = Math.max(script.duration_ms ?? 0, Math.ceil(until));
+    return { ...script, duration_ms: Math.min(DURATION_MAX_MS, duration) };
+}

@@ -1,0 +1,70 @@
+"""Finds our modules that run in the browser: those that answer a play, and what they import."""
+
+import ast
+import io
+import pkgutil
+import zipfile
+from collections.abc import Iterator
+from contextlib import suppress
+from importlib.util import find_spec
+from pathlib import Path
+
+_ENTRY = "experiments.teaching.play_requests"
+_FOUND_BY_NAME = ("actors.protocols", "actors.services", "experiments.teaching.exercises.files")
+"""Packages whose modules are imported by their names, not by a statement."""
+_OURS = ("actors", "experiments")
+
+
+def archive() -> bytes:
+    """Return the modules as a zip file. The same code gives the same bytes."""
+    content = io.BytesIO()
+    with zipfile.ZipFile(content, "w") as packed:
+        for name, path in sorted(needed().items()):
+            is_package = path.name == "__init__.py"
+            # An entry without the time of its file.
+            entry = zipfile.ZipInfo(
+                name.replace(".", "/") + ("/__init__.py" if is_package else ".py")
+            )
+            packed.writestr(entry, path.read_bytes(), zipfile.ZIP_DEFLATED)
+    return content.getvalue()
+
+
+def needed() -> dict[str, Path]:
+    """Return the files of the modules by name, with their packages."""
+    found: dict[str, Path] = {}
+    waiting = [_ENTRY, *(name for package in _FOUND_BY_NAME for name in _modules(package))]
+    while waiting:
+        name = waiting.pop()
+        path = None if name in found else _path(name)
+        if path is not None:
+            found[name] = path
+            waiting += [name.rpartition(".")[0], *_imports(path)]
+    return found
+
+
+def _modules(package: str) -> Iterator[str]:
+    yield package
+    spec = find_spec(package)
+    assert spec is not None
+    for module in pkgutil.walk_packages(spec.submodule_search_locations, f"{package}."):
+        yield module.name
+
+
+def _path(name: str) -> Path | None:
+    """Return the file of one of our modules, or None for any other name."""
+    spec = None
+    if name.partition(".")[0] in _OURS:
+        with suppress(ModuleNotFoundError):  # The name of something in a module.
+            spec = find_spec(name)
+    return Path(spec.origin) if spec and spec.origin else None
+
+
+def _imports(path: Path) -> Iterator[str]:
+    """Yield what a module imports. A name may be that of a module, or of something in it."""
+    for node in ast.walk(ast.parse(path.read_bytes())):
+        match node:
+            case ast.Import(names):
+                yield from (each.name for each in names)
+            case ast.ImportFrom(str(module), names):
+                yield module
+                yield from (f"{module}.{each.name}" for each in names)

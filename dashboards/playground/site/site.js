@@ -1,0 +1,194 @@
+// Starts the playground and the editor on a site without a server.
+//
+// The plays of the lessons are files, so that they can be seen at once. Python in the browser answers
+// all other requests: see experiments/teaching/play_requests.py.
+
+import { Editor } from "./editor.js";
+import { readCode, writeCode } from "./links.js";
+import { Playground } from "./playground/playground.js";
+import { Python } from "./python.js";
+
+const REQUESTS = "experiments.teaching.play_requests:";
+const SLOW_MS = 3000; // A call that needs longer can be stopped.
+const EDITED = { clients: 2, duration_ms: 60 }; // The first script of edited protocols.
+const ABOUT_EDITED = "This is your code. Click a host, a link or a message to break it.";
+
+const find = (id) => document.getElementById(id);
+const setup = JSON.parse(find("setup").textContent);
+const python = new Python(setup.python, (share) => {
+    find("status").textContent = `You can change the plays in a moment: ${Math.floor(100 * share)}%`;
+});
+let playground;
+let edited = {}; // The file that was played or checked last, with the answer to its first script.
+
+// --- Python -------------------------------------------------------------------------------------
+
+let calls = 0; // Those without an answer. Python works on one at a time.
+let timer;
+
+async function call(name, ...texts) {
+    calls += 1;
+    if (calls === 1) {
+        watch();
+    }
+    try {
+        const answer = JSON.parse(await python.call(REQUESTS + name, ...texts));
+        find("status").textContent = "";
+        return answer;
+    } finally {
+        calls -= 1;
+        watch();
+    }
+}
+
+// Offer to stop the call that Python begins now, if it needs long.
+function watch() {
+    clearTimeout(timer);
+    find("stop").hidden = true;
+    timer = calls && setTimeout(() => (find("stop").hidden = !python.isReady), SLOW_MS);
+}
+
+// --- Plays --------------------------------------------------------------------------------------
+
+async function ask(query) {
+    const { first_ms, ...settings } = Object.fromEntries(query);
+    const isAskedBy = ({ script }) =>
+        Object.keys({ ...script, ...settings }).every((key) => String(script?.[key]) === settings[key]);
+    if (isAskedBy(edited)) {
+        return edited.plays;
+    }
+    const lesson = setup.lessons.find(isAskedBy);
+    if (lesson) {
+        return (await fetch(`plays/${lesson.key}.json`)).json();
+    }
+    const isEdited = settings.protocols?.split(",").includes(edited.name);
+    return isEdited ? askEdited(query, edited) : call("answer_plays", String(query));
+}
+
+// Return the plays of a script with an edited protocol, and show what that prints.
+async function askEdited(query, { name, source }) {
+    const { printed, plays, ...failure } = await call("answer_edited", String(query), name, source);
+    editor.print(printed);
+    return plays ?? failure;
+}
+
+// Show the playground in a new element, because an old one goes on drawing in its own.
+function open(recorded) {
+    const root = document.createElement("div");
+    find("playground").replaceChildren(root);
+    const protocols = [...setup.protocols, ...(edited.name ? [edited] : [])];
+    playground = new Playground(root, { ...setup, protocols, ask, recorded });
+    return playground;
+}
+
+// --- Edited protocols ---------------------------------------------------------------------------
+
+// Return the script of the last play of a file, because its faults are still of interest. Messages
+// may have other numbers after a change of the code.
+function lastScript({ name, hosts }) {
+    if (playground?.lesson?.key !== name) {
+        return { ...EDITED, hosts, protocols: name };
+    }
+    const { lose, delay, ...others } = playground.settings();
+    return others;
+}
+
+async function play(file, script = lastScript(file), time = null) {
+    const { name, source, title } = file;
+    history.replaceState(history.state, "", await writeCode(name, source));
+    const plays = await askEdited(new URLSearchParams(script), file);
+    if (plays.error) {
+        return { text: plays.error, line: plays.line };
+    }
+    const showPlay = () => {
+        edited = { ...file, script, plays };
+        return open().choose({ key: name, title, text: ABOUT_EDITED, script }, script, time);
+    };
+    return { text: "", show: showPlay };
+}
+
+async function check(file) {
+    const code = await writeCode(file.name, file.source);
+    history.replaceState(history.state, "", code);
+    const { play: recorded, printed, ...verdict } = await call("answer_verdict", file.name, file.source);
+    editor.print(printed);
+    if (!recorded) {
+        // A play replaces the failure that is gone.
+        return playground?.recorded ? { ...(await play(file)), ...verdict } : verdict;
+    }
+    const showFailure = () => {
+        edited = file;
+        open(recorded);
+        // The link repeats the check, which finds the same failure.
+        history.replaceState(history.state, "", `?check=1${code}`);
+    };
+    return { ...verdict, show: showFailure };
+}
+
+const editor = new Editor(find("editor"), setup.files, {
+    onPlay: play,
+    onCheck: check,
+    onShow: () => {
+        // In a narrow window, the picture is above the code.
+        if (find("playground").getBoundingClientRect().top < 0) {
+            find("playground").scrollIntoView();
+        }
+    },
+});
+
+// --- Views --------------------------------------------------------------------------------------
+
+function show(isEditing) {
+    find("editor").hidden = !isEditing;
+    find("lessons").setAttribute("aria-pressed", !isEditing);
+    find("edit").setAttribute("aria-pressed", isEditing);
+    editor.mirror?.refresh(); // It cannot measure its lines while it is hidden.
+}
+
+function edit(name, source) {
+    show(true);
+    if (name || !editor.file) {
+        editor.open(name, source);
+    }
+    editor.colour(setup.codeMirror);
+}
+
+find("edit").onclick = () => {
+    if (find("editor").hidden) {
+        edit();
+        editor.play();
+    }
+};
+find("lessons").onclick = () => {
+    show(false);
+    const isLesson = setup.lessons.includes(playground?.lesson);
+    history.replaceState(null, "", location.pathname + (isLesson ? location.search : ""));
+    if (!isLesson) {
+        open();
+    }
+};
+find("stop").onclick = () => python.stop("It was stopped, because it needed too long.");
+
+// --- Start --------------------------------------------------------------------------------------
+
+// Other links differ from this one only behind `#`, for which browsers do not load the page again.
+addEventListener("hashchange", () => location.reload());
+
+const { lesson, t: time, check: isCheck, ...script } = Object.fromEntries(new URLSearchParams(location.search));
+find("playground").replaceChildren();
+const linked = await readCode();
+if (!linked) {
+    open();
+}
+// Start Python now, and warm it up, so that the first change need not wait for it.
+call("answer_plays", String(new URLSearchParams(setup.lessons[0].script))).catch(({ message }) => {
+    find("status").textContent = `Only the lessons can be played. Python does not start: ${message}`;
+});
+if (linked) {
+    edit(...linked);
+    if (isCheck) {
+        editor.check();
+    } else {
+        editor.play(...(lesson === editor.file.name ? [script, time] : []));
+    }
+}

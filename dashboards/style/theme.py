@@ -1,0 +1,427 @@
+"""Defines what all figures share: colours, fonts, axes, number formats and templates.
+
+There is a light and a dark template. Colours that a figure sets itself are visible on both:
+see `colour`, `with_opacity`, `MUTED` and `NEUTRAL_BACKGROUND`.
+"""
+
+import math
+import re
+import zlib
+from collections.abc import Callable, Iterable, Mapping
+from functools import update_wrapper
+from types import MappingProxyType
+from typing import Any, Generic, NamedTuple, ParamSpec
+
+import numpy as np
+import pandas as pd
+import plotly.graph_objects as go
+import plotly.io
+from numpy.typing import ArrayLike
+from plotly.subplots import make_subplots
+
+from dashboards.style.markup import figure_text, shorten
+from experiments.results.offered_load import has_no_steady_value
+from experiments.results.statistics import ENDS, Interval
+from experiments.results.statistics import interval as interval_of
+from experiments.results.window_latency import is_lower_bound
+
+Number = float | int
+P = ParamSpec("P")
+
+FONT = "system-ui, -apple-system, 'Segoe UI', Roboto, 'Helvetica Neue', Arial, sans-serif"
+
+
+class Scheme(NamedTuple):
+    """Colours of paper, text, axes and grids."""
+
+    paper: str
+    ink: str
+    muted: str
+    """Colour of axes and of secondary text."""
+    grid: str
+    hatching: str
+    """Contrasts with the colour of every protocol, and with its tints on this paper."""
+
+
+SCHEMES = {
+    "light": Scheme(
+        paper="#ffffff", ink="#1f2933", muted="#52606d", grid="#e4e7eb", hatching="#101418"
+    ),
+    "dark": Scheme(
+        paper="#1a1b1e", ink="#dee2e6", muted="#a6adb5", grid="#343a42", hatching="#fefeff"
+    ),
+}
+
+MUTED = "#74808d"
+"""Colour of lines and marks that belong to no protocol, for both schemes."""
+
+NEUTRAL_BACKGROUND = "rgba(116, 128, 141, 0.16)"
+"""Colour of highlighted areas, slightly different from the paper of both schemes."""
+
+FAULT_BACKGROUND = "rgba(204, 121, 167, 0.2)"
+"""Background of the time during which a fault lasts."""
+
+CLEAR = "rgba(0, 0, 0, 0)"
+
+HEIGHT_PIXELS = 460
+"""Default height of a figure."""
+
+TITLE_PIXELS = 24
+"""Height that a figure reserves for its title."""
+
+_TOP_LEFT = {
+    "x": 0,
+    "xref": "container",
+    "xanchor": "left",
+    "y": 1,
+    "yref": "container",
+    "yanchor": "top",
+    "pad": {"t": 8, "l": 12},
+}
+"""Position of the title: in the corner, where it does not cover the labels above a panel."""
+
+MISSING_VALUE = "\N{EN DASH}"
+"""Shown instead of a missing number."""
+
+NOT_MODELLED = "not modelled"
+"""Shown instead of the CPU usage if it is unknown: in virtual time without modelled CPU."""
+
+SI_TICKS = "~s"
+PLAIN_TICKS = ",~g"
+"""For values that may be below 1, or whose unit has a prefix: avoids 500m cores and 5k ms."""
+
+# Okabe and Ito's palette, which readers with colour vision deficiencies can distinguish. Other
+# colours replace its yellow and its light blue, which are too faint on white paper.
+PROTOCOLS = {
+    "jpaxos": ("JPaxos", "#0072B2"),
+    "spaxos": ("S-Paxos", "#D55E00"),
+    "multipaxos": ("MultiPaxos", "#009E73"),
+    "pigpaxos": ("PigPaxos", "#CC79A7"),
+    "compartmentalized": ("Compartmentalized", "#A6761D"),
+    "mandator": ("Mandator", "#8458BD"),
+    "raft": ("Raft", "#1E8A99"),
+    "pigraft": ("PigRaft", "#B8509E"),
+    "sraft": ("S-Raft", "#5E8C31"),
+    "unreplicated": ("Unreplicated", "#7B8794"),
+}
+_SPARE_COLOURS = ("#C0392B", "#8D6E63", "#D6336C", "#3A7BD5", "#827717")
+"""Enough that the protocols of the tutorials, and most others, differ."""
+HOST_COLOURS = ("#8A6FC9", "#A6761D", "#1E8A99", "#B8509E", "#5E8C31", "#C0392B", "#3A7BD5")
+"""Colours of hosts in a figure of one protocol. Each host also has its own dash style."""
+
+COLOURS = (*(shade for _, shade in PROTOCOLS.values()), *_SPARE_COLOURS)
+"""All colours that a protocol can have."""
+
+_SYMBOLS = ("circle", "square", "diamond", "triangle-up", "cross", "x", "star", "pentagon")
+_DASHES = ("solid", "dash", "dot", "dashdot", "longdash", "longdashdot")
+_SPAN_OF_CLOSE_TICKS = 2000
+_LABELLED_VALUES = np.outer(10.0 ** np.arange(-6, 12), [1, 2, 5]).ravel()
+_PLAIN_MIN, _PLAIN_END = 1e-9, 1e15
+_NOTHING: Mapping[str, str] = MappingProxyType({})
+_PREFIXES = ((1e9, "G"), (1e6, "M"), (1e3, "k"))
+
+
+def label(protocol: str) -> str:
+    """Return the display name of a protocol for figures, as `figure_text`."""
+    return figure_text(shorten(protocol_name(protocol)))
+
+
+def protocol_name(protocol: str) -> str:
+    """Return the display name of a protocol, as plain text."""
+    return PROTOCOLS[protocol][0] if protocol in PROTOCOLS else protocol
+
+
+def text_colour(colour: str) -> str:
+    """Return a colour for texts in CSS. It has enough contrast on the paper of both schemes."""
+    return f"color-mix(in srgb, {colour} 70%, currentcolor)"  # The colour of the text around it.
+
+
+def split_by_protocol(text: str) -> list[tuple[str, str]]:
+    """Split a headline at the names of protocols. Return each part with its colour, or "" if none.
+
+    Intervals, such as 11.9\u201312.8, stay on one line.
+    """
+    text = text.replace("\N{EN DASH}", "\N{EN DASH}\N{WORD JOINER}")
+    colours = {name: text_colour(colour) for name, colour in PROTOCOLS.values()}
+    longest_first = sorted(colours, key=len, reverse=True)
+    parts = re.split(f"({'|'.join(map(re.escape, longest_first))})", text)
+    return [(part, colours.get(part, "")) for part in parts if part]
+
+
+def colour(protocol: str) -> str:
+    """Return the colour of a protocol. It is the same in every figure and every process."""
+    if protocol in PROTOCOLS:
+        return PROTOCOLS[protocol][1]
+    return _SPARE_COLOURS[zlib.crc32(protocol.encode()) % len(_SPARE_COLOURS)]
+
+
+def with_opacity(protocol: str, strength: float) -> str:
+    """Return the colour of a protocol with the opacity `strength`, from 0 to 1."""
+    if strength == 1:
+        return colour(protocol)
+    red, green, blue = (int(colour(protocol)[start : start + 2], 16) for start in (1, 3, 5))
+    return f"rgba({red}, {green}, {blue}, {strength:g})"
+
+
+def dash(rank: int) -> str:
+    """Return the line style of the `rank`-th combination of settings."""
+    return _DASHES[rank % len(_DASHES)]
+
+
+def format_significant(value: Number) -> str:
+    """Return a number with three significant digits, or `MISSING_VALUE` if it is not finite.
+
+    Only very large and very small numbers have an exponent.
+    """
+    if not math.isfinite(value):
+        return MISSING_VALUE
+    if value == 0:
+        return "0"
+    if not _PLAIN_MIN <= abs(value) < _PLAIN_END:
+        return f"{value:.2e}"
+    decimals = max(0, 2 - math.floor(math.log10(abs(value))))
+    return f"{value:,.{decimals}f}"
+
+
+def format_interval(found: Interval, unit: str = "") -> str:
+    """Return a median with its unit and, if it is visible, its interval, as 12.3 ms (11.9 to 12.8).
+
+    A dash replaces the word.
+    """
+    value, low, high = map(format_significant, found)
+    ends = f" ({low}\N{EN DASH}{high})" if {low, high} != {value} else ""
+    return f"{value} {unit}".strip() + ends.replace(f"{MISSING_VALUE})", "\N{INFINITY})")
+
+
+def format_si(value: Number, unit: str = "") -> str:
+    """Return a number with SI prefix and unit, such as 1.23 M req/s."""
+    return _format_scaled(Interval(value, value, value), unit)
+
+
+def _format_scaled(found: Interval, unit: str) -> str:
+    scale, prefix = next((pair for pair in _PREFIXES if abs(found.value) >= pair[0]), (1.0, ""))
+    return format_interval(Interval(*(each / scale for each in found)), f"{prefix} {unit}".strip())
+
+
+def measured(point: Mapping[Any, Any], measure: str, unit: str = "") -> str:
+    """Return a measure of a point with its unit and interval, as `format_interval`.
+
+    A lower bound is marked as such, and has no interval.
+    """
+    if has_no_steady_value(point, measure):
+        return MISSING_VALUE
+    if is_lower_bound(point, measure):
+        return f"\N{GREATER-THAN OR EQUAL TO} {format_significant(point[measure])} {unit}".strip()
+    form = _format_scaled if measure == "throughput_rps" else format_interval
+    return form(interval_of(point, measure), unit)
+
+
+def measured_in_lines(point: Mapping[Any, Any], measure: str, unit: str = "") -> str:
+    """Return `measured` for a narrow place in a figure, with the interval in a line of its own."""
+    return measured(point, measure, unit).replace(" (", "<br>(")
+
+
+ERROR_BARS = (
+    "Error bars span the 95% confidence interval of the median, or all repeats if these are too "
+    "few for one."
+)
+"""Ends the description of a figure with `interval`s."""
+
+
+class Plot(Generic[P]):
+    """A function that draws a figure from tables, with a title and a description for readers."""
+
+    __name__: str
+
+    def __init__(self, draw: Callable[P, go.Figure], title: str, description: str) -> None:
+        update_wrapper(self, draw)
+        self._draw = draw
+        self.title = title
+        self.description = description
+        """How to read the figure."""
+
+    def describe(self, *, has_intervals: bool) -> str:
+        """Return the description, without `ERROR_BARS` if the figure has none."""
+        without = self.description.replace(ERROR_BARS, "").strip()
+        return self.description if has_intervals else without
+
+    def __call__(self, *args: P.args, **kwargs: P.kwargs) -> go.Figure:
+        """Draw the figure."""
+        return self._draw(*args, **kwargs)
+
+
+def plot(title: str, description: str) -> Callable[[Callable[P, go.Figure]], Plot[P]]:
+    """Return a decorator that makes a function a `Plot`."""
+    return lambda draw: Plot(draw, title, description)
+
+
+def figure(title: str, **layout: Any) -> go.Figure:
+    """Return an empty figure in this theme."""
+    return go.Figure(layout={**_layout(title), **layout})
+
+
+def panels(title: str, **grid: Any) -> go.Figure:
+    """Return an empty figure with panels. `grid` is passed to `plotly.subplots.make_subplots`."""
+    return make_subplots(**grid).update_layout(_layout(title))
+
+
+def _layout(title: str) -> dict[str, Any]:
+    # With a height from the template, a figure would keep the height of the one that it replaces.
+    return {"height": HEIGHT_PIXELS, "template": TEMPLATES["light"], "title": {"text": title}}
+
+
+def add_placeholder_text(drawing: go.Figure, text: str, row: int, column: int) -> None:
+    """Add a text in the middle of an empty panel."""
+    middle = {"x": 0.5, "y": 0.5, "xref": "x domain", "yref": "y domain", "showarrow": False}
+    drawing.add_annotation(text=text, font={"color": MUTED}, **middle, row=row, col=column)
+
+
+def categories(names: "pd.Series[str]") -> dict[str, Any]:
+    """Return an axis with names in this order, even if they look like numbers or dates."""
+    array = names.unique().tolist()
+    return {"type": "category", "categoryorder": "array", "categoryarray": array}
+
+
+def linear_axis(title: str, ticks: str = SI_TICKS) -> dict[str, Any]:
+    """Return an axis from zero; `title` ends with the unit in parentheses."""
+    return {"title": {"text": title}, "rangemode": "tozero", "tickformat": ticks}
+
+
+def log_axis(title: str, values: ArrayLike, ticks: str = SI_TICKS) -> dict[str, Any]:
+    """Return a logarithmic axis for `values`; `title` ends with the unit in parentheses.
+
+    It has labels at 1, 2, 5, 10 and so on, or only at powers of ten if its range is wide.
+    """
+    numbers = np.asarray(values, np.float64)
+    numbers = numbers[np.isfinite(numbers)]
+    span = numbers.max() / numbers.min() if numbers.size else 1.0
+    dtick = "D2" if span <= _SPAN_OF_CLOSE_TICKS else 1
+    return {"title": {"text": title}, "type": "log", "dtick": dtick, "tickformat": ticks}
+
+
+def padded_log_axis(title: str, values: ArrayLike, ticks: str = SI_TICKS) -> dict[str, Any]:
+    """Return the axis of `log_axis`, extended at both ends to the next label."""
+    numbers = np.asarray(values, np.float64)
+    numbers = numbers[np.isfinite(numbers) & (numbers > 0)]
+    axis = log_axis(title, numbers, ticks)
+    if not numbers.size:
+        return axis
+    last = len(_LABELLED_VALUES) - 1
+    low = max(0, int(np.searchsorted(_LABELLED_VALUES, numbers.min(), "right")) - 1)
+    high = min(last, max(low + 1, int(np.searchsorted(_LABELLED_VALUES, numbers.max()))))
+    ends = _LABELLED_VALUES[[low, high]]
+    axis["range"] = np.log10(ends).tolist()
+    if high == low + 1:  # There would be only two labels.
+        steps = 3 if ends[1] > 2.1 * ends[0] else 5  # From 2 to 5, or from 1 to 2 and from 5 to 10.
+        axis["tickvals"] = np.linspace(ends[0], ends[1], steps + 1).tolist()
+    return axis
+
+
+def line(protocol: str, dash_style: str = "solid") -> dict[str, Any]:
+    """Return the line of a protocol."""
+    return {"color": colour(protocol), "dash": dash_style, "width": 2}
+
+
+def host_line(host: int) -> dict[str, Any]:
+    """Return the line of a host in a figure of one protocol."""
+    return {"color": HOST_COLOURS[host % len(HOST_COLOURS)], "dash": dash(host), "width": 2}
+
+
+def marker(protocol: str, rank: int) -> dict[str, Any]:
+    """Return the marker of a protocol with the `rank`-th combination of settings."""
+    return {"color": colour(protocol), "symbol": _SYMBOLS[rank % len(_SYMBOLS)], "size": 8}
+
+
+def hatching(are_hatched: Iterable[bool]) -> dict[str, Any]:
+    """Return the pattern of each bar: hatched or plain. The template defines the hatch colour."""
+    shapes = ["/" if is_hatched else "" for is_hatched in are_hatched]
+    return {"shape": shapes, "fillmode": "overlay", "fgopacity": 1, "solidity": 0.2}
+
+
+def deduplicate_legend(figure: go.Figure) -> None:
+    """Show each name in the legend once, even if several traces have it."""
+    shown: set[str] = set()
+    for trace in figure.data:
+        trace.showlegend = trace.name not in shown
+        shown.add(trace.name)
+
+
+def interval(rows: pd.DataFrame, measure: str) -> dict[str, Any]:
+    """Return the error bars of a measure of `experiments.results.statistics.aggregate_repeats`."""
+    middle, low, high = (rows[f"{measure}{end}"].to_numpy() for end in ENDS)
+    return {
+        # A missing value has no interval. With nan, a figure would not even equal itself.
+        "array": np.nan_to_num(high - middle).tolist(),
+        "arrayminus": np.nan_to_num(middle - low).tolist(),
+        # A single repeat has no interval. Its error bars would look like a very small one.
+        "visible": bool((high > low).any()),
+        "symmetric": False,
+        "thickness": 1.2,
+        "width": 4,
+    }
+
+
+def hover(title: str, facts: Mapping[str, str], values: Mapping[str, str] = _NOTHING) -> str:
+    """Return a hover label: a title (HTML), then one line for each fact (plain text).
+
+    `values` come first. They contain placeholders of Plotly, such as %{y}.
+    """
+    lines = {**values, **{name: figure_text(fact) for name, fact in facts.items()}}
+    return "<br>".join([f"<b>{title}</b>", *(f"{name}: {line}" for name, line in lines.items())])
+
+
+def _axis(scheme: Scheme) -> dict[str, Any]:
+    return {
+        "automargin": True,
+        "gridcolor": scheme.grid,
+        "linecolor": scheme.muted,
+        "showline": True,
+        "tickcolor": scheme.muted,
+        "ticklabeloverflow": "allow",  # To find out which labels overflow is slow.
+        "ticks": "outside",
+        "title": {"standoff": 12},
+        "zeroline": False,
+    }
+
+
+def _template(scheme: Scheme) -> go.layout.Template:
+    layout = {
+        "colorway": COLOURS,
+        "font": {"family": FONT, "size": 13, "color": scheme.ink},
+        "hoverlabel": {
+            "align": "left",
+            "bgcolor": scheme.paper,
+            "bordercolor": scheme.muted,
+            "font": {"family": FONT, "color": scheme.ink},
+        },
+        "hovermode": "closest",
+        # On the right, because Plotly reserves enough space there for a legend of any length.
+        "legend": {"x": 1.02, "xanchor": "left", "y": 1, "yanchor": "top", "tracegroupgap": 4},
+        "margin": {"l": 72, "r": 24, "t": 32 + TITLE_PIXELS, "b": 64},
+        "paper_bgcolor": scheme.paper,
+        "plot_bgcolor": CLEAR,
+        "showlegend": True,
+        "sliderdefaults": {"tickcolor": scheme.muted},
+        "title": {**_TOP_LEFT, "font": {"size": 17}},
+        "xaxis": _axis(scheme),
+        "yaxis": _axis(scheme),
+    }
+    # Plotly's defaults for these are made for white paper.
+    data = {
+        "bar": [
+            {
+                "error_x": {"color": scheme.ink},
+                "error_y": {"color": scheme.ink},
+                "marker": {"pattern": {"fgcolor": scheme.hatching}},
+            }
+        ],
+        "heatmap": [{"textfont": {"color": scheme.ink}}],
+        "scatter": [{"marker": {"line": {"color": scheme.paper}}}],
+    }
+    return go.layout.Template(layout=layout, data=data)
+
+
+TEMPLATES = {name: _template(scheme) for name, scheme in SCHEMES.items()}
+"""Templates by scheme. Plotly knows them as `paxoscope-light` and `paxoscope-dark`."""
+
+plotly.io.templates.update({f"paxoscope-{name}": each for name, each in TEMPLATES.items()})

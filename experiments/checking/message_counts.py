@@ -1,0 +1,295 @@
+"""Count the messages of a request in virtual time, and compare them with the textbook formulas.
+
+The formulas count deliveries in a system where a broadcast includes its sender, and where a
+coordinator and the replica of its host are one process. Here no message goes to its own sender, and
+the leader's vote is part of its proposal. So the two are compared by this rule:
+
+    messages = messages over the network, between hosts or between hosts and clients,
+             + 1 for each broadcast, for the delivery to its sender,
+             + n for each proposal with `accept_to = "all"`, 1 with "leader": the vote it carries
+
+Messages between a coordinator and the replica of its host are not counted.
+"""
+
+import json
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+from typing import NamedTuple, get_args
+
+import msgspec
+import pandas as pd
+from rich import box
+from rich.table import Column, Table
+from rich.text import Text
+
+from actors.host_limits.profiles import PROFILES
+from actors.protocols.config import AcceptTo, WorkloadConfig
+from actors.protocols.registry import PROTOCOLS, replicated_protocols
+from actors.protocols.types import NodeId, ReplicaId, is_host_local
+from actors.simulation.network import Network
+from actors.simulation.run import describe_failure
+from actors.simulation.system import System
+from actors.simulation.trace import Event
+from experiments.checking.case_options import check_protocols
+from experiments.errors import EXIT_FAILED, InputError, RunFailed
+from experiments.results.atomic_files import replace_file
+from experiments.results.statistics import in_window
+from experiments.results.store import arrow, encode
+from experiments.results.tables import RunResult
+from experiments.runner.simulated_backend import run_parallel
+from experiments.suite.run_config import RunConfig
+from experiments.terminal import Terminal
+
+REPLICAS = (3, 5, 7, 9)
+REPLICAS_MAX = 201
+
+DELAY_S = 0.001
+"""Delay of every message between hosts; messages within a host take no time."""
+
+ROUND_S = 1.0
+"""Length of a round, which is one request and all that it causes."""
+
+ROUNDS = 3
+"""Rounds before the counted one, so that the system is ready."""
+
+_NO_HEARTBEATS = {"heartbeat_interval_ms": 60_000.0, "suspect_timeout_ms": 600_000.0}
+"""Longer than any run here."""
+
+
+PROFILE = "ethernet-100mbit"
+CLIENTS = (1, 10, 100, 1000, 8000)
+
+
+class MessageCount(NamedTuple):
+    """The messages of one request: a row of the table."""
+
+    protocol: str
+    replicas: int
+    accept_to: AcceptTo
+    messages: int
+    """Counted by the rule at the head of this module."""
+    formula: int | None
+    """The result of the formula, if the protocol has one."""
+    network_messages: int
+    """The messages that crossed the network."""
+
+
+def run(protocols: Sequence[str], replicas: Sequence[int], json_file: Path | None) -> int:
+    """Print the messages of a request, alone and under load, and return the exit code."""
+    check_protocols(protocols)
+    for number in replicas:
+        if not 3 <= number <= REPLICAS_MAX or number % 2 == 0:
+            raise InputError(f"--replicas {number}: must be odd, from 3 to {REPLICAS_MAX}")
+    console = Terminal()
+    try:
+        counts = count_all(protocols, replicas)
+    except Exception as error:  # A protocol of the user's may raise anything.
+        raise RunFailed(describe_failure(error)) from error
+    if json_file is not None:
+        json_file.write_text(f"{json.dumps([row._asdict() for row in counts], indent=1)}\n")
+    console.print(_counts_table(counts))
+    with console.status("under load, in virtual time"):
+        loaded = under_load(protocols)
+    console.print(_load_table(loaded))
+    return 0 if all(row.formula in (None, row.messages) for row in counts) else EXIT_FAILED
+
+
+# --- One request at a time ----------------------------------------------------------------------
+
+
+def count_all(protocols: Iterable[str], replicas: Iterable[int]) -> list[MessageCount]:
+    """Count the messages of protocols, for each `accept_to` that they have formulas for, or all."""
+    return [
+        count(protocol, accept_to, number)
+        for protocol in protocols
+        for accept_to in PROTOCOLS.find(protocol).formulas or get_args(AcceptTo)
+        for number in dict.fromkeys(replicas)
+    ]
+
+
+def count(protocol: str, accept_to: AcceptTo, replicas: int) -> MessageCount:
+    """Count the messages of a request in a system that is otherwise idle."""
+    table = one_request(protocol, accept_to, replicas=replicas)
+    network = table[table["received_s"] > table["sent_s"]]
+    copies = network.groupby(["sent_s", "sender", "kind"], as_index=False).size()
+    broadcasts = copies.loc[copies["size"] == replicas - 1, "kind"]
+    proposals = int(broadcasts.isin(["Propose", "Append"]).sum())
+    votes = proposals * (replicas if accept_to == "all" else 1)
+    formula = PROTOCOLS.find(protocol).formulas.get(accept_to)
+    return MessageCount(
+        protocol,
+        replicas,
+        accept_to,
+        messages=len(network) + len(broadcasts) + votes,
+        formula=formula.value(replicas) if formula else None,
+        network_messages=len(network),
+    )
+
+
+def one_request(
+    protocol: str, accept_to: AcceptTo = "all", *, replicas: int = 3, leader: ReplicaId = 1
+) -> pd.DataFrame:
+    """Return the messages that one request causes, in the order of sending.
+
+    Columns: sent_s and received_s, in seconds since the client sent its request; sender and
+    receiver, such as "replica-0"; kind, the name of the message. Messages between hosts take
+    `DELAY_S`. The client sends to the leader, or to the coordinator of host 0.
+    """
+    point = {"protocol": protocol, "accept_to": accept_to, "replicas": replicas, "clients": 1}
+    config = msgspec.convert(point | _NO_HEARTBEATS, WorkloadConfig)
+    events: list[Event] = []
+    system = System(config, Network(delay_min_s=DELAY_S, delay_max_s=DELAY_S), events.append)
+    if leader != system.leader:
+        system.suspect(leader)
+    client_actor = NodeId("client_actor", 0)
+    for _ in range(ROUNDS):
+        # The client gets its reply when all other messages have arrived.
+        system.pause(client_actor)
+        system.world.run(ROUND_S)
+        system.resume(client_actor)
+        system.world.run(0)  # The client takes its reply and sends its next request.
+    for clients in system.clients:
+        clients.stop()
+    system.world.run(ROUND_S)
+    assert system.verdict() == "ok", system.verdict()
+    rows = [_delivery(event) for event in events if event.verb == "receive"]
+    table = pd.DataFrame(rows, columns=["sent_s", "received_s", "sender", "receiver", "kind"])
+    return table[table["sent_s"] >= 0].sort_values("sent_s", kind="stable", ignore_index=True)
+
+
+def _delivery(event: Event) -> tuple[float, float, str, str, str]:
+    assert event.sender is not None
+    assert event.address is not None
+    received_s = event.time_s - ROUNDS * ROUND_S
+    delay_s = 0.0 if is_host_local(event.sender, event.address) else DELAY_S
+    # Round to the nanosecond, because sums of delays are not exact.
+    sent_s, received_s = round(received_s - delay_s, 9), round(received_s, 9)
+    return sent_s, received_s, str(event.sender), str(event.address), type(event.subject).__name__
+
+
+def write(folder: Path) -> None:
+    """Write `counts.parquet`: a row for each `MessageCount`, with the formula as `formula_text`."""
+    folder.mkdir(parents=True, exist_ok=True)
+    rows = [row for row in count_all(replicated_protocols(), REPLICAS) if row.formula is not None]
+    counts = pd.DataFrame(rows).assign(formula_text=[_formula_text(row) for row in rows])
+    replace_file(folder / "counts.parquet", encode(arrow(counts)))
+
+
+# --- Under load ---------------------------------------------------------------------------------
+
+_SETTINGS = {
+    **_NO_HEARTBEATS,
+    **PROFILES[PROFILE],
+    "profile": PROFILE,
+    "replicas": 3,
+    "window": 4,
+    "dissemination_window": 4,
+    "requests_per_frame_max": 128,
+    "client_groups": 1,
+    "warmup_s": 0.1,
+    "cooldown_s": 0.1,
+}
+
+
+def under_load(protocols: Sequence[str]) -> pd.DataFrame:
+    """Return the cost of a request for each protocol and number of clients, with 3 replicas.
+
+    Columns: protocol, clients, throughput_rps; then, per answered request, the
+    messages, frames and bytes that hosts and clients send over the network, and the messages and
+    bytes that the busiest host sends and receives. Raises RunFailed.
+    """
+    configs = [
+        msgspec.convert(
+            {
+                **_SETTINGS,
+                "protocol": protocol,
+                "clients": clients,
+                # Long enough that the open requests at its start and end do not matter.
+                "duration_s": max(0.2, clients / 8000),
+            },
+            RunConfig,
+        )
+        for clients in CLIENTS
+        for protocol in protocols
+    ]
+    return pd.DataFrame(map(_cost_per_request, configs, run_parallel(configs)))
+
+
+def _cost_per_request(config: RunConfig, run: RunResult) -> dict[str, str | float]:
+    if run.safety != "ok":
+        raise RunFailed(f"{config.protocol} with {config.clients} clients: {run.safety}")
+    window = config.warmup_s, config.duration_s
+    completed = float(in_window(run.tables["timeline"], *window)["completed"].sum())
+    counters = in_window(run.tables["counters"], *window)
+    by_host = counters.groupby("host").sum(numeric_only=True) / completed
+    sent, received = (
+        by_host.filter(like=f"network_messages_{direction}.").sum(axis="columns")
+        for direction in ("out", "in")
+    )
+    network_bytes = by_host["network_bytes_out"] + by_host["network_bytes_in"]
+    is_host = by_host.index >= 0  # Clients are host -1.
+    return {
+        "protocol": config.protocol,
+        "clients": config.clients,
+        "throughput_rps": completed / config.duration_s,
+        "messages": sent.sum(),
+        "frames": by_host["network_frames_out"].sum(),
+        "bytes": by_host["network_bytes_out"].sum(),
+        "host_messages": (sent + received)[is_host].max(),
+        "host_bytes": network_bytes[is_host].max(),
+    }
+
+
+# --- Tables -------------------------------------------------------------------------------------
+
+
+def _counts_table(counts: Iterable[MessageCount]) -> Table:
+    table = _table(
+        "Messages per request: one at a time, nothing batched",
+        ("protocol", "accept_to"),
+        ("n", "formula", "", "messages", "network", ""),
+    )
+    for row in counts:
+        expected, verdict = "", Text()
+        if row.formula is not None:
+            expected = str(row.formula)
+            is_right = row.messages == row.formula
+            verdict = Text("ok", "green") if is_right else Text("differs", "bold red")
+        counted = str(row.messages), str(row.network_messages)
+        numbers = str(row.replicas), _formula_text(row), expected, *counted
+        table.add_row(row.protocol, row.accept_to, *numbers, verdict)
+    return table
+
+
+def _formula_text(row: MessageCount) -> str:
+    formula = PROTOCOLS.find(row.protocol).formulas.get(row.accept_to)
+    return formula.text if formula else "none"
+
+
+def _load_table(loaded: pd.DataFrame) -> Table:
+    table = _table(
+        f"Per request under load: n = 3, {PROFILE}; all hosts, and the busiest one",
+        ("protocol",),
+        (
+            *("clients", "req/s", "messages", "frames", "bytes"),
+            *("busiest\nhost:\nmessages", "busiest\nhost:\nbytes"),
+        ),
+    )
+    protocols = loaded["protocol"].nunique()
+    for number, row in enumerate(loaded.to_dict("records"), start=1):
+        table.add_row(
+            row["protocol"],
+            f"{row['clients']:,}",
+            f"{row['throughput_rps']:,.0f}",
+            *(f"{row[key]:#.3g}".rstrip(".") for key in loaded.columns[3:]),
+            end_section=protocols > 1 and number % protocols == 0,
+        )
+    return table
+
+
+def _table(title: str, texts: Iterable[str], numbers: Iterable[str]) -> Table:
+    """Return a table with columns for texts, then for numbers, that fits 80 characters."""
+    right = (Column(header, justify="right") for header in numbers)
+    table = Table(*texts, *right, title=title, title_justify="left", box=box.SIMPLE_HEAD)
+    table.padding, table.show_edge, table.pad_edge = (0, 1, 0, 0), False, False
+    return table

@@ -1,0 +1,161 @@
+"""`paxoscope submit`: run a suite as a job on a Ray cluster.
+
+The job runs `python3 -m experiments run` on the head, with a result folder there. It links that
+folder into Ray's log directory, so that `fetch` can read it.
+"""
+
+import json
+import secrets
+import shlex
+import shutil
+from collections.abc import Collection
+from importlib import metadata
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Literal
+
+import pandas as pd
+from packaging.utils import canonicalize_name
+
+from experiments.errors import InputError
+from experiments.jobs.fetch import SUITE_KEY, attach, hints_for
+from experiments.jobs.job_client import RayJobClient
+from experiments.results import environment
+from experiments.results.store import (
+    RUNS_FILE,
+    SUITE_FILE,
+    ResultsWriter,
+    all_runs,
+    arrow,
+    encode,
+)
+from experiments.runner.peak_search import at_peaks
+from experiments.runner.progress_display import warn_of_other_version
+from experiments.runner.signals import with_hint
+from experiments.runner.sweep import pending_runs, rows_of, stored_ids
+from experiments.suite import Suite, expand, load_suite
+from experiments.terminal import Terminal, visible
+
+Dependencies = Literal["auto", "pinned", "cluster"]
+
+METADATA_BYTES_MAX = 100_000
+"""Ray passes the metadata in one environment variable, which Linux limits to 128 KiB."""
+
+_PREVIOUS_RESULTS = "previous_results"
+
+_PRINT_VERSIONS = (
+    "from importlib.metadata import distributions as all; "
+    "print(*(f'{each.name}=={each.version}' for each in all()))"
+)
+
+
+def submit(
+    path_or_name: str,
+    overrides: list[str],
+    *,
+    address: str,
+    out: Path | None,
+    follows: bool,
+    dependencies: Dependencies,
+    remote_dir: str,
+    parallel: int | None = None,
+) -> int:
+    """Submit the missing runs of a suite, follow the job if requested, and return the exit code."""
+    if not remote_dir.startswith(("/", "~/")):  # Ray removes the working directory of a job.
+        raise InputError(f"--remote-dir {remote_dir}: must begin with / or ~/")
+    suite = load_suite(path_or_name, overrides)
+    client = RayJobClient(address)
+    _check_ray_version(client)
+    folder = out or suite.default_folder
+    with ResultsWriter(folder, suite) as results:
+        missing = pending_runs(suite, results)
+        replaced = {*stored_ids(missing, results).values()}
+        rows = rows_of(expand(at_peaks(suite, results)), results).values()
+    if not missing:
+        print(visible(f"{suite.name}: all runs are finished"))
+        warn_of_other_version(Terminal(), pd.DataFrame(rows))
+        return 0
+    requirements = _pip_requirements(client, dependencies)
+    job_id = f"paxoscope-{secrets.token_hex(6)}"
+    count = f"{len(missing)} {'run' if len(missing) == 1 else 'runs'}"
+    print(visible(f"{suite.name}: {count}, submitted as {job_id}"), flush=True)
+    hints = hints_for(job_id, address, folder)
+    with with_hint(lambda: f"this does not stop the job\n{hints}"), TemporaryDirectory() as package:
+        _build_job_package(Path(package), suite, folder, replaced)
+        runtime_env = {"working_dir": package, **({"pip": requirements} if requirements else {})}
+        entrypoint = _entrypoint(job_id, remote_dir, parallel)
+        client.submit(job_id, entrypoint, runtime_env, _metadata(suite))
+    print(hints)
+    return attach(job_id, address, folder) if follows else 0
+
+
+def _check_ray_version(client: RayJobClient) -> None:
+    version = client.ray_version()
+    needed = next(each for each in environment.requirements() if each.name == "ray")
+    if not needed.specifier.contains(version):
+        raise InputError(f"{client.address}: runs Ray {version}; this needs {needed}")
+
+
+def _entrypoint(job_id: str, remote_dir: str, parallel: int | None) -> str:
+    """Return the shell command of a job."""
+    folder = f"{remote_dir.rstrip('/')}/{job_id}"
+    # A shell expands ~ only outside of quotes.
+    quoted = f"~/{shlex.quote(folder[2:])}" if folder[0] == "~" else shlex.quote(folder)
+    options = f" --parallel {parallel}" if parallel else ""
+    return (
+        f"folder={quoted}; "
+        f'mkdir -p "$folder" && cp {_PREVIOUS_RESULTS}/* "$folder" && '
+        # Standard output is a file in Ray's log directory.
+        f'ln -s "$folder" "$(dirname "$(readlink /proc/$$/fd/1)")/{job_id}" && '
+        f"COLUMNS={shutil.get_terminal_size().columns} exec python3 -m experiments run "
+        f'"$folder/{SUITE_FILE}" --address auto --out "$folder" --no-report{options}'
+    )
+
+
+def _metadata(suite: Suite) -> dict[str, str]:
+    """Return what `attach` needs before the job has started: the suite, or its name."""
+    text = suite.to_toml()
+    is_short = len(json.dumps(text)) < METADATA_BYTES_MAX
+    return {SUITE_KEY: text if is_short else Suite(name=suite.name).to_toml()}
+
+
+def _build_job_package(
+    package: Path, suite: Suite, results: Path, replaced: Collection[str] = ()
+) -> None:
+    """Copy the code, its commit and the table of runs into a folder, without those `replaced`."""
+    environment.copy_code(package)
+    previous = package / _PREVIOUS_RESULTS
+    previous.mkdir()
+    (previous / SUITE_FILE).write_text(suite.to_toml(), encoding="utf-8")
+    if (results / RUNS_FILE).is_file():
+        table = all_runs(results)
+        finished = table[~table["run_id"].isin(replaced)]
+        if len(finished):
+            (previous / RUNS_FILE).write_bytes(encode(arrow(finished)))
+
+
+def _pip_requirements(client: RayJobClient, dependencies: Dependencies) -> list[str]:
+    """Return the requirements that Ray has to install for a job."""
+    if dependencies == "cluster":
+        return []
+    # The cluster has its own Ray.
+    names = {each.name for each in environment.requirements()} - {"ray"}
+    pinned = sorted(f"{canonicalize_name(name)}=={metadata.version(name)}" for name in names)
+    if dependencies == "pinned":
+        return pinned
+    different = sorted({*pinned} - _versions_on_head(client))
+    if different:
+        print(f"installing for this job, because the head lacks {', '.join(different)}")
+    return pinned if different else []
+
+
+def _versions_on_head(client: RayJobClient) -> set[str]:
+    """Return the packages that are installed on the head, as `name==version`."""
+    job_id = f"paxoscope-versions-{secrets.token_hex(6)}"
+    client.submit(job_id, f"python3 -P -c {shlex.quote(_PRINT_VERSIONS)}")
+    client.wait(job_id)
+    versions: dict[str, str] = {}
+    for each in client.log(job_id).split():
+        name, _, version = each.partition("==")
+        versions.setdefault(canonicalize_name(name), version)  # Python imports the first.
+    return {f"{name}=={version}" for name, version in versions.items()}

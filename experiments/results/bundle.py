@@ -1,0 +1,169 @@
+"""`paxoscope bundle`: pack results into one archive, for artifact evaluation.
+
+The archive is deterministic: the same folder and installed packages give the same bytes.
+"""
+
+import gzip
+import hashlib
+import io
+import json
+import os
+import tarfile
+from collections.abc import Mapping
+from importlib import metadata
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+import pandas as pd
+
+from experiments.errors import InputError
+from experiments.results import environment, store
+from experiments.results.atomic_files import replace_file
+from experiments.results.journal import JOURNAL_FILE
+from experiments.results.reproduction_files import COMMANDS, MESSAGES, OPTIONS_FILE, SCORECARD
+from experiments.results.store import RUNS_FILE, SUITE_FILE
+from experiments.results.table_files import read_file
+
+MANIFEST = "MANIFEST.sha256"
+_TOP_LEVEL_FILES = ("report.html", SCORECARD, COMMANDS, OPTIONS_FILE)
+_RECORDED = ("commit", "os", "cpu_model", "cores", "memory_bytes", "backend", "profile")
+
+_README, _RESULTS_README, _REPEAT = (
+    Path(__file__).with_name(name)
+    for name in ("bundle_readme.txt", "results_readme.txt", "repeat.sh")
+)
+PAPER = "paper"
+"""The folder with the files for a paper, beside the results."""
+_RUNNING = "a sweep is running or was killed; repeat"
+
+
+def write(folder: Path, out: Path | None = None) -> Path:
+    """Pack a result folder or a finished reproduction, and return the path of the archive.
+
+    It is `out`, or by default FOLDER.tar.gz. Raises InputError if a table is damaged, or if a sweep
+    has not ended.
+    """
+    folder = Path(os.path.abspath(folder))  # "." has no name.
+    contents = _results if (folder / RUNS_FILE).is_file() else _reproduction
+    files = contents(folder)
+    path = out or folder.with_name(f"{folder.name}.tar.gz")
+    if not path.name or path.is_dir():
+        raise InputError(f"--out {path}: must name a file, such as {path / folder.name}.tar.gz")
+    replace_file(path, _archive(folder.name, files))
+    return path
+
+
+# --- Contents -----------------------------------------------------------------------------------
+
+Files = dict[str, bytes]
+"""The content of each file of an archive but the manifest, by its path there."""
+
+
+def _results(folder: Path) -> Files:
+    """Return a result folder, with the code that repeats it."""
+    runs = store.runs(folder)
+    backends = " and ".join(sorted(runs["backend"].unique()))
+    readme = _RESULTS_README.read_text("utf-8").format(
+        name=folder.name, suite=runs["suite"].iloc[0], runs=len(runs), backends=backends
+    )
+    documents = [folder / "report.html", *folder.glob(f"{PAPER}/*")]
+    return {
+        **_suite(folder, "run"),
+        **{_name(path, folder): path.read_bytes() for path in documents if path.is_file()},
+        **_source(),
+        **_about(readme, _recorded(runs)),
+        _REPEAT.name: _REPEAT.read_bytes(),
+    }
+
+
+def _reproduction(folder: Path) -> Files:
+    """Return a reproduction: its suites, and what it says about them."""
+    for name in _TOP_LEVEL_FILES:
+        if not (folder / name).is_file():
+            right = "bundle a result folder, or what `paxoscope reproduce` made"
+            raise InputError(f"{folder}: no {name} here; {right}")
+    for path in folder.glob(f"*/{JOURNAL_FILE}"):
+        raise InputError(f"{path.parent}: {_RUNNING} `paxoscope reproduce` first")
+    suites = {path.parent.name: store.runs(path.parent) for path in folder.glob(f"*/{RUNS_FILE}")}
+    files = {name: (folder / name).read_bytes() for name in _TOP_LEVEL_FILES}
+    for path in folder.glob(f"{MESSAGES}/*.parquet"):
+        files[_name(path, folder)] = read_file(path, folder)
+    for suite in suites:
+        in_suite = _suite(folder / suite, "reproduce")
+        files |= {f"{suite}/{name}": content for name, content in in_suite.items()}
+    versions = {name: _recorded(runs) for name, runs in suites.items()}
+    return {**files, **_about(_readme(folder, suites), versions)}
+
+
+def _suite(folder: Path, command: str) -> Files:
+    """Return the suite and the tables of a result folder."""
+    if (folder / JOURNAL_FILE).exists():
+        raise InputError(f"{folder}: {_RUNNING} `paxoscope {command}` first")
+    store.read_suite(folder)  # Raises an error if it is damaged.
+    tables = store.read_measurement_files(folder)
+    return {
+        SUITE_FILE: (folder / SUITE_FILE).read_bytes(),
+        RUNS_FILE: read_file(folder / RUNS_FILE, folder),
+        **{_name(path, folder): content for path, content in tables.items()},
+    }
+
+
+def _source() -> Files:
+    """Return this code, and the names of the packages that it needs."""
+    with TemporaryDirectory() as copy:
+        environment.copy_code(Path(copy))
+        files = {_name(path, Path(copy)): path for path in Path(copy).rglob("*") if path.is_file()}
+        code = {f"source/{name}": path.read_bytes() for name, path in files.items()}
+    needed = "".join(f"{each}\n" for each in environment.requirements())
+    return {**code, "source/requirements.txt": needed.encode()}
+
+
+def _about(readme: str, versions: Mapping[str, object]) -> Files:
+    packages = {f"{each.name.lower()}=={each.version}\n" for each in metadata.distributions()}
+    return {
+        "README.txt": readme.encode(),
+        "requirements.txt": "".join(sorted(packages)).encode(),
+        "versions.json": f"{json.dumps(versions, indent=1, sort_keys=True)}\n".encode(),
+    }
+
+
+def _name(path: Path, folder: Path) -> str:
+    return path.relative_to(folder).as_posix()
+
+
+def _recorded(runs: pd.DataFrame) -> dict[str, list[str | float]]:
+    """Return the values that the runs of a suite recorded of their environment."""
+    known = [key for key in map(str, runs) if key in _RECORDED or key.endswith("_version")]
+    return {key: sorted(runs[key].dropna().unique().tolist()) for key in known}
+
+
+def _readme(folder: Path, suites: dict[str, pd.DataFrame]) -> str:
+    described = (
+        f"  {name}: {len(runs)} runs, {' and '.join(sorted(runs['backend'].unique()))}"
+        for name, runs in sorted(suites.items())
+    )
+    commands = (folder / COMMANDS).read_text(encoding="utf-8").splitlines()
+    return _README.read_text("utf-8").format(
+        name=folder.name,
+        suites="\n".join(described),
+        commands="\n".join(f"  .venv/bin/{command}" for command in commands),
+    )
+
+
+def _archive(name: str, files: Files) -> bytes:
+    """Return a tar.gz with the files, and their manifest, in a folder of that name."""
+    manifest = "".join(
+        f"{hashlib.sha256(content).hexdigest()}  {path}\n"
+        for path, content in sorted(files.items())
+    )
+    raw = io.BytesIO()
+    # The header of the archive has no name and no time, or the bytes would differ.
+    with (
+        gzip.GzipFile(filename="", fileobj=raw, mode="wb", mtime=0) as packed,
+        tarfile.open(fileobj=packed, mode="w", format=tarfile.PAX_FORMAT) as archive,
+    ):
+        for path, content in sorted({**files, MANIFEST: manifest.encode()}.items()):
+            entry = tarfile.TarInfo(f"{name}/{path}")
+            entry.size, entry.mode = len(content), 0o644
+            archive.addfile(entry, io.BytesIO(content))
+    return raw.getvalue()

@@ -1,0 +1,98 @@
+"""The definition of a suite, and the points that it sweeps."""
+
+import itertools
+import math
+import tomllib
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Self
+
+import msgspec
+import tomli_w
+from msgspec.structs import replace
+
+from experiments.suite.run_config import (
+    WINDOW_ERROR_MAX,
+    RunConfig,
+    Value,
+    can_end_early,
+    digest_own_files,
+    implied,
+)
+
+AUTO = "auto"
+"""In place of a value: the default, or what the search for the peak chooses."""
+
+
+class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """A sweep: each combination of the values of `axes`, over `base`, for each of the `cases`."""
+
+    name: str
+    description: str = ""
+    repeats: int = 1
+    precision: float = 0.0
+    """How far the 95% intervals of a point may reach from its medians, in percent; 0 = any width.
+
+    Then `repeats` is the least number of runs of a point, and `repeats_max` the most.
+    """
+    repeats_max: int = 30
+    peak: bool = False
+    """Whether each point runs at its peak, for which all settings but those given are chosen."""
+    loads_below_peak: int = 4
+    """How many smaller numbers of clients are measured with the settings of each peak."""
+    p99_ms_max: float = math.inf
+    """The highest 99th percentile of the latency that `paxoscope tune` accepts."""
+    base: dict[str, Value] = {}
+    axes: dict[str, list[Value]] = {}
+    cases: dict[str, dict[str, Value]] = {}
+
+    def __post_init__(self) -> None:
+        is_line = len(self.name.splitlines()) == 1 and "\0" not in self.name
+        if self.name in (".", "..") or "/" in self.name or not is_line:
+            raise ValueError("`name` must be one line of text without a slash")
+        if 0 < self.precision < 1:
+            raise ValueError("`precision` must be at least 1%: latencies have an error of 0.9%")
+
+    @property
+    def default_folder(self) -> Path:
+        """The folder of its results, unless another is chosen."""
+        return Path("results") / self.name
+
+    @property
+    def runs_per_point(self) -> int:
+        """The number of runs that a point has at most."""
+        return max(self.repeats, self.repeats_max) if self.precision else self.repeats
+
+    @property
+    def varying_settings(self) -> list[str]:
+        """The names of the settings that distinguish its points."""
+        return [*(["case"] if self.cases else []), *self.axes]
+
+    def points(self) -> Iterator[RunConfig]:
+        """Yield the configuration of each point; cases vary slowest, then the first axis."""
+        return (point for point, _ in self.asked())
+
+    def asked(self) -> Iterator[tuple[RunConfig, frozenset[str]]]:
+        """Yield each point as the suite describes it, and the names of the settings given."""
+        for case, settings_of_case in (self.cases or {"": {}}).items():
+            axes = {key: self.axes[key] for key in self.axes if key not in settings_of_case}
+            for values in itertools.product(*axes.values()):
+                settings = self.base | dict(zip(axes, values, strict=True)) | settings_of_case
+                config = msgspec.convert(implied(settings) | settings | {"case": case}, RunConfig)
+                may_end_early = self.precision >= 100 * WINDOW_ERROR_MAX and can_end_early(config)
+                if may_end_early and "run_length" not in settings:
+                    config = replace(config, run_length="as_needed")
+                own_files = digest_own_files(config)
+                yield replace(config, own_files=own_files), frozenset(settings)
+
+    def to_toml(self) -> str:
+        """Return the suite as `load_suite` reads it."""
+        return tomli_w.dumps(msgspec.to_builtins(self))
+
+    @classmethod
+    def from_toml(cls, text: str) -> Self:
+        """Return the suite that `to_toml` wrote, maybe on another machine; raises ValueError.
+
+        Its settings are not checked, since they may need files that are missing here.
+        """
+        return msgspec.convert(tomllib.loads(text), cls)

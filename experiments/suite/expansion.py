@@ -1,0 +1,101 @@
+"""Expands a suite into runs, and gives each its id and its description."""
+
+import hashlib
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+import msgspec
+from msgspec.structs import replace
+
+from actors.protocols.clients.regions import normal_form
+from experiments.suite.definition import Suite
+from experiments.suite.run_config import (
+    SEEDS,
+    RunConfig,
+    config_of,
+    format_value,
+    identity,
+)
+
+DEFAULT_POINT_KEYS = ("protocol", "replicas", "clients")
+"""The settings that describe a run if its suite sweeps none."""
+
+SHOWN_CHOICES = (
+    "client_actors", "window", "dissemination_window", "batch_bytes_max",
+    "dissemination_batch_bytes_max", "protocol_options", "accept_to",
+)  # fmt: skip
+"""Of the settings that a search for the peak chooses beside the clients, those that shape it."""
+
+
+class RunSpec(NamedTuple):
+    """One run of a suite: a point of the sweep, and the number of its repeat, from 0."""
+
+    run_id: str
+    """Depends on the suite's name, the configuration, the user's files and the repeat."""
+    config: RunConfig
+    """The settings, with the seed of this run."""
+    repeat: int
+    earlier_ids: tuple[str, ...] = ()
+    """The same with a fixed length, and also without the user's files, as in older results."""
+
+
+def expand(suite: Suite) -> list[RunSpec]:
+    """Return every run of `suite`, shuffled by its seed: a drifting machine favours no point."""
+    runs = {run.run_id: run for point in suite.points() for run in repeats(suite, point)}
+    seed = suite.base.get("seed", RunConfig().seed)
+    return sorted(runs.values(), key=lambda run: _digest([seed, run.run_id]))
+
+
+def repeats(suite: Suite, point: RunConfig) -> list[RunSpec]:
+    """Return the runs of one point of `suite`.
+
+    Repeat i of every point has the point's seed + i, so all protocols get the same randomness.
+    """
+    return [run_of(suite, point, repeat) for repeat in range(suite.runs_per_point)]
+
+
+def run_of(suite: Suite, point: RunConfig, repeat: int = 0) -> RunSpec:
+    """Return one repeat of a point of `suite`."""
+    config = replace(point, seed=(point.seed + repeat) % SEEDS)
+    # Longer runs, and those of unknown files, answer the same question.
+    fixed = replace(config, run_length="fixed")
+    alike = dict.fromkeys((config, fixed, replace(fixed, own_files="")))
+    run_id, *earlier = (_digest([suite.name, identity(each), repeat]) for each in alike)
+    return RunSpec(run_id, config, repeat, tuple(earlier))
+
+
+def run_id_of(row: Mapping[str, Any]) -> str:
+    """Return the id that the run of a row has today."""
+    config = replace(config_of(row), regions=normal_form(row["regions"]))
+    config = replace(config, own_files=row["own_digests"])
+    return _digest([row["suite"], identity(config), row["repeat"]])
+
+
+def _digest(identity: list[object]) -> str:
+    """Return 12 hexadecimal digits that stay the same between processes and versions."""
+    text = msgspec.json.encode(identity, order="sorted")
+    return hashlib.blake2b(text, digest_size=6).hexdigest()
+
+
+def describe_run(suite: Suite, run: RunSpec) -> str:
+    """Return the settings that distinguish a run from the others of its suite."""
+    of_all = "" if suite.precision else f" of {suite.repeats}"
+    repeat = [f"repeat {run.repeat + 1}{of_all}"] if suite.runs_per_point > 1 else []
+    is_trial = run.config.peak_role == "trial"
+    point = describe_point(suite, run.config, with_choices=is_trial)
+    return " ".join([point, *([] if is_trial else repeat)])
+
+
+def describe_point(suite: Suite, point: RunConfig, *, with_choices: bool = False) -> str:
+    """Return the settings that distinguish a point from the others of its suite.
+
+    `with_choices` adds those of `SHOWN_CHOICES` that a search for the peak has changed.
+    """
+    keys = [*(suite.varying_settings or DEFAULT_POINT_KEYS), *(["clients"] if point.tuned else [])]
+    if with_choices:
+        keys += [key for key in point.tuned.split() if key in SHOWN_CHOICES and _is_set(point, key)]
+    return " ".join(f"{key}={format_value(getattr(point, key))}" for key in dict.fromkeys(keys))
+
+
+def _is_set(point: RunConfig, key: str) -> bool:
+    return bool(getattr(point, key) != getattr(RunConfig(), key))

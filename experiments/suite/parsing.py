@@ -1,0 +1,239 @@
+"""Reads and checks suites.
+
+A suite is a TOML file with `description`, `repeats`, `precision`, `repeats_max`, `peak`,
+`loads_below_peak`, `p99_ms_max`, a table `base` of settings, a table `axes` with a list of values
+for each swept setting, and `cases`: settings that belong together, by name.
+Settings are the fields of `RunConfig`. All runs are checked before the first one starts.
+"""
+
+import codecs
+import math
+import re
+import shlex
+import tomllib
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+from types import MappingProxyType
+from typing import Annotated, Any
+
+import msgspec
+from msgspec import Meta
+from msgspec.inspect import StrType
+
+from actors.plugins.spelling import did_you_mean, find_name, parse_number, plain
+from experiments.errors import InputError
+from experiments.suite.cases import Cases, override
+from experiments.suite.definition import AUTO, Suite
+from experiments.suite.run_config import (
+    KINDS,
+    check_setting,
+    conflicts,
+    one_of,
+    setting_unit,
+)
+
+RUNS_MAX = 100_000
+
+
+def shipped_suites() -> dict[str, Path]:
+    """Return the path of each suite of this package, by name."""
+    paths = Path(__file__).parent.with_name("suites").rglob("*.toml")
+    return {path.stem: path for path in sorted(paths, key=lambda path: path.stem)}
+
+
+def load_suite(path_or_name: str, overrides: Sequence[str] = ()) -> Suite:
+    """Read a shipped suite by its name, or any suite by its path, and apply the overrides.
+
+    An override is `key=value` with a TOML value or plain text; a list is swept. Raises InputError.
+    """
+    shipped = shipped_suites()
+    path = shipped.get(path_or_name, Path(path_or_name))
+    try:
+        document = _read_toml(_decode(path.read_bytes()))
+        suite = parse({"name": path.stem, **document}, overrides)
+        _check_conflicts(suite)
+    except FileNotFoundError as error:
+        hint = f"{did_you_mean(path_or_name, shipped)}; `paxoscope list` shows the shipped suites"
+        raise InputError(f"{path_or_name}: no such suite or file{hint}") from error
+    except InputError as error:
+        raise InputError(f"{path_or_name}: {error}") from error
+    except (ValueError, RecursionError) as error:
+        hint = "; text needs quotes" if str(error).startswith("Invalid value") else ""
+        raise InputError(f"{path_or_name}: not valid TOML: {error}{hint}") from error
+    return suite
+
+
+def _decode(content: bytes) -> str:
+    """Return the text of a file in UTF-8, or in the encoding that its byte-order mark names."""
+    is_utf_16 = content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    try:
+        return content.decode("utf-16" if is_utf_16 else "utf-8-sig")
+    except UnicodeDecodeError as error:
+        line = content.count(b"\n", 0, error.start) + 1
+        raise InputError(f"line {line} is not in UTF-8; save the file as UTF-8") from error
+
+
+def _read_toml(text: str) -> dict[str, Any]:
+    """Parse TOML, also with the quotes, spaces and line ends of other programs."""
+    try:
+        return tomllib.loads(text)
+    except tomllib.TOMLDecodeError as error:
+        typed = plain(_MARKDOWN_FENCE.sub("", text.replace("\r", "\n")))
+        with suppress(tomllib.TOMLDecodeError):
+            return tomllib.loads(typed)
+        raise error from None
+
+
+_MARKDOWN_FENCE = re.compile(r"^\s*```.*$", re.MULTILINE)
+
+
+def parse(document: dict[str, Any], overrides: Sequence[str] = ()) -> Suite:
+    """Return the suite with settings that are valid one by one; raises InputError."""
+    parts = _read_parts(document)
+    settings, cases = parts.pop("base") | parts.pop("axes"), parts.pop("cases")
+    overridden, choices = set(), []
+    for key, value in map(_parse_override, overrides):
+        if key in parts:
+            parts[key] = _part({key: value}, key)
+        elif key == "case":
+            choices.append(_as_list(value))
+        else:
+            settings[key] = value
+            overridden.add(key)
+    # A setting that is `AUTO` is not set, wherever the suite has it.
+    unset = {key for key, value in settings.items() if value == AUTO and key in KINDS}
+    settings, overridden = _without(unset, settings), overridden - unset
+    cases = {name: _without(unset, case) for name, case in cases.items()}
+    axes = {
+        key: [check_setting(key, value) for value in values]
+        for key, values in settings.items()
+        if isinstance(values, list)
+    }
+    for key, values in axes.items():
+        if len(set(values)) < max(1, len(values)):
+            raise InputError(f"{key} = {values}: must be different values, at least one")
+    base = {key: check_setting(key, value) for key, value in settings.items() if key not in axes}
+    names, cases = override(cases, {key: (base | axes)[key] for key in overridden})
+    for labels in choices:
+        cases = _select_cases(cases, labels, names)
+    cases = {
+        name: {key: check_setting(key, value) for key, value in case.items()}
+        for name, case in cases.items()
+    }
+    try:
+        suite = Suite(**parts, base=base, axes=axes, cases=cases)
+    except ValueError as error:
+        raise InputError(str(error)) from error
+    runs = suite.runs_per_point * math.prod(map(len, axes.values())) * max(1, len(cases))
+    if runs > RUNS_MAX:
+        raise InputError(f"makes {runs:,} runs; at most {RUNS_MAX:,} are allowed")
+    return suite
+
+
+def _without(keys: Collection[str], settings: Mapping[str, Any]) -> dict[str, Any]:
+    return {key: value for key, value in settings.items() if key not in keys}
+
+
+def _check_conflicts(suite: Suite) -> None:
+    """Raise InputError for the first point with conflicting settings."""
+    found = [(config, next(conflicts(config), None)) for config in suite.points()]
+    valid = {config.case for config, _ in found} - {config.case for config, each in found if each}
+    for config, conflict in found:
+        if conflict is not None:
+            key, right = conflict
+            case = f"case {config.case!r}: " if config.case else ""
+            another = shlex.quote(f"case={min(valid)}") if valid else ""
+            hint = f"; to run another case alone, add --set {another}" if valid else ""
+            raise InputError(f"{case}{key} = {getattr(config, key)!r}: {right}{hint}")
+
+
+_PARTS: Mapping[str, tuple[Any, Any, str]] = MappingProxyType(
+    {
+        "name": (str, "", "text"),
+        "description": (str, "", "text"),
+        "repeats": (Annotated[int, Meta(ge=1, le=1000)], 1, "a whole number from 1 to 1,000"),
+        "precision": (Annotated[float, Meta(ge=0, le=100)], 0.0, "a percentage from 0 to 100"),
+        "repeats_max": (Annotated[int, Meta(ge=1, le=1000)], 30, "a whole number from 1 to 1,000"),
+        "peak": (bool, False, "true or false"),
+        "loads_below_peak": (Annotated[int, Meta(ge=0, le=100)], 4, "a whole number from 0 to 100"),
+        "p99_ms_max": (Annotated[float, Meta(gt=0)], math.inf, "a positive number"),
+        "base": (dict[str, Any], {}, "a table of settings"),
+        "axes": (dict[str, Any], {}, "a table of settings"),
+        "cases": (dict[str, dict[str, Any]], {}, "a table of settings for each name"),
+    }
+)
+"""The parts of a suite: the type of each, its default, and what it must be."""
+
+
+def _read_parts(document: Mapping[str, Any]) -> dict[str, Any]:
+    """Return all `_PARTS`; raise InputError if something is not where it belongs."""
+    if unknown := next((key for key in document if key not in _PARTS), ""):
+        is_setting = unknown in KINDS and unknown != "case"  # That means [cases].
+        right = "belongs under [base]" if is_setting else one_of(unknown, _PARTS)
+        raise InputError(f"{unknown}: {right}")
+    parts = {key: _part(document, key) for key in _PARTS}
+    for settings in (parts["base"], parts["axes"], *parts["cases"].values()):
+        if misplaced := settings.keys() & _PARTS.keys():
+            raise InputError(f"{min(misplaced)}: belongs at the top of the file, above [base]")
+    for name, case in parts["cases"].items():
+        for key, value in case.items():
+            if isinstance(value, list):
+                right = "must be one value; lists go under [axes]"
+                raise InputError(f"case {name!r}: {key}: {right}")
+    return parts
+
+
+def _part(document: Mapping[str, Any], key: str) -> Any:
+    kind, default, right = _PARTS[key]
+    value = document.get(key, default)
+    try:
+        if isinstance(value, str) and kind is bool:
+            return msgspec.convert(value.lower(), bool, strict=False)
+        if isinstance(value, str) and right != "text":
+            value = parse_number(value, setting_unit(key))
+        return msgspec.convert(value, kind)
+    except ValueError as error:
+        raise InputError(f"{key} = {value!r}: must be {right}") from error
+
+
+def _select_cases(cases: Cases, labels: Sequence[str], names: Mapping[str, str]) -> Cases:
+    """Return some cases, by their names in the suite or by those that they have now."""
+    known = dict.fromkeys([*names, *names.values()])
+    found = [find_name(label, known) for label in labels]
+    chosen = {names.get(name, name): name for name in found}
+    for now, name in chosen.items():
+        if now not in cases:
+            raise InputError(f"case = {name!r}: {one_of(name, cases)}")
+    return {name: case for name, case in cases.items() if name in chosen}
+
+
+def _parse_override(text: str) -> tuple[str, Any]:
+    key, equals, value = (part.strip() for part in text.partition("="))
+    if not equals:
+        raise InputError(f"--set {text!r}: must be key=value")
+    return key, _parse_value(value, isinstance(KINDS.get(key, StrType()), StrType))
+
+
+def _parse_value(text: str, is_text: bool) -> Any:
+    """Read a value as TOML or without quotes, also in a list such as [jpaxos, spaxos]."""
+    try:
+        value = _read_toml(f"value = {text}")["value"]
+    except (ValueError, RecursionError):
+        value = None
+    # In a setting with text, 100 and true are words.
+    if is_text and not all(isinstance(each, str) for each in _as_list(value)):
+        value = None
+    if isinstance(value, str | int | float | list):
+        return value
+    if text.startswith("[") and text.endswith("]") and "[" not in text[1:]:
+        return [_parse_value(item.strip(), is_text) for item in _COMMA.split(text[1:-1])]
+    return text
+
+
+_COMMA = re.compile(r",(?!\d{3}\b)")
+"""Separates items, but not thousands."""
+
+
+def _as_list(value: Any) -> list[Any]:
+    return value if isinstance(value, list) else [value]

@@ -1,0 +1,273 @@
+"""Reads round trips between regions from a CSV file, as cloud measurements publish them.
+
+The file is a matrix, whole or triangular, or has a row for each pair. Its content becomes the value
+of the setting `regions`. So a run does not depend on the file, and no other machine needs it.
+"""
+
+import codecs
+import csv
+import io
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from itertools import combinations, zip_longest
+from statistics import fmean
+from typing import NamedTuple
+
+from actors.plugins.spelling import (
+    did_you_mean,
+    find_name,
+    format_number,
+    is_number,
+    parse_number,
+    plain,
+)
+from actors.protocols.clients.regions import ROUND_TRIP_MS_MAX
+
+FILE_BYTES_MAX = 1_000_000
+"""Enough for a matrix of 300 regions."""
+
+ASYMMETRY_MAX, NOISE_MS = 2, 10
+"""Two directions that differ by more than this factor, and this time, are not one round trip."""
+
+_SETTING = re.compile(r"(.+\.(?:csv|tsv|txt))\s*(?::(.*))?", re.IGNORECASE | re.DOTALL)
+_HOW_TO_CHOOSE = "choose regions after the name of the file, as in FILE.csv: paris, tokyo, ohio"
+
+
+def expand(setting: str) -> str:
+    """Return the table of round trips if a value of `regions` names a file, or else the value.
+
+    "FILE.csv: a, b, c" selects these regions, in this order. Raise ValueError.
+    """
+    if not (match := _SETTING.fullmatch(setting.strip())):
+        return setting
+    table = _find_table(_read_text(match[1]))
+    names = _choose(match[2], table) if match[2] else _all_regions(table)
+    if len(names) < 2:
+        raise ValueError("must have at least two regions")
+    return ", ".join(
+        f"{one} {other} {format_number(_round_trip_ms(table, one, other))}"
+        for one, other in combinations(names, 2)
+    )
+
+
+class _Cell(NamedTuple):
+    """A round trip as it is written."""
+
+    line: int
+    text: str
+    unit: str
+    """Applies if the text has no unit."""
+
+
+class _Table(NamedTuple):
+    """The regions of a file in their order, and its cells by source and destination."""
+
+    names: Sequence[str]
+    cells: Mapping[tuple[str, str], _Cell]
+    strays: Mapping[str, str] = {}
+    """What is wrong with names that may be no regions, such as a column of averages."""
+
+
+# --- Regions --------------------------------------------------------------------------------------
+
+
+def _all_regions(table: _Table) -> Sequence[str]:
+    for problem in table.strays.values():
+        raise ValueError(f"{problem}: remove it, or {_HOW_TO_CHOOSE}")
+    return table.names
+
+
+def _choose(text: str, table: _Table) -> Sequence[str]:
+    names = [find_name(_name(each), table.names) for each in text.split(",") if each.strip()]
+    for name in names:
+        if name not in table.names:
+            hint = did_you_mean(name, table.names) or f"; it has {', '.join(table.names)}"
+            raise ValueError(f"has no region {name}{hint}")
+        if names.count(name) > 1:
+            raise ValueError(f"{name} is chosen twice")
+    return names
+
+
+def _round_trip_ms(table: _Table, one: str, other: str) -> float:
+    """Return the mean of both directions. Some triangular matrices are filled up with zeros."""
+    cells = [table.cells[ends] for ends in ((one, other), (other, one)) if ends in table.cells]
+    found = [number for number in map(_milliseconds, cells) if number]
+    if not found:
+        raise ValueError(
+            f"has no round trip between {one} and {other}: add it, or {_HOW_TO_CHOOSE}"
+        )
+    if max(found) > max(ASYMMETRY_MAX * min(found), min(found) + NOISE_MS):
+        there, back = cells
+        raise ValueError(
+            f"lines {there.line} and {back.line}: {there.text!r} and {back.text!r} differ too much "
+            f"to be the round trip between {one} and {other}; remove one of them"
+        )
+    return round(fmean(found), 6)
+
+
+# --- Layout ---------------------------------------------------------------------------------------
+
+_Rows = Sequence[tuple[int, list[str]]]
+"""The number of each line that is not empty, and its cells without the empty ones at the end."""
+
+_HEADER_ROWS_MAX = 50
+
+
+def _read_text(path: str) -> str:
+    try:
+        with open(path, "rb") as file:
+            content = file.read(FILE_BYTES_MAX + 1)
+    except OSError as error:
+        raise ValueError(f"cannot be read: {error.strerror}") from error
+    if len(content) > FILE_BYTES_MAX:
+        raise ValueError(f"must have at most {FILE_BYTES_MAX:,} bytes")
+    is_utf_16 = content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    try:
+        return plain(content.decode("utf-16" if is_utf_16 else "utf-8-sig"))
+    except UnicodeDecodeError as error:
+        line = content.count(b"\n", 0, error.start) + 1
+        raise ValueError(f"line {line} is not UTF-8: save the file as CSV UTF-8") from error
+
+
+def _find_table(text: str) -> _Table:
+    for read in (_matrix, _pairs):
+        for delimiter in "\t;|,":  # Commas come last, because they are also decimal marks.
+            with suppress(csv.Error):
+                if table := read([*_rows(text, delimiter)]):
+                    return table
+    raise ValueError(
+        "must be a CSV file with the names of the regions in its first row and first column, "
+        "or with two regions and their round trip in each row"
+    )
+
+
+def _rows(text: str, delimiter: str) -> Iterator[tuple[int, list[str]]]:
+    reader = csv.reader(io.StringIO(text, newline=None), delimiter=delimiter, skipinitialspace=True)
+    for row in reader:
+        cells = [cell.strip() for cell in row]
+        while cells and not cells[-1]:
+            cells.pop()
+        if cells:
+            yield reader.line_num, cells
+
+
+def _matrix(rows: _Rows) -> _Table | None:
+    """Return the matrix below the first row whose names are those of later rows."""
+    for at, (_, header) in enumerate(rows[:_HEADER_ROWS_MAX]):
+        body = [(line, cells) for line, cells in rows[at + 1 :] if not cells[0].startswith("#")]
+        sources = {_name(cells[0]) for _, cells in body} - {""}
+        if not any(map(_is_time, header[1:])) and sources & {*map(_name, header[1:])}:
+            if _name(header[0]) in sources:  # R writes no cell above the names of the rows.
+                header.insert(0, "")
+            unit = _unit([*(cell for _, cells in rows[:at] for cell in cells), header[0]])
+            return _read_matrix(header[1:], body, unit)
+    return None
+
+
+def _read_matrix(header: Sequence[str], body: _Rows, unit: str) -> _Table:
+    columns = [*map(_name, header)]
+    # A single cell is a footnote, or a row of a triangular matrix without round trips.
+    body = [(line, row) for line, row in body if len(row) > 1 or _name(row[0]) in columns]
+    sources = [_name(row[0]) for _, row in body]
+    remarks = {
+        name
+        for at, name in enumerate(columns, 1)
+        if name not in sources and not any(_is_time(row[at]) for _, row in body if at < len(row))
+    }
+    columns = [name for name in columns if name not in remarks]
+    cells: dict[tuple[str, str], _Cell] = {}
+    for source, (line, row) in zip(sources, body, strict=True):
+        for title, text in zip_longest(header, row[1:], fillvalue=""):
+            if not _is_missing(text) and _name(title) not in remarks:
+                _add(cells, source, _name(title), _Cell(line, text, _unit([title], unit)))
+    in_order = columns + sources if sources[0] in columns else sources + columns
+    names = [name for name in dict.fromkeys(in_order) if name]
+    # Without its diagonal, a triangular matrix lacks one row and one column.
+    is_triangular = not any(one == other or (other, one) in cells for one, other in cells)
+    strays: dict[str, str] = {}
+    for kind, other_kind, some, others in (
+        ("column", "row", columns, sources),
+        ("row", "column", sources, columns),
+    ):
+        alone = [name for name in some if name and name not in others]
+        if len(alone) > is_triangular:
+            strays |= {name: f"the {kind} {name} has no {other_kind}" for name in alone}
+    return _Table(names, cells, strays)
+
+
+def _pairs(rows: _Rows) -> _Table | None:
+    """Return the table of rows with two regions and a round trip, below any header."""
+    for at, (_, first) in enumerate(rows[:_HEADER_ROWS_MAX]):
+        if [*map(_is_time, first)] == [False, False, True]:
+            unit = _unit([cell for _, row in rows[:at] for cell in row])
+            cells: dict[tuple[str, str], _Cell] = {}
+            for line, row in rows[at:]:
+                if len(row) > len(first):
+                    raise ValueError(f"line {line}: must have two regions and one round trip")
+                if len(row) == len(first) and not _is_missing(row[2]):
+                    _add(cells, _name(row[0]), _name(row[1]), _Cell(line, row[2], unit))
+            return _Table([*dict.fromkeys(name for ends in cells for name in ends)], cells)
+    return None
+
+
+def _add(cells: dict[tuple[str, str], _Cell], source: str, target: str, cell: _Cell) -> None:
+    if not (source and target):
+        raise ValueError(f"line {cell.line}: {cell.text!r} must be between two named regions")
+    if (source, target) in cells:
+        raise ValueError(f"line {cell.line}: has a second round trip from {source} to {target}")
+    cells[source, target] = cell
+
+
+# --- Cells ----------------------------------------------------------------------------------------
+
+_UNITS = {
+    **{unit: unit for unit in ("ns", "us", "ms", "s")},
+    "\u03bcs": "us",
+    "microseconds": "us",
+    "milliseconds": "ms",
+    "seconds": "s",
+    "sec": "s",
+}
+_BEFORE_UNIT = r"[(\[]|\bin |(?:rtt|trip|latency|ping|delay|time|avg|mean|median|p50)_"
+"""Not any word and an underscore, because east_us is a region."""
+_UNIT = re.compile(rf"(?:{_BEFORE_UNIT})({'|'.join(_UNITS)})(?:[)\]]|$|(?=[ ,.]))")
+_ONE_WAY = re.compile(r"\bone[ _-]?way", re.IGNORECASE)
+_AWS_REGION = re.compile(r"(?<![\w-])[a-z]{2}(?:-[a-z]+)+-\d(?![\w-])")
+_AMBIGUOUS = re.compile(r"[1-9],\d{3}(?![\d.])")
+
+
+def _name(text: str) -> str:
+    """Return the name of a region as one word: east-us for East US, or the code of AWS in it."""
+    text = _UNIT.sub("", text).lower()
+    code = _AWS_REGION.search(text)
+    return code[0] if code else "-".join(re.findall(r"\w+", text))
+
+
+def _unit(titles: Sequence[str], default: str = "ms") -> str:
+    """Return the unit that the last of these titles names, as in "RTT (ms)" or "rtt_us"."""
+    for title in filter(_ONE_WAY.search, titles):
+        raise ValueError(f"{title!r}: must have round trips, which are twice the one-way delays")
+    found = [unit for title in titles for unit in _UNIT.findall(title)]
+    return _UNITS[found[-1]] if found else default
+
+
+def _is_missing(text: str) -> bool:
+    return text.lower().strip("-#") in ("", "n/a", "na", "nan", "null", "none", "x")
+
+
+def _is_time(text: str) -> bool:
+    return is_number(text) or is_number(text.replace(",", "."))
+
+
+def _milliseconds(cell: _Cell) -> float:
+    where = f"line {cell.line}: {cell.text!r}"
+    if _AMBIGUOUS.match(cell.text):
+        decimal, whole = cell.text.replace(",", "."), cell.text.replace(",", "")
+        raise ValueError(f"{where} may be {decimal} or {whole}: write it without a comma")
+    text = cell.text if "." in cell.text else cell.text.replace(",", ".")
+    with suppress(ValueError):
+        number = parse_number(text if text[-1].isalpha() else f"{text} {cell.unit}", "ms")
+        if 0 <= number <= ROUND_TRIP_MS_MAX:
+            return number
+    raise ValueError(f"{where} must be a round trip from 0 to {ROUND_TRIP_MS_MAX:,} ms")

@@ -1,0 +1,435 @@
+"""The settings of one run, and the checks of their values and combinations."""
+
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from pathlib import Path
+from typing import Annotated, Any, Literal
+
+import msgspec
+from msgspec import Meta
+from msgspec.inspect import FloatType, IntType, LiteralType, Metadata, StructType, type_info
+
+from actors.cluster import node_selector
+from actors.faults import schedule, validation
+from actors.host_limits.profiles import DISKS, PROFILES
+from actors.plugins.spelling import UNITS, did_you_mean, find_name, is_number, parse_number, plain
+from actors.plugins.user_code import digest_file
+from actors.protocols.clients import regions
+from actors.protocols.config import SCANNED_KEYS_MAX, WINDOW_MAX, WorkloadConfig
+from actors.protocols.execution.service import ReadableService
+from actors.protocols.registry import PROTOCOLS, parse_options
+from actors.services.registry import SERVICES
+from actors.services.trace_file import largest_value
+from actors.services.workloads import WORKLOADS
+from actors.transport.codec import FrameDecoder
+from experiments.errors import InputError
+from experiments.suite import region_file
+
+SEEDS = 1 << 63
+
+Value = str | Annotated[int, Meta(ge=-SEEDS, le=SEEDS - 1)] | float | bool
+
+IMPLIED: Mapping[str, Mapping[str, Mapping[str, Value]]] = {
+    "profile": PROFILES,
+    "workload": WORKLOADS,
+    "disk": DISKS,
+}
+"""Settings that name several others, and those by each name."""
+
+NAMES = ("case", *IMPLIED)
+"""Settings that stand for several others, the most general first."""
+
+BIN_S = 0.1
+"""Resolution of all tables over time; a measured window is a whole number of these."""
+
+WINDOW_ERROR_MAX = 0.05
+"""By how much the results of a window that is as long as needed may change without any third."""
+
+ENVELOPE_BYTES = 4096
+"""Space in a frame beside the values that it carries."""
+
+
+class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """All settings of one run: the system, its load, and the measured window."""
+
+    warmup_s: Annotated[
+        float, Meta(ge=0, le=3600, description="time under load before the measured window")
+    ] = 2.0
+    duration_s: Annotated[
+        float, Meta(ge=BIN_S, le=86_400, description="length of the measured window")
+    ] = 5.0
+    cooldown_s: Annotated[
+        float, Meta(ge=0, le=3600, description="time under load after the measured window")
+    ] = 0.3
+    run_length: Annotated[
+        Literal["fixed", "as_needed"],
+        Meta(
+            description="warm up and measure for the times above, or at most so long: until the "
+            "run is steady, and until its results no longer change"
+        ),
+    ] = "fixed"
+    placement: Annotated[
+        Literal["spread", "strict_spread"],
+        Meta(description="put hosts on different nodes if there are enough, or always"),
+    ] = "spread"
+    host_labels: Annotated[str, Meta(description="node labels for hosts; separate hosts by ;")] = (
+        "paxoscope!=client_actor"
+    )
+    client_labels: Annotated[str, Meta(description="node labels for client actors")] = (
+        "paxoscope!=host"
+    )
+    case: Annotated[str, Meta(description="name of the case of the suite")] = ""
+    faults: Annotated[
+        str,
+        Meta(description="faults and their times, as docs/suites.md describes; empty = none"),
+    ] = ""
+    backend: Annotated[
+        Literal["ray", "simulation", "null_actor"],
+        Meta(
+            description="on Ray; in virtual time, which needs a network delay; or calls of a Ray "
+            "actor that does nothing, for comparison"
+        ),
+    ] = "ray"
+    own_files: Annotated[
+        str,
+        Meta(
+            description="identifies the content of your own protocol, service and trace; set by "
+            "Paxoscope"
+        ),
+    ] = ""
+    tuned: Annotated[
+        str, Meta(description="settings that the search for the peak chose; set by Paxoscope")
+    ] = ""
+    peak_role: Annotated[
+        Literal["", "trial", "below", "at"],
+        Meta(description="part of the run in the search for the peak; set by Paxoscope"),
+    ] = ""
+
+    @property
+    def load_s(self) -> float:
+        """Time that the clients run, in seconds."""
+        return self.warmup_s + self.duration_s + self.cooldown_s
+
+    def fault_schedule(self) -> schedule.FaultSchedule | None:
+        """Return the faults of a run, from its measured window on, or None."""
+        if not self.faults:
+            return None
+        events = schedule.parse(self.faults)
+        return schedule.FaultSchedule(
+            events, window_s=self.duration_s, replicas=self.replicas, seed=self.seed
+        )
+
+    def workload_config(self) -> WorkloadConfig:
+        """Return the settings that the actors need."""
+        return WorkloadConfig(
+            **{key: getattr(self, key) for key in WorkloadConfig.__struct_fields__}
+        )
+
+
+SET_BY_PAXOSCOPE = ("own_files", "tuned", "peak_role")
+"""Settings that identify a run, but that no user chooses."""
+
+ADDED_SETTINGS = (
+    "protocol_options", "regions", "workload", "kv_reads", "kv_writes", "kv_zipf_skew",
+    "kv_conflict_fraction", "kv_value_sizes", "kv_trace", "jitter_ms", "loss_fraction",
+    "reads_from", "kv_popular_keys", "own_files", "run_length", "client_groups", "disk",
+    "disk_sync_ms", "disk_mb_s", "tuned", "peak_role",
+)  # fmt: skip
+"""Settings that older results of the same format do not have. All their runs had the default."""
+
+NEW_SETTINGS = ADDED_SETTINGS[ADDED_SETTINGS.index("reads_from") + 1 :]
+"""Those that the first release did not have, so that links to points do not contain them."""
+
+
+def config_of(row: Mapping[Any, Any]) -> RunConfig:
+    """Return the settings of a run, given its row."""
+    return RunConfig(**{key: row[key] for key in RunConfig.__struct_fields__})
+
+
+def implied(settings: Mapping[str, object]) -> dict[str, Value]:
+    """Return the settings that the names among these stand for; KeyError for an unknown name."""
+    named = (of_key[str(settings[key])] for key, of_key in IMPLIED.items() if key in settings)
+    return {key: value for each in named for key, value in each.items()}
+
+
+def identity(config: RunConfig) -> dict[str, object]:
+    """Return the settings that identify a run: all but `ADDED_SETTINGS` with their default.
+
+    A trace counts by its content, wherever it is.
+    """
+    default = RunConfig()
+    return {
+        key: value
+        for key, value in msgspec.structs.asdict(config).items()
+        if (key not in ADDED_SETTINGS or value != getattr(default, key))
+        and not (key == "kv_trace" and config.own_files)
+    }
+
+
+def digest_own_files(config: RunConfig) -> str:
+    """Return the value of `own_files`: a digest of each file of the user's that shapes a run."""
+    digests = {
+        "protocol": PROTOCOLS.digest(config.protocol),
+        "service": SERVICES.digest(config.service),
+        "trace": digest_file(config.kv_trace) if config.kv_trace else "",
+    }
+    return ", ".join(f"{what} {digest}" for what, digest in digests.items() if digest)
+
+
+def format_value(value: object) -> str:
+    """Return a value of a setting, or of a table, as one line of text."""
+    if isinstance(value, int | float):
+        return f"{value:,}" if isinstance(value, int) else f"{value:,.12g}"
+    line = " ".join(str(value).split()) or "none"
+    return "".join(character if character.isprintable() else "?" for character in line)
+
+
+# --- Checks -------------------------------------------------------------------------------------
+
+_CONFIG = type_info(RunConfig)
+assert isinstance(_CONFIG, StructType)
+KINDS = {
+    field.name: field.type.type if isinstance(field.type, Metadata) else field.type
+    for field in _CONFIG.fields
+    if field.name not in SET_BY_PAXOSCOPE
+}
+"""The types of all settings that users choose."""
+
+
+def setting_unit(key: str) -> str:
+    """Return the unit in the name of a setting."""
+    return next((part for part in key.split("_") if part in UNITS), "")
+
+
+def check_setting(key: str, value: object) -> Value:
+    """Return the normal form of a value of a setting, however it is written; raises InputError."""
+    if key not in KINDS:
+        hint = did_you_mean(key, KINDS) or "; docs/suites.md lists all settings"
+        raise InputError(f"{key!r}: no such setting{hint}")
+    try:
+        checked = getattr(msgspec.convert({key: _read(key, value)}, RunConfig), key)
+        return _normal_form(key, checked)
+    except msgspec.ValidationError as error:
+        right = f"must be {_describe_type(key)}{_how_to_sweep(key, value)}"
+        raise InputError(f"{key} = {value!r}: {right}") from error
+    except (ValueError, LookupError) as error:
+        raise InputError(f"{key} = {value!r}: {error}{_how_to_sweep(key, value)}") from error
+    except TypeError as error:  # Messages have equal tags.
+        raise InputError(f"{key} = {value!r}: {str(error).partition(' - ')[0]}") from error
+
+
+_WORDS: Mapping[str, Mapping[str, Value]] = {
+    "arrival_rate_rps": {"closed loop": 0.0},
+    "protocol_options": {"default options": ""},
+}
+"""What figures show instead of a value."""
+
+
+def _read(key: str, value: object) -> object:
+    """Return a number or a name for what people write instead, such as 1,000 or 20 ms."""
+    if isinstance(value, str) and value in _WORDS.get(key, {}):
+        return _WORDS[key][value]
+    match KINDS[key], value:
+        case IntType() | FloatType(), str() if is_number(value):
+            value = parse_number(value, setting_unit(key))
+        case LiteralType(values=names), str():
+            return find_name(value, map(str, names))
+    # Below 1,000, a point may separate thousands: 5.000.
+    if isinstance(KINDS[key], IntType) and isinstance(value, float):
+        return int(value) if value.is_integer() and abs(value) >= 1000 else value
+    return value
+
+
+def _normal_form(key: str, value: Value) -> Value:
+    """Return the spelling of a value that identifies it; raise an error if it is invalid."""
+    if not isinstance(value, str) or key == "case":
+        return value
+    match key:
+        case "protocol":
+            value = PROTOCOLS.name_of(value)
+            FrameDecoder(PROTOCOLS.find(value).messages)
+        case "service":
+            value = SERVICES.name_of(value)
+            SERVICES.find(value)
+        case _ if known := IMPLIED.get(key):
+            if (value := find_name(value, known)) not in known:
+                raise ValueError(one_of(value, known))
+        case _ if plain(value).strip().lower() in ("", "none"):  # As `format_value` shows it.
+            value = ""
+        case "protocol_options":
+            value = " ".join(sorted(re.sub(r"\s*=\s*", "=", plain(value)).split()))
+        case "regions":
+            value = regions.normal_form(region_file.expand(value))
+        case "kv_trace":
+            largest_value(value)
+            value = str(Path(value).resolve())
+        case "faults":
+            value = "; ".join(map(str, schedule.parse(value)))
+        case "host_labels":
+            value = node_selector.format_selectors(node_selector.parse_for_hosts(plain(value)))
+        case "client_labels":
+            value = str(node_selector.NodeSelector.parse(plain(value)))
+    return value
+
+
+def _how_to_sweep(key: str, value: object) -> str:
+    """Return a hint if a value seems to be several."""
+    is_list = key in {"faults", "regions", "host_labels", "client_labels"}
+    is_several = isinstance(value, str) and "," in value and not is_list
+    return f"; to run several values, write [{value}]" if is_several else ""
+
+
+def _describe_type(key: str) -> str:
+    match KINDS[key]:
+        case IntType(ge=low, le=high):
+            return f"a whole number from {low:,} to {high:,}"
+        case FloatType(ge=low, le=high):
+            return f"a number from {low:,.10g} to {high:,.10g}"
+        case LiteralType(values=values):
+            return " or ".join(map(str, values))
+        case _:
+            return "text in quotes"
+
+
+def one_of(wrong: object, known: Iterable[str]) -> str:
+    """Return the end of an error message, which lists the valid values."""
+    choices = f"one of {', '.join(known)}" if known else "left out"
+    return f"must be {choices}{did_you_mean(wrong, known)}"
+
+
+def conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
+    """Yield each setting that conflicts with others, and what it must be."""
+    if config.replicas % 2 == 0:
+        yield "replicas", "must be odd (1, 3, 5, 7, ...)"
+    if config.clients < config.client_actors:
+        yield "clients", f"must be at least client_actors = {config.client_actors}"
+    if len(node_selector.parse_for_hosts(config.host_labels)) not in (1, config.replicas):
+        yield "host_labels", "must be one, or one for each replica"
+    yield from _size_conflicts(config)
+    protocol = PROTOCOLS.find(config.protocol)
+    try:
+        parse_options(config.protocol_options, protocol.options)
+    except ValueError as error:
+        yield "protocol_options", f"{error} (protocol = {config.protocol})"
+    if config.crash_model not in protocol.crash_models:
+        models = " or ".join(protocol.crash_models)
+        yield "crash_model", f"must be {models} with protocol = {config.protocol}"
+    if config.reads_from not in protocol.reads_from:
+        known = " or ".join(protocol.reads_from)
+        yield "reads_from", f"must be {known} with protocol = {config.protocol}"
+    if config.reads_from != "log" and not isinstance(
+        SERVICES.find(config.service).service(), ReadableService
+    ):
+        yield "reads_from", f"must be log with service = {config.service}, which has no reads"
+    if config.reads_from == "leader" and "suspect" in config.faults:
+        yield "reads_from", "must be log or any_replica with the fault suspect: a lease prevents it"
+    if config.suspect_timeout_ms <= config.heartbeat_interval_ms:
+        least = f"heartbeat_interval_ms = {config.heartbeat_interval_ms:g}"
+        yield "suspect_timeout_ms", f"must be more than {least}"
+    for key in ("warmup_s", "duration_s"):
+        bins = getattr(config, key) / BIN_S
+        if abs(bins - round(bins)) > 1e-6:
+            yield key, f"must be a multiple of {BIN_S}"
+    yield from _backend_conflicts(config)
+    for problem in validation.check(
+        schedule.parse(config.faults),
+        replicas=config.replicas,
+        client_actors=config.client_actors,
+        has_coordinators=protocol.coordinator is not None,
+        crashes_tolerated=protocol.quorums(config.replicas).crashes_tolerated,
+        crash_model=config.crash_model,
+        window_s=config.duration_s,
+    ):
+        yield "faults", problem
+
+
+def window_max(config: RunConfig) -> int:
+    """Return the largest window whose batches a new leader can learn in one frame."""
+    space = config.frame_bytes_max - ENVELOPE_BYTES
+    return min(WINDOW_MAX, space // value_bytes_max(config))
+
+
+def value_bytes_max(config: RunConfig) -> int:
+    """Return the size of the largest value that a leader may propose."""
+    # One request larger than a batch makes a batch of its own; kv may send its payload twice.
+    return max(config.batch_bytes_max, 2 * config.value_bytes_max + ENVELOPE_BYTES)
+
+
+def _size_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
+    """Yield the settings with which a message would not fit into a frame or a queue."""
+    space = config.frame_bytes_max - ENVELOPE_BYTES
+    in_a_frame = f"to fit frame_bytes_max = {config.frame_bytes_max}"
+    for key in ("batch_bytes_max", "dissemination_batch_bytes_max"):
+        if getattr(config, key) > space:
+            yield key, f"must be at most {space} {in_a_frame}"
+    if space < value_bytes_max(config):
+        largest = (space // config.window - ENVELOPE_BYTES) // 2
+        most = config.request_bytes * largest // config.value_bytes_max
+        yield "request_bytes", f"must be at most {most} {in_a_frame}"
+    elif config.window > window_max(config):
+        yield "window", f"must be at most {window_max(config)} {in_a_frame}"
+    scan_bytes_max = SCANNED_KEYS_MAX * config.value_bytes_max
+    if config.kv_reads == "scan" and scan_bytes_max > space:
+        largest = config.request_bytes * space // scan_bytes_max
+        yield "request_bytes", f"must be at most {largest} for scans {in_a_frame}"
+    if config.kv_trace:
+        if config.service != "kv":
+            yield "service", "must be kv to replay a trace"
+        largest = largest_value(config.kv_trace)
+        if config.request_bytes < largest:
+            yield "request_bytes", f"must be at least {largest}, the largest size in kv_trace"
+    if config.queue_bytes_max < config.frame_bytes_max:
+        yield "queue_bytes_max", f"must be at least frame_bytes_max = {config.frame_bytes_max}"
+
+
+def has_peak(config: RunConfig) -> bool:
+    """Return whether a peak can be searched: not with faults, nor if nothing limits the hosts."""
+    has_disk = config.disk_mb_s and config.crash_model == "full"
+    has_limit = config.egress_mbit_s or config.ingress_mbit_s or config.models_cpu or has_disk
+    return not config.faults and bool(has_limit or config.backend != "simulation")
+
+
+def can_end_early(config: RunConfig) -> bool:
+    """Return whether a run can take as long as needed: nothing happens to it at a given time."""
+    return not config.faults and config.backend != "null_actor"
+
+
+def _backend_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
+    """Yield the settings that the backend, or a protocol without replication, does not support."""
+    if config.backend == "simulation" and not config.network_delay_ms:
+        yield "backend", "virtual time needs a profile, or a network_delay_ms such as 0.1"
+    if config.backend == "simulation" and config.transport == "ray":
+        yield "transport", "virtual time has no Ray calls: leave it out"
+    if config.run_length == "as_needed" and not can_end_early(config):
+        yield "run_length", "must be fixed with faults, and with a null actor"
+    if config.backend == "null_actor" and config.is_limited:
+        yield "backend", "a null actor cannot have limits: leave out the profile"
+    required: dict[str, Mapping[str, Value]] = {}
+    if not PROTOCOLS.find(config.protocol).is_replicated:
+        required[f"protocol = {config.protocol}"] = _UNREPLICATED_SETTINGS
+    if config.backend == "null_actor":
+        required["backend = null_actor"] = _NULL_ACTOR_SETTINGS
+    if not config.is_limited:
+        required["hosts without limits"] = {"dilation": 1}
+    for reason, settings in required.items():
+        for key, value in settings.items():
+            if getattr(config, key) != value:
+                yield key, f"must be {value!r} with {reason}"
+
+
+_UNREPLICATED_SETTINGS: Mapping[str, Value] = {
+    "replicas": 1,
+    "faults": "",
+    "crash_model": "crash_stop",
+}
+_NULL_ACTOR_SETTINGS: Mapping[str, Value] = {
+    "protocol": "unreplicated",
+    "transport": "ray",
+    "arrival_rate_rps": 0,
+    "cores_per_host": 0,
+    "service": "null",
+    "request_bytes": 20,
+    "regions": "",
+    "jitter_ms": 0,
+    "loss_fraction": 0,
+}

@@ -1,0 +1,1 @@
+"""Teaching: plays of protocols message by message, their narration, and exercises."""

@@ -1,0 +1,59 @@
+"""Make the leader's network last.
+
+The leader sends each batch to all backups. With five hosts it sends everything four times, while
+the networks of the backups are idle. So the leader's network limits how many clients can be served.
+
+Let no host send a batch more than once. All hosts must still execute it, the leader last. In this
+exercise no message is lost and no host crashes.
+"""
+
+from typing import Any
+
+from actors.protocols.log.replica import FixedLeaderReplica
+from actors.protocols.messages import Message
+from actors.protocols.registry import Protocol
+from actors.protocols.types import NodeId
+
+
+class Copy(Message, frozen=True, tag=90):
+    """A host sends a batch of requests to a backup."""
+
+    number: int
+    batch: bytes
+
+
+class Copied(Message, frozen=True, tag=91):
+    """A backup has received a batch."""
+
+    number: int
+
+
+class Replica(FixedLeaderReplica):
+    """The leader, which is replica 0, or a backup. `self.me` is the number of this one."""
+
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.batches: dict[int, bytes] = {}  # Those that some backups have not received.
+        self.missing: dict[int, int] = {}  # How many backups have not received each of them.
+
+    def replicate(self, number: int, batch: bytes) -> None:
+        """Copy a new batch to all backups. Only the leader does."""
+        self.batches[number] = batch
+        self.missing[number] = len(self.others)
+        self.out.broadcast(self.others, Copy(number, batch))
+
+    def on_message(self, sender: NodeId, message: Message, now: float) -> None:
+        """Handle a message from another replica."""
+        match message:
+            case Copy(number, batch):
+                self.execute(number, batch)
+                self.out.send(NodeId("replica", 0), Copied(number))
+            case Copied(number):
+                self.missing[number] -= 1
+                if self.missing[number] == 0:
+                    self.execute(number, self.batches.pop(number))
+            case _:
+                super().on_message(sender, message, now)
+
+
+PROTOCOL = Protocol("busy_leader", "exercise 8", Replica, messages=(Copy, Copied))

@@ -1,0 +1,130 @@
+"""Judges files in processes with limits on CPU time and memory.
+
+A file that never ends, takes too much memory or crashes only fails itself. The limit is on CPU
+time, so the load of the machine does not change a verdict.
+"""
+
+import mmap
+import multiprocessing
+import os
+import resource
+import signal
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from multiprocessing.connection import Connection, wait
+from multiprocessing.process import BaseProcess
+from pathlib import Path
+from typing import Any, NamedTuple, NoReturn
+
+import msgspec
+import psutil
+
+from actors.runtime.cores import available_cores
+from experiments.teaching.exercises.catalogue import find_exercise
+from experiments.teaching.exercises.judge import Verdict, failure, judge
+from experiments.teaching.exercises.submission import line_of
+
+GRACE_S = 2
+"""CPU time that a file gets to end after its limit."""
+
+RESERVE_BYTES = 16 << 20
+"""Memory to explain a failure with, when a file has used up its own."""
+
+SLOWDOWN_MAX = 20
+"""How much longer than its CPU time a file may take, on a machine with other work."""
+
+
+class Limits(NamedTuple):
+    """What each file may take."""
+
+    seconds: int
+    """CPU time."""
+    memory_mb: int
+    """Memory beside that of Paxoscope itself."""
+
+
+class _TimeIsUp(BaseException):
+    """The CPU time of a file is up. Code that catches Exception does not catch it."""
+
+
+def judge_files(files: Sequence[Path], limits: Limits) -> Iterator[tuple[Path, Verdict]]:
+    """Yield the verdict on each file, in order of completion."""
+    # Its children start at once, because it has already imported everything.
+    context = multiprocessing.get_context("forkserver")
+    context.set_forkserver_preload([__name__])
+    os.environ["PYTHONHASHSEED"] = "0"  # Otherwise, sets have another order each time.
+    waiting = list(files)[::-1]
+    running: dict[Any, tuple[Path, BaseProcess, float]] = {}
+    try:
+        while waiting or running:
+            while waiting and len(running) < available_cores():
+                path = waiting.pop()
+                ours, theirs = context.Pipe(duplex=False)
+                process = context.Process(target=_serve, args=(theirs, path, limits), daemon=True)
+                process.start()
+                theirs.close()
+                running[ours] = path, process, time.monotonic() + SLOWDOWN_MAX * limits.seconds
+            ended: set[Any] = {*wait([*running], timeout=1)}
+            late = {each for each, (*_, until) in running.items() if time.monotonic() > until}
+            for connection in ended | late:
+                path, child, _ = running.pop(connection)
+                verdict = _receive(connection) if connection in ended else None
+                child.kill()
+                child.join()
+                yield path, verdict or _lost(path, limits)
+    finally:
+        for _, child, _ in running.values():
+            child.kill()
+
+
+def _lost(path: Path, limits: Limits) -> Verdict:
+    """Return the verdict on a file whose process has died, or was too slow."""
+    exercise = find_exercise(path.read_text(encoding="utf-8", errors="replace"), path.stem)
+    return failure(exercise, f"it has crashed, or takes more than {limits.seconds} s")
+
+
+def _receive(connection: Connection) -> Verdict | None:
+    """Return what a process has sent, or None if it has died."""
+    with suppress(EOFError, OSError, msgspec.DecodeError):
+        return msgspec.json.decode(connection.recv_bytes(), type=Verdict)
+    return None
+
+
+def _serve(connection: Connection, path: Path, limits: Limits) -> None:
+    """Judge a file in a process with limits."""
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # The parent process ends this one.
+    nowhere = os.open(os.devnull, os.O_RDWR)
+    for stream in range(3):  # The file may print, and read answers.
+        os.dup2(nowhere, stream)
+    connection.send_bytes(msgspec.json.encode(_judge_within(path, limits)))
+
+
+def _judge_within(path: Path, limits: Limits) -> Verdict:
+    try:
+        source = path.read_text(encoding="utf-8")
+    except OSError as error:
+        return failure(None, f"it cannot be read: {error.strerror}")
+    except UnicodeError:
+        return failure(None, "this is no text in UTF-8")
+    signal.signal(signal.SIGXCPU, _end)
+    soft_s = int(time.process_time()) + limits.seconds
+    resource.setrlimit(resource.RLIMIT_CPU, (soft_s, soft_s + GRACE_S))
+    reserve = mmap.mmap(-1, RESERVE_BYTES)
+    memory = psutil.Process().memory_info().vms + (limits.memory_mb << 20)
+    resource.setrlimit(resource.RLIMIT_AS, (memory, memory))
+    exercise = find_exercise(source, path.stem)
+    try:
+        return judge(source, path.stem)
+    except _TimeIsUp as error:
+        reason = f"it takes more than {limits.seconds} s, probably in a loop without an end"
+        return failure(exercise, reason, line=line_of(error, exercise))
+    except MemoryError as error:
+        reserve.close()
+        reason = f"it needs more than {limits.memory_mb} MB"
+        return failure(exercise, reason, line=line_of(error, exercise))
+
+
+def _end(*_: Any) -> NoReturn:
+    signal.signal(signal.SIGXCPU, signal.SIG_IGN)  # It would come again each second.
+    raise _TimeIsUp

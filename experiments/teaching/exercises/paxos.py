@@ -1,0 +1,114 @@
+"""JPaxos, of which an exercise replaces a part.
+
+A replica calls the methods that an exercise defines, and otherwise does what JPaxos does. A view
+has one leader: that of view 7 among 3 replicas is replica 1. Batches are numbered from 0.
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from actors.protocols import messages
+from actors.protocols.config import CrashModel, WorkloadConfig
+from actors.protocols.execution.service import Service
+from actors.protocols.jpaxos.replica import JPaxosReplica
+from actors.protocols.log.quorums import Majority
+from actors.protocols.messages import Message
+from actors.protocols.types import NodeId, ReplicaId, View, other_replicas
+from experiments.teaching.exercises import guided_log
+from experiments.teaching.exercises.guided_log import GuidedLog, GuidedQuorums, merge
+
+Batches = guided_log.Batches
+
+MESSAGES: tuple[type[Message], ...] = ()
+"""The messages are those of JPaxos."""
+
+CRASH_MODELS: tuple[CrashModel, ...] = ("crash_stop", "full")
+"""A crashed replica restarts with its disk, or not at all."""
+
+
+class Prepare(NamedTuple):
+    """A replica tries to lead `view`."""
+
+    view: int
+
+
+class Accepted(NamedTuple):
+    """A replica has accepted what the leader of `view` has proposed."""
+
+    view: int
+    number: int
+
+
+class Paxos(JPaxosReplica):
+    """A replica, which leads or follows.
+
+    An exercise may define any method of the first part, and these:
+
+    - `start_view(view)`: try to lead `view`, because the leader is silent
+    - `on_promise(sender, view, accepted)`: handle the answer to a `Prepare`
+    - `on_propose(leader, view, number, batch)`: handle a proposal, which may be late
+    """
+
+    promises: dict[NodeId, Batches]
+    _log_type = GuidedLog
+    _quorums = GuidedQuorums
+
+    def __init__(
+        self,
+        me: ReplicaId,
+        config: WorkloadConfig,
+        service: Service,
+        records: Sequence[bytes] = (),
+    ) -> None:
+        super().__init__(me, replace(config, accept_to="leader"), service, records)
+        self.me = me
+        """The number of this replica, from 0."""
+        self.address = NodeId("replica", me)
+        self.others = other_replicas(me, config.replicas)
+        """The addresses of all other replicas."""
+        classes = type(self).__mro__
+        own = classes[: classes.index(Paxos)]
+        assert isinstance(self.ordering, GuidedLog)
+        self._guided = self.ordering.follow(self, {name for each in own for name in vars(each)})
+
+    def is_quorum(self, replicas: int) -> bool:
+        """Return whether so many replicas may decide, or let a new leader begin."""
+        return Majority(len(self.others) + 1).can_decide((1 << replicas) - 1)
+
+    def choose(self, promises: Iterable[Batches]) -> dict[int, bytes]:
+        """Return the batches that a new leader must propose again."""
+        return merge(self._guided, promises)
+
+    def vote(self, leader: NodeId, view: int, number: int, batch: bytes) -> None:
+        """Accept a batch, and tell the leader of `view`. This replica follows it from now on."""
+        proposal = messages.Propose(view, number, batch, 0)
+        self._guided.vote(leader, proposal)
+
+    # --- What these methods call ---
+
+    @property
+    def view(self) -> View:
+        """The highest view that this replica has joined."""
+        return self.ordering.view
+
+    def join(self, view: View) -> None:
+        """Follow the leader of a higher view from now on. Restarts do not change this."""
+        self._guided.observe_view(view)
+
+    def accept(self, view: View, number: int, batch: bytes) -> None:
+        """Store a batch on disk. Messages that are sent later wait until it is there."""
+        self._guided.accept(number, view, batch)
+
+    def send(self, to: NodeId, message: Accepted) -> None:
+        """Send a message to a replica."""
+        self._out.send(to, messages.Accept(*message))
+
+    def send_all(self, message: Prepare) -> None:
+        """Send a message to all replicas, this one included."""
+        self._guided.request_promises(message.view, self._now)
+
+    def lead(self, batches: Mapping[int, bytes]) -> None:
+        """Lead the current view. First propose `batches` again, with nothing in their gaps."""
+        self._guided.lead(batches, self._now)

@@ -1,0 +1,137 @@
+"""Loads the protocol in a student's file, and says what is wrong with the file, by its line.
+
+A file may import what protocols need, and nothing else. So by mistake it cannot read a clock, write
+files or change the judge. This is no protection from an attacker.
+"""
+
+import ast
+import sys
+from collections.abc import Collection, Iterator, MutableMapping, MutableSequence, MutableSet
+from types import ModuleType
+from typing import Any, NamedTuple
+
+from actors.protocols.registry import PROTOCOLS
+from actors.protocols.types import format_error
+from experiments.teaching.exercises.catalogue import Exercise
+
+_LIBRARY = {
+    *("__future__", "bisect", "collections", "collections.abc", "dataclasses", "enum"),
+    *("functools", "heapq", "itertools", "math", "operator", "typing"),
+}
+_PROTOCOLS = {
+    *("actors.protocols.messages", "actors.protocols.node", "actors.protocols.types"),
+    *("actors.protocols.log.replica", "actors.protocols.registry"),
+    "experiments.teaching.exercises.paxos",
+}
+_REFUSED = {
+    *("PROTOCOLS", "__import__", "breakpoint", "compile", "delattr", "eval", "exec", "exit"),
+    *("getattr", "globals", "input", "open", "quit", "setattr", "vars"),
+}
+_SHARED = (MutableMapping, MutableSequence, MutableSet)
+
+
+class Mistake(Exception):  # noqa: N818 - of a student, not of this program.
+    """What is wrong with a file, in one sentence, and the line if it is known."""
+
+    def __init__(self, reason: str, line: int | None = None) -> None:
+        super().__init__(reason)
+        self.line = line
+
+
+class Submission(NamedTuple):
+    """A loaded file."""
+
+    module: ModuleType
+    shared: dict[str, str]
+    """What all replicas have in common, by name, as it was at first."""
+
+    def check_shared(self, source: str) -> None:
+        """Raise Mistake if replicas have shared data without sending it."""
+        for name, value in _shared(self.module).items():
+            if value != self.shared.get(name):
+                word = name.rpartition(".")[2]
+                names = (n for n in ast.walk(ast.parse(source)) if isinstance(n, ast.Name))
+                line = next((each.lineno for each in names if each.id == word), None)
+                reason = f"all replicas share the same {word}, but hosts share no memory"
+                raise Mistake(f"{reason}: create it in __init__, as self.{word}", line)
+
+
+def load(exercise: Exercise, source: str) -> Submission:
+    """Load a file, so that its protocol has the name of the exercise. Raises Mistake."""
+    try:
+        tree = ast.parse(source)
+    except (SyntaxError, ValueError, RecursionError, MemoryError) as error:
+        line = getattr(error, "lineno", None)
+        raise Mistake(f"this is no Python: {getattr(error, 'msg', error)}", line) from error
+    for node in ast.walk(tree):
+        if refused := next(_refused(node), None):
+            raise Mistake(f"a replica may not use {refused}", getattr(node, "lineno", None))
+    if exercise.methods:
+        _check_methods(tree, exercise.methods)
+    try:
+        PROTOCOLS.load(exercise.name, source)
+    except Exception as error:
+        raise Mistake(format_error(error), line_of(error, exercise)) from error
+    module = sys.modules[f"{exercise.name} from a text"]
+    return Submission(module, _shared(module))
+
+
+def _refused(node: ast.AST) -> Iterator[str]:
+    """Yield what a file may not have."""
+    match node:
+        case ast.Import(names):
+            yield from (each.name for each in names if each.name not in _LIBRARY)
+        case ast.ImportFrom(module, names):
+            if module not in _LIBRARY | _PROTOCOLS:
+                yield module or "relative imports"
+            yield from (each.name for each in names if each.name in _REFUSED or each.name == "*")
+        case ast.Name(name) if name in _REFUSED:
+            yield name
+        case ast.Attribute(attr=name) if name.startswith("__") and name != "__init__":
+            yield name
+
+
+def _check_methods(tree: ast.Module, methods: Collection[str]) -> None:
+    """Raise Mistake if a file defines none of these, or leaves the work to Paxoscope's own."""
+    defined = {node.name for node in ast.walk(tree) if isinstance(node, ast.FunctionDef)}
+    if defined.isdisjoint(methods):
+        raise Mistake(f"the method {next(iter(methods))} is missing, which is the one to write")
+    for node in ast.walk(tree):
+        match node:
+            case ast.Attribute(owner, name) if name in methods:
+                if ast.unparse(owner) != "self" or name not in defined:
+                    raise Mistake(f"write {name} without the one of the base class", node.lineno)
+
+
+def line_of(error: BaseException, exercise: Exercise | None) -> int | None:
+    """Return the line of the file that an error leads back to, or else the error before it."""
+    line = getattr(error, "lineno", None)
+    trace = error.__traceback__
+    while trace is not None:
+        if exercise and trace.tb_frame.f_code.co_filename == f"{exercise.name}.py":
+            line = trace.tb_lineno
+        trace = trace.tb_next
+    if line is None and error.__context__:
+        return line_of(error.__context__, exercise)
+    return line
+
+
+def _shared(module: ModuleType) -> dict[str, str]:
+    """Return the collections of a module and of its classes, by name, as texts."""
+    classes = [
+        value
+        for value in vars(module).values()
+        if isinstance(value, type) and value.__module__ == module.__name__
+    ]
+    found = dict(_collections(module, ""))
+    for each in classes:
+        found |= _collections(each, f"{each.__name__}.")
+    return found
+
+
+def _collections(owner: Any, prefix: str) -> Collection[tuple[str, str]]:
+    return [
+        (prefix + name, repr(value))
+        for name, value in vars(owner).items()
+        if isinstance(value, _SHARED) and not name.startswith("__")
+    ]

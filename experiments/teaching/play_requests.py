@@ -1,0 +1,126 @@
+"""Answers the requests of the playground, as JSON: on a server, or where a browser runs Python.
+
+An answer with an `error` says in one sentence what is wrong with the request.
+"""
+
+import io
+import json
+import re
+from collections.abc import Mapping
+from contextlib import redirect_stdout
+from typing import Any
+from urllib.parse import parse_qsl
+
+from experiments.checking.case_options import read_case
+from experiments.errors import InputError
+from experiments.teaching.exercises.catalogue import EXERCISES, TUTORIAL
+from experiments.teaching.exercises.judge import Verdict, failure, judge_for
+from experiments.teaching.exercises.submission import Mistake, line_of, load
+from experiments.teaching.playground import play, play_case, read_script
+
+FILES = {each.name: each for each in (TUTORIAL, *EXERCISES)}
+"""The protocols that readers may edit, by name."""
+
+PRINTED_MAX = 50_000
+"""How many characters readers see of what a protocol prints."""
+
+
+def answer_plays(query: str) -> str:
+    """Return the plays of a script, one for each protocol."""
+    try:
+        return _encode(_plays(query))
+    except InputError as error:
+        return _encode({"error": str(error)})
+
+
+def answer_edited(query: str, name: str, source: str) -> str:
+    """Return the `plays` of a script after loading an edited protocol, and what that has printed.
+
+    An error is returned with its line.
+    """
+    answer: dict[str, Any]
+    with redirect_stdout(_Printed()) as printed:
+        try:
+            load(FILES[name], source)
+            answer = {"plays": _plays(query)}
+        except InputError as error:
+            line = line_of(error.__cause__ or error, FILES[name])
+            answer = {"error": str(error), "line": line}
+        except Mistake as mistake:
+            verdict = failure(FILES[name], str(mistake), line=mistake.line)
+            answer = {"error": verdict.reason, "line": verdict.line}
+    return _encode({**answer, "printed": printed.getvalue()})
+
+
+def answer_verdict(name: str, source: str) -> str:
+    """Return the verdict on an edited protocol, with the play of its first failure."""
+    with redirect_stdout(_Printed()):  # Of all tests, which nobody could read.
+        verdict = judge_for(FILES[name], source)
+    text = "Every test passes." if verdict.passed else verdict.reason
+    with redirect_stdout(_Printed()) as printed:
+        shown = _show_failure(verdict, FILES[name].title) if verdict.play else None
+    answer = {"text": text, "line": verdict.line, "passed": verdict.passed, "play": shown}
+    return _encode({**answer, "printed": printed.getvalue()})
+
+
+class _Printed(io.StringIO):
+    """Keeps the first `PRINTED_MAX` characters."""
+
+    def write(self, text: str) -> int:
+        super().write(text[: PRINTED_MAX - self.tell()])
+        return len(text)
+
+
+def _plays(query: str) -> list[dict[str, Any]]:
+    script = read_script(dict(parse_qsl(query)))
+    names = dict.fromkeys(script.protocols.split(","))
+    return [play(each.strip(), script) for each in names]
+
+
+def _show_failure(verdict: Verdict, title: str) -> dict[str, Any]:
+    case = read_case(verdict.play)
+    played = {**play_case(case), "safety": verdict.reason}
+    about = f"Test {verdict.cases} of your code, with {case.replicas} hosts."
+    return _recorded(played, f"{title}: a test fails", about, verdict.moment_ms)
+
+
+def read_recorded_case(settings: Mapping[str, str], label: str) -> dict[str, Any]:
+    """Return a test case of `paxoscope check` as the playground shows it. Raises InputError."""
+    case = read_case(settings)
+    played = play_case(case)
+    # A violation names the moments at which it happened. The play opens at the last one.
+    moments_s = re.findall(r"at ([\d.]+) s", played["safety"])
+    result = "passes all checks" if played["safety"] == "ok" else "fails"
+    return _recorded(
+        played,
+        f"Seed {case.seed} of {label} {result}",
+        f"A test of paxoscope check with the faults {case.scenario}.",
+        1e3 * float(moments_s[-1]) if moments_s else None,
+    )
+
+
+def _recorded(
+    played: dict[str, Any], title: str, about: str, moment_ms: float | None
+) -> dict[str, Any]:
+    """Return a played test case as the playground shows it, from this moment on."""
+    found = {} if moment_ms is None else {"time": moment_ms}
+    where = "The time line is at the failure. " if found else ""
+    return {
+        **found,
+        "lesson": {
+            "title": title,
+            "text": f"{about} {where}The arrow keys, like the buttons below, show each message.",
+        },
+        "script": {
+            "hosts": played["hosts"],
+            "clients": "",  # Their number is drawn from the seed.
+            "faults": "; ".join(
+                f"{at_ms / 1e3:g} {' '.join(words).strip()}" for at_ms, *words in played["faults"]
+            ),
+        },
+        "plays": [played],
+    }
+
+
+def _encode(answer: Any) -> str:
+    return json.dumps(answer, separators=(",", ":"))

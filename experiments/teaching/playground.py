@@ -1,0 +1,348 @@
+"""Plays a script or a test case in virtual time, and returns everything that happens.
+
+A script has some milliseconds of load and faults, with the same code, host limits and faults as a
+run with `backend = "simulation"`. A test case is one seed of `paxoscope check`.
+"""
+
+import math
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Annotated, Any
+
+import msgspec
+from msgspec import Meta
+
+from actors.checker.scenarios import Case, run_case
+from actors.faults.schedule import FaultError, FaultSchedule, parse
+from actors.faults.validation import check
+from actors.protocols.config import AcceptTo, WorkloadConfig
+from actors.protocols.registry import PROTOCOLS
+from actors.protocols.types import NodeId, describe_error
+from actors.simulation.fault_injector import FaultInjector
+from actors.simulation.host_simulator import HostSimulator
+from actors.simulation.recording import Recording
+from actors.simulation.system import System
+from actors.simulation.trace import Event
+from experiments.checking.case_options import check_playable, playable
+from experiments.errors import InputError, brief
+from experiments.teaching.narrator import narrate
+from experiments.teaching.recorded_play import Position, cut_out
+
+MESSAGES_MAX = 20_000
+"""A play ends after this many messages, so that it takes a second at most."""
+
+DELAY_MS = 1.0
+"""One-way latency between hosts, and to clients."""
+
+_ELECTION_S = 0.105
+"""Time before the load in which the first leader is elected; the load begins between heartbeats."""
+
+_CLIENTS = NodeId("client_actor", 0)
+"""The only client actor."""
+
+_SETTLE_S = 1.0
+"""Time after the play in which all replicas must execute the same."""
+
+_TIMEOUTS = {
+    "suspect_timeout_ms": 40.0,
+    "retransmit_timeout_ms": 40.0,
+    "client_timeout_ms": 80.0,
+    "catch_up_delay_ms": 10.0,
+    "fetch_delay_ms": 40.0,
+}
+"""Short ones, so that the consequences of a fault fit into a play."""
+
+
+class Script(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """The settings of a play."""
+
+    protocols: str = "jpaxos,spaxos"
+    """Names of protocols, separated by commas."""
+    hosts: Annotated[int, Meta(ge=3, le=7)] = 3
+    clients: Annotated[int, Meta(ge=1, le=48)] = 3
+    request_bytes: Annotated[int, Meta(ge=1, le=4000)] = 1000
+    network_mbit_s: Annotated[float, Meta(ge=0, le=10_000)] = 0.0
+    """Bandwidth of a host in each direction; 0 = no limit."""
+    one_request: bool = False
+    """Whether each client sends only one request, instead of one after the other."""
+    leader: Annotated[int, Meta(ge=0)] = 0
+    """The host that leads at first."""
+    accept_to: AcceptTo = "all"
+    """Who gets the votes. The picture is easier to follow if only the leader does."""
+    duration_ms: Annotated[float, Meta(ge=1, le=500)] = 60.0
+    first_ms: Annotated[float, Meta(ge=0)] = 0.0
+    """Return only so much of the play, without a verdict, because that is faster; 0 = all."""
+    faults: Annotated[str, Meta(max_length=4000)] = ""
+    """In the language of docs/suites.md. Times are in seconds since the load began."""
+    lose: Annotated[str, Meta(max_length=4000)] = ""
+    """Messages to lose: the protocol and the number of each, such as `jpaxos 17, spaxos 3`."""
+    delay: Annotated[str, Meta(max_length=4000)] = ""
+    """Messages to delay, and for how many ms, such as `jpaxos 17 20`."""
+    seed: Annotated[int, Meta(ge=0, le=(1 << 63) - 1)] = 1
+
+
+def read_script(settings: Mapping[str, str]) -> Script:
+    """Return the script that the settings of a link describe. Raises InputError."""
+    try:
+        script = msgspec.convert(dict(settings), Script, strict=False)
+    except msgspec.ValidationError as error:
+        raise InputError(f"no script to play: {error}") from error
+    if script.hosts % 2 == 0 or script.leader >= script.hosts:
+        raise InputError("no script to play: hosts must be 3, 5 or 7, and leader one of them")
+    return script
+
+
+def play(protocol: str, script: Script) -> dict[str, Any]:
+    """Play a script with a protocol. Raises InputError.
+
+    Returns the rows of `recorded_play`, with times since the load began, and:
+
+    - faults: time, event, target, detail
+    - hosts, and votes_needed: how many votes decide; None if it depends on whose they are, or if
+      nobody votes
+    - story: the moments that a reader should notice, see `narrator`
+    - safety: "ok", or the broken guarantee, or an error; empty if only the start was played
+    """
+    duration_s = script.duration_ms / 1e3
+    config = _config(protocol, script)
+    recording = Recording(_late_s(protocol, script), messages_max=MESSAGES_MAX)
+    world = HostSimulator(config, recording)
+    world.sync_max_s = 0.0  # Delays of disks would hide those of messages.
+    try:
+        system = _elect(config, world, script)
+    except Exception as error:
+        raise InputError(f"{protocol} fails: {_describe(error, protocol)}") from error
+    start = Position.of(recording, world.now)
+    system.resume(_CLIENTS)
+    world.run(0.0)  # All clients send a request at the same time.
+    if script.one_request:
+        for clients in system.clients:
+            clients.stop()
+    schedule = _schedule(config, script)
+    # The injector ends all faults after the load, which is no part of the play.
+    injector = FaultInjector(system, schedule, 0.0, duration_s + _SETTLE_S / 100)
+    is_start = 0 < script.first_ms < script.duration_ms
+    played_s = script.first_ms / 1e3 if is_start else duration_s
+    problem = _attempt(protocol, lambda: world.run(played_s, until=lambda: recording.is_full))
+    end, faults = Position.of(recording, world.now), [*injector.events]
+    if not is_start:
+        while schedule.next_s < math.inf:  # The play has ended early.
+            schedule.pop_next(system.leader)
+        problem = (
+            problem or _attempt(protocol, lambda: _recover(system, script)) or _verdict(system)
+        )
+    return _told(
+        config.protocol,
+        config.replicas,
+        cut_out(recording, start, end),
+        [(round(1e3 * time_s, 3), *event) for time_s, *event in faults],
+        problem,
+    )
+
+
+def _elect(config: WorkloadConfig, world: HostSimulator, script: Script) -> System:
+    """Start the hosts, and let the first leader be elected. The clients wait."""
+    system = System(config, world=world)
+    system.pause(_CLIENTS)  # Their first requests are answered before the load.
+    if script.leader != system.leader:
+        system.suspect(script.leader)
+        world.run(_ELECTION_S / 2)
+        system.resume(_CLIENTS)
+        world.run(0.0)  # They turn to the new leader.
+        system.pause(_CLIENTS)
+    world.run(_ELECTION_S - world.now)
+    return system
+
+
+def _told(
+    protocol: str, hosts: int, played: dict[str, Any], faults: list[Any], safety: str
+) -> dict[str, Any]:
+    """Return a play with its faults, its verdict, and its story."""
+    has_votes = any(state and (state.accepted or state.promises) for *_, state in played["states"])
+    whole = {
+        **played,
+        "protocol": protocol,
+        "hosts": hosts,
+        "votes_needed": _votes_needed(protocol, hosts) if has_votes else None,
+        "faults": faults,
+        "safety": safety,
+    }
+    return {**whole, "story": narrate(whole)}
+
+
+def _votes_needed(protocol: str, hosts: int) -> int | None:
+    """Return how many votes decide a value, or None if it depends on whose they are."""
+    quorums = PROTOCOLS.find(protocol).quorums(hosts)
+    decides = {True: set[int](), False: set[int]()}
+    for voters in range(1 << hosts):
+        decides[quorums.can_decide(voters)].add(voters.bit_count())
+    needed = min(decides[True])
+    return needed if needed > max(decides[False]) else None
+
+
+def _attempt(protocol: str, run: Callable[[], object]) -> str:
+    """Run a part of a play. Return the error if the protocol raises one, else an empty text."""
+    try:
+        run()
+    except FaultError as error:
+        raise InputError(f"faults: {error}") from error
+    except Exception as error:
+        return f"error: {_describe(error, protocol)}"
+    return ""
+
+
+def _describe(error: Exception, protocol: str) -> str:
+    """Return what a protocol has raised, and where in its file."""
+    return brief(describe_error(error, f"{protocol}.py"))
+
+
+def _verdict(system: System) -> str:
+    """Return "ok" if all replicas agree and every request is answered, or what is wrong."""
+    verdict = system.verdict()
+    if verdict != "ok" or system.settle(0.0):
+        return verdict
+    unanswered = sum(clients.outstanding for clients in system.clients)
+    executed = ", ".join(str(each.executor.batches) for each in system.replicas.values())
+    waiting = f"{unanswered} requests stay unanswered, " if unanswered else ""
+    return f"{waiting}hosts have executed {executed} batches"
+
+
+def _recover(system: System, script: Script) -> None:
+    """Repair all faults, and let the replicas catch up."""
+    system.reconnect()
+    for host in range(script.hosts):
+        system.resume(host)
+        system.restart(host)
+    system.settle(_SETTLE_S + 10 * _round_ms(script) / 1e3)
+
+
+def _round_ms(script: Script) -> float:
+    """Return how long the network of a leader takes to send a request of each client to all."""
+    if not script.network_mbit_s:
+        return 0.0
+    sent_bytes = script.clients * script.request_bytes * (script.hosts - 1)
+    return 8 * sent_bytes / script.network_mbit_s / 1e3
+
+
+def _config(protocol: str, script: Script) -> WorkloadConfig:
+    check_playable(protocol)
+    settings = {
+        # Heartbeats wait behind requests. That must not look like a crash.
+        **{name: ms + 2 * _round_ms(script) for name, ms in _TIMEOUTS.items()},
+        "heartbeat_interval_ms": 10.0,
+        "protocol": protocol,
+        "replicas": script.hosts,
+        "clients": script.clients,
+        "client_groups": 1,  # A picture has one arrow for all requests of a moment.
+        "accept_to": script.accept_to,
+        "request_bytes": script.request_bytes,
+        "egress_mbit_s": script.network_mbit_s,
+        "ingress_mbit_s": script.network_mbit_s,
+        "network_delay_ms": DELAY_MS,
+        "crash_model": "full",  # Every host may restart.
+        "seed": script.seed,
+    }
+    return msgspec.convert(settings, WorkloadConfig)
+
+
+def _late_s(protocol: str, script: Script) -> dict[int, float]:
+    """Return by how much each message of a protocol is delayed; infinite if it is lost."""
+    late_s: dict[int, float] = {}
+    for setting, example in (("delay", "jpaxos 17 20"), ("lose", "jpaxos 17")):
+        for words in filter(None, map(str.strip, getattr(script, setting).split(","))):
+            name, *numbers = words.split()
+            if name not in playable() or not re.fullmatch(_NUMBERS[setting], " ".join(numbers)):
+                known = "a protocol and the number of a message"
+                raise InputError(f"{setting} {words}: must be {known}, such as {example}")
+            if name == protocol:
+                late_s[int(numbers[0])] = float(numbers[1]) / 1e3 if numbers[1:] else math.inf
+    return late_s
+
+
+_NUMBERS = {"delay": r"\d{1,9} \d{1,4}(\.\d+)?", "lose": r"\d{1,9}"}
+
+
+def _schedule(config: WorkloadConfig, script: Script) -> FaultSchedule:
+    duration_s = script.duration_ms / 1e3
+    try:
+        events = parse(script.faults)
+    except FaultError as error:
+        raise InputError(f"faults: {error}") from error
+    problems = check(
+        events,
+        replicas=config.replicas,
+        client_actors=config.client_actors,
+        has_coordinators=True,
+        crashes_tolerated=config.replicas,  # Every host may restart.
+        crash_model=config.crash_model,
+        window_s=duration_s,
+    )
+    if problem := next(problems, None):
+        raise InputError(f"faults: {problem}")
+    return FaultSchedule(events, window_s=duration_s, replicas=config.replicas)
+
+
+# --- Test cases ---------------------------------------------------------------------------------
+
+
+def play_case(case: Case) -> dict[str, Any]:
+    """Play a test case from its start. Return the same as `play`."""
+    recording = Recording(messages_max=MESSAGES_MAX)
+    faults: dict[Fault, None] = {}  # The nodes of a host crash together.
+
+    def note(event: Event) -> None:
+        if event.verb in _FAULTS and (event.verb != "start" or event.time_s > 0):
+            host = f"host-{event.address.number}" if event.address else ""
+            # The subject of a cut names both ends: "host-0 host-2" or "host-0 all".
+            who, _, other = (host or str(event.subject)).partition(" ")
+            detail = other.replace("all", "").replace("host-", "from host ").strip()
+            faults[round(1e3 * event.time_s, 3), _FAULTS[event.verb], who, detail] = None
+
+    problems = run_case(case, note, recording).problems
+    injected = [*_without_idle_repairs(faults)]
+    # If clients wait forever, nothing new happens after the last of these.
+    last_s = max(
+        [
+            *(state.time_s for state in recording.states[-1:]),
+            *(time_s for time_s, _ in recording.completed[-1:]),
+            *(time_ms / 1e3 for time_ms, *_ in injected[-1:]),
+        ],
+        default=0.0,
+    )
+    ended_s = min([last_s + _WAITING_S, *(each.sent_s for each in recording.messages[-1:])])
+    return _told(
+        case.protocol,
+        case.replicas,
+        cut_out(recording, Position(0.0, 0, 0), Position.until(recording, ended_s)),
+        [fault for fault in injected if fault[0] <= 1e3 * ended_s],
+        problems[0] if problems else "ok",
+    )
+
+
+_WAITING_S = 0.2
+"""How much of an endless wait is shown."""
+
+Fault = tuple[float, str, str, str]
+"""Time in ms, event, target, detail."""
+
+
+def _without_idle_repairs(faults: Iterable[Fault]) -> Iterator[Fault]:
+    """Yield faults without the repairs of links that are not cut: each test ends with one."""
+    is_cut = False
+    for fault in faults:
+        event = fault[1]
+        if event != "heal" or is_cut:
+            yield fault
+        is_cut = event == "cut" or (is_cut and event != "heal")
+
+
+_FAULTS = {
+    "crash": "kill",
+    "start": "restart",
+    "pause": "pause",
+    "resume": "resume",
+    "suspect": "suspect",
+    "cut": "cut",
+    "heal": "heal",
+}
+"""The names in plays of the faults of test cases."""

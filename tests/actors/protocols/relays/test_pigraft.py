@@ -1,0 +1,65 @@
+"""PigRaft: a relay can vote only if it has the entries that the relays before it passed on."""
+
+import pytest
+
+from actors.protocols.config import WorkloadConfig
+from actors.protocols.relays.pigpaxos import SET_ASIDE_S
+from actors.protocols.relays.pigraft import PROTOCOL, RelayEntry
+from actors.simulation.network import Network
+from actors.simulation.recording import Recording
+from actors.simulation.simulator import Simulator
+from actors.simulation.system import System
+
+
+def replies_in(system: System, seconds: float) -> int:
+    before = system.completed
+    system.world.run(seconds)
+    return system.completed - before
+
+
+@pytest.mark.parametrize("setting", [{}, {"retransmit_timeout_ms": 500}, {"catch_up_delay_ms": 20}])
+def test_a_broken_link_between_relays_costs_no_throughput(setting: dict[str, int]) -> None:
+    """If catch-up is faster than the timeout of the leader, no relay is ever late."""
+    config = WorkloadConfig(protocol="pigraft", replicas=3, clients=2, **setting)
+    system = System(config, Network(0.005, 0.005))
+    before = replies_in(system, 1)
+    system.cut(1, 2)
+    system.world.run(1.5)
+    assert replies_in(system, 1) >= 0.95 * before
+
+
+def relays_in(system: System, recording: Recording, seconds: float) -> set[int]:
+    first = len(recording.messages)
+    system.world.run(seconds)
+    sent = recording.messages[first:]
+    return {each.receiver.number for each in sent if isinstance(each.message, RelayEntry)}
+
+
+def recorded(replicas: int) -> tuple[System, Recording]:
+    config = WorkloadConfig(
+        protocol="pigraft",
+        replicas=replicas,
+        clients=1,
+        catch_up_delay_ms=20,
+        protocol_options="relay_groups=1",
+    )
+    recording = Recording()
+    world = Simulator(1, Network(0.005, 0.005), recording=recording, messages=PROTOCOL.messages)
+    return System(config, world=world), recording
+
+
+def test_relays_take_turns_only_while_they_hear_each_other() -> None:
+    system, recording = recorded(3)
+    system.cut(1, 2)
+    system.world.run(1.5)
+    assert len(relays_in(system, recording, 0.5)) == 1
+    system.reconnect()
+    system.world.run(SET_ASIDE_S)
+    assert relays_in(system, recording, 0.5) == {1, 2}
+
+
+def test_the_other_members_take_turns_if_one_has_crashed() -> None:
+    system, recording = recorded(5)
+    system.crash(2)
+    system.world.run(1.5)
+    assert relays_in(system, recording, 0.5) == {1, 3, 4}

@@ -1,0 +1,108 @@
+"""What `paxoscope site` writes."""
+
+import gzip
+import io
+import json
+import re
+import shutil
+import subprocess
+import sys
+import zipfile
+from pathlib import Path
+from urllib.parse import unquote, urlsplit
+
+import pytest
+from typer.testing import CliRunner
+
+from dashboards.playground.lessons import LESSONS
+from dashboards.playground.site import build, downloads, modules
+from experiments.cli.app import app
+from experiments.errors import InputError
+from experiments.teaching.exercises.catalogue import TUTORIAL
+from tests.test_extending import example
+
+
+@pytest.fixture
+def pyodide(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """Write a folder with files of these names."""
+    folder = tmp_path / "pyodide"
+    folder.mkdir()
+    packages = {name: {"file_name": f"{name}.whl"} for name in ("numpy", "msgspec")}
+    (folder / "pyodide-lock.json").write_text(json.dumps({"packages": packages}))
+    names = "pyodide.mjs pyodide.asm.mjs pyodide.asm.wasm python_stdlib.zip numpy.whl msgspec.whl"
+    for name in names.split():
+        (folder / name).write_text(name)
+    monkeypatch.setenv(downloads.FOLDER, str(folder))
+    return folder
+
+
+def test_a_site_has_the_play_of_each_lesson(tmp_path: Path) -> None:
+    build.write(tmp_path)
+    plays = {path.stem: json.loads(path.read_text()) for path in (tmp_path / "plays").iterdir()}
+    assert plays.keys() == {lesson.key for lesson in LESSONS}
+    assert {play["safety"] for each in plays.values() for play in each} == {"ok"}
+
+
+@pytest.mark.usefixtures("pyodide")
+def test_an_offline_site_names_no_other_host_for_python(tmp_path: Path) -> None:
+    build.write(tmp_path / "site", offline=True)
+    assert "jsdelivr" not in (tmp_path / "site" / "index.html").read_text()
+    packed = (tmp_path / "site" / "pyodide" / "numpy.whl").read_bytes()
+    assert gzip.decompress(packed) == b"numpy.whl"
+
+
+def test_a_missing_file_of_pyodide_is_named(pyodide: Path, tmp_path: Path) -> None:
+    (pyodide / "numpy.whl").unlink()
+    with pytest.raises(InputError, match=r"pyodide: cannot read numpy\.whl: No such file"):
+        build.write(tmp_path / "site", offline=True)
+    assert not (tmp_path / "site").exists()
+
+
+def test_the_modules_of_a_site_need_no_others(tmp_path: Path) -> None:
+    with zipfile.ZipFile(io.BytesIO(modules.archive())) as packed:
+        packed.extractall(tmp_path)
+    code = (
+        "import sys\n"
+        "sys.modules['psutil'] = None\n"
+        "from experiments.teaching.play_requests import answer_plays\n"
+        "assert 'safety' in answer_plays('protocols=spaxos')\n"
+        "ours = [each for each in sys.modules if each.split('.')[0] in ('actors', 'experiments')]\n"
+        "print(*{sys.modules[each].__file__ for each in ours}, sep='\\n')"
+    )
+    command = [sys.executable, "-c", code]
+    shown = subprocess.run(command, cwd=tmp_path, capture_output=True, check=True, text=True)
+    assert [path for path in shown.stdout.split() if not path.startswith(str(tmp_path))] == []
+
+
+def test_a_site_includes_reports(root: Path, tmp_path: Path) -> None:
+    options = ["site", str(tmp_path), "--results", str(root / "before")]
+    assert CliRunner().invoke(app, options).exit_code == 0
+    assert "<h1" in (tmp_path / "reports" / "before.html").read_text()
+    assert 'href="reports/before.html"' in (tmp_path / "index.html").read_text()
+
+
+def test_any_name_of_results_makes_a_link(root: Path, tmp_path: Path) -> None:
+    shutil.copytree(root / "before", tmp_path / "run #1 50%")
+    build.write(tmp_path / "site", results=[tmp_path / "run #1 50%"])
+    (link,) = re.findall('href="(reports/[^"]*)"', (tmp_path / "site/index.html").read_text())
+    assert (tmp_path / "site" / unquote(urlsplit(link).path)).exists()
+
+
+def test_two_reports_with_the_same_name_are_refused(root: Path, tmp_path: Path) -> None:
+    shutil.copytree(root / "before", tmp_path / "before")
+    with pytest.raises(InputError, match="another report has this name"):
+        build.write(tmp_path / "site", results=[root / "before", tmp_path / "before"])
+
+
+def test_changed_code_has_another_address(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A browser may have the old file, and would keep the Python that it starts with it."""
+    pages = []
+    for code in (b"old", b"new"):
+        monkeypatch.setattr(modules, "archive", lambda code=code: code)
+        build.write(tmp_path)
+        pages += re.findall(r"paxoscope\.zip\?\w+", (tmp_path / "index.html").read_text())
+    assert len({*pages}) == 2
+
+
+def test_the_first_protocol_of_the_editor_is_that_of_the_tutorial() -> None:
+    assert TUTORIAL.source == example()

@@ -1,0 +1,41 @@
+"""The site has the exercises, but not their solutions."""
+
+import difflib
+import io
+import zipfile
+
+import pytest
+
+from dashboards.playground.site import build
+from experiments.teaching.exercises.catalogue import EXERCISES, Exercise
+from tests.experiments.teaching.exercises.solutions import solution
+
+
+@pytest.fixture(scope="module")
+def texts(tmp_path_factory: pytest.TempPathFactory) -> list[str]:
+    """Return the lines of each text on a site, also of those in its archive, without spaces."""
+    folder = tmp_path_factory.mktemp("site")
+    build.write(folder)
+    with zipfile.ZipFile(io.BytesIO((folder / "paxoscope.zip").read_bytes())) as archive:
+        packed = [archive.read(name) for name in archive.namelist()]
+    pages = [path.read_bytes() for path in folder.rglob("*") if path.suffix in {".html", ".js"}]
+    return [_squeezed(text.decode()) for text in (*packed, *pages)]
+
+
+def _squeezed(text: str) -> str:
+    return "\n".join("".join(line.split()) for line in text.splitlines())
+
+
+@pytest.mark.parametrize("exercise", EXERCISES, ids=lambda each: each.name)
+def test_no_text_of_the_site_contains_what_fills_a_gap(
+    exercise: Exercise, texts: list[str]
+) -> None:
+    gap, right = (_squeezed(each).splitlines() for each in (exercise.source, solution(exercise)))
+    matcher = difflib.SequenceMatcher(None, gap, right, autojunk=False)
+    added = [
+        "\n".join(right[max(0, first - 1) : last])  # Some solutions only change the order.
+        for change, _, _, first, last in matcher.get_opcodes()
+        if change in {"insert", "replace"}
+    ]
+    assert added
+    assert not any(all(part in text for part in added) for text in texts)

@@ -1,0 +1,375 @@
+"""`paxoscope submit`, `attach` and `fetch` against a fake job client."""
+
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from importlib import metadata
+from pathlib import Path
+from typing import Any
+
+import msgspec
+import pytest
+from ray.job_submission import JobDetails, JobStatus
+from typer.testing import CliRunner, Result
+
+from experiments.cli.app import app
+from experiments.errors import ConnectionFailed, InputError
+from experiments.jobs import fetch, submit
+from experiments.jobs.job_client import RayJobClient
+from experiments.results import environment, progress_file, store
+from experiments.results.store import ResultsError, ResultsWriter
+from experiments.runner.sweep import run_all
+from experiments.suite import Suite, expand
+from tests.experiments.results.test_progress_file import PROGRESS
+from tests.experiments.results.test_store import row_of, tables
+from tests.support.fake_backend import FakeBackend
+
+ADDRESS = "http://head:8265"
+JOB = "paxoscope-0123456789ab"
+SUITE = 'name = "tiny"\n[base]\nreplicas = 1\nprotocol = "unreplicated"\n'
+
+
+class FakeClient(RayJobClient):
+    """The client of a cluster with one job, which has succeeded. Its results are in `folder`."""
+
+    def __init__(self) -> None:
+        self.folder: Path | None = None
+        self.address = ADDRESS
+        self.version = "2.60.0"
+        self.metadata = {"paxoscope_suite": SUITE}
+        self.versions = ""
+        self.submitted: dict[str, dict[str, Any]] = {}
+        self.on_read: Callable[[], bytes | None] = lambda: None
+        self.on_log: Callable[[], object] = lambda: None
+
+    def ray_version(self) -> str:
+        return self.version
+
+    def submit(
+        self,
+        job_id: str,
+        entrypoint: str,
+        runtime_env: dict[str, Any] | None = None,
+        metadata: dict[str, str] | None = None,
+    ) -> None:
+        self.submitted[job_id] = runtime_env or {}
+        self.metadata = metadata or {}
+
+    def job(self, job_id: str) -> JobDetails:
+        return JobDetails(
+            type="SUBMISSION",
+            submission_id=job_id,
+            status=JobStatus.SUCCEEDED,
+            entrypoint="",
+            metadata=self.metadata,
+        )
+
+    def log(self, job_id: str) -> str:
+        self.on_log()
+        return self.versions
+
+    def read_result_file(self, job: JobDetails, name: str) -> bytes | None:
+        if self.folder is None:
+            return self.on_read()
+        path = self.folder / name
+        return path.read_bytes() if path.is_file() else None
+
+
+@pytest.fixture
+def client(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> FakeClient:
+    """Return the client that the commands use."""
+    monkeypatch.chdir(tmp_path)
+    fake = FakeClient()
+    for module in (submit, fetch):
+        monkeypatch.setattr(module, "RayJobClient", lambda _: fake)
+    return fake
+
+
+def _raise(error: BaseException) -> None:
+    raise error
+
+
+def _invoke(*arguments: str) -> Result:
+    return CliRunner().invoke(app, [*arguments, "--address", ADDRESS])
+
+
+def _submit(*options: str) -> Result:
+    Path("tiny.toml").write_text(SUITE)
+    return _invoke("submit", "tiny.toml", *options)
+
+
+# --- Submitting ---------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("remote_dir", ["", "here", "./here", "~user/x", "~"])
+def test_a_folder_that_ray_would_remove_is_refused(client: FakeClient, remote_dir: str) -> None:
+    result = _submit("--remote-dir", remote_dir)
+    assert (result.exit_code, client.submitted) == (2, {})
+    assert result.stderr == f"paxoscope: --remote-dir {remote_dir}: must begin with / or ~/\n"
+
+
+def test_a_cluster_with_an_old_ray_is_refused(client: FakeClient) -> None:
+    client.version = "2.9.0"
+    result = _submit()
+    assert (result.exit_code, client.submitted) == (2, {})
+    assert "runs Ray 2.9.0; this needs ray" in result.stderr
+
+
+@pytest.mark.parametrize("is_different", [False, True])
+def test_dependencies_are_installed_if_the_head_has_other_versions(
+    client: FakeClient, is_different: bool
+) -> None:
+    """If a package is listed twice, the first version counts, because Python imports that one."""
+    numpy = "0.1" if is_different else metadata.version("numpy")
+    others = {f"{each.name}=={each.version}" for each in metadata.distributions()}
+    client.versions = " ".join([f"numpy=={numpy}", *others, "numpy==0.2"])
+    result = _submit()
+    assert result.exit_code == 0, result.output
+    *_, runtime_env = client.submitted.values()
+    assert ("pip" in runtime_env) == is_different
+    assert ("the head lacks numpy==" in result.stdout) == is_different
+
+
+def test_pinned_dependencies_are_the_local_versions_without_ray(
+    client: FakeClient,
+) -> None:
+    assert _submit("--dependencies", "pinned").exit_code == 0
+    (runtime_env,) = client.submitted.values()
+    pins = dict(each.split("==") for each in runtime_env["pip"])
+    assert {"numpy", "pandas", "pyarrow", "uvloop", "typer"} <= pins.keys()
+    assert not {"ray", "pytest", "paxoscope"} & pins.keys()
+    assert pins == {name: metadata.version(name) for name in pins}
+
+
+def test_the_package_holds_the_code_the_suite_and_finished_runs(tmp_path: Path) -> None:
+    """The packaged code reports its own version and commit, not those of the installed one."""
+    home, package = tmp_path / "home", tmp_path / "package"
+    package.mkdir()
+    suite = Suite(name="tiny", repeats=2, base={"duration_s": 0.1, "warmup_s": 0.1})
+    finished, missing = expand(suite)
+    with ResultsWriter(home, suite) as results, FakeBackend() as backend:
+        run_all(suite, [finished, missing], backend=backend, results=results)
+    submit._build_job_package(package, suite, home, {missing.run_id})
+    assert list(store.runs(package / "previous_results")["run_id"]) == [finished.run_id]
+    names = {path.name for path in package.iterdir()}
+    code = {"actors", "experiments", "dashboards", "paxoscope.py", "COMMIT"}
+    assert names == {*code, "previous_results"}
+    assert {path.name for path in (package / "previous_results").iterdir()} == {
+        "suite.toml",
+        "runs.parquet",
+    }
+    (package / "experiments" / "__init__.py").write_text('__version__ = "9.8.7"')
+    program = "from experiments.results import environment as e; print(e.describe())"
+    shown = subprocess.run(
+        [sys.executable, "-c", program], cwd=package, capture_output=True, text=True, check=True
+    ).stdout
+    assert "'paxoscope_version': '9.8.7'" in shown
+    assert f"'commit': '{environment.commit()}'" in shown
+
+
+def test_a_job_repeats_no_run_that_equals_another(client: FakeClient, tmp_path: Path) -> None:
+    """In virtual time, the second run of one suite is the first of the other."""
+    package = tmp_path / "package"
+    package.mkdir()
+    simulated = {"backend": "simulation", "network_delay_ms": 1.0}
+    suites = [Suite(name="s", repeats=2, base={**simulated, "seed": seed}) for seed in (1, 2)]
+    for suite in suites:
+        with ResultsWriter("results/s", suite) as results, FakeBackend() as backend:
+            run_all(suite, expand(suite), backend=backend, results=results)
+    submit._build_job_package(package, suites[0], Path("results/s"))
+    assert len(store.all_runs(package / "previous_results")) == 4
+    client.folder, client.metadata["paxoscope_suite"] = Path("results/s"), suites[0].to_toml()
+    assert "(4 runs fetched" in _invoke("fetch", JOB, "--out", "home").stdout
+
+
+def test_a_job_repeats_a_damaged_run_whose_regions_were_typed_in_another_way(
+    client: FakeClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Its stored id is another one than that of the missing run."""
+    suite = Suite(name="far", base={"client_actors": 2, "clients": 2, "regions": "a b 20.0"})
+    with ResultsWriter("results/far", suite) as results, FakeBackend() as backend:
+        run_all(suite, expand(suite), backend=backend, results=results)
+    for path in Path("results/far/timeline").iterdir():
+        path.write_bytes(b"damaged")
+    sent: list[bool] = []
+
+    def send(_: str, __: str, runtime_env: dict[str, Any], ___: dict[str, str]) -> None:
+        sent.append((Path(runtime_env["working_dir"]) / "previous_results/runs.parquet").exists())
+
+    monkeypatch.setattr(client, "submit", send)
+    Path("far.toml").write_text(suite.to_toml())
+    result = _invoke("submit", "far.toml", "--dependencies=cluster")
+    assert "far: 1 run, submitted as " in result.stdout
+    assert sent == [False]
+
+
+def test_finished_results_of_another_version_are_named(
+    client: FakeClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    suite = Suite(name="tiny")
+    Path("tiny.toml").write_text(suite.to_toml())
+    with ResultsWriter("results/tiny", suite) as results, FakeBackend() as backend:
+        run_all(suite, expand(suite), backend=backend, results=results)
+    assert _invoke("submit", "tiny.toml").stdout == "tiny: all runs are finished\n"
+    monkeypatch.setattr(environment, "commit", lambda: "later")
+    assert "These results are of another version of" in _invoke("submit", "tiny.toml").stdout
+
+
+def test_ctrl_c_while_submitting_prints_how_to_find_the_job(
+    client: FakeClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(client, "submit", lambda *_: _raise(KeyboardInterrupt()))
+    result = _submit("--dependencies=cluster")
+    assert result.exit_code == 130
+    job_id = result.stdout.split()[-1]
+    assert result.stderr.startswith("paxoscope: interrupted; this does not stop the job\n")
+    assert f"paxoscope attach {job_id} --address {ADDRESS} --out results/tiny" in result.stderr
+
+
+# --- Following and fetching ---------------------------------------------------------------------
+
+
+def test_a_job_that_succeeded_without_results_has_failed(client: FakeClient) -> None:
+    result = _invoke("attach", JOB)
+    assert result.exit_code == 1
+    assert f"{JOB}: no run has finished" in result.stdout
+
+
+def test_the_finished_runs_of_a_job_are_copied_with_their_tables(
+    client: FakeClient, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Runs that are finished here are kept. The job may be writing a run at the moment."""
+    monkeypatch.setattr(fetch, "write_report", lambda _: None)
+    client.folder, home, suite = tmp_path / "head", tmp_path / "home", Suite(name="s")
+    client.metadata["paxoscope_suite"] = suite.to_toml()
+    with ResultsWriter(home, suite) as here, ResultsWriter(client.folder, suite) as there:
+        for run_id, outcome in (("a", "ok"), ("b", "no quorum")):
+            here.save_run(row_of(run_id, outcome=outcome, commit="here"), tables())
+        for run_id in ("a", "b", "c", "d"):
+            there.save_run(row_of(run_id, commit="there"), tables())
+    (client.folder / "events" / "d.parquet").unlink()
+    result = _invoke("fetch", JOB, "--out", str(home))
+    assert "(2 runs fetched" in result.stdout, result.output
+    assert store.runs(home).set_index("run_id")["commit"].to_dict() == {
+        "a": "here",
+        "b": "there",
+        "c": "there",
+    }
+    assert set(store.timeline(home)["run_id"]) == {"a", "b", "c"}
+
+
+def test_a_job_needs_no_files_of_its_suite_here(client: FakeClient, tmp_path: Path) -> None:
+    """Neither its trace nor its protocol: they are on the machine that submitted it."""
+    elsewhere = {"protocol": "their_own", "service": "kv", "kv_trace": "/theirs/trace.csv"}
+    client.folder, suite = tmp_path / "head", Suite(name="s", base=elsewhere)
+    client.metadata["paxoscope_suite"] = suite.to_toml()
+    with ResultsWriter(client.folder, suite) as there:
+        there.save_run(row_of("a", **elsewhere), tables())
+    for command in ("fetch", "attach"):
+        result = _invoke(command, JOB)
+        assert (result.exit_code, result.stderr) == (0, ""), result.output
+        assert store.runs(Path("results/s"))["protocol"].to_list() == ["their_own"]
+        assert Path("results/s/report.html").is_file()
+
+
+def test_a_long_suite_is_read_from_the_results_of_its_job(
+    client: FakeClient, tmp_path: Path
+) -> None:
+    """Linux limits the metadata of a job. Other suites are there for earlier versions, too."""
+    values = ", ".join(map(str, range(1, 40_000)))
+    assert _submit("--dependencies=cluster", f"--set=clients=[{values}]").exit_code == 0
+    assert len(client.metadata["paxoscope_suite"]) < 1000
+    client.folder = tmp_path / "head"
+    whole = Suite(name="tiny", description="the whole suite")
+    with ResultsWriter(client.folder, whole) as there:
+        there.save_run(row_of("a", suite="tiny"), tables())
+    assert _invoke("fetch", JOB).exit_code == 0
+    assert Suite.from_toml(Path("results/tiny/suite.toml").read_text()) == whole
+    assert _submit("--dependencies=cluster", "--set=clients=7").exit_code == 0
+    assert "clients = 7" in client.metadata["paxoscope_suite"]
+
+
+def test_a_job_can_be_followed_twice_into_one_folder(client: FakeClient, tmp_path: Path) -> None:
+    """One of them stores the results. Both end like the job."""
+    client.folder, suite = tmp_path / "head", Suite(name="tiny")
+    with ResultsWriter(client.folder, suite) as there:
+        there.save_run(row_of("a", suite="tiny"), tables())
+    with ResultsWriter(Path("results/tiny"), suite):
+        result = _invoke("attach", JOB)
+    assert (result.exit_code, result.stderr) == (0, "")
+    *_, place, command = result.stdout.splitlines()
+    assert place.startswith("results: results/tiny, where another command is writing.")
+    assert command == f"  paxoscope fetch {JOB} --address {ADDRESS} --out results/tiny"
+
+
+def test_the_log_of_a_job_cannot_control_the_terminal(client: FakeClient) -> None:
+    client.versions = "\x1b]0;title\x07[1/2] done\n"
+    assert _invoke("attach", JOB).stdout.startswith("]0;title[1/2] done\n")
+
+
+def test_a_job_of_another_program_is_refused(client: FakeClient) -> None:
+    client.metadata = {}
+    result = _invoke("fetch", JOB)
+    assert result.exit_code == 2
+    assert result.stderr == f"paxoscope: {JOB}: was not submitted by `paxoscope submit`\n"
+
+
+def test_a_folder_that_cannot_hold_the_results_is_refused_before_following(
+    client: FakeClient, tmp_path: Path
+) -> None:
+    (tmp_path / "other").mkdir()
+    (tmp_path / "other/mine.txt").touch()
+    client.on_log = lambda: pytest.fail("followed")
+    with pytest.raises(ResultsError):
+        fetch.attach(JOB, ADDRESS, tmp_path / "other")
+
+
+def test_a_job_cannot_choose_a_results_folder_elsewhere(client: FakeClient) -> None:
+    client.metadata["paxoscope_suite"] = SUITE.replace("tiny", "../x")
+    with pytest.raises(InputError, match="must be one line of text without a slash"):
+        fetch.attach(JOB, ADDRESS, None)
+
+
+@pytest.mark.parametrize(
+    ("error", "code", "line"),
+    [
+        (ConnectionFailed("is off"), 1, "paxoscope: is off; this does not stop the job"),
+        (KeyboardInterrupt(), 130, "paxoscope: interrupted; this does not stop the job"),
+    ],
+)
+def test_interrupted_following_prints_how_to_continue(
+    client: FakeClient, error: BaseException, code: int, line: str
+) -> None:
+    client.on_log = lambda: _raise(error)
+    result = _invoke("attach", JOB)
+    assert result.exit_code == code
+    first, follow, *_ = result.stderr.splitlines()
+    assert first == line
+    assert follow.endswith(f"paxoscope attach {JOB} --address {ADDRESS} --out results/tiny")
+
+
+def test_progress_is_copied_with_the_local_time_until_following_ends(
+    client: FakeClient, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Invalid progress is ignored. Unchanged progress keeps its time."""
+    running = client.job(JOB).model_copy(update={"status": JobStatus.RUNNING})
+    contents = iter([None, b"{}", content := msgspec.json.encode(PROGRESS), content])
+    times: list[float | None] = []
+
+    def pause(_: float) -> None:
+        copied = progress_file.load(tmp_path)
+        times.append(copied and copied.updated_at_s)
+        if len(times) == 4:
+            monkeypatch.undo()  # The job has succeeded.
+
+    client.on_read = lambda: next(contents)
+    monkeypatch.setattr(client, "job", lambda _: running)
+    monkeypatch.setattr(time, "sleep", pause)
+    began_s = time.time()
+    assert fetch._follow(JOB, client, tmp_path).status == JobStatus.SUCCEEDED
+    assert times[:2] == [None, None]
+    assert times[2] == times[3]
+    assert times[3] is not None
+    assert began_s <= times[3] <= time.time()
+    assert list(tmp_path.iterdir()) == []

@@ -1,0 +1,212 @@
+"""`paxoscope submit`, `attach`, `fetch` and `stop` on a real cluster of one node."""
+
+import re
+import subprocess
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+from typer.testing import CliRunner, Result
+
+from experiments.cli.app import app
+from experiments.results import environment, progress_file, statistics, store
+from experiments.results.progress_file import CurrentRun
+from experiments.runner.simulated_backend import simulate
+from experiments.suite import expand, load_suite
+from tests.support import ray_head
+from tests.support.command import Command
+from tests.support.on_ray import TIMEOUT_S
+from tests.support.ray_head import BIN, Head
+from tests.support.suites import begin_with
+
+pytestmark = pytest.mark.ray
+
+ROOT = Path(__file__).parents[3]
+
+SUITE = """
+[base]
+warmup_s = 0.1
+duration_s = 0.3
+cooldown_s = 0.0
+clients = 8
+arrival_rate_rps = 100.0
+replicas = 1
+protocol = "unreplicated"
+"""
+
+
+class Lab:
+    """A folder with a suite, from which jobs are sent to a cluster."""
+
+    def __init__(self, head: Head, folder: Path) -> None:
+        self.head = head
+        self.folder = folder
+        self.home = folder / "home"
+        self.suite = folder / "tiny.toml"
+        self.suite.write_text(SUITE)
+
+    def submit(self, *options: str) -> Command:
+        return Command(*self._submission(), *options, folder=ROOT)
+
+    def submit_here(self) -> Result:
+        """Submit in this process."""
+        return CliRunner().invoke(app, self._submission())
+
+    def attach(self, job_id: str) -> Command:
+        return Command("attach", job_id, *self._where(), folder=ROOT)
+
+    def stop(self, job_id: str) -> Result:
+        return CliRunner().invoke(app, ["stop", job_id, f"--address={self.head.address}"])
+
+    def _submission(self) -> list[str]:
+        options = f"--remote-dir={self.folder}/head", "--dependencies=cluster"
+        return ["submit", str(self.suite), *options, *self._where()]
+
+    def _where(self) -> list[str]:
+        return [f"--address={self.head.address}", f"--out={self.home}"]
+
+    def ray_job(self, *arguments: str) -> str:
+        verb, *others = arguments
+        done = subprocess.run(
+            [str(BIN / "ray"), "job", verb, "--address", self.head.address, *others],
+            env=ray_head.environment(),
+            cwd=ROOT,
+            capture_output=True,
+            text=True,
+            timeout=3 * TIMEOUT_S,
+            check=False,
+        )
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout
+
+
+@pytest.fixture
+def lab(head: Head, tmp_path: Path) -> Lab:
+    return Lab(head, tmp_path)
+
+
+def _job_id(output: str) -> str:
+    found = re.search(r"submitted as (paxoscope-[0-9a-f]{12})$", output, re.MULTILINE)
+    assert found, output
+    return found[1]
+
+
+LIVE_AND_SIMULATED = """
+[cases.live]
+backend = "ray"
+[cases.simulated]
+backend = "simulation"
+network_delay_ms = 1
+"""
+
+
+def test_a_suite_runs_on_the_cluster_and_its_results_are_fetched(lab: Lab) -> None:
+    """Simulations have the same results as here. Packages that are there are not installed.
+
+    The suite is longer than an environment variable can be.
+    """
+    lab.suite.write_text(f'description = "{200_000 * "x"}"\n{SUITE}{LIVE_AND_SIMULATED}')
+    done = lab.submit("--follow", "--parallel=2", "--dependencies=auto").ended()
+    assert done.code == 0, done
+    assert "installing for this job" not in done.out
+    assert "[2/2] " in done.out
+    assert f"results: {lab.home} (2 runs fetched" in done.out
+    assert (lab.home / "report.html").is_file()
+    assert load_suite(str(lab.home / "suite.toml")) == load_suite(str(lab.suite))
+    runs = store.runs(lab.home).set_index("case")
+    assert set(runs["outcome"]) == {"ok"}
+    assert set(runs["commit"]) == {environment.commit()}
+    assert store.timeline(lab.home).groupby("run_id")["completed"].sum().gt(0).all()
+    (config,) = (
+        run.config for run in expand(load_suite(str(lab.suite))) if run.config.case == "simulated"
+    )
+    here = statistics.run_metrics(config, simulate(config).tables)
+    for measure in ("throughput_rps", "completed", "latency_ms_p50", "latency_ms_p99"):
+        assert runs.loc["simulated", measure] == here[measure]
+    again = lab.submit_here()
+    assert (again.exit_code, again.stdout) == (0, "tiny: all runs are finished\n")
+
+
+def test_a_job_can_be_left_running_attached_to_and_stopped(lab: Lab) -> None:
+    """Ctrl-C does not stop the job. Its progress is copied here only while it is followed."""
+    short_first = begin_with(
+        lab.suite, lambda config: config.duration_s < 1, ["duration_s=[0.3, 600]"]
+    )
+    settings = [f"--set={each}" for each in short_first]
+    following = lab.submit("--follow", *settings)
+    try:
+        following.read_until("[1/2] ")
+        first = _wait_for_progress(lab)
+        following.press_ctrl_c()
+        left = following.ended()
+    finally:
+        following.kill()
+    assert left.code == 130
+    job_id = _job_id(left.out)
+    assert f"paxoscope stop {job_id} --address {lab.head.address}" in left.err
+    assert f"paxoscope attach {job_id} --address {lab.head.address}" in left.err
+    assert _has_no_progress_file(lab)
+
+    attached = lab.attach(job_id)
+    try:
+        again = _wait_for_progress(lab)
+        assert again.moments[: len(first.moments)] == first.moments
+        assert lab.stop(job_id).stdout == f"{job_id}: stopped\n"
+        ended = attached.ended()
+    finally:
+        attached.kill()
+    assert ended.code == 143, ended
+    assert f"{job_id}: stopped, exit code 143" in ended.out
+    assert _has_no_progress_file(lab)
+    assert list(store.runs(lab.home)["duration_s"]) == [0.3]
+    lab.head.wait_until_nobody_is_alive()
+
+
+def _wait_for_progress(lab: Lab) -> CurrentRun:
+    """Wait until progress of the current run has been copied here, and return it."""
+    known: list[CurrentRun] = []
+
+    def is_known() -> bool:
+        progress = progress_file.load(lab.home)
+        if progress and progress.run and len(progress.run.moments) > 2:
+            assert progress.suite == "tiny"
+            known.append(progress.run)
+        return bool(known)
+
+    _eventually(is_known)
+    return known[0]
+
+
+def _has_no_progress_file(lab: Lab) -> bool:
+    return not list(lab.home.glob("progress*"))
+
+
+def _eventually(holds: Callable[[], bool]) -> None:
+    deadline_s = time.monotonic() + 3 * TIMEOUT_S
+    while not holds():
+        assert time.monotonic() < deadline_s
+        time.sleep(0.1)
+
+
+def test_rays_own_port_is_not_taken_for_its_dashboard(lab: Lab) -> None:
+    address = f"http://{lab.head.gcs}"
+    result = CliRunner().invoke(app, ["fetch", "x", f"--address={address}"])
+    reason = "not Ray's dashboard, such as http://HEAD:8265"
+    assert (result.exit_code, result.stderr) == (2, f"paxoscope: {address}: {reason}\n")
+
+
+def test_a_failed_job_has_the_exit_code_of_a_failure(lab: Lab) -> None:
+    (lab.folder / "head").write_text("a file, where a folder is needed")
+    done = lab.submit("--follow").ended()
+    assert done.code not in (0, 2)
+    assert "no run has finished" in done.out
+
+
+def test_ray_job_submit_uploads_a_checkout_without_ignored_files(lab: Lab) -> None:
+    run = f"python3 -m experiments run {lab.suite} --address auto --out {lab.home} --no-report"
+    shown = lab.ray_job("submit", "--working-dir", ".", "--", "sh", "-c", f"ls -a && {run}")
+    listed = shown.splitlines()
+    assert "experiments" in listed
+    assert not {".venv", ".git", ".mypy_cache"} & {*listed}
+    assert list(store.runs(lab.home)["outcome"]) == ["ok"]

@@ -1,0 +1,126 @@
+"""The judge finds what is wrong with the file of each exercise, and accepts its solution."""
+
+import subprocess
+import sys
+
+import pytest
+
+from actors.checker.scenarios import Case, run_case
+from experiments.checking.case_options import read_case
+from experiments.teaching.exercises.catalogue import EXERCISES, Exercise, find_exercise
+from experiments.teaching.exercises.judge import CASES, Verdict, judge
+from tests.experiments.teaching.exercises.solutions import solution
+
+PROMISED = {
+    "forgetful_backup": "does not have request 1 of client 0, although the client has its reply",
+    "lost_message": "Clients wait for replies forever",
+    "small_quorum": "before a majority has stored it",
+    "hasty_leader": "before a majority has promised to follow",
+    "wrong_choice": "although an older leader's may be decided",
+    "late_message": "after it has promised to follow the leader of view",
+    "early_answer": "before a majority has stored it",
+    "busy_leader": "Replica 0 sends every batch 4 times",
+}
+"""What each file does wrong, as its text says."""
+
+each_exercise = pytest.mark.parametrize("exercise", EXERCISES, ids=lambda each: each.name)
+
+
+@each_exercise
+def test_a_file_with_a_gap_fails_as_its_text_says(exercise: Exercise) -> None:
+    verdict = judge(exercise.source)
+    assert (verdict.exercise, verdict.passed) == (exercise.name, False)
+    assert PROMISED[exercise.name] in verdict.reason
+
+
+@each_exercise
+def test_its_solution_passes_all_cases(exercise: Exercise) -> None:
+    assert judge(solution(exercise)) == Verdict(exercise=exercise.name, passed=True, cases=CASES)
+
+
+def test_the_play_of_a_verdict_shows_the_failure_at_its_moment() -> None:
+    verdict = judge(find("late_message").source)
+    problems = run_case(read_case(verdict.play)).problems
+    assert verdict.moment_ms is not None
+    assert any(f"at {verdict.moment_ms / 1e3:.6f} s" in problem for problem in problems)
+
+
+def test_the_same_file_gets_the_same_verdict() -> None:
+    assert judge(find("wrong_choice").source) == judge(find("wrong_choice").source)
+
+
+def test_two_groups_that_never_decide_are_no_solution_either() -> None:
+    text = find("small_quorum").source.replace("len(self.others) / 2", "len(self.others) + 1")
+    assert judge(text).reason == (
+        "Clients wait for replies forever, although all faults have ended."
+    )
+
+
+def test_the_judge_needs_only_packages_that_browsers_have() -> None:
+    code = (
+        "import sys\n"
+        "for name in ('pandas', 'psutil', 'pyarrow', 'ray', 'rich', 'multiprocessing'):\n"
+        "    sys.modules[name] = None\n"
+        "from experiments.teaching.exercises.judge import judge_as_json\n"
+        "print(judge_as_json('', 'small_quorum'))"
+    )
+    shown = subprocess.run([sys.executable, "-c", code], capture_output=True, check=True, text=True)
+    assert '"The method is_quorum is missing' in shown.stdout
+
+
+@pytest.mark.parametrize(
+    "scenario", ["none", "network", "crash", "views", "full", "slow", "rivals", "tight"]
+)
+def test_the_paxos_of_the_exercises_tolerates_faults(scenario: str) -> None:
+    """All exercises about elections inherit from it."""
+    judge(solution(find("early_answer")))  # Makes it known.
+    for seed, replicas in ((100, 3), (101, 5), (102, 3)):
+        assert run_case(Case(seed, "early_answer", replicas, scenario)).problems == []
+
+
+# --- Mistakes in files --------------------------------------------------------------------------
+
+RULE = "return replicas >= len(self.others) / 2"
+
+
+@pytest.mark.parametrize(
+    ("rule", "reason"),
+    [
+        ("return (", "Line 19: this is no Python: '(' was never closed."),
+        ("return {}[replicas]", "Line 19: KeyError: "),
+        ("return replicas > self.half", "Line 19: AttributeError: 'Replica' object has no attribu"),
+        ("import os", "Line 19: a replica may not use os."),
+        ("return eval('True')", "Line 19: a replica may not use eval."),
+        ("return super().is_quorum(replicas)", "Line 19: write is_quorum without the one of the "),
+    ],
+)
+def test_a_mistake_is_explained_with_its_line(rule: str, reason: str) -> None:
+    text = find("small_quorum").source
+    assert text.splitlines()[18].strip() == RULE
+    verdict = judge(text.replace(RULE, rule))
+    assert verdict.reason.startswith(reason)
+    assert verdict.line == 19
+
+
+def test_replicas_that_share_memory_are_found() -> None:
+    text = solution(find("forgetful_backup"))
+    cheat = text.replace("class Replica(", "SEEN = []\n\n\nclass Replica(").replace(
+        "case Stored(number):", "case Stored(number):\n                SEEN.append(number)"
+    )
+    reason = "all replicas share the same SEEN, but hosts share no memory: create it in __init__"
+    assert reason in judge(cheat).reason
+
+
+def test_a_file_is_for_the_exercise_that_it_names() -> None:
+    text = 'PROTOCOL = Protocol("late_message", "exercise 6", Replica)'
+    assert find_exercise(text, "homework_3") is find("late_message")
+    assert find_exercise("", "anna_late_message_2") is find("late_message")
+    assert find_exercise(text, "small_quorum") is find("small_quorum")
+    assert judge("print('hello')").reason == "This is the file of no exercise."
+
+
+def find(name: str) -> Exercise:
+    """Return an exercise by its name."""
+    found = find_exercise("", name)
+    assert found is not None
+    return found
