@@ -1,0 +1,64 @@
+"""What users wrote against the releases 25bb1a1 and 68e0449e, and stored with them, keeps working.
+
+`program` holds their programs and `check.sh`, which runs these on the stored results beside it.
+`modules.txt` lists the modules of 68e0449e.
+"""
+
+import os
+import pkgutil
+import subprocess
+import sys
+import sysconfig
+from importlib import import_module
+from pathlib import Path
+
+import pytest
+
+from actors.plugins.old_imports import MOVED
+
+HERE = Path(__file__).parent
+
+
+def test_every_released_module_imports() -> None:
+    for name in (HERE / "modules.txt").read_text().split():
+        assert import_module(name) is sys.modules[name]
+
+
+def test_every_released_name_imports_from_its_old_module() -> None:
+    for name in (HERE / "program" / "names.txt").read_text().split():
+        module, attribute = name.split(":")
+        assert hasattr(import_module(module), attribute) or import_module(f"{module}.{attribute}")
+
+
+def test_an_old_name_leads_to_the_same_module_as_the_new_one() -> None:
+    for old, new in MOVED.items():
+        assert import_module(old) is import_module(new)
+        assert pkgutil.resolve_name(old).__name__ == new
+
+
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "from actors.protocols.paxos.lagging.backoff import *",
+        "from experiments.analysis.exercises.paxos import Paxos",
+        "from dashboards import theme",
+        "import dashboards.report.player; dashboards.report.player.script",
+    ],
+)
+def test_an_old_import_may_be_the_first_of_a_program(statement: str) -> None:
+    subprocess.run([sys.executable, "-W", "error", "-c", statement], check=True)
+
+
+def test_a_module_that_never_existed_is_not_found_under_an_old_package() -> None:
+    with pytest.raises(ModuleNotFoundError, match=r"experiments\.analysis\.exercises\.none"):
+        import_module("experiments.analysis.exercises.none")
+
+
+@pytest.mark.slow
+def test_released_programs_work_on_released_results() -> None:
+    path = os.pathsep.join([sysconfig.get_path("scripts"), os.environ["PATH"]])
+    command = ["bash", str(HERE / "program" / "check.sh")]
+    ran = subprocess.run(
+        command, env=os.environ | {"PATH": path}, check=False, capture_output=True, text=True
+    )
+    assert ran.returncode == 0, ran.stdout
