@@ -1,5 +1,6 @@
 """The digest of a user's module changes with everything of theirs that it imports."""
 
+import sys
 from pathlib import Path
 
 import pytest
@@ -25,6 +26,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text(text)
     monkeypatch.chdir(tmp_path)
+    monkeypatch.delitem(sys.modules, "chain", raising=False)  # Other tests import such a file.
     return tmp_path
 
 
