@@ -1,6 +1,7 @@
 """The live backend: carries out runs with real actors on a Ray cluster."""
 
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from functools import partial
 from typing import Self
 
@@ -19,12 +20,12 @@ from actors.faults.schedule import FaultError
 from actors.protocols.config import DILATION_MAX
 from actors.runtime.metrics import RunMetrics
 from experiments.errors import ConnectionFailed, RunFailed
-from experiments.results import statistics
+from experiments.results import limits, statistics
 from experiments.results.steady_window import SteadyWindow
 from experiments.results.tables import OK, RunResult, to_tables
 from experiments.runner.ray_connection import RayConnection
 from experiments.runner.signals import run_async
-from experiments.runner.sweep import RunEvent, carry_out
+from experiments.runner.sweep import RunEvent, carry_out, limit_of
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig
 
@@ -44,6 +45,9 @@ STOOD_STILL = "the machine stood still"
 
 DOUBLINGS_MAX = 5
 """How often a run is repeated with twice the dilation."""
+
+BACKGROUND_SHARE_MAX = limits.REAL_SATURATED_SHARE / 2
+"""Above this share, other programs are the main load of a machine. Dilation does not slow them."""
 
 
 class RayBackend:
@@ -70,9 +74,10 @@ class RayBackend:
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
         """Carry out runs one at a time, since each needs the machines for itself.
 
-        If the machine was too slow, the run is repeated with twice the dilation. If the local Ray
-        died, the run is repeated once on a new one. Raises ConnectionFailed if that dies too, or if
-        Ray was not started here.
+        If the machine was too slow for modelled hosts, or limited their throughput, the run is
+        repeated with twice the dilation. The last result counts. If the local Ray died, the run is
+        repeated once on a new one. Raises ConnectionFailed if that dies too, or if Ray was not
+        started here.
         """
         for run in runs:
             yield from self._run_until_valid(run)
@@ -88,13 +93,14 @@ class RayBackend:
             dilation = run.config.dilation * (1 if stood_still else 2)
             # Only the speed of the machine makes a safe run invalid.
             is_too_late = measured.outcome != OK and measured.safety == OK
+            may_repeat = doublings < DOUBLINGS_MAX and dilation <= DILATION_MAX
             if measured.outcome != OK and ray_nodes.is_ray_gone():
                 if has_ray_died:
                     raise ConnectionFailed("Ray died again when the run was repeated")
                 has_ray_died = True
                 self._restart_ray()
                 yield run, "Ray died and was started again; repeating the run"
-            elif is_too_late and doublings < DOUBLINGS_MAX and dilation <= DILATION_MAX:
+            elif may_repeat and (is_too_late or _needs_more_dilation(run.config, measured)):
                 doublings += 1
                 reason = measured.outcome if stood_still else "this machine was too slow"
                 slower = "" if stood_still else f" {dilation:g} times slower than real time"
@@ -135,6 +141,17 @@ class RayBackend:
                 load_store_first=True,
             )
             return await cluster.measurements()
+
+
+def _needs_more_dilation(config: RunConfig, measured: RunResult) -> bool:
+    """Return whether real cores limited a valid run of modelled hosts, and dilation can help."""
+    if not config.is_limited or (measured.outcome, measured.safety) != (OK, OK):
+        return False
+    if measured.background_cpu_share > BACKGROUND_SHARE_MAX:
+        return False
+    with suppress(Exception):  # The sweep reports invalid tables when it stores the result.
+        return limit_of(config, measured) in limits.HARNESS
+    return False
 
 
 def _invalidate_if_late(config: RunConfig, found: RunResult) -> RunResult:

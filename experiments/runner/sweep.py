@@ -15,6 +15,7 @@ from typing import Protocol
 import msgspec
 
 from actors.protocols.types import describe_error
+from actors.runtime.cores import available_cores
 from experiments.errors import RunFailed
 from experiments.results import environment, limits, statistics, tables
 from experiments.results.capacity import capacity
@@ -204,15 +205,8 @@ def _store(
 
 def row_of(suite: Suite, run: RunSpec, measured: RunResult, provenance: Row) -> Row:
     """Return the row of a run. `provenance` describes the machine, with its `cores`."""
-    config = measured.measured_config(run.config)
-    numbers = statistics.run_metrics(config, measured.tables)
-    if measured.outcome != OK:
-        numbers = dict.fromkeys(numbers, math.nan)
     facts = {
-        **msgspec.structs.asdict(run.config),
-        **numbers,
-        **_capacity_columns(run.config),
-        **{key: value for key, value in measured._asdict().items() if key != "tables"},
+        **_measured_columns(run.config, measured),
         "suite": suite.name,
         "precision": suite.precision,
         "repeat": run.repeat,
@@ -221,11 +215,33 @@ def row_of(suite: Suite, run: RunSpec, measured: RunResult, provenance: Row) -> 
         "results_format": RESULTS_FORMAT,
         **provenance,
     }
-    facts |= limits.evidence(config, measured.tables["counters"], facts)
-    facts["limited_by"] = limits.limited_by(facts)
+    facts |= _limit_columns(run.config, measured, facts)
     return {
         key: facts[key] for key in dict.fromkeys([*FIRST_COLUMNS, *CONFIGURATION_COLUMNS, *facts])
     }
+
+
+def limit_of(config: RunConfig, measured: RunResult) -> str:
+    """Return the `limited_by` that the row of a run on this machine will have."""
+    facts = _measured_columns(config, measured) | {"cores": available_cores()}
+    return str(_limit_columns(config, measured, facts)["limited_by"])
+
+
+def _measured_columns(config: RunConfig, measured: RunResult) -> Row:
+    numbers = statistics.run_metrics(measured.measured_config(config), measured.tables)
+    if measured.outcome != OK:
+        numbers = dict.fromkeys(numbers, math.nan)
+    return {
+        **msgspec.structs.asdict(config),
+        **numbers,
+        **_capacity_columns(config),
+        **{key: value for key, value in measured._asdict().items() if key != "tables"},
+    }
+
+
+def _limit_columns(config: RunConfig, measured: RunResult, facts: Row) -> Row:
+    found = limits.evidence(measured.measured_config(config), measured.tables["counters"], facts)
+    return found | {"limited_by": limits.limited_by(facts | found)}
 
 
 def _capacity_columns(config: RunConfig) -> Row:

@@ -19,10 +19,11 @@ from actors.protocols.clients.latency_histogram import bucket_value_s
 from actors.protocols.registry import PROTOCOLS
 from actors.transport.clock import TIMER_RESOLUTION_S
 from experiments.errors import ConnectionFailed, RunFailed, Terminated
-from experiments.results import statistics, steady_window, store
+from experiments.results import environment, limits, statistics, steady_window, store
 from experiments.results.steady_window import Window
 from experiments.results.store import EVENTS_COLUMNS, TABLES, ResultsWriter
 from experiments.results.tables import RunResult
+from experiments.runner import sweep
 from experiments.runner.ray_backend import (
     DOUBLINGS_MAX,
     STOOD_STILL,
@@ -32,7 +33,7 @@ from experiments.runner.ray_backend import (
 from experiments.runner.ray_connection import RayConnection
 from experiments.runner.sweep import pending_runs, run_all
 from experiments.suite import Suite, expand
-from experiments.suite.run_config import RunConfig
+from experiments.suite.run_config import BIN_S, RunConfig
 from tests.experiments.runner.test_sweep import Recorder
 from tests.support.fake_backend import measured
 from tests.support.on_ray import (
@@ -349,16 +350,18 @@ class Machine:
             raise ConnectionFailed("Ray has stopped answering")
         self.is_ray_there = True
 
-    def sweep(self, folder: Path, monkeypatch: pytest.MonkeyPatch) -> Recorder:
-        """Run the missing runs of `LIMITED`."""
+    def sweep(
+        self, folder: Path, monkeypatch: pytest.MonkeyPatch, suite: Suite = LIMITED
+    ) -> Recorder:
+        """Run the missing runs of a suite."""
         backend, recorder = RayBackend(), Recorder()
         monkeypatch.setattr(backend, "run", self.run)
         monkeypatch.setattr(backend._connection, "renew", self.renew)
         monkeypatch.setattr(ray_nodes, "is_ray_there", lambda: self.is_ray_there)
         monkeypatch.setattr(ray_nodes, "CHECK_AGAIN_S", 0.0)
-        with ResultsWriter(folder, LIMITED) as writer:
-            runs = pending_runs(LIMITED, writer)
-            run_all(LIMITED, runs, backend=backend, results=writer, observers=[recorder])
+        with ResultsWriter(folder, suite) as writer:
+            runs = pending_runs(suite, writer)
+            run_all(suite, runs, backend=backend, results=writer, observers=[recorder])
         return recorder
 
 
@@ -382,6 +385,62 @@ def test_a_run_stays_invalid_if_more_dilation_does_not_help(
     machine.sweep(tmp_path, monkeypatch)
     assert machine.dilations == [2 * 2**doublings for doublings in range(DOUBLINGS_MAX + 1)]
     assert store.runs(tmp_path)["outcome"].to_list() == ["too late"]
+
+
+class BusyMachine(Machine):
+    """Is never late. In real time, each replica would keep `cores` busy."""
+
+    def __init__(self, cores: float, background_share: float = 0.0) -> None:
+        super().__init__()
+        self._cores = cores
+        self._background_share = background_share
+
+    def run(self, config: RunConfig, _run_id: str) -> RunResult:
+        found = super().run(config, _run_id)
+        counters = found.tables["counters"].assign(cpu_s=self._cores * BIN_S)
+        tables = {**found.tables, "counters": counters}
+        return found._replace(tables=tables, background_cpu_share=self._background_share, nodes=1)
+
+
+@pytest.mark.parametrize(
+    ("cores", "dilations", "limit"),
+    [
+        (0.1, [2], limits.CLIENTS),
+        (4.0, [2, 4, 8, 16], limits.CLIENTS),
+        (1000.0, [2 * 2**doublings for doublings in range(DOUBLINGS_MAX + 1)], limits.MACHINE),
+    ],
+)
+def test_modelled_hosts_are_slowed_down_while_the_machine_limits_them(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, cores: float, dilations: list[int], limit: str
+) -> None:
+    """Three replicas share one core. The last result is valid, even if that core limited it."""
+    for module in (sweep, environment):
+        monkeypatch.setattr(module, "available_cores", lambda: 1)
+    machine = BusyMachine(cores)
+    machine.sweep(tmp_path, monkeypatch)
+    assert machine.dilations == dilations
+    (row,) = store.runs(tmp_path).to_dict("records")
+    assert (row["outcome"], row["limited_by"]) == ("ok", limit)
+
+
+def test_a_run_is_not_slowed_down_if_other_programs_saturate_the_machine(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    machine = BusyMachine(0.1, background_share=0.9)
+    machine.sweep(tmp_path, monkeypatch)
+    assert machine.dilations == [2]
+    assert store.runs(tmp_path)["limited_by"].to_list() == [limits.MACHINE]
+
+
+def test_hosts_without_limits_are_not_slowed_down(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    machine = BusyMachine(0.5)
+    for module in (sweep, environment):
+        monkeypatch.setattr(module, "available_cores", lambda: 1)
+    machine.sweep(tmp_path, monkeypatch, Suite(name="s", base=SHORT))
+    assert machine.dilations == [1]
+    assert store.runs(tmp_path)["limited_by"].to_list() == [limits.MACHINE]
 
 
 def test_a_run_on_a_machine_that_was_paused_is_repeated_at_the_same_speed(
