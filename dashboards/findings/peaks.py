@@ -7,7 +7,7 @@ from pathlib import Path
 
 import msgspec
 
-from dashboards.findings.comparison import Row
+from dashboards.findings.comparison import Row, has_limits
 from dashboards.findings.words import listed
 from dashboards.style import theme
 from experiments.results import limits, store
@@ -45,6 +45,11 @@ def how_to_reach_peaks(points: Sequence[Row], folder: Path | None) -> str:
     """Return what to do about those of the points that are no peaks."""
     missed = [each for each in points if not limits.is_peak(each)]
     if all(each["limited_by"] == limits.MACHINE for each in missed):
+        if all(map(has_limits, missed)):
+            return (
+                "To compare peaks, run it again on an idle machine, or in virtual time with "
+                "--set backend=simulation."
+            )
         return (
             "To compare peaks, give each host resources of its own: use a cluster, or model them "
             "with --set profile=srds12 --set backend=simulation --peak."

@@ -81,6 +81,16 @@ def test_the_sentence_has_no_ratio_without_a_peak_that_is_clearly_lower(
     assert found.reason.endswith("paxoscope run SUITE --peak")
 
 
+@pytest.mark.parametrize(("egress_mbit_s", "needs_a_model"), [(0.0, True), (100.0, False)])
+def test_a_model_is_advised_against_a_slow_machine_only_if_the_hosts_have_none(
+    egress_mbit_s: float, needs_a_model: bool
+) -> None:
+    runs = faster(runs_of(clients=(10, 1000)), "spaxos", 2)
+    reason = findings_of(runs.assign(limited_by="machine", egress_mbit_s=egress_mbit_s)).reason
+    assert "--set backend=simulation" in reason
+    assert ("--set profile=" in reason) == needs_a_model
+
+
 def test_a_difference_within_the_scatter_of_repeats_is_no_clear_result() -> None:
     runs = faster(runs_of(clients=(3, 100, 1000)), "spaxos", 1.3)
     scatter = runs["repeat"].map({0: 0.7, 1: 1.0, 2: 1.3})
