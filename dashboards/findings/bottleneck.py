@@ -13,28 +13,7 @@ from dashboards.style import theme
 from experiments.results import limits
 from experiments.results.statistics import in_window, measured_window, usage_by_host
 
-
-class Resource(NamedTuple):
-    """A resource that a host can have a limited amount of."""
-
-    name: str
-    setting: str
-    """The setting with the limit. 0 means unlimited."""
-
-
-RESOURCES: Mapping[str, Resource] = {
-    "cpu_cores": Resource("CPU", "modelled_cores"),
-    "network_mbit_s_out": Resource("uplink", "egress_mbit_s"),
-    "network_mbit_s_in": Resource("downlink", "ingress_mbit_s"),
-}
-"""Resources by their column in `experiments.results.statistics.usage_by_host`."""
-
-_CPU_MODEL = (
-    "cpu_us_per_client_request",
-    "cpu_us_per_executed_request",
-    "cpu_us_per_message",
-    "cpu_ns_per_byte",
-)
+RESOURCES, capacities = limits.RESOURCE_OF_USAGE, limits.capacities
 
 
 class BottleneckSummary(NamedTuple):
@@ -42,17 +21,6 @@ class BottleneckSummary(NamedTuple):
 
     headline: str
     sentences: list[str]
-
-
-def capacities(run: Mapping[Any, Any]) -> dict[str, float]:
-    """Return the limit of each of `RESOURCES` on a host of this run, or inf without a limit.
-
-    `run` is a row of the table of runs.
-    """
-    found = {measure: run[each.setting] or math.inf for measure, each in RESOURCES.items()}
-    if not any(run[key] for key in _CPU_MODEL):
-        found["cpu_cores"] = math.inf  # `modelled_cores` limits only modelled CPU.
-    return found
 
 
 def explain(run: Mapping[Any, Any], counters: pd.DataFrame) -> BottleneckSummary:

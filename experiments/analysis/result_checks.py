@@ -29,8 +29,6 @@ COLUMNS = ("run_id", "rule", "severity", "words", "percentile")
 KEPT_UP_SHARE, NOISE_SIGMAS = offered_load.KEPT_UP_SHARE, offered_load.NOISE_SIGMAS
 sustained_load = offered_load.sustained_load
 
-BOUND_SHARE = limits.SATURATED_SHARE
-
 PERCENTILE = "latency_ms_p99"
 """The percentile whose warnings are shown by default."""
 

@@ -14,10 +14,12 @@
 import math
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from typing import Any
+from typing import Any, NamedTuple
 
+import numpy as np
 import pandas as pd
 from msgspec.structs import replace
+from numpy.typing import ArrayLike
 
 from actors.protocols.config import WRITES_PER_SYNC
 from actors.protocols.registry import PROTOCOLS
@@ -30,7 +32,9 @@ from experiments.results.capacity import (
     open_batches,
 )
 from experiments.results.offered_load import answers_offered_rate
+from experiments.results.precision import Floats
 from experiments.results.statistics import (
+    USAGE,
     in_window,
     measured_window,
     sums_in_window,
@@ -47,6 +51,7 @@ WINDOWS = "window", "dissemination_window"
 BATCH_SIZE, BACKPRESSURE = "batch size", "pending_requests_max"
 CLIENTS, OFFERED_RATE = "clients", "offered rate"
 HARNESS = CLIENT_ACTOR, MACHINE = "client actor", "machine"
+"""The limits that belong to the real cores, and not to the system under test."""
 
 SATURATED_SHARE = 0.9
 """Utilization from which a modelled resource is saturated."""
@@ -65,6 +70,37 @@ WINDOW_FULL_SHARE_MAX = 2 / 3
 
 EVIDENCE = ("busiest_share", "batch_loss_share", "backlog_share", "machine_share")
 """The numbers that `evidence` returns, beside the text `busiest_resource`."""
+
+
+class Resource(NamedTuple):
+    """A resource that a host can have a limited amount of."""
+
+    name: str
+    setting: str
+    """The setting with the limit. 0 means unlimited."""
+
+
+RESOURCE_OF_USAGE: Mapping[str, Resource] = {
+    "cpu_cores": Resource(CPU, "modelled_cores"),
+    "network_mbit_s_out": Resource(UPLINK, "egress_mbit_s"),
+    "network_mbit_s_in": Resource(DOWNLINK, "ingress_mbit_s"),
+}
+"""Resources by their column in `experiments.results.statistics.usage_by_host`."""
+
+_CPU_MODEL = (
+    "cpu_us_per_client_request",
+    "cpu_us_per_executed_request",
+    "cpu_us_per_message",
+    "cpu_ns_per_byte",
+)
+
+
+def capacities(run: Row) -> dict[str, float]:
+    """Return the limit of each of `RESOURCE_OF_USAGE` on a host of a run, or inf without one."""
+    found = {usage: run[each.setting] or math.inf for usage, each in RESOURCE_OF_USAGE.items()}
+    if not any(run[key] for key in _CPU_MODEL):
+        found["cpu_cores"] = math.inf  # `modelled_cores` limits only modelled CPU.
+    return found
 
 
 def limited_by(run: Row) -> str:
@@ -115,9 +151,9 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Row) -> dict[str, A
     # More requests would share the syncs. So these count only as far as they are unavoidable.
     unavoidable = disks["modelled_sync_s"].clip(upper=disks["modelled_write_s"] / WRITES_PER_SYNC)
     real_cores = actors["cpu_s"] / (config.duration_s * config.dilation)
-    shares = _shares(config, hosts).assign(**{DISK: disks["modelled_write_s"] + unavoidable})
+    shares = _shares(run, hosts) | {DISK: disks["modelled_write_s"] + unavoidable}
     if not config.is_limited:  # An actor has one thread.
-        shares[CPU] = real_cores.groupby(host_of).max()
+        shares[CPU] = real_cores.groupby(host_of).max().reindex(hosts.index)
     machine = real_cores.sum() / run["cores"] + run["background_cpu_share"]
     if run["nodes"] != 1:
         machine = math.nan
@@ -136,29 +172,24 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Row) -> dict[str, A
     }
 
 
-def _shares(config: RunConfig, hosts: pd.DataFrame) -> pd.DataFrame:
+def _shares(run: Row, usage: pd.DataFrame | Mapping[str, Floats]) -> dict[str, ArrayLike]:
     """Return the utilization of the modelled links and cores, given the `USAGE` of hosts."""
-    cores = config.modelled_cores if config.models_cpu else math.inf
-    return pd.DataFrame(
-        {
-            UPLINK: hosts["network_mbit_s_out"] / (config.egress_mbit_s or math.inf),
-            DOWNLINK: hosts["network_mbit_s_in"] / (config.ingress_mbit_s or math.inf),
-            CPU: hosts["cpu_cores"] / cores,
-        }
-    )
+    return {RESOURCE_OF_USAGE[key].name: usage[key] / most for key, most in capacities(run).items()}
 
 
-def _busiest(shares: pd.DataFrame, leads: "pd.Series[bool]") -> dict[str, Any]:
-    """Return the resource with the highest utilization; `shares` has a row for each host."""
-    most = shares.fillna(0.0).max()
-    if not most.any():
+def _busiest(shares: Mapping[str, ArrayLike], leads: ArrayLike) -> dict[str, Any]:
+    """Return the resource with the highest utilization; each array has a value for each host."""
+    by_host = {name: np.asarray(shares[name], float) for name in RESOURCES if name in shares}
+    peaks = {name: float(np.fmax.reduce(used, initial=0.0)) for name, used in by_host.items()}
+    name = max(peaks, key=peaks.__getitem__)
+    used, most = by_host[name], peaks[name]
+    if not most:
         return {"busiest_resource": "", "busiest_share": math.nan}
-    used = shares[most.idxmax()]
-    host = "the leader" if leads.iloc[int(used.argmax())] else "a follower"
-    if len(used) > 1 and used.max() <= BALANCE_TOLERANCE * used.min():
+    host = "the leader" if np.asarray(leads)[(used == most).argmax()] else "a follower"
+    if len(used) > 1 and most <= BALANCE_TOLERANCE * np.fmin.reduce(used):
         host = "every host"
     # Work counts when it is reserved, so the share may slightly exceed 1.
-    return {"busiest_resource": f"{used.name} of {host}", "busiest_share": min(used.max(), 1.0)}
+    return {"busiest_resource": f"{name} of {host}", "busiest_share": min(most, 1.0)}
 
 
 def _backlog_share(config: RunConfig, samples: pd.DataFrame, request_bytes: float) -> float:
@@ -194,9 +225,8 @@ def older_evidence(run: Row) -> dict[str, Any]:
     """Return what the row of an older result shows of `evidence`: it has only means of hosts."""
     config = config_of(run)
     whose = ["leader_host", "other_hosts"][: min(2, config.replicas)]
-    usage = ("cpu_cores", "network_mbit_s_out", "network_mbit_s_in")
-    hosts = pd.DataFrame({key: [run[f"{key}_{each}"] for each in whose] for key in usage})
-    shares, machine = _shares(config, hosts), math.nan
+    hosts = {key: np.array([run[f"{key}_{each}"] for each in whose], float) for key in USAGE}
+    shares, machine = _shares(run, hosts), math.nan
     if not config.is_limited:
         shares[CPU] = hosts["cpu_cores"] / (1 + (batch_settings(config).hosts > 1))
         cores = run["cpu_us_per_request"] * run["throughput_rps"] / 1e6
@@ -205,7 +235,7 @@ def older_evidence(run: Row) -> dict[str, Any]:
             machine = cores / run["cores"] + run["background_cpu_share"]
     has_backlog = run["in_flight"] > math.prod(open_batches(config)) > 0
     return {
-        **_busiest(shares, hosts.index.to_series() == 0),
+        **_busiest(shares, [each == "leader_host" for each in whose]),
         "batch_loss_share": 1 - run["throughput_rps"] / run["capacity_rps"],
         "backlog_share": run["window_full_share"] if has_backlog else 0.0,
         "machine_share": machine,
