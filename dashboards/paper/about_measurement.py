@@ -1,6 +1,7 @@
 """The sentences about measuring: how long and how often, the intervals, and the checks."""
 
 from collections.abc import Iterator
+from typing import Any
 
 import pandas as pd
 
@@ -9,12 +10,14 @@ from dashboards.paper.references import cite
 from dashboards.paper.wording import for_each, values
 from experiments.results.limits import RESOURCES, SATURATED_SHARE
 from experiments.results.peaks import AT
-from experiments.results.precision import MEASURES, WIDENING, is_given
+from experiments.results.precision import MEASURES, WIDENING, is_given, why_repeats_cannot_tell
 from experiments.results.statistics import (
+    POINT,
     REPEATS_FOR_CONFIDENCE,
     aggregate_repeats,
     is_valid,
     measured_window,
+    varying,
 )
 from experiments.suite.run_config import WINDOW_ERROR_MAX
 
@@ -126,8 +129,26 @@ def stopping_rule(runs: pd.DataFrame) -> Iterator[str]:
         )
     if single := int((points["repeats"] == 1).sum()):
         yield f"Of the {len(points)} points, {single} had one run and therefore no interval."
-    if wider := int(_is_wider(points).sum()):
+    is_undetermined = _is_undetermined(runs)
+    if undetermined := int(is_undetermined.sum()):
+        yield (
+            f"At {undetermined} of {len(points)} points, an interval is not reliable, because the "
+            "system was overloaded, requests were still waiting at the end, or the store was still "
+            "filling."
+        )
+    if wider := int((_is_wider(points) & ~is_undetermined).sum()):
         yield f"An interval stayed wider than {precision:g}% at {wider} of {len(points)} points."
+
+
+def _is_undetermined(runs: pd.DataFrame) -> "pd.Series[bool]":
+    """Return whether each point has a measure that no number of repeats determines."""
+    points = runs.groupby(varying(runs, POINT), sort=False, dropna=False).ngroup()
+    rows: dict[int, list[dict[Any, Any]]] = {}
+    for point, row in zip(points, runs.to_dict("records"), strict=True):
+        rows.setdefault(point, []).append(row)
+    return pd.Series(
+        [any(why_repeats_cannot_tell(each, key) for key in MEASURES) for each in rows.values()]
+    )
 
 
 def _is_wider(points: pd.DataFrame) -> "pd.Series[bool]":

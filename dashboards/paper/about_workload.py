@@ -1,22 +1,28 @@
 """The sentences about clients and their requests."""
 
 from collections.abc import Collection, Iterator
+from contextlib import suppress
 from pathlib import PurePath
 
+import numpy as np
 import pandas as pd
 
+from actors.plugins.user_code import digest_file
+from actors.services.kv_commands import Operation
+from actors.services.trace_file import read_trace
 from dashboards.findings import listed
 from dashboards.paper.message_sizes import SIZES
 from dashboards.paper.references import cite
 from dashboards.paper.wording import count, either, for_each, percent, span, values
 from dashboards.style.setting_labels import defaults
+from experiments.suite.run_config import config_of
 
 _MIX = ["kv_get_fraction", "kv_reads", "kv_writes"]
 _POPULARITY = ["kv_zipf_skew", "kv_popular_keys", "kv_conflict_fraction"]
 
 DESCRIBED = (
     *("clients", "arrival_rate_rps", "service", "workload", "request_bytes", "reads_from"),
-    *("kv_keys", "kv_value_sizes", "kv_trace", *_MIX, *_POPULARITY),
+    *("kv_keys", "kv_value_sizes", "kv_trace", "client_groups", *_MIX, *_POPULARITY),
 )
 
 _READS = {"get": "reads", "scan": "scans of 1 to 100 records"}
@@ -29,6 +35,17 @@ _WRITES = {
     "read_and_update": {"atomic read-modify-writes": 1.0},
 }
 """The operations of each value of `kv_writes`, with their shares of the writes."""
+
+_TRACED = {
+    Operation.GET: "reads",
+    Operation.PUT: "puts",
+    Operation.COMPARE_AND_SET: "compare-and-sets",
+    Operation.DELETE: "deletes",
+    Operation.EXCHANGE: "writes that return the previous record",
+    Operation.SCAN: "scans",
+    Operation.UPDATE: "partial updates",
+    Operation.READ_AND_UPDATE: "atomic read-modify-writes",
+}
 
 _SERVED = {
     "log": "ordered in the log like writes",
@@ -51,6 +68,24 @@ def load(runs: pd.DataFrame) -> Iterator[str]:
         )
 
     return for_each(runs, [runs["arrival_rate_rps"] > 0], describe)
+
+
+def independence(runs: pd.DataFrame) -> Iterator[str]:
+    """Say how independently clients passed hosts with limits."""
+    is_limited = pd.Series([config_of(e).is_limited for e in runs.to_dict("records")], runs.index)
+
+    def describe(some: pd.DataFrame) -> str:
+        if not is_limited[some.index].any():
+            return ""
+        if (groups := some["client_groups"]).max() == 1:
+            return "the requests of clients that sent together passed the modelled hosts together"
+        return (
+            "clients were independent: their requests and replies passed the modelled hosts in "
+            f"pieces with one request for every {values(groups)} clients, or one by one if there "
+            "were fewer"
+        )
+
+    return for_each(runs, [is_limited, runs["client_groups"] > 1], describe)
 
 
 def service(runs: pd.DataFrame) -> Iterator[str]:
@@ -100,6 +135,25 @@ def operations(runs: pd.DataFrame) -> Iterator[str]:
         case [_, *_] as several:
             named = (f"{name} ({mix})" if name else f"a mix of {mix}" for name, mix in several)
             yield f"The workloads{whose} were {listed(named)}{ycsb}."
+
+
+def traced_operations(runs: pd.DataFrame) -> Iterator[str]:
+    """Say which operations each trace has, if its file is still the one that was replayed."""
+    for path, alike in runs[runs["kv_trace"] != ""].groupby("kv_trace"):
+        if mix := _traced_mix(str(path), alike["own_digests"]):
+            yield f"The trace {PurePath(str(path)).name} consisted of {mix}."
+
+
+def _traced_mix(path: str, digests: "pd.Series[str]") -> str:
+    with suppress(OSError, ValueError):  # The results may come from another machine.
+        if digests.str.endswith(f"trace {digest_file(path)}").all():
+            kinds, counts = np.unique(read_trace(path).operations, return_counts=True)
+            shares = (float(f"{share:.3g}") for share in counts / counts.sum())
+            return listed(
+                f"{percent([share])} {_TRACED[Operation(kind)]}"
+                for kind, share in zip(kinds, shares, strict=True)
+            )
+    return ""
 
 
 def workload_name(runs: pd.DataFrame) -> str:

@@ -76,8 +76,10 @@ def _other_settings(runs: pd.DataFrame) -> Iterator[str]:
 SUBJECTS: Sequence[Callable[[pd.DataFrame], Iterator[str]]] = (
     _systems,
     about_workload.load,
+    about_workload.independence,
     about_workload.service,
     about_workload.operations,
+    about_workload.traced_operations,
     about_workload.keys,
     about_workload.sizes,
     about_workload.reads,

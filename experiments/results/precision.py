@@ -175,7 +175,7 @@ class Exactness(NamedTuple):
         return f"{self.measure} within {self.percent}%"
 
 
-def _why_repeats_cannot_tell(rows: Sequence[Mapping[str, Any]], measure: str) -> str:
+def why_repeats_cannot_tell(rows: Sequence[Mapping[str, Any]], measure: str) -> str:
     """Return why no number of repeats like these determines a measure, or "" if some number may."""
 
     def is_usual(holds: Iterable[bool]) -> bool:
@@ -196,7 +196,7 @@ def exactness_without_chance(row: Mapping[str, Any], measure: str) -> Exactness:
     Then only another length of its window can change it, which faults do not allow.
     """
     name, median = MEASURES[measure], float(row[measure])
-    if reason := _why_repeats_cannot_tell([row], measure):
+    if reason := why_repeats_cannot_tell([row], measure):
         return Exactness(math.inf, name, median=median, reason=reason)
     if row["run_length"] != "fixed" and math.isnan(row["window_s"]):
         reason = "the run ended before it was steady; set a longer duration_s"
@@ -220,7 +220,7 @@ def exactness(
         valid = f"{len(rows)} valid {'run' if len(rows) == 1 else 'runs'}"
         reason = f"it rests on {valid}" if rows else ""
         return Exactness(math.inf, MEASURES[measure], repeats_needed=least, reason=reason)
-    if reason := _why_repeats_cannot_tell(rows, measure):
+    if reason := why_repeats_cannot_tell(rows, measure):
         return Exactness(math.inf, MEASURES[measure], len(rows), reason=reason)
     values = np.array([row[measure] for row in rows], float)
     median = float(np.median(values))

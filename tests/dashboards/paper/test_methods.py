@@ -10,6 +10,7 @@ import paxoscope
 from actors.services.workloads import WORKLOADS
 from dashboards.paper.methods import cited, methods
 from dashboards.paper.references import LATEX, MARKDOWN, PLAIN
+from experiments.suite.run_config import RunConfig, digest_own_files
 from tests.dashboards.result_set import failed, runs_of
 
 
@@ -78,6 +79,23 @@ def test_a_trace_has_neither_a_drawn_mix_nor_a_path() -> None:
     text = text_of(ycsb("a", kv_trace="/home/someone/cache.csv"))
     assert "cache.csv" in text
     assert not re.search("someone|% reads|Zipf|YCSB|1,000 bytes", text)
+
+
+def test_the_mix_of_a_trace_is_stated_while_its_file_is_unchanged(tmp_path: Path) -> None:
+    trace = tmp_path / "cache.csv"
+    trace.write_text("operation,key,size\nput,a,9\nget,a,9\nget,a,9\nget,a,9\n")
+    digests = digest_own_files(RunConfig(service="kv", kv_trace=str(trace)))
+    replayed = runs(service="kv", kv_trace=str(trace), own_digests=digests)
+    assert "75% reads and 25% puts" in about("cache.csv", replayed)
+    trace.write_text("operation,key,size\nget,a,9\n")
+    assert "% reads" not in text_of(replayed)
+
+
+def test_clients_are_called_independent_only_on_modelled_hosts() -> None:
+    assert "32 clients" in about("independent", runs(egress_mbit_s=10.0))
+    assert not about("independent", runs())
+    assert not about("independent", runs(egress_mbit_s=10.0, client_groups=1))
+    assert about("independent", runs(), runs(egress_mbit_s=10.0)).startswith("In some runs")
 
 
 def test_a_lease_is_named_only_if_a_run_had_one() -> None:
@@ -204,6 +222,16 @@ def test_points_that_are_less_exact_than_asked_are_counted() -> None:
     assert "4 of 4" in about("wider", runs(precision=0.5))
     given = runs(precision=1, arrival_rate_rps=1.0)
     assert "1 of 4" in about("wider", given), "a given throughput does not count"
+
+
+@pytest.mark.parametrize(
+    "caveat", [{"overloaded": 1.0}, {"lower_bound_percentile": 50.0}, {"filling_share": 0.9}]
+)
+def test_points_without_a_reliable_interval_do_not_count_as_exact(caveat: dict) -> None:
+    exact = runs(precision=50.0)
+    assert not about("not reliable", exact)
+    assert "4 of 8" in about("not reliable", exact, runs(precision=50.0, replicas=5, **caveat))
+    assert not about("wider", runs(precision=0.5, **caveat)), "no point counts twice"
 
 
 def test_failed_and_unsafe_runs_are_counted_apart() -> None:
