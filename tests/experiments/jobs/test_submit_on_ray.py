@@ -128,6 +128,29 @@ def test_a_suite_runs_on_the_cluster_and_its_results_are_fetched(lab: Lab) -> No
     assert (again.exit_code, again.stdout) == (0, "tiny: all runs are finished\n")
 
 
+PEAK = """
+peak = true
+loads_below_peak = 1
+[base]
+backend = "simulation"
+profile = "ethernet-10mbit"
+request_bytes = 1000
+"""
+
+
+def test_a_job_searches_a_peak_and_is_not_submitted_again(lab: Lab) -> None:
+    """The leader sends each request twice: 10 Mbit/s carry 620 requests/s."""
+    lab.suite.write_text(PEAK)
+    done = lab.submit("--follow", "--parallel=1").ended()
+    assert done.code == 0, done
+    runs = store.runs(lab.home).set_index("peak_role")
+    assert sorted(runs.index) == ["at", "below"]
+    assert runs.loc["at", "limited_by"] == "uplink"
+    assert runs.loc["at", "throughput_rps"] == pytest.approx(10e6 / 8 / (2 * 1008), rel=0.05)
+    again = lab.submit_here()
+    assert (again.exit_code, again.stdout) == (0, "tiny: all runs are finished\n")
+
+
 def test_a_job_can_be_left_running_attached_to_and_stopped(lab: Lab) -> None:
     """Ctrl-C does not stop the job. Its progress is copied here only while it is followed."""
     short_first = begin_with(
