@@ -1,20 +1,16 @@
 """The sentences about clients and their requests."""
 
 from collections.abc import Collection, Iterator
-from contextlib import suppress
 from pathlib import PurePath
 
-import numpy as np
 import pandas as pd
 
-from actors.plugins.user_code import digest_file
-from actors.services.kv_commands import Operation
-from actors.services.trace_file import read_trace
 from dashboards.findings import listed
 from dashboards.paper.message_sizes import SIZES
 from dashboards.paper.references import cite
 from dashboards.paper.wording import count, either, for_each, percent, span, values
 from dashboards.style.setting_labels import defaults
+from experiments.results.trace_mix import trace_mix
 from experiments.suite.run_config import config_of
 
 _MIX = ["kv_get_fraction", "kv_reads", "kv_writes"]
@@ -37,14 +33,14 @@ _WRITES = {
 """The operations of each value of `kv_writes`, with their shares of the writes."""
 
 _TRACED = {
-    Operation.GET: "reads",
-    Operation.PUT: "puts",
-    Operation.COMPARE_AND_SET: "compare-and-sets",
-    Operation.DELETE: "deletes",
-    Operation.EXCHANGE: "writes that return the previous record",
-    Operation.SCAN: "scans",
-    Operation.UPDATE: "partial updates",
-    Operation.READ_AND_UPDATE: "atomic read-modify-writes",
+    "get": "reads",
+    "put": "puts",
+    "compare_and_set": "compare-and-sets",
+    "delete": "deletes",
+    "exchange": "writes that return the previous record",
+    "scan": "scans",
+    "update": "partial updates",
+    "read_and_update": "atomic read-modify-writes",
 }
 
 _SERVED = {
@@ -140,20 +136,10 @@ def operations(runs: pd.DataFrame) -> Iterator[str]:
 def traced_operations(runs: pd.DataFrame) -> Iterator[str]:
     """Say which operations each trace has, if its file is still the one that was replayed."""
     for path, alike in runs[runs["kv_trace"] != ""].groupby("kv_trace"):
-        if mix := _traced_mix(str(path), alike["own_digests"]):
+        if shares := trace_mix(str(path), alike["own_digests"]):
+            rounded = {_TRACED[name]: float(f"{share:.3g}") for name, share in shares.items()}
+            mix = listed(f"{percent([share])} {name}" for name, share in rounded.items())
             yield f"The trace {PurePath(str(path)).name} consisted of {mix}."
-
-
-def _traced_mix(path: str, digests: "pd.Series[str]") -> str:
-    with suppress(OSError, ValueError):  # The results may come from another machine.
-        if digests.str.endswith(f"trace {digest_file(path)}").all():
-            kinds, counts = np.unique(read_trace(path).operations, return_counts=True)
-            shares = (float(f"{share:.3g}") for share in counts / counts.sum())
-            return listed(
-                f"{percent([share])} {_TRACED[Operation(kind)]}"
-                for kind, share in zip(kinds, shares, strict=True)
-            )
-    return ""
 
 
 def workload_name(runs: pd.DataFrame) -> str:
