@@ -9,19 +9,21 @@ import shlex
 import tomllib
 import types
 from collections import Counter, defaultdict
+from collections.abc import Sequence
 from itertools import pairwise
 from pathlib import Path
 from typing import Any, cast, get_args
 
 import msgspec
 import numpy as np
+import plotly.graph_objects as go
 import pytest
 import typer
 
 import experiments.cli.app
 from actors.cluster.node_actors import ClientActor, CoordinatorActor, NodeActor, ReplicaActor
 from actors.host_limits.profiles import DISKS, NONE, PROFILES
-from actors.protocols.config import AcceptTo, CrashModel, WorkloadConfig
+from actors.protocols.config import AcceptTo, CrashModel, ReadsFrom, WorkloadConfig
 from actors.protocols.execution.service import Service
 from actors.protocols.messages import SHARED_MESSAGES
 from actors.protocols.registry import PROTOCOLS
@@ -58,17 +60,23 @@ from tests.support.fake_ray_actors import Called
 ROOT = Path(__file__).parents[2]
 PAGES = [*sorted(ROOT.glob("*.md")), *sorted(ROOT.glob("docs/**/*.md"))]
 
+DOCS = ROOT / "docs"
+
 README = (ROOT / "README.md").read_text()
 CONTRIBUTING = (ROOT / "CONTRIBUTING.md").read_text()
-PROTOCOLS_PAGE = (ROOT / "docs" / "protocols.md").read_text()
-SUITES_PAGE = (ROOT / "docs" / "suites.md").read_text()
-TUTORIAL_PAGE = (ROOT / "docs" / "tutorials" / "add_a_protocol.md").read_text()
-SECOND_TUTORIAL_PAGE = (ROOT / "docs" / "tutorials" / "survive_crashes.md").read_text()
-RESULTS_PAGE = (ROOT / "docs" / "results.md").read_text()
-ARCHITECTURE_PAGE = (ROOT / "docs" / "architecture.md").read_text()
-DASHBOARD_PAGE = (ROOT / "docs" / "dashboard.md").read_text()
-CLUSTER_PAGE = (ROOT / "docs" / "cluster" / "README.md").read_text()
-REPRODUCTION_PAGE = (ROOT / "docs" / "reproduction.md").read_text()
+COMMANDS_PAGE = (DOCS / "commands.md").read_text()
+PROTOCOLS_PAGE = (DOCS / "protocols" / "README.md").read_text()
+MESSAGE_COUNTS_PAGE = (DOCS / "protocols" / "message-counts.md").read_text()
+WIRE_FORMAT_PAGE = (DOCS / "wire-format.md").read_text()
+MODEL_PAGE = (DOCS / "model.md").read_text()
+SUITES_PAGE = (DOCS / "suites.md").read_text()
+TUTORIAL_PAGE = (DOCS / "tutorials" / "add_a_protocol.md").read_text()
+SECOND_TUTORIAL_PAGE = (DOCS / "tutorials" / "survive_crashes.md").read_text()
+RESULTS_PAGE = (DOCS / "results.md").read_text()
+ARCHITECTURE_PAGE = (DOCS / "architecture.md").read_text()
+DASHBOARD_PAGE = (DOCS / "dashboard.md").read_text()
+CLUSTER_PAGE = (DOCS / "cluster" / "README.md").read_text()
+REPRODUCTION_PAGE = (DOCS / "reproduction.md").read_text()
 
 
 # --- Reading a page -----------------------------------------------------------------------------
@@ -111,7 +119,7 @@ def slug(heading: str) -> str:
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
 def test_every_local_link_has_a_target(page: Path) -> None:
     text = re.sub(r"^```.*?^```", "", page.read_text(), flags=re.DOTALL | re.MULTILINE)
-    for link in re.findall(r"\]\(([^)\s]+)\)", text):
+    for link in re.findall(r'(?:\]\(|<img src=")([^)"\s]+)[)"]', text):
         if link.startswith(("https://", "http://")):
             continue
         path, _, anchor = link.partition("#")
@@ -120,6 +128,22 @@ def test_every_local_link_has_a_target(page: Path) -> None:
         if anchor:
             headings = re.findall(r"^#+ (.+)$", target.read_text(), re.MULTILINE)
             assert anchor in map(slug, headings), f"{page.name} links to {link}: no such heading"
+
+
+def test_every_page_can_be_reached_from_the_readme() -> None:
+    reached, pending = set(), [ROOT / "README.md"]
+    while pending:
+        if (page := pending.pop()) not in reached and page.exists():
+            reached.add(page)
+            links = re.findall(r"\]\(([\w./-]+\.md)[#)]", page.read_text())
+            pending += [(page.parent / link).resolve() for link in links]
+    assert {*PAGES} <= reached
+
+
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
+def test_every_source_file_that_a_page_names_exists(page: Path) -> None:
+    paths = re.findall(r"`((?:actors|experiments|dashboards|tests)/[\w./]+)`", page.read_text())
+    assert [path for path in paths if not (ROOT / path).exists()] == []
 
 
 def test_every_command_that_runs_a_suite_is_valid(
@@ -145,10 +169,10 @@ def test_the_pages_that_the_code_refers_to_exist() -> None:
     folders = ("actors", "experiments", "dashboards")
     files = [each for folder in folders for each in (ROOT / folder).rglob("*.*")]
     texts = [each.read_text() for each in files if each.suffix in {".py", ".toml", ".json"}]
-    found = re.findall(r'(?:"([^"\n]+)" in )?docs/(\w+\.md)', "\n".join(texts))
+    found = re.findall(r'(?:"([^"\n]+)" in )?docs/([\w/-]+\.md)', "\n".join(texts))
     assert len(found) > 10
     for heading, page in found:
-        assert f"# {heading}" in (ROOT / "docs" / page).read_text()
+        assert f"# {heading}" in (DOCS / page).read_text()
 
 
 def test_every_option_in_a_command_or_a_table_exists() -> None:
@@ -188,15 +212,32 @@ def test_the_readme_names_the_first_two_commands(goal: str) -> None:
     assert re.search(rf"^{goal}:", (ROOT / "Makefile").read_text(), re.MULTILINE)
 
 
-def test_the_readme_names_every_command_of_the_command_line() -> None:
+def test_every_command_of_the_command_line_is_listed() -> None:
     commands = cast(Any, typer.main.get_command(experiments.cli.app.app)).commands
-    assert commands
-    assert [name for name in commands if f"paxoscope {name}" not in README] == []
+    assert set(re.findall(r"^\| `paxoscope (\w+)", COMMANDS_PAGE, re.MULTILINE)) == set(commands)
 
 
-def test_every_command_in_the_readme_exists() -> None:
+def test_every_command_on_a_page_exists() -> None:
     commands = cast(Any, typer.main.get_command(experiments.cli.app.app)).commands
-    assert set(re.findall(r"`paxoscope (\w+)", README)) <= set(commands)
+    text = "\n".join(page.read_text() for page in PAGES)
+    assert set(re.findall(r"(?:^    |`)paxoscope (\w+)", text, re.MULTILINE)) <= set(commands)
+
+
+@pytest.mark.slow
+def test_the_example_of_the_readme_shows_a_figure(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    shown: list[go.Figure] = []
+
+    def show(figure: go.Figure) -> None:
+        shown.append(figure)
+
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(go.Figure, "show", show)
+    (source,) = blocks(README, "python")
+    short = source.replace('"demo"', '"demo", clients=[3, 10], warmup_s=0.1, duration_s=0.3')
+    exec(short, {})  # noqa: S102 - our own text.
+    assert {"JPaxos", "S-Paxos"} <= {trace.name for figure in shown for trace in figure.data}
 
 
 def test_every_package_is_listed() -> None:
@@ -225,23 +266,34 @@ def test_every_setting_is_documented_with_its_default() -> None:
 
 def test_every_message_is_documented_with_its_tag() -> None:
     documented = {
-        row[0].strip("`"): int(row[1]) for row in rows(section(PROTOCOLS_PAGE, "Messages"))
+        row[0].strip("`"): int(row[1]) for row in rows(section(WIRE_FORMAT_PAGE, "Messages"))
     }
     kinds = (*SHARED_MESSAGES, *OWN_MESSAGES)
     assert documented == {kind.__name__: kind.__struct_config__.tag for kind in kinds}
 
 
-def test_every_protocol_has_a_section() -> None:
-    for protocol in PROTOCOLS.shipped():
-        assert section(PROTOCOLS_PAGE, protocol)
+def test_every_protocol_has_a_page_and_a_row_with_what_it_supports() -> None:
+    overview = {row[0]: row[2:] for row in rows(PROTOCOLS_PAGE.partition("\n## ")[0])}
+    assert overview == {
+        f"[`{name}`]({name}.md)": [
+            _choices(each.crash_models if each.is_replicated else ["crash_stop"], CrashModel),
+            _choices(each.reads_from, ReadsFrom),
+        ]
+        for name, each in PROTOCOLS.shipped().items()
+    }
+
+
+def _choices(supported: Sequence[str], kind: object) -> str:
+    """Return the cell that lists the supported values of a literal type."""
+    is_all = {*supported} == {*get_args(kind)}
+    return "all" if is_all else ", ".join(f"`{each}`" for each in supported)
 
 
 def _documented_messages() -> list[tuple[str, str, int, int]]:
     """Return protocol, `accept_to`, n and count for each cell in the table of messages."""
-    text = section(PROTOCOLS_PAGE, "Messages per request")
     return [
         (row[0], row[1], n, int(count))
-        for row in rows(text[text.index("| n = 3 | 5 |") :])
+        for row in rows(section(MESSAGE_COUNTS_PAGE, "Messages on the network"))
         for n, count in zip((3, 5, 7, 9), row[3:], strict=True)
     ]
 
@@ -295,7 +347,7 @@ def test_every_crash_model_is_explained() -> None:
 
 
 def test_the_limits_of_each_profile_are_documented() -> None:
-    text = section(REPRODUCTION_PAGE, "Hosts with limits")
+    text = section(MODEL_PAGE, "Hosts with limits")
     settings = {row[0].strip("`"): row[2:5] for row in rows(text)}
     profiles = ("ethernet-10mbit", "ethernet-100mbit", "srds12")
     assert {NONE, *profiles} == PROFILES.keys()
@@ -306,7 +358,7 @@ def test_the_limits_of_each_profile_are_documented() -> None:
 
 
 def test_the_limits_of_each_disk_are_documented() -> None:
-    table = rows(section(REPRODUCTION_PAGE, "Disks"))
+    table = rows(section(MODEL_PAGE, "Disks"))
     documented = {
         name.strip("`"): {"disk_sync_ms": float(sync_ms), "disk_mb_s": float(mb_s)}
         for name, sync_ms, mb_s, _ in table
@@ -319,7 +371,7 @@ SMALL_BATCHES = {"batch_bytes_max": 8192, "dissemination_batch_bytes_max": 8192}
 
 
 def test_the_documented_capacities_are_correct() -> None:
-    table = rows(section(REPRODUCTION_PAGE, "Computed capacity"))
+    table = rows(section(MODEL_PAGE, "Computed capacity"))
     assert table
     for profile, protocol, bound_by, *in_thousands in table:
         for replicas, thousands in zip((3, 5, 7, 9, 11), in_thousands, strict=True):
@@ -382,7 +434,7 @@ def test_every_page_of_the_dashboard_is_listed() -> None:
 def test_every_plot_is_listed_with_its_arguments() -> None:
     listed = {
         row[0].strip("`"): [argument.strip("`") for argument in row[2].split(", ")]
-        for row in rows(section(RESULTS_PAGE, "Figures"))
+        for row in rows((DOCS / "figures.md").read_text())
     }
     prefix = f"{plots.__name__}."
     modules = [
@@ -406,7 +458,7 @@ def test_the_examples_for_notebooks_run(tmp_path: Path, monkeypatch: pytest.Monk
     """Runs all examples as one notebook, with a suite that takes less time."""
     monkeypatch.chdir(tmp_path)
     notebook = types.ModuleType("notebook")
-    for cell in blocks(RESULTS_PAGE, "python"):
+    for cell in blocks((DOCS / "python.md").read_text(), "python"):
         short = cell.replace('"demo"', '"demo", warmup_s=0.1, duration_s=0.3')
         exec(short, notebook.__dict__)  # noqa: S102 - our own text.
     names = notebook.__dict__

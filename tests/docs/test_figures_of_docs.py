@@ -7,7 +7,7 @@ import pytest
 
 import paxoscope
 
-PROTOCOLS_PAGE = (Path(__file__).parents[2] / "docs" / "protocols.md").read_text()
+FINDINGS_PAGE = (Path(__file__).parents[2] / "docs" / "findings.md").read_text()
 GAIN_ROW = re.compile(
     r"^\| (\d+ Gbit/s) \| ([\d,]+) bytes \| (\w+) \| ([\d.]+) \| ([\d.]+) \|$", re.MULTILINE
 )
@@ -20,7 +20,7 @@ def peaks(suite: str, out: Path, by: str, **settings: object):
     return points.set_index(by)
 
 
-@pytest.mark.parametrize("row", GAIN_ROW.findall(PROTOCOLS_PAGE), ids=lambda row: " ".join(row[:2]))
+@pytest.mark.parametrize("row", GAIN_ROW.findall(FINDINGS_PAGE), ids=lambda row: " ".join(row[:2]))
 def test_the_gains_from_offloading(row: tuple[str, ...], tmp_path: Path) -> None:
     case, size, limit, *gains = row
     found = peaks("raft_relief", tmp_path, "protocol", case=case, request_bytes=size, replicas=5)
@@ -30,7 +30,7 @@ def test_the_gains_from_offloading(row: tuple[str, ...], tmp_path: Path) -> None
 
 
 def test_the_gain_from_relays_without_batching(tmp_path: Path) -> None:
-    (gain,) = re.findall(r"relays give\s([\d.]+) times the peak", PROTOCOLS_PAGE)
+    (gain,) = re.findall(r"relays give\s([\d.]+) times the peak", FINDINGS_PAGE)
     settings = {"case": "1 Gbit/s", "request_bytes": 100, "replicas": 5, "batch_bytes_max": 1}
     found = peaks("raft_relief", tmp_path, "protocol", protocol=["raft", "pigraft"], **settings)
     rates = found["throughput_rps"]
@@ -38,7 +38,7 @@ def test_the_gain_from_relays_without_batching(tmp_path: Path) -> None:
 
 
 def test_the_gain_if_any_replica_answers_reads(tmp_path: Path) -> None:
-    (gain,) = re.findall(r"JPaxos reaches ([\d.]+) times the peak\sthroughput if", PROTOCOLS_PAGE)
+    (gain,) = re.findall(r"JPaxos reaches ([\d.]+) times the peak\sthroughput if", FINDINGS_PAGE)
     found = peaks("reads", tmp_path, "reads_from", reads_from=["log", "any_replica"], repeats=1)
     rates = found["throughput_rps"]
     assert rates["any_replica"] / rates["log"] == pytest.approx(float(gain), abs=0.1)
