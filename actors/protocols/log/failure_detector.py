@@ -8,7 +8,7 @@
 - It starts its own next view only if a quorum that can promise this view has lost the leader, and
   if its own links are enough to decide.
 
-"Failure detection" in docs/protocols.md shows that no broken link replaces a leader that can
+docs/protocols/failure-detection.md shows that no broken link replaces a leader that can
 decide, and that one that cannot is replaced.
 """
 

@@ -210,7 +210,7 @@ class ReplicatedLog(StoredLog):
 
     def learn(self, view: View, instance: Instance, value: bytes, now: float) -> None:
         """Record a value that was decided in `view`, which another replica has announced."""
-        # Enter the view first: "Why announced decisions are safe" in docs/protocols.md.
+        # Enter the view first: "Why announced decisions are safe" in docs/protocols/log.md.
         self._consensus.observe_view(view)
         entry = self.log.find(instance)
         is_known = instance < self.log.first_undecided or (entry is not None and entry.decided)
@@ -367,7 +367,7 @@ class ReplicatedLog(StoredLog):
     def _on_catch_up_response(
         self, sender: ReplicaId, message: CatchUpResponse, now: float
     ) -> None:
-        # Enter the view first: "Why announced decisions are safe" in docs/protocols.md.
+        # Enter the view first: "Why announced decisions are safe" in docs/protocols/log.md.
         self._consensus.observe_view(message.view)
         self._catch_up.on_response(sender, message, self.leader)
         self._consensus.try_become_leader(now)
@@ -395,7 +395,7 @@ class ReplicatedLog(StoredLog):
         )
 
     def _on_snapshot_chunk(self, sender: ReplicaId, message: SnapshotChunk, now: float) -> None:
-        # Enter the view first: "Why announced decisions are safe" in docs/protocols.md.
+        # Enter the view first: "Why announced decisions are safe" in docs/protocols/log.md.
         self._consensus.observe_view(message.view)
         self._snapshots.abandon(self.executed)
         snapshot = self._snapshots.on_chunk(sender, message, now)

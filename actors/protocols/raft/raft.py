@@ -8,7 +8,7 @@ The rules are those of the paper (Ongaro and Ousterhout, USENIX ATC 2014). Its t
 - A leader counts only the votes for entries of its own view, which decide all earlier ones. So it
   begins its view with an empty entry.
 
-Two things differ from the paper. docs/protocols.md explains them:
+Two things differ from the paper. docs/protocols/raft.md explains them:
 
 - Views belong to replicas in turn. So two candidates never split the votes of a view.
 - A replica whose log is newer than that of a candidate sends what the candidate lacks.
