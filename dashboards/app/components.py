@@ -109,7 +109,7 @@ def error_alert(title: str, *lines: str) -> Any:
 def missing_folders(requested: Iterable[str], existing: Iterable[str]) -> list[Any]:
     """Return an alert about the folders in a link that do not exist, if there are any."""
     listed = ", ".join(sorted({*requested} - {"", *existing}))
-    text = "The link names results that do not exist here. Others are shown instead."
+    text = "The link refers to results that do not exist here, so this page shows other results."
     return [error_alert(f"{listed}: no such results", text)] if listed else []
 
 
@@ -129,12 +129,11 @@ def warnings_alert(warnings: pd.DataFrame) -> Any | None:
     if warnings.empty:
         return None
     lines = [
-        dmc.ListItem(
-            [dmc.Text(f"{each.words}. ", span=True, inherit=True, fw=600), each.rule.advice]
-        )
+        dmc.ListItem([f"{each.words}.", dmc.Text(each.rule.advice, inherit=True, fw=600)])
         for each in group_by_rule(warnings)
     ]
-    return dmc.Alert(dmc.List(lines, size="sm"), title="Warnings", color=severity_colour(warnings))
+    listed = dmc.List(lines, size="sm", spacing="xs")
+    return dmc.Alert(listed, title="Warnings", color=severity_colour(warnings))
 
 
 def tile(title: str, text: str, *badges: Any) -> Any:
@@ -166,7 +165,7 @@ def severity_colour(warnings: pd.DataFrame) -> str:
 def warning_badge(warnings: pd.DataFrame) -> Iterator[Any]:
     """Yield a badge whose tooltip lists the warnings, if there are any."""
     if len(warnings):
-        words = ". ".join(each.words for each in group_by_rule(warnings))
+        words = " ".join(f"{each.words}." for each in group_by_rule(warnings))
         badge = dmc.Badge("!", color=severity_colour(warnings), circle=True, size="sm")
         focusable = dmc.Box(badge, tabIndex=0, **{"aria-label": f"Warnings: {words}"})
         yield dmc.Tooltip(

@@ -119,7 +119,7 @@ class ResultIndex:
         return cast(T, first.cached[key])
 
     def warnings(self, names: Sequence[str], percentile: str = PERCENTILE) -> pd.DataFrame:
-        """Return the warnings about the runs of folders, once for each `folder` and `point`.
+        """Return the warnings about the runs of folders, with their `folder` and `point`.
 
         `result_checks.check_results` checks each folder by itself, because runs of different
         folders are not repeats of each other. Only the rule about mixed frames compares folders.
@@ -132,7 +132,7 @@ class ResultIndex:
             runs = _concat(folders, lambda read: read.runs).reset_index(drop=True)
             mixed = check_comparable(runs).join(runs["point"])
             found = pd.concat([found[found["rule"] != MIXED_FRAMES], mixed], ignore_index=True)
-        return found.drop_duplicates(["folder", "point", "rule"])
+        return found
 
     def path(self, name: str) -> Path:
         """Return the path of a result folder. Raises ResultsError if there is none of that name."""

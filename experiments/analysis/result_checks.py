@@ -1,18 +1,18 @@
-"""Find runs whose numbers may mislead, and say why and what to do.
+"""Find runs whose numbers may mislead, and warn about them.
 
 Rules need only the table of runs. Runs that failed, were unsafe or invalid are errors. All other
 rules ignore them.
 """
 
 import math
-from collections.abc import Callable, Mapping
-from string import Formatter
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Literal, NamedTuple, get_args
 
 import numpy as np
 import pandas as pd
 
 from actors.services.kv_filling import FILLING_SHARE_MAX
+from experiments.analysis.wording import Wording, Words
 from experiments.results import limits, offered_load
 from experiments.results.capacity import open_batches
 from experiments.results.peaks import as_asked
@@ -35,6 +35,9 @@ PERCENTILE = "latency_ms_p99"
 ROUNDING = 1e-6
 """More than the rounding error of a count."""
 
+SAMPLES_MIN = 10
+"""Independent samples that must lie above a percentile. Noise alone makes these 7 to 13."""
+
 TOO_SHORT = "too-short"
 """The only rule that is checked for each percentile."""
 
@@ -45,11 +48,8 @@ MIXED_FRAMES = "mixed-frames"
 class Rule(NamedTuple):
     """A reason why numbers may mislead, and what to do."""
 
-    words: str
-    """What was observed and what it means, in whole sentences without the last full stop.
-
-    Names of columns are in braces.
-    """
+    wording: Wording
+    """What was observed, and what that means for the result."""
     advice: str
     """What to do."""
     finds: Callable[[pd.DataFrame], "pd.Series[bool]"]
@@ -57,6 +57,8 @@ class Rule(NamedTuple):
     concerns: tuple[str, ...] = ()
     """Prefixes of the columns that may mislead; empty for all."""
     severity: Severity = "warning"
+    counts_points: bool = False
+    """Whether the warning about a group counts points, and not their runs."""
 
     @property
     def is_specific(self) -> bool:
@@ -79,41 +81,59 @@ def _is_late(lost: pd.DataFrame) -> "pd.Series[bool]":
     return (lost["outcome"] != "ok") & (lost["safety"] != "")
 
 
-_FIND_PEAK = "Let --peak choose this setting. If the suite sets it, add --set NAME=auto."
 _OFFER_LESS = "To measure latency, lower the offered rate with --set arrival_rate_rps=NUMBER."
 
 RULES: Mapping[str, Rule] = {
     "invalid-run": Rule(
-        "The run failed, so its numbers do not count. The reason was: {outcome}",
+        Wording(
+            "The run failed, so its numbers do not count. The error was: {outcome}",
+            "{count} runs failed, so their numbers do not count. The first error was: "
+            "{outcome.first}",
+        ),
         "Fix the cause, then run the same command again. It repeats only the failed runs.",
         lambda lost: (lost["outcome"] != "ok") & ~_is_late(lost),
         severity="error",
     ),
     "unsafe-run": Rule(
-        "The run violated a safety guarantee, so its numbers do not count. The violation was: "
-        "{safety}",
-        "Correct the bug in the protocol or the service, then run the command again with another "
+        Wording(
+            "The run violated safety, so its numbers do not count. The violation was: {safety}",
+            "{count} runs violated safety, so their numbers do not count. The first violation "
+            "was: {safety.first}",
+        ),
+        "Fix the bug in the protocol or the service, then run the command again with another "
         "--out folder.",
         lambda lost: lost["outcome"] == "ok",
         severity="error",
     ),
     "machine-too-slow": Rule(
-        "This machine was too slow for the run, so its numbers do not count. The reason was: "
-        "{outcome}",
+        Wording(
+            "This machine was too slow for the run, so its numbers do not count. The error was: "
+            "{outcome}",
+            "This machine was too slow for {count} runs, so their numbers do not count. The first "
+            "error was: {outcome.first}",
+        ),
         "Close other programs and run the same command again, or add --set backend=simulation.",
         _is_late,
         severity="error",
     ),
     "lag": Rule(
-        "This machine delivered messages {lag_ms:.2f} ms late on average, which inflates a median "
-        "latency of {latency_ms_p50:.2f} ms",
-        "Use --set backend=simulation, or slow the run down with --set dilation=10.",
+        Wording(
+            "This machine delivered messages {lag_ms:.2f} ms late on average, which inflates a "
+            "median latency of {latency_ms_p50:.2f} ms",
+            "In {count} runs, this machine delivered messages {lag_ms:.2f} ms late on average, "
+            "which inflates median latencies of {latency_ms_p50:.2f} ms",
+        ),
+        "Use --set backend=simulation, or slow down time with --set dilation=10.",
         lambda runs: runs["is_limited"] & (runs["lag_ms"] > 0.1 * runs["latency_ms_p50"]),
         ("latency",),
     ),
     "no-warmup": Rule(
-        "The warm-up of {warmup_s:g} s ended before the system was steady, so the results include "
-        "its start-up",
+        Wording(
+            "The warm-up of {warmup_s:g} s ended before the system reached a steady state, so the "
+            "results include its start-up",
+            "In {count} runs, the warm-up of {warmup_s:g} s ended before the system reached a "
+            "steady state, so the results include its start-up",
+        ),
         "Warm up longer with --set warmup_s=SECONDS.",
         # After three latencies, clients that started together have spread out.
         lambda runs: (
@@ -124,44 +144,69 @@ RULES: Mapping[str, Rule] = {
         ),
     ),
     TOO_SHORT: Rule(
-        "The {percentile_name} rests on only {samples:.0f} of the 10 independent samples that it "
-        "needs, so it may be noise",
+        Wording(
+            "Only {samples:.0f} independent {samples:sample lies|samples lie} above the "
+            "{percentile_name}, so it may be noise. Collecting 10 takes at least {needed_s:,.0f} s",
+            "In {count} runs, only {samples:.0f} independent {samples:sample lies|samples lie} "
+            "above the {percentile_name}, so it may be noise. Collecting 10 takes at least "
+            "{needed_s.max:,.0f} s",
+        ),
         "Measure longer with --set duration_s=SECONDS, or use a lower percentile.",
-        lambda runs: runs["samples"] < 10,  # Of 10, chance alone makes 7 to 13.
+        lambda runs: runs["samples"] < SAMPLES_MIN,
         ("latency",),
     ),
     "few-batches": Rule(
-        "A single batch holds up to {burst:.0%} of the measured requests, so the throughput may "
-        "be off by as much",
+        Wording(
+            "A single batch holds up to {burst:.0%} of the measured requests, so the throughput "
+            "may be off by as much",
+            "In {count} runs, a single batch holds up to {burst.max:.0%} of the measured "
+            "requests, so the throughput may be off by as much",
+        ),
         "Measure longer with --set duration_s=SECONDS.",
         lambda runs: runs["burst"] > 0.1,
         ("throughput", "cpu"),
     ),
     "few-repeats": Rule(
-        "The point has only {repeats} of the 3 repeats that it needs, so its differences from "
-        "other points may be noise",
+        Wording(
+            "The point has only {repeats} {repeats:repeat|repeats}, so its differences from other "
+            "points may be noise",
+            "{count} points have fewer than 3 repeats, so their differences may be noise",
+        ),
         "Use --set repeats=3.",
         lambda runs: (runs["repeats"] < 3) & _depends_on_seed(runs),
+        counts_points=True,
     ),
     "saturated-client-actor": Rule(
-        "A client actor used {cpu_cores_busiest_client_actor:.0%} of a core, so the run measured "
-        "the clients and not the protocol",
-        "Spread the clients over more cores with --set client_actors=NUMBER, or use fewer.",
+        Wording(
+            "A client actor used {cpu_cores_busiest_client_actor:.0%} of a core, so the run "
+            "measured the clients and not the protocol",
+            "In {count} runs, a client actor used {cpu_cores_busiest_client_actor:.0%} of a core, "
+            "so these runs measured the clients and not the protocol",
+        ),
+        "Spread the clients over more cores with --set client_actors=NUMBER, or use fewer clients.",
         # It also inflates the latency of a run that something else limits.
         lambda runs: runs["cpu_cores_busiest_client_actor"] >= limits.REAL_SATURATED_SHARE,
         ("throughput", "latency"),
     ),
     "busy-machine": Rule(
-        "Other programs used {background_cpu_share:.0%} of the CPU during the run, which may have "
-        "lowered the throughput",
+        Wording(
+            "Other programs used {background_cpu_share:.0%} of the CPU during the run, which may "
+            "have lowered the throughput",
+            "Other programs used {background_cpu_share:.0%} of the CPU during {count} runs, which "
+            "may have lowered the throughput",
+        ),
         "Close other programs, then run the command again with another --out folder.",
         # Ray itself takes a few percent.
         lambda runs: (runs["background_cpu_share"] > 0.1) & ~runs["models_cpu"],
         ("throughput", "latency"),
     ),
     "missed-reads": Rule(
-        "Of all reads, {missed_read_share:.0%} found no value. Their replies are short, which "
-        "inflates the throughput",
+        Wording(
+            "{missed_read_share:.0%} of the reads found no value. Their replies are short, which "
+            "inflates the throughput",
+            "In {count} runs, {missed_read_share:.0%} of the reads found no value. Their replies "
+            "are short, which inflates the throughput",
+        ),
         "Use clients that are equally fast, or load the store first with --set kv_writes=put.",
         lambda runs: (
             (runs["missed_read_share"] > 0.01)
@@ -172,85 +217,143 @@ RULES: Mapping[str, Rule] = {
         ("throughput", "latency"),
     ),
     "filling-store": Rule(
-        "The store was still filling when the window began, so about {filling_share:.0%} of the "
-        "requests found no value yet. Their short replies inflate the throughput. Filling takes "
-        "about {filling_rounded:,.0f} requests, or at least {filling_s:,.1f} s",
+        Wording(
+            "The store was still filling when the measurement began, so about {filling_share:.0%} "
+            "of the requests found no value. Their replies are short, which inflates the "
+            "throughput. Filling the store takes about {filling_rounded:,.0f} requests, or at "
+            "least {filling_s:,.1f} s",
+            "In {count} runs, the store was still filling when the measurement began, so about "
+            "{filling_share:.0%} of the requests found no value. Their replies are short, which "
+            "inflates the throughput. Filling the store takes about {filling_rounded:,.0f} "
+            "requests, or at least {filling_s:,.1f} s",
+        ),
         "Load the store first with --set kv_writes=put, use fewer keys with --set kv_keys=NUMBER, "
         "or warm up longer with --set warmup_s=SECONDS.",
         lambda runs: runs["filling_share"] > FILLING_SHARE_MAX,
         ("throughput", "latency"),
     ),
     "unanswered-requests": Rule(
-        "When the load ended, {unanswered:,.0f} requests were still waiting. They count with the "
-        "time that they had waited, so p{lower_bound_percentile:g} and higher percentiles are only "
-        "lower bounds",
+        Wording(
+            "When the load ended, {unanswered:,.0f} {unanswered:request was|requests were} still "
+            "unanswered, so the latencies from p{lower_bound_percentile:g} up are only lower "
+            "bounds",
+            "{count} runs ended with {unanswered:,.0f} unanswered {unanswered:request|requests} "
+            "each, so the latencies from p{lower_bound_percentile.min:g} up may be only lower "
+            "bounds",
+        ),
         "End the fault earlier, or measure longer with --set duration_s=SECONDS.",
         lambda runs: runs["is_cut_short"],
         ("latency",),
     ),
     offered_load.RATE_MISSED: Rule(
-        "The system answered only {answered:.1%} of the offered {arrival_rate_rps:,.0f} "
-        "requests/s. Its queue grows for as long as the run lasts, so it has no steady latency",
+        Wording(
+            "The throughput was only {answered:.1%} of the offered {arrival_rate_rps:,.0f} "
+            "requests/s. The system is overloaded, so its latency grows with the length of the run",
+            "In {count} runs, the throughput was only {answered:.1%} of the offered "
+            "{arrival_rate_rps:,.0f} requests/s. The system is overloaded, so its latency grows "
+            "with the length of the run",
+        ),
         _OFFER_LESS,
         lambda runs: (runs["overload_sign"] == offered_load.RATE_MISSED) & ~runs["is_cut_short"],
         ("latency",),
     ),
     offered_load.GROWING_QUEUE: Rule(
-        "The requests in flight grew from {in_flight_first_third:,.0f} to "
-        "{in_flight_last_third:,.0f} during the window, so the run has no steady latency",
+        Wording(
+            "The number of requests in flight grew from {in_flight_first_third:,.0f} to "
+            "{in_flight_last_third:,.0f} during the measurement, so the latency has no steady "
+            "state",
+            "In {count} runs, the number of requests in flight kept growing, to as many as "
+            "{in_flight_last_third.max:,.0f}, so the latency has no steady state",
+        ),
         "Lower the offered rate with --set arrival_rate_rps=NUMBER, or warm up longer.",
         lambda runs: (runs["overload_sign"] == offered_load.GROWING_QUEUE) & (runs["faults"] == ""),
         ("latency",),
     ),
     offered_load.ABOVE_CAPACITY: Rule(
-        "The offered {arrival_rate_rps:,.0f} requests/s exceed the computed capacity of "
-        "{capacity_rps:,.0f}. The queue grows for as long as the run lasts, so there is no steady "
-        "latency",
+        Wording(
+            "The offered {arrival_rate_rps:,.0f} requests/s exceed the computed capacity of "
+            "{capacity_rps:,.0f} requests/s. The system is overloaded, so its latency grows with "
+            "the length of the run",
+            "In {count} runs, the offered {arrival_rate_rps:,.0f} requests/s exceed the computed "
+            "capacity of {capacity_rps:,.0f} requests/s. The system is overloaded, so its latency "
+            "grows with the length of the run",
+        ),
         _OFFER_LESS,
         lambda runs: runs["overload_sign"] == offered_load.ABOVE_CAPACITY,
         ("latency",),
     ),
     "lost-messages": Rule(
-        "Without any fault, {dropped:,.0f} messages were dropped and {retried:,.0f} requests were "
-        "retransmitted. The tail latency therefore includes timeouts",
+        Wording(
+            "Although no fault was injected, hosts dropped {dropped:,.0f} "
+            "{dropped:message|messages} and clients retransmitted {retried:,.0f} "
+            "{retried:request|requests}. The tail latency therefore includes timeouts",
+            "In each of {count} runs without faults, hosts dropped {dropped:,.0f} "
+            "{dropped:message|messages} and clients retransmitted {retried:,.0f} "
+            "{retried:request|requests}. The tail latency therefore includes timeouts",
+        ),
         "Allow longer queues with --set queue_bytes_max=BYTES, or longer timeouts with --set "
         "client_timeout_ms=NUMBER.",
         lambda runs: (runs["faults"] == "") & ((runs["retried"] > 0) | (runs["dropped"] > 0)),
         ("latency_ms_p9",),
     ),
     "changing-leader": Rule(
-        "The number of leader changes was {leader_changes:.0f}, although no fault was injected. "
-        "Each change stalls requests and lowers the throughput",
+        Wording(
+            "The run had {leader_changes:.0f} leader {leader_changes:change|changes}, although no "
+            "fault was injected. Each change stalls requests and lowers the throughput",
+            "{count} runs had {leader_changes:.0f} leader {leader_changes:change|changes} each, "
+            "although no fault was injected. Each change stalls requests and lowers the throughput",
+        ),
         "Raise the timeout with --set suspect_timeout_ms=8000, or reduce the load.",
         lambda runs: (runs["faults"] == "") & (runs["leader_changes"] > 0),
         ("throughput", "latency"),
     ),
     "rejected-connections": Rule(
-        "Another program tried to connect {rejected_per_s:,.0f} times/s. Rejecting these "
-        "connections took CPU time from the run",
+        Wording(
+            "Another program tried to connect {rejected_per_s:,.0f} times/s. Rejecting these "
+            "connections took CPU time from the run",
+            "During {count} runs, another program tried to connect {rejected_per_s:,.0f} times/s. "
+            "Rejecting these connections took CPU time from the runs",
+        ),
         "Stop that program, then run the command again with another --out folder.",
         # Each takes 0.3 ms, so these take 1% of a core.
         lambda runs: runs["rejected_per_s"] > 30,
     ),
     "full-window": Rule(
-        "Requests waited because of {limit}, while {busiest}. The throughput belongs to this "
-        "setting and not to the protocol",
-        _FIND_PEAK,
+        Wording(
+            "Requests queued because of {limiting_setting}, so this setting limited the "
+            "throughput, and not the protocol. The busiest resource, the {busiest_resource}, was "
+            "only {busiest_share:.0%} utilized",
+            "In {count} runs, requests queued because of {limiting_setting}, so a setting limited "
+            "the throughput, and not the protocol. The busiest resource was only "
+            "{busiest_share:.0%} utilized",
+        ),
+        "Use --peak to tune this setting. If the suite sets it, add --set NAME=auto.",
         lambda runs: (
             runs["is_top"] & runs["limited_by"].isin([*limits.WINDOWS, limits.BACKPRESSURE])
         ),
         ("throughput", "latency"),
     ),
     "small-batches": Rule(
-        "The {busiest_resource} was saturated, but small batches wasted {batch_loss_share:.0%} of "
-        "it, so the throughput is below the peak",
-        _FIND_PEAK,
+        Wording(
+            "The {busiest_resource} was saturated, but small batches wasted "
+            "{batch_loss_share:.0%} of its capacity, so the throughput is below the peak",
+            "In {count} runs, small batches wasted {batch_loss_share:.0%} of the capacity of the "
+            "saturated resource, so the throughput is below the peak",
+        ),
+        "Use --peak to tune the batch size. If the suite sets it, add --set NAME=auto.",
         lambda runs: runs["is_top"] & (runs["limited_by"] == limits.BATCH_SIZE),
         ("throughput",),
     ),
     "client-bound": Rule(
-        "With {limit}, {busiest}, so the throughput is below the peak",
-        _FIND_PEAK,
+        Wording(
+            "The system was not saturated with {clients:,} clients, so the throughput is below "
+            "its peak. Its busiest resource, the {busiest_resource}, was only {busiest_share:.0%} "
+            "utilized",
+            "In {count} runs, the system was not saturated with {clients:,} clients, so the "
+            "throughput is below its peak. Its busiest resource was only {busiest_share:.0%} "
+            "utilized",
+        ),
+        "Use --peak. If the suite sets the number of clients, add --set clients=auto.",
         # Few clients, and those in regions, are meant to measure latency.
         lambda runs: (
             runs["is_top"]
@@ -262,9 +365,13 @@ RULES: Mapping[str, Rule] = {
         severity="note",
     ),
     "unmodelled-disk": Rule(
-        "The simulated disks synced any amount of data within 2 ms, so they could not limit the "
-        "throughput. Real disks may be slower",
-        "Model them with --set disk=ssd or --set disk=cloud-volume.",
+        Wording(
+            "The simulated disks synced any amount of data within 2 ms, so real disks may give a "
+            "lower throughput",
+            "In {count} runs, the simulated disks synced any amount of data within 2 ms, so real "
+            "disks may give a lower throughput",
+        ),
+        "Model a real disk with --set disk=ssd or --set disk=cloud-volume.",
         lambda runs: (
             (runs["crash_model"] == "full")
             & (runs["backend"] == "simulation")
@@ -275,21 +382,33 @@ RULES: Mapping[str, Rule] = {
         severity="note",
     ),
     MIXED_FRAMES: Rule(
-        "The runs have different limits of requests per frame ({frames}), so their results are "
-        "not comparable",
+        Wording(
+            "The runs differ in their limit of requests per frame ({frames}), so their results "
+            "are not comparable",
+            "{count} runs differ in their limit of requests per frame ({frames}), so their "
+            "results are not comparable",
+        ),
         "Run all of them with the same --set requests_per_frame_max=NUMBER.",
         lambda runs: runs["frames"] != "",
     ),
     "mixed-code": Rule(
-        "The run used commit {code:.9} and the latest run used {latest_code:.9}, so their results "
-        "are not comparable",
+        Wording(
+            "The run used commit {code:.9} and the latest run used {latest_code:.9}, so their "
+            "results are not comparable",
+            "{count} runs used commit {code:.9} and the latest run used {latest_code:.9}, so "
+            "their results are not comparable",
+        ),
         "Run the suite again with another --out folder.",
         lambda runs: runs["code"] != runs["latest_code"],
     ),
     "mixed-placement": Rule(
-        "The run had only {nodes} of the {nodes_max} Ray nodes that other runs had, so their "
-        "results are not comparable",
-        "Start the lost nodes and run it again, or add --set placement=strict_spread.",
+        Wording(
+            "The run had only {nodes} of the {nodes_max} Ray nodes that other runs had, so their "
+            "results are not comparable",
+            "{count} runs had only {nodes} of the {nodes_max} Ray nodes that other runs had, so "
+            "their results are not comparable",
+        ),
+        "Restart the lost nodes and run the suite again, or add --set placement=strict_spread.",
         lambda runs: (runs["nodes"] > 0) & (runs["nodes"] < runs["nodes_max"]),
     ),
 }
@@ -303,7 +422,7 @@ class RuleSummary(NamedTuple):
     rule: Rule
     runs: int
     words: str
-    """What was found in the first run, and a sentence with the number of runs if it is above 1."""
+    """The warning about these runs together, without its last full stop."""
 
 
 def check_results(runs: pd.DataFrame) -> pd.DataFrame:
@@ -316,12 +435,13 @@ def check_results(runs: pd.DataFrame) -> pd.DataFrame:
     for name, rule in RULES.items():
         table = lost if rule.severity == "error" else valid
         table = by_percentile if name == TOO_SHORT else table
-        fields = [field for _, field, _, _ in Formatter().parse(rule.words) if field]
-        found = table.loc[rule.finds(table).astype(bool), ["run_id", "percentile", *fields]]
-        for row in found.to_dict("records"):
-            words = rule.words.format_map(row)
-            rows.append((row["run_id"], name, rule.severity, words, row["percentile"]))
-    return pd.DataFrame(rows, columns=list(COLUMNS), dtype=str)
+        columns = ["run_id", "percentile", *rule.wording.columns]
+        for run in table.loc[rule.finds(table).astype(bool), columns].to_dict("records"):
+            words = rule.wording.of_run(run)
+            rows.append((run["run_id"], name, rule.severity, words, run["percentile"]))
+    # The dtype `str` would turn `Words` into plain text.
+    found = pd.DataFrame(rows, columns=list(COLUMNS), dtype=object)
+    return found.astype({key: str for key in COLUMNS if key != "words"})
 
 
 def at_percentile(warnings: pd.DataFrame, percentile: str = PERCENTILE) -> pd.DataFrame:
@@ -337,20 +457,26 @@ def check_comparable(runs: pd.DataFrame) -> pd.DataFrame:
     valid = runs.loc[is_valid(runs), ["folder", "run_id", "requests_per_frame_max"]]
     frames, rule = _frames_differ(valid), RULES[MIXED_FRAMES]
     found = valid[["folder", "run_id"]] if frames else valid[["folder", "run_id"]].head(0)
-    words = rule.words.format(frames=frames)
+    words = pd.Series([rule.wording.of_run({"frames": frames})] * len(found), found.index, object)
     return found.assign(rule=MIXED_FRAMES, severity=rule.severity, words=words)
 
 
 def group_by_rule(warnings: pd.DataFrame) -> list[RuleSummary]:
     """Return the findings of `check_results` by rule: errors, then warnings, then notes."""
-    summed = []
-    for name, words in warnings.groupby("rule", sort=False)["words"]:
-        several = (
-            [f"This is one of {len(words):,} runs with this problem"] if len(words) > 1 else []
-        )
-        text = ". ".join([words.iloc[0], *several])
-        summed.append(RuleSummary(str(name), RULES[str(name)], len(words), text))
+    summed = [
+        RuleSummary(str(name), RULES[str(name)], len(words), _together(RULES[str(name)], [*words]))
+        for name, words in warnings.groupby("rule", sort=False)["words"]
+    ]
     return sorted(summed, key=lambda each: get_args(Severity).index(each.rule.severity))
+
+
+def _together(rule: Rule, warnings: Sequence[str]) -> str:
+    """Return the warnings of one rule as a single one."""
+    group = [each.facts for each in warnings if isinstance(each, Words)]
+    if len(group) < len(warnings):  # Warnings that were read from a file have only their text.
+        return warnings[0]
+    count = sum(1 / run["repeats"] if rule.counts_points else 1 for run in group)
+    return rule.wording.of_group(group, math.ceil(count - ROUNDING))
 
 
 def _frames_differ(runs: pd.DataFrame) -> str:
@@ -382,8 +508,7 @@ def _with_facts(runs: pd.DataFrame) -> pd.DataFrame:
         "latest_code": code[runs["started_at"] == runs["started_at"].max()].max(),
         "is_limited": [config.is_limited for config in configs],
         "models_cpu": [config.models_cpu for config in configs],
-        "limit": [*map(limits.limit_in_words, rows)],
-        "busiest": [*map(_busiest, rows)],
+        "limiting_setting": [*map(limits.limit_in_words, rows)],
         "burst": runs["in_flight"].clip(upper=together) / runs["completed"].replace(0, np.nan),
         "loaded_keys": runs["kv_keys"].where(is_loaded, 0),
         # A fault raises the mean, but only after the warm-up.
@@ -419,14 +544,8 @@ def _by_percentile(runs: pd.DataFrame) -> pd.DataFrame:
         round_trips = runs["duration_s"] * 1e3 / runs[percentile]
         samples = np.fmin.reduce([slower, bins, round_trips]) + ROUNDING
         name = "median" if q == 50 else f"{q:g}th percentile"
-        facts = {"percentile": percentile, "percentile_name": name, "samples": samples // 1}
+        needed_s = np.ceil(runs["duration_s"] * SAMPLES_MIN / samples).where(samples > ROUNDING)
+        facts = {"percentile": percentile, "percentile_name": name}
+        facts |= {"samples": samples // 1, "needed_s": needed_s}
         tables.append(runs[["run_id"]].assign(**facts))
     return pd.concat(tables)
-
-
-def _busiest(run: Mapping[Any, Any]) -> str:
-    if not run["busiest_resource"]:
-        return "no resource was limited"
-    return (
-        f"the busiest resource, the {run['busiest_resource']}, was {run['busiest_share']:.0%} used"
-    )

@@ -29,7 +29,8 @@ def test_results_are_printed_as_their_finding_and_warnings(results: Results) -> 
     assert first == results.findings.sentence
     assert last == f"12 runs in {results.folder}"
     broken = Results(results.folder, failed(results.runs, 0, safety="two values"))
-    assert "error: The run violated a safety guarantee" in str(broken)
+    assert "error: " in str(broken)
+    assert "safety" in str(broken)
     assert "two values" in str(broken)
 
 

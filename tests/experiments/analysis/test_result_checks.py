@@ -2,6 +2,7 @@
 
 import math
 import re
+from pathlib import Path
 
 import pandas as pd
 import pytest
@@ -22,6 +23,7 @@ from experiments.runner.simulated_backend import simulate
 from experiments.runner.sweep import row_of
 from experiments.suite import expand, parse
 from tests.dashboards.result_set import failed, runs_of
+from tests.support.facts import numbers
 
 FAULTLESS = runs_of(clients=(1_000, 16_000)).assign(
     duration_s=5.0,
@@ -52,11 +54,6 @@ def judged(runs: pd.DataFrame = FAULTLESS, **columns: object) -> pd.DataFrame:
     return runs.assign(limited_by=[*map(limited_by, runs.to_dict("records"))])
 
 
-def numbers(words: str) -> list[str]:
-    """Return the numbers in a warning, in order."""
-    return re.findall(r"\d+(?:[.,]\d+)*%?", words)
-
-
 def test_valid_results_have_no_warnings() -> None:
     found = check_results(FAULTLESS)
     assert found.empty
@@ -64,12 +61,21 @@ def test_valid_results_have_no_warnings() -> None:
 
 
 @pytest.mark.parametrize("name", RULES)
-def test_every_warning_has_short_sentences_and_names_settings_only_in_commands(name: str) -> None:
+def test_every_warning_is_whole_sentences_and_names_settings_only_in_commands(name: str) -> None:
     rule = RULES[name]
-    for sentence in f"{rule.words}. {rule.advice}".removesuffix(".").split(". "):
-        assert sentence[0].isupper()
-        assert len(sentence.split()) <= 25
+    assert "{count}" in rule.wording.several
+    assert rule.advice.endswith(".")
+    for sentence in ". ".join([*rule.wording, rule.advice]).split(". "):
+        assert not sentence[0].islower()
         assert "_" not in re.sub(r"--set \w+=\w+|\{.*?\}", "", sentence)
+
+
+@pytest.mark.parametrize("name", RULES)
+def test_every_warning_can_be_filled_in_for_a_run_and_for_a_group(name: str) -> None:
+    wording = RULES[name].wording
+    run = {key: "abc" if "code" in key else 2 for key in wording.columns}
+    assert "{" not in wording.of_run(run)
+    assert "77" in numbers(wording.of_group([run, run], 77))
 
 
 @pytest.mark.parametrize(
@@ -109,8 +115,29 @@ def test_warnings_are_grouped_by_rule_worst_first() -> None:
     ]
     words = {each.name: each.words for each in summed}
     assert words["invalid-run"] == warnings["words"].iloc[0]
-    assert numbers(words["no-warmup"]) == ["0", "5"]
-    assert numbers(words["few-repeats"]) == ["2", "3", "2"]
+    assert numbers(words["no-warmup"]) == ["5", "0"]
+    assert numbers(words["few-repeats"]) == ["2"], "two runs are one point"
+
+
+def together(runs: pd.DataFrame, rule: str) -> list[str]:
+    """Return the numbers in the warning of a rule about all runs."""
+    found = group_by_rule(at_percentile(check_results(runs)))
+    return numbers(next(each.words for each in found if each.name == rule))
+
+
+def test_the_warning_about_a_group_has_the_range_of_its_numbers() -> None:
+    late = FAULTLESS[:3].assign(network_delay_ms=0.1, latency_ms_p50=0.3, lag_ms=[0.11, 0.13, 0.1])
+    assert together(late, "lag") == ["3", "0.10", "0.13", "0.30"]
+
+
+def test_too_few_repeats_are_counted_by_point() -> None:
+    assert together(FAULTLESS[FAULTLESS["repeat"] < 2], "few-repeats") == ["4", "3"]
+
+
+def test_warnings_can_be_stored_and_grouped_again(tmp_path: Path) -> None:
+    check_results(FAULTLESS.assign(warmup_s=0.0)).to_parquet(tmp_path / "warnings")
+    (summary,) = group_by_rule(pd.read_parquet(tmp_path / "warnings"))
+    assert (summary.name, summary.runs, numbers(summary.words)) == ("no-warmup", 12, ["0"])
 
 
 # --- Runs that do not count ---------------------------------------------------------------------
@@ -191,7 +218,7 @@ def test_a_measurement_of_a_few_batches_has_an_uncertain_throughput() -> None:
 
 def test_a_measurement_of_a_few_bins_is_too_short() -> None:
     (words,) = rules(FAULTLESS.assign(duration_s=0.9)).values()
-    assert numbers(words) == ["99", "9", "10"]
+    assert numbers(words) == ["9", "99", "10", "1"]
 
 
 @pytest.mark.parametrize(
@@ -202,12 +229,12 @@ def test_a_percentile_needs_enough_slower_requests(percentile: str, is_reported:
     found = rules(FAULTLESS.assign(completed=500.0), percentile=percentile)
     assert ("too-short" in found) == is_reported
     if is_reported:
-        assert numbers(found["too-short"]) == ["99", "5", "10"]
+        assert numbers(found["too-short"]) == ["5", "99", "10", "10"], "twice the 5 s"
 
 
 def test_a_measurement_of_a_few_latencies_is_too_short() -> None:
     found = rules(FAULTLESS.assign(latency_ms_p99=1_000.0))
-    assert numbers(found["too-short"]) == ["99", "5", "10"]
+    assert numbers(found["too-short"]) == ["5", "99", "10", "10"]
 
 
 @pytest.mark.parametrize(("repeats", "is_reported"), [(1, True), (2, True), (3, False)])
@@ -269,10 +296,10 @@ def test_runs_on_fewer_nodes_than_others_are_reported() -> None:
 @pytest.mark.parametrize(
     ("answered", "is_reported"), [(10_000, False), (9_600, False), (9_000, True)]
 )
-def test_a_missed_offered_rate_is_reported_beyond_tolerance_and_chance(
+def test_a_missed_offered_rate_is_reported_beyond_tolerance_and_noise(
     answered: float, is_reported: bool
 ) -> None:
-    """Of 50,000 arrivals 1,500 may be missing, and 671 more by chance."""
+    """Of 50,000 arrivals 1,500 may be missing, and 671 more as noise."""
     found = rules(OPEN.assign(throughput_rps=float(answered)))
     assert ("offered-rate-missed" in found) == is_reported
     if is_reported:
@@ -287,7 +314,8 @@ def test_a_rate_above_the_computed_capacity_is_reported_although_nearly_all_is_a
 def test_requests_that_a_fault_keeps_waiting_are_reported_and_not_taken_for_overload() -> None:
     stalled = OPEN.assign(faults="3 pause host leader", throughput_rps=6_000.0)
     found = rules(stalled.assign(unanswered=20_000.0, lower_bound_percentile=95.0))
-    assert numbers(found["unanswered-requests"]) == ["20,000", "95"]
+    assert numbers(found["unanswered-requests"]) == ["20,000"]
+    assert "p95" in found["unanswered-requests"]
     assert "offered-rate-missed" not in found
 
 
@@ -322,7 +350,7 @@ def test_a_growing_number_of_requests_in_flight_is_reported() -> None:
     [(50_000.0, 50_000.0), (10.0, 680.0), (50_000.0, 59_000.0), (9.0, math.nan)],
 )
 def test_a_steady_or_randomly_growing_queue_is_not_reported(first: float, last: float) -> None:
-    """Of 50,000 arrivals, 671 more may be chance. Growth by a fifth is no trend."""
+    """Of 50,000 arrivals, 671 more may be noise. Growth by a fifth is no trend."""
     assert "growing-queue" not in rules(grown(first, last))
 
 
@@ -342,6 +370,11 @@ def test_too_few_clients_to_saturate_a_host_are_reported(protocol: str) -> None:
 )
 def test_runs_that_do_not_measure_a_peak_are_never_client_bound(what: dict[str, object]) -> None:
     assert "client-bound" not in rules(judged(SINGLE, **what))
+
+
+def test_a_warning_names_no_busiest_resource_if_hosts_have_no_limits() -> None:
+    unlimited = judged(SINGLE, busiest_resource="", busiest_share=math.nan)
+    assert numbers(rules(unlimited)["client-bound"]) == ["1,000"]
 
 
 def test_a_run_that_answers_its_offered_rate_is_not_client_bound() -> None:
@@ -372,7 +405,7 @@ def test_small_batches_are_reported_if_they_waste_a_saturated_resource() -> None
     wasteful = judged(TOP, busiest_share=0.95, batch_loss_share=0.4)
     ((rule, words),) = rules(wasteful).items()
     assert (rule, numbers(words)) == ("small-batches", ["40%"])
-    assert words.startswith("The CPU of the leader was saturated")
+    assert "CPU of the leader" in words
     assert not rules(judged(wasteful, busiest_share=0.95, batch_loss_share=0.1))
     assert "small-batches" not in rules(judged(wasteful, busiest_share=0.4))
 
@@ -427,7 +460,7 @@ def test_a_full_window_is_named_if_no_host_is_saturated(protocol: str, setting: 
     for regions in ("", "aws-2020"):
         ((rule, words),) = rules(judged(runs, backlog_share=0.9, regions=regions)).items()
         assert (rule, numbers(words)) == ("full-window", ["7", "40%"])
-        assert f" {setting} = 7," in words
+        assert f" {setting} = 7" in words
     assert "full-window" not in rules(judged(runs, backlog_share=0.5))
     assert "full-window" not in rules(judged(runs, backlog_share=0.9, busiest_share=0.95))
 
@@ -479,7 +512,7 @@ def test_rejected_connections_are_reported_if_they_take_notable_cpu() -> None:
     """A few in 5 s are normal, because some programs scan the network."""
     assert rules(FAULTLESS.assign(rejected=100.0)) == {}
     found = rules(FAULTLESS.assign(rejected=12_000.0))
-    assert "2,400 times/s" in found["rejected-connections"]
+    assert numbers(found["rejected-connections"]) == ["2,400"]
 
 
 @pytest.mark.parametrize(

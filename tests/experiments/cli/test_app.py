@@ -85,7 +85,7 @@ def test_a_sweep_ends_with_a_table_of_its_points(bench: Bench) -> None:
         ("spaxos", "3", "1", "70", "21,429", "clients", "ok"),
         ("spaxos", "3", "1,000", "70,000", "21.4", "clients", "ok"),
     ]
-    for fact in ("few-repeats: ", "1 of the 3 repeats", "4 runs", "--set repeats=3"):
+    for fact in ("few-repeats: ", "4 points", "--set repeats=3"):
         assert fact in warnings
 
 
@@ -259,7 +259,7 @@ def test_the_report_is_written_and_its_path_printed(
     monkeypatch.setattr("dashboards.report.suite_report", report, raising=False)
     result = _invoke("run", str(bench.suite), "--out", str(bench.out))
     finding, path = result.stdout.splitlines()[-2:]
-    assert finding.startswith("JPaxos and S-Paxos were limited by the load of 1,000 clients. ")
+    assert all(fact in finding for fact in ("JPaxos and S-Paxos", "clients", "1,000"))
     assert "JPaxos and S-Paxos reach about the same throughput." in finding
     assert path == f"report: {bench.out / 'report.html'}"
     again = _invoke("report", str(bench.out))

@@ -99,6 +99,7 @@ def table_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, A
 
 def _notes(warnings: pd.DataFrame, points: int) -> Mapping[Any, str]:
     """Return the warnings about each point. Those about all points are only below the table."""
+    warnings = warnings.drop_duplicates(["point", "rule"])
     broken = warnings.groupby("rule")["point"].transform("size")
     return warnings[broken < points].groupby("point")["words"].agg(". ".join).to_dict()
 
