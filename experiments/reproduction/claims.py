@@ -81,7 +81,7 @@ def scorecard(points: Points) -> list[dict[str, str]]:
 
 
 class _NotMeasuredError(Exception):
-    """There is no measurement to judge a claim by; the message says which is missing."""
+    """There is no measurement to judge a claim by; the message names the one that is missing."""
 
 
 def _claim(
@@ -117,7 +117,7 @@ def _of(points: Points, suite: str, protocol: str, **settings: object) -> pd.Dat
     rows = _select(points[suite], {"protocol": protocol, **settings})
     if rows.empty or rows["throughput_rps"].isna().any():
         which = "".join(f", {key} = {value}" for key, value in settings.items())
-        raise _NotMeasuredError(f"runs of {protocol}{which} in {suite} failed or are missing")
+        raise _NotMeasuredError(f"Runs of {protocol}{which} in {suite} failed or are missing.")
     return rows
 
 
@@ -131,7 +131,7 @@ def _by(
 def _ratios(
     points: Points, key: str, suite: str, protocol: str = "spaxos", **settings: object
 ) -> "pd.Series[float]":
-    """Return how many times as fast as JPaxos a protocol is, for each value of a setting."""
+    """Return the throughput of a protocol relative to JPaxos, for each value of a setting."""
     jpaxos = _by(points, key, suite, "jpaxos", **settings)
     return _by(points, key, suite, protocol, **settings) / jpaxos
 
@@ -156,18 +156,18 @@ def _jpaxos_peak(points: Points) -> Finding:
     """JPaxos is limited by its leader's CPU."""
     peak = _of(points, "srds12_clients", "jpaxos")["throughput_rps"].max()
     is_near = abs(peak - 70e3) <= 0.1 * 70e3
-    reason = "the only fitted number, so no evidence by itself"
+    reason = "The model was fitted to this number, so it is no evidence."
     return Finding(_kreq(peak), "fitted" if is_near else "not reproduced", reason)
 
 
 @_claim("1,000 clients", "srds12_clients", "latency-throughput", protocol="jpaxos")
 def _jpaxos_saturates(points: Points) -> Finding:
-    """JPaxos peaks at about 1,000 clients; more do not help."""
+    """JPaxos saturates at about 1,000 clients."""
     shares = _by(points, "clients", "srds12_clients", "jpaxos")
     shares /= shares.max()
     clients, last = shares.index[shares >= 0.95][0], shares.iloc[-1]
     verdict = _grade(reproduced=500 <= clients <= 2000 and last > 0.9, trend=100 <= clients <= 4000)
-    reason = f"95% of the peak is reached there; with {shares.index[-1]:,} it is {last:.0%}"
+    reason = f"It reaches 95% of its peak there, and {last:.0%} with {shares.index[-1]:,} clients."
     return Finding(f"{clients:,} clients", verdict, reason)
 
 
@@ -179,11 +179,12 @@ def _jpaxos_saturates(points: Points) -> Finding:
     protocol="jpaxos",
 )
 def _jpaxos_followers(points: Points) -> Finding:
-    """JPaxos loads its other replicas only lightly."""
+    """Followers of JPaxos are only lightly loaded."""
     busiest = _of(points, "srds12_clients", "jpaxos").sort_values("throughput_rps").iloc[-1]
     share = busiest["cpu_cores_other_hosts"] / busiest["cpu_cores_leader_host"]
     verdict = _grade(reproduced=share <= 0.25, trend=share <= 0.5)
-    return Finding(f"{share:.0%} of the leader's CPU", verdict, "a follower executes, and votes")
+    reason = "A follower only votes and executes requests."
+    return Finding(f"{share:.0%} of the leader's CPU", verdict, reason)
 
 
 @_claim("slightly lower", "srds12_replicas", "throughput-replicas", protocol="jpaxos")
@@ -192,8 +193,9 @@ def _jpaxos_replicas(points: Points) -> Finding:
     rates = _by(points, "replicas", "srds12_replicas", "jpaxos")
     ratio = rates.iloc[-1] / rates.iloc[0]
     verdict = _grade(reproduced=0.8 <= ratio < 0.995, trend=0.7 <= ratio <= 1.01)
-    ours = f"{ratio:.1%} of n = {rates.index[0]} at n = {rates.index[-1]}"
-    return Finding(ours, verdict, "one value goes to more followers, but a large batch shares that")
+    ours = f"{ratio - 1:+.1%} from n = {rates.index[0]} to n = {rates.index[-1]}"
+    reason = "The leader sends each proposal to more followers, but batching amortizes that cost."
+    return Finding(ours, verdict, reason)
 
 
 @_claim("500 kreq/s", "srds12_replicas", "calibration", protocol="spaxos")
@@ -201,31 +203,31 @@ def _spaxos_peak(points: Points) -> Finding:
     """S-Paxos reaches up to 500 kreq/s."""
     peak = _of(points, "srds12_replicas", "spaxos")["throughput_rps"].max()
     verdict = _grade(reproduced=peak >= 450e3, trend=peak >= 200e3)
-    reason = "a prediction: it depends on how much of a request's CPU is its execution"
+    reason = "This prediction depends on the share of a request's CPU time that execution takes."
     with suppress(KeyError, _NotMeasuredError):  # It is not needed.
         rates = _by(points, "case", "srds12_split", "spaxos")
-        reason += f" ({_kreq(rates.min())} to {_kreq(rates.max())} for a share of 40% to 0%)"
+        reason += f" Shares of 40% to 0% give {_kreq(rates.min())} to {_kreq(rates.max())}."
     return Finding(_kreq(peak), verdict, reason)
 
 
 @_claim("5 times", "srds12_replicas", "throughput-replicas")
 def _spaxos_ratio(points: Points) -> Finding:
-    """S-Paxos is up to 5 times as fast."""
+    """S-Paxos reaches up to 5 times the throughput of JPaxos."""
     ratios = _ratios(points, "replicas", "srds12_replicas").loc[:CLAIMED_TO_GROW_UP_TO]
     ratio = ratios.max()
     verdict = _grade(reproduced=ratio >= 4.75, trend=ratio >= 2)
-    reason = f"at n = {ratios.idxmax()}; a prediction"
+    reason = f"The model predicts this ratio for n = {ratios.idxmax()}."
     with suppress(KeyError, _NotMeasuredError):  # It is not needed.
         most = points["srds12_split"]["replicas"].max()
         by_case = _ratios(points, "case", "srds12_split", replicas=most)
         span = f"{by_case.min():.1f} to {by_case.max():.1f}"
-        reason += f" ({span} for a share of execution of 40% to 0%)"
+        reason += f" It is {span} if execution takes 40% to 0% of a request's CPU time."
     return Finding(f"{ratio:.1f} times", verdict, reason)
 
 
 @_claim("up to n = 7 to 11", "srds12_replicas", "throughput-replicas", protocol="spaxos")
 def _spaxos_grows(points: Points) -> Finding:
-    """S-Paxos gets faster with more replicas."""
+    """S-Paxos gains throughput with more replicas."""
     rates = _by(points, "replicas", "srds12_replicas", "spaxos")
     claimed = rates.loc[:CLAIMED_TO_GROW_UP_TO]
     growth = claimed.iloc[-1] / claimed.iloc[0]
@@ -233,13 +235,13 @@ def _spaxos_grows(points: Points) -> Finding:
         reproduced=claimed.is_monotonic_increasing and growth >= 1.5, trend=growth >= 1.1
     )
     ours = ", ".join(f"{rate / 1e3:,.0f}" for rate in rates)
-    reason = "hosts share the clients, but each executes and acknowledges all requests"
+    reason = "The hosts share the clients, but each one acknowledges and executes all requests."
     return Finding(f"{ours} kreq/s with n = {_join(rates.index)}", verdict, reason)
 
 
 @_claim("+33%", "srds12_unloaded", "unloaded-latency", columns=("latency_ms_mean",))
 def _latency(points: Points) -> Finding:
-    """Latency grows by only about one third."""
+    """S-Paxos adds only about one third to the latency of JPaxos."""
     # The better of both settings of `accept_to` counts.
     jpaxos, spaxos = (
         _of(points, "srds12_unloaded", protocol).groupby("replicas")["latency_ms_mean"].min()
@@ -252,8 +254,8 @@ def _latency(points: Points) -> Finding:
     )
     ours = ", ".join(f"{each:+.0%}" for each in growth)
     reason = (
-        "a client at each host, on average: a batch must be stable first, which is fastest if the "
-        "leader is among the first replicas that store it"
+        "This is the mean over one client at each host. A batch must be stable before it is "
+        "ordered, which is fastest if the leader is among the first replicas that store it."
     )
     return Finding(f"{ours} with n = {_join(growth.index)}", verdict, reason)
 
@@ -268,13 +270,14 @@ def _leader_network(points: Points) -> Finding:
         except _NotMeasuredError as error:
             missing.append(str(error))
     if not ratios:
-        raise _NotMeasuredError("; ".join(missing))
+        raise _NotMeasuredError(" ".join(missing))
     backend, ratio = next(iter(ratios.items()))
     verdict = _grade(reproduced=ratio >= 2, trend=ratio >= 1.3)
     where = {"ray": "on Ray", "simulation": "in virtual time"}
-    reason = ", ".join(f"{where[each]} {found:.1f} times" for each, found in ratios.items())
+    measured = " and ".join(f"{found:.1f} {where[each]}" for each, found in ratios.items())
+    reason = f"The ratio of throughputs is {measured}."
     with suppress(_NotMeasuredError):  # --quick leaves it out.
-        reason += f"; with n = 5 {_network_ratio(points, backend, 5):.1f} times"
+        reason += f" With n = 5, it is {_network_ratio(points, backend, 5):.1f}."
     return Finding(f"{ratio:.1f} times at n = 3, 100 Mbit/s", verdict, reason)
 
 
@@ -288,22 +291,23 @@ def _network_ratio(points: Points, backend: str, replicas: int) -> float:
 
 @_claim("90% to 100%", "ethernet_100mbit", "model-check", backend="simulation")
 def _model_simulation(points: Points) -> Finding:
-    """Model: in virtual time systems come within 10% of the computed limit."""
+    """Model: in virtual time, throughput is within 10% of the computed capacity."""
     return _reaches_limit(_of_both(points, "simulation"))
 
 
 @_claim("90% to 100%", "ethernet_100mbit", "model-check")
 def _model_ray(points: Points) -> Finding:
-    """Model: on Ray, too, and within 15% of virtual time."""
+    """Model: on Ray, throughput is within 10% of that capacity and 15% of virtual time."""
     live = _of_both(points, "ray")
     found = _reaches_limit(live)
     try:
         simulated = _of_both(points, "simulation")
     except _NotMeasuredError as error:
-        return found._replace(reason=f"{found.reason}; {error}")
+        return found._replace(reason=f"{found.reason} {error}")
     apart = (live["throughput_rps"] / simulated["throughput_rps"] - 1).abs().max()
     verdict = found.verdict if apart <= 0.15 else "not reproduced"
-    return Finding(found.ours, verdict, f"{found.reason}; at most {apart:.0%} from virtual time")
+    reason = f"{found.reason} Ray and virtual time differ by at most {apart:.0%}."
+    return Finding(found.ours, verdict, reason)
 
 
 def _of_both(points: Points, backend: str) -> pd.DataFrame:
@@ -320,7 +324,7 @@ def _reaches_limit(rows: pd.DataFrame) -> Finding:
     shares = rows["throughput_rps"] / rows["capacity_rps"]
     least, most = shares.min(), shares.max()
     verdict = _grade(reproduced=least >= 0.9 and most <= 1.02, trend=least >= 0.8)
-    reason = f"least of {shares.idxmin()}; 100 Mbit/s"
+    reason = f"At 100 Mbit/s, {shares.idxmin()} is furthest from its capacity."
     return Finding(f"{least:.0%} to {most:.0%}", verdict, reason)
 
 
@@ -336,19 +340,19 @@ def _different_workloads(points: Points) -> Finding:
     )
     verdict = _grade(reproduced=spaxos >= 1.5 * jpaxos, trend=spaxos >= 1.1 * jpaxos)
     ours = f"{_kreq(jpaxos)} and {_kreq(spaxos)}, from 1,000 clients each"
-    return Finding(ours, verdict, "closed-loop clients send the next request after each reply")
+    return Finding(ours, verdict, "Closed-loop clients offer more load to a faster system.")
 
 
 @_claim(
     "exactly", "srds12_clients", "latency-throughput", columns=("throughput_rps", "latency_ms_mean")
 )
 def _littles_law(points: Points) -> Finding:
-    """Closed-loop clients: as many as throughput times response time (Little)."""
+    """Little's law holds: throughput times mean latency is the number of clients."""
     table = pd.concat(_of(points, "srds12_clients", each) for each in ("jpaxos", "spaxos"))
     in_system = table["throughput_rps"] * table["latency_ms_mean"] * 1e-3
     worst = (in_system / table["clients"] - 1).abs().max()
     verdict = _grade(reproduced=worst <= 0.02, trend=worst <= 0.05)
-    reason = f"throughput times response time, at {len(table)} points of both systems"
+    reason = f"This is the largest deviation among {len(table)} points of both protocols."
     return Finding(f"within {worst:.1%}", verdict, reason)
 
 
@@ -360,8 +364,9 @@ def _network_load(_: Points) -> Finding:
         for protocol in ("multipaxos", "spaxos")
     )
     verdict = _grade(reproduced=spaxos >= 1.5 * multipaxos, trend=spaxos > multipaxos)
-    ours = f"{spaxos} messages a request, Multi-Paxos {multipaxos} (n = 3)"
-    return Finding(ours, verdict, "unbatched; in full batches bytes per request are nearly equal")
+    ours = f"{spaxos} messages per request, Multi-Paxos {multipaxos} (n = 3)"
+    reason = "This is without batching. With full batches, the bytes per request are nearly equal."
+    return Finding(ours, verdict, reason)
 
 
 @_claim("exactly")
@@ -371,7 +376,7 @@ def _formulas(_: Points) -> Finding:
     rows = message_counts.count_all(("multipaxos", "spaxos"), sizes)
     exact = sum(row.messages == row.formula for row in rows)
     verdict = _grade(reproduced=exact == len(rows), trend=False)
-    reason = f"n = {_join(sizes)}, both settings of accept_to"
+    reason = f"Messages were counted for n = {_join(sizes)} and both values of accept_to."
     return Finding(f"{exact} of {len(rows)} counts", verdict, reason)
 
 
@@ -380,15 +385,15 @@ def _formulas(_: Points) -> Finding:
 
 @_claim("over 3 times", "family", "family")
 def _pigpaxos_ratio(points: Points) -> Finding:
-    """PigPaxos is over 3 times as fast as Paxos with many nodes."""
+    """With many nodes, PigPaxos reaches over 3 times the throughput of Paxos."""
     return _against_jpaxos(points, "pigpaxos", claimed=3)
 
 
 @_claim("6 times", "family", "family")
 def _compartmentalized_ratio(points: Points) -> Finding:
-    """Compartmentalization makes MultiPaxos 6 times as fast."""
+    """Compartmentalized MultiPaxos reaches 6 times the throughput of MultiPaxos."""
     found = _against_jpaxos(points, "compartmentalized", claimed=6)
-    return found._replace(reason=f"{found.reason}; the paper adds machines instead")
+    return found._replace(reason=f"{found.reason} The paper adds machines instead.")
 
 
 def _against_jpaxos(points: Points, protocol: str, claimed: float) -> Finding:
@@ -397,13 +402,13 @@ def _against_jpaxos(points: Points, protocol: str, claimed: float) -> Finding:
     ratios = _ratios(points, "request_bytes", "family", protocol, replicas=hosts)
     verdict = _grade(reproduced=ratios.max() >= claimed, trend=ratios.max() > 1.1)
     ours = ", ".join(f"{ratio:.1f}" for ratio in ratios)
-    sizes = f"requests of {_join(ratios.index)} bytes"
-    return Finding(f"{ours} times", verdict, f"{sizes}, on {hosts} equal hosts")
+    reason = f"The ratios are for requests of {_join(ratios.index)} bytes, on {hosts} equal hosts."
+    return Finding(f"{ours} times", verdict, reason)
 
 
 @_claim("n instead of n^2", "family")
 def _mandator_messages(_: Points) -> Finding:
-    """Mandator sends messages in proportion to n for a batch, not to n^2."""
+    """Mandator sends O(n) messages per batch instead of O(n^2)."""
     few, many = 5, 25
     grown = {
         protocol: message_counts.count(protocol, "leader", many).network_messages
@@ -412,4 +417,5 @@ def _mandator_messages(_: Points) -> Finding:
     }
     verdict = _grade(reproduced=grown["mandator"] <= many / few * 1.2, trend=False)
     ours = f"{grown['mandator']:.1f} times, S-Paxos {grown['spaxos']:.0f} times"
-    return Finding(ours, verdict, f"messages for a request with n = {many}, against n = {few}")
+    reason = f"The messages per request grow by these factors from n = {few} to n = {many}."
+    return Finding(ours, verdict, reason)

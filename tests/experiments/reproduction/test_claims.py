@@ -65,7 +65,7 @@ def test_a_claim_is_not_measured_if_one_of_its_points_has_no_valid_run() -> None
     }
     found = score("spaxos-grows", of)
     assert (found["ours"], found["verdict"]) == ("nothing", "not measured")
-    assert found["reason"] == "runs of spaxos in srds12_replicas failed or are missing"
+    assert "spaxos in srds12_replicas" in found["reason"]
     assert score("jpaxos-replicas", of)["verdict"] != "not measured"
 
 
