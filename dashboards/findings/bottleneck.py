@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 import pandas as pd
 
 from dashboards.style import theme
+from dashboards.style.markup import listed
 from experiments.results import limits
 from experiments.results.statistics import in_window, measured_window, usage_by_host
 
@@ -38,12 +39,14 @@ def explain(run: Mapping[Any, Any], counters: pd.DataFrame) -> BottleneckSummary
         sentences = [*_on_this_machine(run, counters, used)]
     if not run["limited_by"]:
         reason = "faults were injected" if run["faults"] else "no request was answered"
-        return BottleneckSummary(f"No steady limit: {reason}", sentences)
+        return BottleneckSummary(f"The bottleneck is unknown, because {reason}", sentences)
     limit = limits.limit_in_words(run)
     if limits.is_peak(run):
-        return BottleneckSummary(f"At its peak: limited by {limit}", sentences)
+        return BottleneckSummary(f"The run reached its peak: it saturated {limit}", sentences)
     advice = ["To find the peak, run the suite with --peak."] if has and not run["tuned"] else []
-    return BottleneckSummary(f"Below its peak: limited by {limit}", [*sentences, *advice])
+    return BottleneckSummary(
+        f"The run stayed below its peak: it was limited by {limit}", [*sentences, *advice]
+    )
 
 
 def _computed(run: Mapping[Any, Any], reached: float) -> str:
@@ -64,12 +67,10 @@ def _shares(used: pd.DataFrame, has: Mapping[str, float]) -> Iterator[str]:
     # Modelled usage includes work that has only begun, so it can slightly exceed the capacity.
     shares = (used[[*has]] / pd.Series(has)).clip(upper=1.0)
     leader, others = shares[used["leads"]], shares[~used["leads"]]
-    said = [
-        f"{RESOURCES[measure].name} {leader[measure].mean():.0%} ({others[measure].mean():.0%})"
-        for measure in has
-    ]
     if len(leader) and len(others):
-        yield f"Usage of the leader's host (average of the other hosts): {', '.join(said)}."
+        own = listed(f"{leader[key].mean():.0%} of its {RESOURCES[key].name}" for key in has)
+        average = listed(f"{others[key].mean():.0%}" for key in has)
+        yield f"The leader's host used {own}. The other hosts used {average} on average."
 
 
 def _on_this_machine(
@@ -77,7 +78,7 @@ def _on_this_machine(
 ) -> Iterator[str]:
     """Describe the CPU usage of the machine or the Ray nodes that ran the hosts and clients."""
     if run["backend"] == "simulation":
-        yield "Hosts process messages in no time. Only the network takes time."
+        yield "CPU cost is not modelled, so only the network takes time."
         return
     start_s, length_s = measured_window(run)
     window = in_window(counters, start_s, length_s)

@@ -20,7 +20,7 @@ Row = Mapping[Hashable, Any]
 LOADS = {"clients": "clients", "arrival_rate_rps": "requests/s offered"}
 """Settings that define the load, with their units."""
 
-VARIED = {**LOADS, "replicas": "hosts", "request_bytes": "bytes in a request"}
+VARIED = {**LOADS, "replicas": "hosts", "request_bytes": "bytes of payload"}
 """Settings that can be on the horizontal axis, with their units."""
 
 LATENCY = "latency_ms_mean"
@@ -115,7 +115,7 @@ def compare(points: pd.DataFrame) -> Iterator[Comparison]:
 
 def compare_best_settings(points: pd.DataFrame, p99_ms_max: float) -> Iterator[Comparison]:
     """Compare the best settings of each protocol in each case, as `paxoscope tune` finds them."""
-    found = "best settings found"
+    found = "the best settings found"
     if math.isfinite(p99_ms_max):
         found += f" with a 99th percentile of at most {p99_ms_max:g} ms"
     best = points.sort_values("throughput_rps").drop_duplicates(

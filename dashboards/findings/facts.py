@@ -21,14 +21,24 @@ from dashboards.findings.comparison import (
     throughput_of,
 )
 from dashboards.findings.peaks import what_limited
-from dashboards.findings.words import at_least, each_of, names_of, times_of
+from dashboards.findings.words import (
+    at_least,
+    each_of,
+    format_times,
+    names_of,
+    times_of,
+    with_value,
+)
 from dashboards.plots.curves import Curve
 from dashboards.style import theme
-from experiments.analysis.result_checks import sustained_load
+from dashboards.style.markup import listed
+from dashboards.style.setting_labels import sized_item
 from experiments.results.limits import is_peak
+from experiments.results.offered_load import sustained_load
 from experiments.results.statistics import interval, ratio
 
-_UNCLEAR = "Too close to tell"
+NO_PEAK = "Peak not reached"
+_UNCLEAR = "The difference may be noise"
 
 
 class Fact(NamedTuple):
@@ -58,15 +68,20 @@ def fastest(points: pd.DataFrame) -> str:
 
     The text also names protocols that are about as fast.
     """
-    most = points[points["replicas"] == points["replicas"].max()].dropna(subset="throughput_rps")
-    sizes = fastest_by(most.assign(time_s=1 / most["throughput_rps"]), "request_bytes", "time_s")
-    if not sizes:
-        return ""
+    item = sized_item(points["service"])
     choices = [
-        f"{names} for requests of {' and '.join(f'{size:,}' for size in of)} bytes"
-        for names, of in sizes.items()
+        f"{names} for {item}s of {listed(f'{size:,}' for size in sizes)} bytes"
+        for names, sizes in _fastest_by_size(points).items()
     ]
-    return f"With {most['replicas'].iloc[0]} hosts: {'; '.join(choices)}."
+    if not choices:
+        return ""
+    hosts = points["replicas"].max()
+    return f"With {hosts} hosts, the fastest protocol is {', and '.join(choices)}."
+
+
+def _fastest_by_size(points: pd.DataFrame) -> dict[str, list[Any]]:
+    most = points[points["replicas"] == points["replicas"].max()].dropna(subset="throughput_rps")
+    return fastest_by(most.assign(time_s=1 / most["throughput_rps"]), "request_bytes", "time_s")
 
 
 def fastest_by(rows: pd.DataFrame, key: str, time: str) -> dict[str, list[Any]]:
@@ -85,10 +100,10 @@ def fastest_by(rows: pd.DataFrame, key: str, time: str) -> dict[str, list[Any]]:
 def choice(points: pd.DataFrame) -> Iterator[Fact]:
     """Name the fastest protocols, if there are more than two protocols."""
     if points["protocol"].nunique() > 2 and points["request_bytes"].nunique() > 1:
-        text = fastest(points)
-        best, *others = text.partition(": ")[2].split("; ")
-        value = "It depends on their size" if others else best.partition(" for ")[0]
-        yield Fact("The fastest protocol for requests", value, text, {})
+        winners = [*_fastest_by_size(points)]
+        depends = f"Depends on the {sized_item(points['service'])} size"
+        value = winners[0] if len(winners) == 1 else depends
+        yield Fact("Highest throughput", value, fastest(points), {})
 
 
 def equal_throughput(main: Comparison) -> Iterator[Fact]:
@@ -109,11 +124,11 @@ def equal_throughput(main: Comparison) -> Iterator[Fact]:
         )
         for of in (slow, fast)
     ]
-    fact = _latency_fact(f"At about {theme.format_si(rate, 'requests/s')}", main, points, {})
+    fact = _latency_fact(f"At about {theme.format_si(rate, 'requests/s')}", points, {})
     needed = [int(point["clients"]) for point in points]
     if main.along == "clients" and needed[0] != needed[1]:
         slower, faster = names_of(main)
-        clients = f"It takes {needed[0]:,} clients with {slower} and {needed[1]:,} with {faster}."
+        clients = f"{slower} needs {needed[0]:,} clients for this load, and {faster} {needed[1]:,}."
         fact = fact._replace(text=f"{fact.text} {clients}")
     yield fact
 
@@ -146,7 +161,7 @@ def before_gain(main: Comparison) -> Iterator[Fact]:
     """Compare at the highest load at which the faster protocol is not ahead yet."""
     if main.along not in LOADS or main.is_equal or main.slower["tuned"]:
         return
-    # With the fewest clients, the latency says the same: see `least_load`.
+    # With the fewest clients, `least_load` reports the same as a latency.
     for other in [each for each in [*compare_by_value(main)][1:] if not _is_ahead(main, each)][-1:]:
         load = other.curves[0].records[-1][main.along]
         title = f"With up to {load:,.0f} {LOADS[main.along]}"
@@ -160,34 +175,38 @@ def least_load(main: Comparison) -> Iterator[Fact]:
         for curve in (main.curves[0], main.curves[-1])
     )
     spread = [each for each in slow.keys() & fast.keys() if each >= main.slower["replicas"]]
-    if main.along == "clients" and spread:
+    # The number of open-loop clients is no load.
+    if main.along == "clients" and spread and not main.slower["arrival_rate_rps"]:
         few = min(spread)
         title = f"With only {few:,} clients"
-        yield _latency_fact(title, main, [slow[few], fast[few]], {"clients": few})
+        yield _latency_fact(title, [slow[few], fast[few]], {"clients": few})
 
 
-def _latency_fact(
-    title: str, main: Comparison, points: Sequence[Row], settings: Mapping[str, Any]
-) -> Fact:
-    latencies = [point[LATENCY] for point in points]
+def _latency_fact(title: str, points: Sequence[Row], settings: Mapping[str, Any]) -> Fact:
     low, high = sorted((interval(point, LATENCY) for point in points), key=lambda each: each.value)
     lag = max(point["lag_ms"] for point in points)  # This adds to the latency.
-    value = f"{names_of(main)[1]} is {'faster' if latencies[1] < latencies[0] else 'slower'}"
-    growth = f" {latencies[1] / latencies[0] - 1:+.0%}"
-    difference = max(latencies) - min(latencies)
-    if difference < SAME_SHARE * min(latencies):
-        value, growth = "Equally fast", ""
-    elif low.high >= high.low or difference < lag:
-        value, growth = _UNCLEAR, ""
-    return Fact(title, value, f"Mean latency{growth}: {each_of(points, LATENCY, 'ms')}.", settings)
+    value = lower_latency(points, LATENCY)
+    difference = high.value - low.value
+    if difference >= SAME_SHARE * low.value and (low.high >= high.low or difference < lag):
+        value = _UNCLEAR
+    return Fact(title, value, f"The mean latency is {each_of(points, LATENCY, 'ms')}.", settings)
+
+
+def lower_latency(points: Sequence[Row], measure: str) -> str:
+    """Return which of two protocols has the lower latency, and by how much."""
+    low, high = sorted(points, key=lambda point: float(point[measure]))
+    if high[measure] < (1 + SAME_SHARE) * low[measure]:
+        return "About the same latency"
+    share = 1 - low[measure] / high[measure]
+    return f"{theme.protocol_name(low['protocol'])} has {share:.0%} lower latency"
 
 
 def largest_difference(main: Comparison, comparisons: Sequence[Comparison]) -> Iterator[Fact]:
     """Compare at the request size at which the difference is largest."""
     other = max(comparisons, key=lambda each: each.ratio)
-    size = other.slower["request_bytes"]
-    if size != main.slower["request_bytes"]:
-        yield compared_fact(f"With requests of {size:,} bytes", main, other, "request_bytes")
+    key = "request_bytes"
+    if other.slower[key] != main.slower[key]:
+        yield compared_fact(f"With {with_value(other.slower, key)}", main, other, key)
 
 
 def cost(main: Comparison) -> Iterator[Fact]:
@@ -197,23 +216,23 @@ def cost(main: Comparison) -> Iterator[Fact]:
         less, more = sorted(points, key=lambda point: float(point[measure]))
         times = ratio(more, less, measure)
         name = theme.protocol_name(more["protocol"])
-        value = f"{name} needs {theme.format_interval(times, 'times')} as much"
+        value = f"{name} needs {format_times(times)} as much"
         if times.value < 1 + SAME_SHARE:
             value = "About the same"
-        text = f"{each_of(points, measure, 'µs')}."
-        yield Fact("CPU of all hosts for a request", value, text, {})
+        text = f"All hosts together spend {each_of(points, measure, 'µs')}."
+        yield Fact("CPU time per request", value, text, {})
 
 
 def elsewhere(main: Comparison, others: Sequence[Comparison]) -> Iterator[Fact]:
-    """Compare with reads that any replica answers, and on hosts without limits."""
+    """Compare with reads that any replica serves, and on hosts without limits."""
     local = [each for each in others if each.slower["reads_from"] == "any_replica"]
     if main.slower["reads_from"] == "log" and local:
-        yield compared_fact("When any replica answers reads", main, local[0], "reads_from")
+        yield compared_fact("When any replica serves reads", main, local[0], "reads_from")
     shared = [each for each in others if not each.is_limited]
     if main.is_limited and shared:
         # The table has a column for the profile only if the name of the case does not imply it.
         key = "case" if shared[0].slower["case"] != main.slower["case"] else "profile"
-        yield compared_fact("Without limits on hosts", main, shared[0], key)
+        yield compared_fact("Without resource limits", main, shared[0], key)
 
 
 def compared_fact(title: str, main: Comparison, other: Comparison, key: str) -> Fact:
@@ -221,25 +240,28 @@ def compared_fact(title: str, main: Comparison, other: Comparison, key: str) -> 
     fact = _throughput_fact(title, main, other, key)
     if not (limited := what_limited(other.limits)):
         return fact
-    if fact.value == times_of(other):
-        fact = fact._replace(value=at_least(other) if is_peak(other.limits[0]) else "No peak")
+    if fact.value == f"{times_of(other)} the throughput":
+        least = f"{at_least(other).capitalize()} the throughput"
+        fact = fact._replace(value=least if is_peak(other.limits[0]) else NO_PEAK)
     return fact._replace(text=f"{fact.text} {limited}")
 
 
 def _throughput_fact(title: str, main: Comparison, other: Comparison, key: str) -> Fact:
-    value = times_of(other)
+    value = f"{times_of(other)} the throughput"
     behind = _behind(main, other)
     if other.is_equal:
-        value = f"{names_of(behind)[1]} is ahead" if behind else "About the same"
+        value = f"{names_of(behind)[1]} is ahead" if behind else "About the same throughput"
     elif other.may_be_chance:
         value = _UNCLEAR
     elif other.faster["protocol"] != main.faster["protocol"]:
         value = f"{names_of(other)[1]} is ahead"
     rates = each_of([other.slower, other.faster], "throughput_rps", "requests/s")
-    text = f"At most {rates}." if other.along in LOADS else f"{rates}."
+    text = f"The {'highest ' if other.along in LOADS else ''}throughput is {rates}."
     if behind:
-        load = f"{behind.slower[other.along]:,.0f} {LOADS[other.along]}"
-        text = f"With {load}, {names_of(behind)[1]} reaches {times_of(behind)} as much. {text}"
+        load, (slower, faster) = with_value(behind.slower, other.along), names_of(behind)
+        text = (
+            f"With {load}, {faster} reaches {times_of(behind)} the throughput of {slower}. {text}"
+        )
     return Fact(title, value, text, {key: other.slower[key]})
 
 

@@ -1,14 +1,14 @@
-"""Words the main finding about throughput. Only two peaks give a ratio of the protocols."""
+"""Writes the main finding about throughput. A ratio of protocols needs the peaks of both."""
 
 import math
 from pathlib import Path
 
 import pandas as pd
 
-from dashboards.findings.comparison import LOADS, VARIED, Comparison, is_of_leader
+from dashboards.findings.comparison import LOADS, Comparison, is_of_leader
 from dashboards.findings.last_suite import accepted_p99_ms
 from dashboards.findings.peaks import how_to_reach_peaks, saturation, what_limited
-from dashboards.findings.words import at_least, names_of, times_of
+from dashboards.findings.words import at_least, names_of, times_of, with_value
 from experiments.results.limits import is_peak
 from experiments.results.statistics import is_valid
 
@@ -19,7 +19,7 @@ def headline_of(
     """Return the sentence that compares two protocols, and its reason or what to do."""
     slower, faster = names_of(main)
     if main.along not in LOADS:
-        when = when or f"With {main.slower[main.along]:,} {VARIED[main.along]}, "
+        when = when or f"With {with_value(main.slower, main.along)}, "
     elif math.isfinite(main.last) and not when:
         when = f"With up to {main.last:,.0f} {LOADS[main.along]}, "
     if math.isfinite(accepted_p99_ms(folder)):  # A latency is the limit here.
@@ -45,10 +45,8 @@ def _ratio(main: Comparison, measure: str) -> str:
     slower, faster = names_of(main)
     if main.is_equal:
         return f"{slower} and {faster} reach about the same {measure}"
-    times, has_interval, ends = times_of(main).partition(" (")
-    interval = f" ({ends}".replace("\N{EN DASH}", " to ") if has_interval else ""
-    noise = ", which may be noise" if main.may_be_chance else ""
-    return f"{faster} reaches {times}{interval} the {measure} of {slower}{noise}"
+    noise = ", but the difference may be noise" if main.may_be_chance else ""
+    return f"{faster} reaches {times_of(main)} the {measure} of {slower}{noise}"
 
 
 def _reason(main: Comparison, runs: pd.DataFrame) -> str:
@@ -56,12 +54,12 @@ def _reason(main: Comparison, runs: pd.DataFrame) -> str:
     if main.is_equal or main.may_be_chance:
         return ""
     if main.has_full_leader and is_of_leader(main.limits[1]):
-        return f"Both are limited by their leader, which does less for a request in {faster}."
+        return f"Both saturate their leader, but the leader of {faster} does less work per request."
     if main.has_full_leader and is_peak(main.limits[1]):
         busiest = main.limits[1]["busiest_resource"]
-        return f"{faster} offloads the leader, and is limited by the {busiest}."
+        return f"{faster} offloads the leader, so its bottleneck is the {busiest}."
     needs_more_cpu = main.slower["cpu_us_per_request"] > main.faster["cpu_us_per_request"]
     on_one_machine = (runs.loc[is_valid(runs), "nodes"] == 1).all()
     if needs_more_cpu and on_one_machine and not main.is_limited:
-        return f"All hosts share one machine, and {slower} needs more CPU for a request."
+        return f"All hosts share one machine, and {slower} needs more CPU time per request."
     return ""

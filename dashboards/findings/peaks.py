@@ -1,4 +1,4 @@
-"""Says whether compared points are peaks, what limited them if not, and how to find the peaks."""
+"""Explains what kept compared points below their peaks, and how to find the peaks."""
 
 import shlex
 from collections.abc import Collection, Sequence
@@ -8,8 +8,8 @@ from pathlib import Path
 import msgspec
 
 from dashboards.findings.comparison import Row, has_limits
-from dashboards.findings.words import listed
 from dashboards.style import theme
+from dashboards.style.markup import listed
 from experiments.results import limits, store
 from experiments.suite import AUTO, Suite
 

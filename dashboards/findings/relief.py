@@ -1,4 +1,4 @@
-"""Says whether other hosts can relieve the leader, for which requests, and what it costs."""
+"""Reports how much offloading the leader gains, for which requests, and what it costs."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -8,9 +8,9 @@ import pandas as pd
 
 from dashboards.findings.bottleneck import capacities
 from dashboards.findings.comparison import Row
-from dashboards.findings.facts import Fact
+from dashboards.findings.facts import NO_PEAK, Fact
 from dashboards.findings.peaks import how_to_reach_peaks, what_limited
-from dashboards.findings.words import each_of, how_often, listed
+from dashboards.findings.words import each_of, how_often
 from dashboards.plots.relief import (
     GAIN,
     HELPS_FROM,
@@ -23,6 +23,8 @@ from dashboards.plots.relief import (
     way,
 )
 from dashboards.style import theme
+from dashboards.style.markup import listed
+from dashboards.style.setting_labels import sized_item
 from experiments.results.limits import RESOURCES, is_peak
 from experiments.results.peaks import has_peaks, with_most_clients
 
@@ -50,14 +52,14 @@ def relief_in_words(
         *(_fact(found, main, each, f"With {each} hosts") for each in counts if each != hosts),
         *(_fact(found, each, hosts, f"With {way(each)}") for each in others),
     ]
-    told = _told(_at(found, main, hosts))
-    sentence = f"With {way(main)}, {plain} on {hosts} hosts reaches {told}."
+    gain = _gain_in_words(_at(found, main, hosts))
+    sentence = f"With {way(main)}, {plain} on {hosts} hosts reaches {gain}."
     reason, busy = _reason(points, found), with_most_clients(points).to_dict("records")
     if missed := [each for each in busy if not is_peak(each)]:
         if not _at(found, main, hosts)[OF_PEAK].all():
             sentence = f"{plain} did not reach its peak, so the gain from {way(main)} is not known."
         example = what_limited(missed[:1])
-        counted = f"Of {len(busy)} points, {len(missed)} did not reach a peak. In one, {example}"
+        counted = f"Of {len(busy)} points, {len(missed)} did not reach a peak. At one, {example}"
         reason = f"{reason} {counted} {how_to_reach_peaks(missed, folder)}".strip()
     return sentence, reason, facts, _conditions(points)
 
@@ -67,7 +69,7 @@ def _at(found: pd.DataFrame, protocol: str, hosts: int) -> pd.DataFrame:
 
 
 class _Gain(NamedTuple):
-    """What relief brings in one network."""
+    """The gain from offloading in one network."""
 
     network: str
     times: float
@@ -83,51 +85,52 @@ def _by_network(cells: pd.DataFrame) -> Iterator[_Gain]:
         # Larger requests gain more. So those above the last size without a gain count.
         helped = rows[(rows[GAIN] >= HELPS_FROM)[::-1].cummin()[::-1]]
         times = float(helped[GAIN].max()) if len(helped) else 0.0
-        sizes = f"from {helped['request_bytes'].min():,} bytes on" if len(helped) else ""
+        sizes = f"{helped['request_bytes'].min():,} bytes or more" if len(helped) else ""
+        sizes = "any size" if len(helped) == len(rows) else sizes
         name = network_name(float(str(network)))
         yield _Gain(
             name,
             times,
             not rows["limited_by"].isin(RESOURCES).all(),
-            "of any size" if len(helped) == len(rows) else sizes,
+            f"for {sized_item(rows['service'])}s of {sizes}" if sizes else "",
         )
 
 
-def _told(cells: pd.DataFrame) -> str:
-    """Say the ratio of peak throughputs in each network, and from which size of requests on."""
-    gains_there = [*_by_network(cells)]
-    sizes = {each.sizes for each in gains_there if each.times}
-    if not sizes:
-        is_bound = any(each.is_bound for each in gains_there)
-        return f"no higher throughput{_SO_FAR if is_bound else ''}"
-    parts, noun = [], " the peak throughput"
-    for each in gains_there:
-        which = f" ({each.sizes})" if len(sizes) > 1 else ""
-        if each.times:
-            bound = "at least" if each.is_bound else "up to"
-            parts.append(f"{bound} {_format(each.times)} times{noun} at {each.network}{which}")
-            noun = ""
-        else:
-            parts.append(f"no more{_SO_FAR if each.is_bound else ''} at {each.network}")
-    return listed(parts) + (f" ({min(sizes)})" if len(sizes) == 1 else "")
+def _gain_in_words(cells: pd.DataFrame) -> str:
+    """Return the ratio of peak throughputs in each network, and from which size of requests on."""
+    networks = [*_by_network(cells)]
+    helped = [each for each in networks if each.times]
+    others = [each for each in networks if not each.times]
+    so_far = _SO_FAR if any(each.is_bound for each in others) else ""
+    if not helped:
+        return f"no higher throughput{so_far}"
+    has_one_size = len({each.sizes for each in helped}) == 1
+    text = listed(
+        f"{'at least' if each.is_bound else 'up to'} {_format(each.times)} times"
+        f"{' the peak throughput' if each is helped[0] else ''} at {each.network}"
+        f"{'' if has_one_size and each is not helped[-1] else f' {each.sizes}'}"
+        for each in helped
+    )
+    useless = " or ".join(each.network for each in others)
+    return f"{text}, but gains nothing at {useless}{so_far}" if others else text
 
 
 def _fact(found: pd.DataFrame, protocol: str, hosts: int, title: str) -> Fact:
     cells = _at(found, protocol, hosts)
     gains_there = [*_by_network(cells)]
     most = max(each.times for each in gains_there)
-    value = f"up to {_format(most)} times" if most else "No gain"
+    value = f"Up to {_format(most)} times the throughput" if most else "No gain"
     if not cells[OF_PEAK].all():
-        value = "No peak"
+        value = NO_PEAK
     elif any(each.is_bound for each in gains_there):
-        value = f"at least {_format(most)} times" if most else f"No gain{_SO_FAR}"
+        value = f"At least {_format(most)} times the throughput" if most else f"No gain{_SO_FAR}"
     parts = [
-        f"{each.network}: {_format(each.times)} times ({each.sizes})"
+        f"At {each.network}, the throughput grows {_format(each.times)}-fold {each.sizes}."
         if each.times
-        else f"{each.network}: no gain"
+        else f"At {each.network}, there is no gain."
         for each in gains_there
     ]
-    return Fact(title, value, f"{'; '.join(parts)}.", {"replicas": hosts})
+    return Fact(title, value, " ".join(parts), {"replicas": hosts})
 
 
 def _format(times: float) -> str:
@@ -142,29 +145,27 @@ def _cost(points: pd.DataFrame, protocol: str, hosts: int) -> Iterator[Fact]:
     if {plain, protocol} <= rows.keys():
         more = rows[protocol]["latency_ms_p50"] / rows[plain]["latency_ms_p50"] - 1
         ordered = [rows[each] for each in (plain, *in_order(rows.keys() - {plain}))]
-        text = f"Median: {each_of(ordered, 'latency_ms_p50', 'ms')}."
+        text = f"The median latency is {each_of(ordered, 'latency_ms_p50', 'ms')}."
         settings = {"clients": int(idle["clients"].iloc[0])}
-        yield Fact(
-            "Latency if the load is low", f"{more:+.0%} with {way(protocol)}", text, settings
-        )
+        yield Fact("Latency under low load", f"{more:+.0%} with {way(protocol)}", text, settings)
 
 
 def _reason(points: pd.DataFrame, found: pd.DataFrame) -> str:
-    """Say what relays do not relieve, if that limits the leader where they do not help."""
+    """Name the work that stays with the leader, if it is the bottleneck where nothing is gained."""
     busy = with_most_clients(points[points["protocol"] == unrelieved(points)])
     useless = found[found[GAIN] < HELPS_FROM]
     keys = ["egress_mbit_s", "request_bytes", "replicas"]
     limits = busy.merge(useless[keys], on=keys)["busiest_resource"]
     if len(limits) and (limits == "CPU of the leader").all():
-        return "Where it does not help, the leader saturates its CPU with the requests of clients."
+        return "Where offloading does not help, serving the clients saturates the leader's CPU."
     return ""
 
 
 def _conditions(points: pd.DataFrame) -> str:
     point: Row = with_most_clients(points).iloc[0].to_dict()
-    where = "Simulated hosts" if point["backend"] == "simulation" else "Hosts on Ray"
+    where = "simulated hosts" if point["backend"] == "simulation" else "hosts on Ray"
     cores = capacities(point)["cpu_cores"]
-    has = f" with {cores:g} CPU" if cores < float("inf") else ""
-    busy = "tuned for the peak" if has_peaks(points) else f"{point['clients']:,} clients"
-    loads = f"{busy}, and {points['clients'].min():,} clients for the latency"
-    return f"{where}{has}; {loads}; {how_often(point, points['repeats'])}."
+    has = f" ({cores:g} {'core' if cores == 1 else 'cores'} each)" if cores < float("inf") else ""
+    busy = "at the peak" if has_peaks(points) else f"with {point['clients']:,} clients"
+    loads = f"throughput {busy}, and latency with {points['clients'].min():,} clients"
+    return f"Measured on {where}{has}: {loads}. {how_often(point, points['repeats'])}"

@@ -19,7 +19,6 @@ from dashboards.findings.comparison import (
     LATENCY,
     LOADS,
     SAME_SHARE,
-    VARIED,
     Comparison,
     compare,
     compare_best_settings,
@@ -38,6 +37,7 @@ from dashboards.findings.facts import (
     fastest_by,
     largest_difference,
     least_load,
+    lower_latency,
     more_hosts,
 )
 from dashboards.findings.headline import headline_of
@@ -47,9 +47,11 @@ from dashboards.findings.relief import relief_in_words
 from dashboards.findings.words import (
     conditions_of,
     each_of,
+    format_at_least,
+    format_times,
     hosts_of,
-    listed,
     settings_of,
+    with_value,
 )
 from dashboards.plots.curves import rows_of, split_into_curves
 from dashboards.plots.latency import (
@@ -61,9 +63,10 @@ from dashboards.plots.latency import (
 from dashboards.plots.relief import has_relief, relief
 from dashboards.plots.throughput import has_workloads, throughput_by_workload
 from dashboards.plots.time_series.faults import runs_with_faults
-from dashboards.plots.tuning import READERS, has_many_settings, has_readers
+from dashboards.plots.tuning import has_many_settings, has_readers
 from dashboards.plots.world_map import place_name
 from dashboards.style import theme
+from dashboards.style.markup import listed
 from experiments.results import statistics, store
 from experiments.results.limits import is_peak, limit_in_words
 from experiments.results.peaks import with_most_clients
@@ -71,6 +74,13 @@ from experiments.results.statistics import POINT, is_valid, ratio
 from experiments.results.store import ResultsError
 
 _OF_REGION = "latency_ms_p50"
+
+_READS = {
+    "log": "reads through the log",
+    "leader": "lease reads at the leader",
+    "any_replica": "reads at any replica",
+}
+"""The values of `reads_from` in words."""
 
 _NAMED_MAX = 3
 """How many protocols a sentence lists with their times."""
@@ -132,14 +142,16 @@ def _find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None) -> Find
         return _compare_readers(points, folder)
     if not comparisons and points["protocol"].nunique() > 1:
         sentence = "No two protocols have valid runs with the same settings."
-        return Findings(sentence, "So there is nothing to compare.")
+        return Findings(
+            sentence, "To compare protocols, run them with equal settings, or use --peak."
+        )
     if not comparisons:
         best = points.sort_values("throughput_rps").to_dict("records")[-1]
         rate = theme.measured(best, "throughput_rps", "requests/s")
         sentence = f"{theme.protocol_name(best['protocol'])} reaches {rate}."
         reason = ""
         if is_peak(best):
-            reason = f"This is its peak: it is limited by {limit_in_words(best)}."
+            reason = f"This is its peak throughput, which saturates {limit_in_words(best)}."
         elif best["limited_by"]:
             reason = f"{what_limited([best])} {how_to_reach_peaks([best], folder)}"
         return Findings(sentence, reason, conditions=conditions_of(best, [best["repeats"]]))
@@ -158,7 +170,7 @@ def _find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None) -> Find
         and len(on_these_hosts) > 1
         and (shared := settings_of(main)) not in found.sentence
     ):
-        where = f"{where[:-1]}; {shared}."
+        where = f"{where} The comparison is for {shared}."
     return found._replace(conditions=where + _invalid(runs) + _checked(runs), comparison=main)
 
 
@@ -172,7 +184,10 @@ def _describe(
     if main.slower["faults"]:
         waits, *further = _waits([each for each in (main, *others) if each.slower["faults"]])
         plot = waits_after_faults if has_trials(points) else runs_with_faults
-        return Findings(f"{waits.title}, clients wait {waits.value}.", waits.text, further, plot)
+        sentence = f"{waits.title}, the longest wait for a reply is {waits.value}."
+        explained = "This is the longest wait for a reply."
+        further = [each._replace(text=f"{explained} {each.text}".strip()) for each in further]
+        return Findings(sentence, waits.text, further, plot)
     if folder and has_regions(points):
         with suppress(ResultsError):
             regions = read_regions(folder, runs)
@@ -214,7 +229,7 @@ def _importance(comparison: Comparison) -> tuple[bool, bool, bool, int, int]:
 def _invalid(runs: pd.DataFrame) -> str:
     """Return how many runs are left out, if any. After faults, these may be the worst ones."""
     invalid = int((~is_valid(runs)).sum())
-    return f" {invalid} of {len(runs)} runs are invalid and do not count." if invalid else ""
+    return f" Invalid runs do not count: {invalid} of {len(runs)}." if invalid else ""
 
 
 def _checked(runs: pd.DataFrame) -> str:
@@ -224,29 +239,30 @@ def _checked(runs: pd.DataFrame) -> str:
     if not checked > 0:
         return ""
     share = checked / valid["completed"].sum()
-    replies = "All" if share == 1 else f"{math.floor(1000 * share) / 10:g}% of the"
-    return f" {replies} replies were checked for linearizability."
+    replies = "all" if share == 1 else f"{math.floor(1000 * share) / 10:g}% of the"
+    return f" The linearizability check covered {replies} replies."
 
 
 def _compare_readers(points: pd.DataFrame, folder: Path | None) -> Findings:
-    """Compare the runs of one protocol by who answers reads."""
+    """Compare the runs of one protocol by how reads are served."""
     busy = with_most_clients(points).sort_values("throughput_rps").to_dict("records")
     fewest = points[points["clients"] == points["clients"].min()]
     idle = fewest.sort_values(LATENCY).to_dict("records")
     worst, best = pair = busy[0], busy[-1]
     name, times = theme.protocol_name(best["protocol"]), ratio(best, worst, "throughput_rps")
-    how = f"the peak throughput if {READERS[best['reads_from']]} answers reads"
-    sentence = f"{name} reaches {theme.format_interval(times, 'times')} {how}."
+    fastest, slowest = (_READS[each["reads_from"]] for each in (best, worst))
+    how = f"the peak throughput that it has with {slowest}"
+    sentence = f"With {fastest}, {name} reaches {format_times(times)} {how}."
     fast, slow = (theme.measured(each, LATENCY, "ms") for each in (idle[0], idle[-1]))
     reason = (
-        f"With few clients, the latency is lowest if {READERS[idle[0]['reads_from']]} answers "
-        f"reads: {fast} instead of {slow}."
+        f"Under low load, the mean latency is {fast} with {_READS[idle[0]['reads_from']]}, and "
+        f"{slow} with {_READS[idle[-1]['reads_from']]}."
     )
     if not all(map(is_peak, pair)):
-        sentence = f"{name} reaches at least {theme.format_significant(times.low)} times {how}."
+        sentence = f"With {fastest}, {name} reaches {format_at_least(times)} {how}."
         if not (is_peak(worst) and times.low > 1):
-            sentence = f"{name} did not reach its peak, so the reads cannot be compared yet."
-        names = [f"With reads_from = {each['reads_from']}, it" for each in pair]
+            sentence = f"{name} did not reach its peak, so its read modes cannot be compared yet."
+        names = [f"With {reads}, it" for reads in (slowest, fastest)]
         limited = " ".join(
             filter(None, (what_limited([p], [n]) for p, n in zip(pair, names, strict=True)))
         )
@@ -273,7 +289,7 @@ def _waits(comparisons: Sequence[Comparison]) -> Iterator[Fact]:
         both = [*_last_and_first(comparison)]
         for each in both:
             varied = {each.along: each.slower[each.along]} if len(both) > 1 else {}
-            where = "".join(f" with {value:,} {VARIED[key]}" for key, value in varied.items())
+            where = "".join(f" with {with_value(each.slower, key)}" for key in varied)
             yield Fact(
                 f"{title}{where}{others}",
                 _times_s(each, "unavailability_s"),
@@ -294,18 +310,21 @@ def _last_and_first(comparison: Comparison) -> Iterator[Comparison]:
 
 
 def _after_fault(comparison: Comparison) -> str:
-    """Name the first fault by its case, if it has one."""
+    """Name the fault. The name of the case replaces it if that names a fault, too."""
     point = comparison.slower
     fault = next((name for verb, name in _FAULTS.items() if verb in point["faults"]), "fault")
-    return f"After a {fault if ' = ' in point['case'] else point['case'] or fault}"
+    case = "" if " = " in point["case"] else point["case"]
+    if case.endswith((*_FAULTS.values(), "fault")):
+        return f"After {'an' if case[0] in 'aeiou' else 'a'} {case}"
+    return f"After a {fault} ({case})" if case else f"After a {fault}"
 
 
 def _new_leader(comparison: Comparison) -> str:
-    """Say how long there was no leader, if all protocols lost one."""
+    """Report how long there was no leader, if all protocols lost one."""
     points = [compared_point(curve, comparison.along) for curve in comparison.curves]
     if any(math.isnan(point["leaderless_s"]) for point in points):
         return ""
-    return f"A new leader is active after {_times_s(comparison, 'leaderless_s')}."
+    return f"A new leader takes over after {_times_s(comparison, 'leaderless_s')}."
 
 
 def _times_s(comparison: Comparison, measure: str) -> str:
@@ -315,7 +334,7 @@ def _times_s(comparison: Comparison, measure: str) -> str:
     ends = points[0], points[-1]
     if len(points) <= _NAMED_MAX or len({theme.measured(each, measure, "s") for each in ends}) == 1:
         return each_of(points, measure, "s")
-    return " and up to ".join(each_of([end], measure, "s") for end in ends)
+    return f"between {listed(each_of([end], measure, 's') for end in ends)}"
 
 
 def read_regions(folder: Path, runs: pd.DataFrame) -> pd.DataFrame:
@@ -328,25 +347,25 @@ def read_regions(folder: Path, runs: pd.DataFrame) -> pd.DataFrame:
 def _nearest(regions: pd.DataFrame) -> str:
     """Name the protocols with the lowest latency, and where they have it."""
     hosts = regions["replicas"].iloc[0]
-    best = (
-        f"with {names} in {listed(map(place_name, where))}"
-        for names, where in fastest_by(regions, "region", _OF_REGION).items()
+    (names, where), *others = (
+        (names, listed(map(place_name, places)))
+        for names, places in fastest_by(regions, "region", _OF_REGION).items()
     )
-    return f"With {hosts} hosts, clients wait least {listed(best)}."
+    clauses = [f"{names} has the lowest median latency in {where}", *map(" in ".join, others)]
+    return f"With {hosts} hosts, {', and '.join(clauses)}."
 
 
 def _by_region(regions: pd.DataFrame) -> Iterator[Fact]:
     """Compare the two fastest protocols of each region."""
     for region, rows in regions.groupby("region"):
         first, *others = rows.sort_values(_OF_REGION).to_dict("records")
-        # Raft is as fast as JPaxos, so the next one says more.
+        # Raft is as fast as JPaxos, so the next slower protocol is more informative.
         slower = [
             each for each in others if each[_OF_REGION] > (1 + SAME_SHARE) * first[_OF_REGION]
         ]
         if others:
             points = [first, (slower or others)[0]]
-            times = theme.format_interval(ratio(points[1], points[0], _OF_REGION), "times")
-            title = f"{theme.protocol_name(first['protocol'])} in {place_name(str(region))}"
-            text = f"Median latency: {each_of(points, _OF_REGION, 'ms')}."
+            text = f"The median latency is {each_of(points, _OF_REGION, 'ms')}."
             settings = {"replicas": int(points[0]["replicas"])}
-            yield Fact(title, f"{times} as fast", text, settings)
+            title = f"In {place_name(str(region))}"
+            yield Fact(title, lower_latency(points, _OF_REGION), text, settings)

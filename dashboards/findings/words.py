@@ -7,9 +7,11 @@ from html import unescape
 import pandas as pd
 
 from dashboards.findings.bottleneck import capacities
-from dashboards.findings.comparison import Comparison, Row, protocols_of
+from dashboards.findings.comparison import VARIED, Comparison, Row, protocols_of
 from dashboards.style import theme
-from experiments.results.statistics import REPEATS_FOR_CONFIDENCE, ratio
+from dashboards.style.markup import listed
+from dashboards.style.setting_labels import sized_item
+from experiments.results.statistics import REPEATS_FOR_CONFIDENCE, Interval, ratio
 
 
 def names_of(comparison: Comparison) -> tuple[str, str]:
@@ -20,37 +22,53 @@ def names_of(comparison: Comparison) -> tuple[str, str]:
 
 def times_of(comparison: Comparison) -> str:
     """Return the ratio of the throughputs of the faster and the slower protocol."""
-    times = ratio(comparison.faster, comparison.slower, "throughput_rps")
-    return theme.format_interval(times, "times")
+    return format_times(ratio(comparison.faster, comparison.slower, "throughput_rps"))
+
+
+def format_times(times: Interval) -> str:
+    """Return a ratio, such as "2.5 times" or "2.51 times (2.44 to 2.58)".
+
+    It has a third digit only if its interval needs one, or if it is below 2.
+    """
+    value, low, high = map(theme.format_significant, times)
+    if {low, high} != {value}:
+        upper = high if math.isfinite(times.high) else "\N{INFINITY}"
+        return f"{value} times ({low} to {upper})"
+    return f"{times.value:.1f} times" if 2 <= times.value < 10 else f"{value} times"
+
+
+def with_value(point: Row, key: str) -> str:
+    """Return the value of one of `VARIED` to follow "with", such as "records of 1,000 bytes"."""
+    if key == "request_bytes":
+        return f"{sized_item([point['service']])}s of {point[key]:,} bytes"
+    return f"{point[key]:,.0f} {VARIED[key]}"
 
 
 def at_least(comparison: Comparison) -> str:
     """Return a lower bound of the ratio of throughputs, such as "at least 2.4 times"."""
-    low = ratio(comparison.faster, comparison.slower, "throughput_rps").low
-    steps = 10 if low >= 1.1 else 100
-    return f"at least {math.floor(steps * low) / steps:g} times"
+    return format_at_least(ratio(comparison.faster, comparison.slower, "throughput_rps"))
+
+
+def format_at_least(times: Interval) -> str:
+    """Return the lower end of a ratio, rounded down."""
+    steps = 10 if times.low >= 1.1 else 100
+    return f"at least {math.floor(steps * times.low) / steps:g} times"
 
 
 def each_of(points: Iterable[Row], measure: str, unit: str) -> str:
     """Return a measure of points, such as "2.00 ms with S-Paxos and 4.00 ms with X"."""
-    texts = {
-        theme.protocol_name(each["protocol"]): theme.measured(each, measure, unit)
-        for each in points
-    }
-    if len({*texts.values()}) == 1 < len(texts):
-        return f"{next(iter(texts.values()))} with each protocol"
-    return listed(f"{text} with {name}" for name, text in texts.items())
+    names: dict[str, list[str]] = {}
+    for point in points:
+        text = theme.measured(point, measure, unit)
+        names.setdefault(text, []).append(theme.protocol_name(point["protocol"]))
+    if len(names) == 1 < len(names[text]):
+        return f"{text} with each protocol"
+    return listed(f"{text} with {' or '.join(whose)}" for text, whose in names.items())
 
 
 def settings_of(comparison: Comparison) -> str:
     """Return the settings that distinguish this comparison from others."""
     return unescape(comparison.curves[0].settings)
-
-
-def listed(words: Iterable[str]) -> str:
-    """Join words by commas and "and"."""
-    *others, last = words
-    return f"{', '.join(others)} and {last}" if others else last
 
 
 def conditions(points: pd.DataFrame) -> str:
@@ -67,31 +85,21 @@ def conditions_of(point: Row, repeats: Iterable[int], replicas: Iterable[int] = 
 
     `replicas` are the numbers of hosts of all points, if they differ.
     """
-    timeout = f"a silent leader is replaced after {point['suspect_timeout_ms']:g} ms"
-    sized = "records" if point["service"] == "kv" else "requests"
-    load = f"{sized} of {point['request_bytes']:,} bytes"
-    return (
-        "; ".join(
-            [
-                hosts_of(point, replicas),
-                load,
-                *([timeout] if point["faults"] else []),
-                how_often(point, repeats),
-            ]
-        )
-        + "."
-    )
+    text = f"Measured on {hosts_of(point, replicas)}, with {with_value(point, 'request_bytes')}."
+    if point["faults"]:
+        text += f" Followers suspect a silent leader after {point['suspect_timeout_ms']:,g} ms."
+    return f"{text} {how_often(point, repeats)}"
 
 
 def how_often(point: Row, repeats: Iterable[int]) -> str:
-    """Say how often points like this one were repeated, and what their intervals mean."""
+    """Return a sentence on how often points like this one ran, and what their intervals are."""
     fewest, most = min(repeats), max(repeats)
     if most == 1:
-        return "measured once, so there are no error bars"
-    often = f"{most} repeats" if fewest == most else f"{fewest} to {most} repeats"
+        return "Each point was measured once, so there are no error bars."
+    often = f"{most}" if fewest == most else f"{fewest} to {most}"
     has_confidence = most >= REPEATS_FOR_CONFIDENCE or point.get("precision", 0) > 0
     interval = "95% confidence interval" if has_confidence else "range"
-    return f"{often}, with their {interval} in parentheses"
+    return f"Values are medians of {often} repeats, with their {interval} in parentheses."
 
 
 def hosts_of(point: Row, replicas: Iterable[int] = ()) -> str:
@@ -102,11 +110,10 @@ def hosts_of(point: Row, replicas: Iterable[int] = ()) -> str:
     is_simulated = point["backend"] == "simulation"
     where = f"{number} simulated {hosts}" if is_simulated else f"{number} {hosts} on Ray"
     has = capacities(point)
-    limits = [
-        f"{has[key]:,g} {unit}"
-        for key, unit in (("cpu_cores", "CPU"), ("network_mbit_s_out", "Mbit/s"))
-        if math.isfinite(has[key])
-    ]
+    cores, mbit_s = has["cpu_cores"], has["network_mbit_s_out"]
+    limits = [f"{cores:,g} {'core' if cores == 1 else 'cores'}"] if math.isfinite(cores) else []
+    if math.isfinite(mbit_s):
+        limits.append(f"{mbit_s:,g} Mbit/s")
     if point["disk_mb_s"] and point["crash_model"] == "full":
         limits.append(f"a disk of {point['disk_mb_s']:,g} MB/s")
-    return f"{where} with {listed(limits)}" if limits else f"{where} without limits"
+    return f"{where} ({listed(limits)} each)" if limits else f"{where} without resource limits"

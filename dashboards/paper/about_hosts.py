@@ -1,4 +1,4 @@
-"""The sentences about hosts: where they ran, what was modelled of them, and how they failed."""
+"""Writes the sentences about hosts: where they ran, what was modelled, and how they failed."""
 
 from collections.abc import Iterator
 
@@ -33,7 +33,7 @@ DESCRIBED = (
 
 
 def backends(runs: pd.DataFrame) -> Iterator[str]:
-    """Say what ran in the simulator, and what on which machines."""
+    """Describe what ran in the simulator, and what on which machines."""
     yield from for_each(runs, ["backend"], _backend)
     real = runs[runs["backend"] != "simulation"]  # The machine does not change a simulation.
     if real.empty:
@@ -67,7 +67,7 @@ def _backend(runs: pd.DataFrame) -> str:
 
 
 def regions(runs: pd.DataFrame) -> Iterator[str]:
-    """Say in which regions hosts and clients were, and how far these are apart."""
+    """Describe in which regions hosts and clients were, and how far these are apart."""
     return for_each(runs, ["regions", "client_actors"], _regions)
 
 
@@ -97,7 +97,7 @@ def _regions(runs: pd.DataFrame) -> str:
 
 
 def network(runs: pd.DataFrame) -> Iterator[str]:
-    """Say what was modelled of the network."""
+    """Describe what was modelled of the network."""
     yield from for_each(runs, ["case", runs["regions"] != ""], _network)
     yield from for_each(runs, ["case"], _disturbances)
 
@@ -112,7 +112,7 @@ def _network(runs: pd.DataFrame) -> str:
             parts.append(f"a round trip of {round_trip} between hosts and to clients")
     if not parts:
         return "" if runs["regions"].iloc[0] else "we modelled neither bandwidth nor delay"
-    unlimited = "" if text else ", but no limit of bandwidth"
+    unlimited = "" if text else ", with unlimited bandwidth"
     return f"we modelled {' per host, and '.join(parts)}{unlimited}"
 
 
@@ -134,12 +134,12 @@ def _disturbances(runs: pd.DataFrame) -> str:
         parts.append(f"messages had exponentially distributed jitter with a mean of {mean} ms")
     if runs["loss_fraction"].any():
         lost = percent(runs["loss_fraction"])
-        parts.append(f"{lost} of all messages were lost and retransmitted as by TCP")
+        parts.append(f"{lost} of all messages were lost and then retransmitted, as in TCP")
     return ", and ".join(parts)
 
 
 def cpu(runs: pd.DataFrame) -> Iterator[str]:
-    """Say what the work of a host cost."""
+    """Describe what the work of a host cost."""
 
     def describe(some: pd.DataFrame) -> str:
         costs = [
@@ -154,7 +154,7 @@ def cpu(runs: pd.DataFrame) -> Iterator[str]:
 
 
 def storage(runs: pd.DataFrame) -> Iterator[str]:
-    """Say what replicas wrote to stable storage, and what that cost."""
+    """Describe what replicas wrote to stable storage, and what that cost."""
     return for_each(runs, ["crash_model", "backend", "disk_sync_ms", "disk_mb_s"], _storage)
 
 
@@ -167,15 +167,15 @@ def _storage(runs: pd.DataFrame) -> str:
     sync_ms, mb_s = runs[["disk_sync_ms", "disk_mb_s"]].iloc[0]
     disk = "the disk of their machine"
     if sync_ms or mb_s:
-        bandwidth = f"wrote {mb_s:,g} MB/s" if mb_s else "had no limit of bandwidth"
+        bandwidth = f"wrote {mb_s:,g} MB/s" if mb_s else "had unlimited bandwidth"
         disk = f"a modelled disk that took {sync_ms:g} ms per sync and {bandwidth}"
     elif runs["backend"].iloc[0] == "simulation":
-        disk = "a modelled disk that took 0 to 2 ms per sync, uniformly distributed, for any size"
+        disk = "a modelled disk that took 0 to 2 ms per sync (uniformly distributed) at any size"
     return f"replicas synced every promise and vote, with group commit, to {disk}"
 
 
 def faults(runs: pd.DataFrame) -> Iterator[str]:
-    """Say what failed, and when."""
+    """Describe what failed, and when."""
     if runs["faults"].any():
         yield "We injected faults, timed from the start of the measurement."
         yield from for_each(runs, ["faults"], lambda some: describe_faults(some["faults"].iloc[0]))
@@ -184,7 +184,7 @@ def faults(runs: pd.DataFrame) -> Iterator[str]:
 
 
 def timeouts(runs: pd.DataFrame) -> Iterator[str]:
-    """Say how failures were detected, if there were faults or the timeouts were changed."""
+    """Describe how failures were detected, if there were faults or the timeouts were changed."""
 
     def describe(some: pd.DataFrame) -> str:
         usual = defaults("none", "none")
@@ -193,7 +193,7 @@ def timeouts(runs: pd.DataFrame) -> Iterator[str]:
         heartbeat, suspect, client = (values(some[key]) for key in _TIMEOUTS)
         return (
             f"the heartbeat interval was {heartbeat} ms, the timeout for suspecting the leader "
-            f"{suspect} ms, and the minimum timeout of clients {client} ms"
+            f"{suspect} ms, and the minimum client timeout {client} ms"
         )
 
     return for_each(runs, ["case"], describe)

@@ -1,4 +1,4 @@
-"""The sentences about measuring: how long and how often, the intervals, and the checks."""
+"""Writes the sentences about measuring: how long and how often, the intervals, and the checks."""
 
 from collections.abc import Iterator
 from typing import Any
@@ -25,7 +25,7 @@ DESCRIBED = ("seed", "warmup_s", "duration_s", "cooldown_s", "run_length", "tune
 
 
 def peaks(runs: pd.DataFrame) -> Iterator[str]:
-    """Say how peaks were searched, and whether they were reached."""
+    """Describe how peaks were searched, and whether they were reached."""
     points = aggregate_repeats(runs)
     found = points[points["peak_role"] == AT]
     if found.empty:
@@ -49,7 +49,7 @@ _CHOSEN = {
 
 
 def durations(runs: pd.DataFrame) -> Iterator[str]:
-    """Say how often and how long each point was measured."""
+    """Describe how often and how long each point was measured."""
     points = aggregate_repeats(runs)
     often = "once"
     if points["repeats"].max() > 1:
@@ -64,7 +64,7 @@ def durations(runs: pd.DataFrame) -> Iterator[str]:
 
 
 def steady_state(runs: pd.DataFrame) -> Iterator[str]:
-    """Say how runs that took as long as needed found their window."""
+    """Describe how runs that took as long as needed found their window."""
     judged = runs[runs["run_length"] == "as_needed"]
     unsteady = int(judged.reindex(columns=["window_s"])["window_s"].isna().sum())
     if steady := len(judged) - unsteady:
@@ -83,7 +83,7 @@ def steady_state(runs: pd.DataFrame) -> Iterator[str]:
 
 
 def intervals(runs: pd.DataFrame) -> Iterator[str]:
-    """Say what the numbers and their intervals are."""
+    """Describe what the numbers and their intervals are."""
     if kind := kind_of_intervals(aggregate_repeats(runs)):
         yield (
             f"We report the median of the repeats and {kind}, and call two results different only "
@@ -107,7 +107,7 @@ def kind_of_intervals(points: pd.DataFrame) -> str:
 
 
 def stopping_rule(runs: pd.DataFrame) -> Iterator[str]:
-    """Say when the repeats ended, if a precision decided that."""
+    """Describe when the repeats ended, if a precision decided that."""
     points = aggregate_repeats(runs)
     precision = points["precision"].max()
     if not precision or points["repeats"].max() == 1:
@@ -159,7 +159,7 @@ def _is_wider(points: pd.DataFrame) -> "pd.Series[bool]":
 
 
 def checks(runs: pd.DataFrame) -> Iterator[str]:
-    """Say what was checked after a run."""
+    """Describe what was checked after a run."""
     if (runs["backend"] != "null_actor").any():
         replicas = "surviving replicas" if runs["faults"].str.contains("kill").any() else "replicas"
         ordered = "request" if (runs["reads_from"] == "log").all() else "write"
@@ -178,7 +178,7 @@ def checks(runs: pd.DataFrame) -> Iterator[str]:
 
 
 def exclusions(runs: pd.DataFrame) -> Iterator[str]:
-    """Say how many of all runs, valid or not, were left out, and why."""
+    """Describe how many of all runs, valid or not, were left out, and why."""
     excluded = runs[~is_valid(runs)]
     unsafe = int((excluded["outcome"] == "ok").sum())
     if unsafe:

@@ -1,4 +1,4 @@
-"""The sentences about clients and their requests."""
+"""Writes the sentences about clients and their requests."""
 
 from collections.abc import Collection, Iterator
 from pathlib import PurePath
@@ -52,7 +52,7 @@ _SERVED = {
 
 
 def load(runs: pd.DataFrame) -> Iterator[str]:
-    """Say how many clients there were, and when they sent."""
+    """Describe how many clients there were, and when they sent."""
 
     def describe(some: pd.DataFrame) -> str:
         if not some["arrival_rate_rps"].any():
@@ -67,7 +67,7 @@ def load(runs: pd.DataFrame) -> Iterator[str]:
 
 
 def independence(runs: pd.DataFrame) -> Iterator[str]:
-    """Say how independently clients passed hosts with limits."""
+    """Describe how independently clients passed hosts with limits."""
     is_limited = pd.Series([config_of(e).is_limited for e in runs.to_dict("records")], runs.index)
 
     def describe(some: pd.DataFrame) -> str:
@@ -85,7 +85,7 @@ def independence(runs: pd.DataFrame) -> Iterator[str]:
 
 
 def service(runs: pd.DataFrame) -> Iterator[str]:
-    """Say what was replicated, and what it held."""
+    """Describe what was replicated, and what it held."""
     starts_empty = (runs["kv_writes"] == "mixed") & (runs["service"] == "kv")
     yield from for_each(runs, ["service", "kv_trace", starts_empty, "kv_value_sizes"], _service)
     if loading := runs["loading_share"].fillna(0.0).max().round(2):
@@ -108,14 +108,14 @@ def _service(runs: pd.DataFrame) -> str:
     if run["kv_writes"] == "mixed":
         space = count(runs["kv_keys"], "key")
         return (
-            f"the service was an initially empty key-value store for {space} and values of {size}"
+            f"the service was an initially empty key-value store with {space} and values of {size}"
         )
     records = count(runs["kv_keys"], "record")
     return f"the service was a key-value store, which the clients loaded with {records} of {size}"
 
 
 def operations(runs: pd.DataFrame) -> Iterator[str]:
-    """Say which operations the clients of the key-value store drew, and how often."""
+    """Describe which operations the clients of the key-value store drew, and how often."""
     drawn = _with_drawn_requests(runs)
     mixes = [
         (workload_name(alike), _mix(alike))
@@ -134,7 +134,7 @@ def operations(runs: pd.DataFrame) -> Iterator[str]:
 
 
 def traced_operations(runs: pd.DataFrame) -> Iterator[str]:
-    """Say which operations each trace has, if its file is still the one that was replayed."""
+    """Describe which operations each trace has, if its file is still the one that was replayed."""
     for path, alike in runs[runs["kv_trace"] != ""].groupby("kv_trace"):
         if shares := trace_mix(str(path), alike["own_digests"]):
             rounded = {_TRACED[name]: float(f"{share:.3g}") for name, share in shares.items()}
@@ -161,7 +161,7 @@ def _mix(runs: pd.DataFrame) -> str:
 
 
 def keys(runs: pd.DataFrame) -> Iterator[str]:
-    """Say how the clients of the key-value store chose keys."""
+    """Describe how the clients of the key-value store chose keys."""
 
     def describe(some: pd.DataFrame) -> str:
         if _with_drawn_requests(some).empty:
@@ -188,19 +188,19 @@ def _with_drawn_requests(runs: pd.DataFrame) -> pd.DataFrame:
 
 
 def sizes(runs: pd.DataFrame) -> Iterator[str]:
-    """Say how large requests and replies were measured to be."""
+    """Describe how large requests and replies were measured to be."""
     measured = runs[SIZES].dropna().round()
     if len(measured):
         requests, replies = (span(measured[key].tolist()) for key in SIZES)
         which = " of each workload" if len(measured) > 1 else ""
         yield (
             f"At the highest throughput{which}, requests averaged {requests} bytes and replies "
-            f"{replies} bytes, including the headers of Paxoscope."
+            f"{replies} bytes, including headers."
         )
 
 
 def reads(runs: pd.DataFrame) -> Iterator[str]:
-    """Say how reads were served, if there were any."""
+    """Describe how reads were served, if there were any."""
     runs = runs[runs["protocol"] != "unreplicated"]  # It has neither a log nor a leader.
     drawn = _with_drawn_requests(runs)
     has_reads = runs["read_ms_p50"].notna() | (runs["reads_from"] != "log")

@@ -52,7 +52,7 @@ def _paragraph(runs: pd.DataFrame, folder: Path | None) -> str:
 def _systems(runs: pd.DataFrame) -> Iterator[str]:
     names = sorted(runs["protocol"].unique())
     protocols = listed(f"{theme.protocol_name(name)}{cite(name)}" for name in names)
-    # The first digits, and what says that the code was changed.
+    # The first digits, and the suffix that marks uncommitted changes.
     commits = [f"{commit[:12]}{commit[40:]}" for commit in runs["commit"].unique() if commit]
     source = f" (commit {listed(commits)})" if commits else ""
     yield (
@@ -98,4 +98,4 @@ SUBJECTS: Sequence[Callable[[pd.DataFrame], Iterator[str]]] = (
     about_measurement.stopping_rule,
     about_measurement.checks,
 )
-"""What the paragraph says, in order."""
+"""The subjects of the paragraph, in order."""

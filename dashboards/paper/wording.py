@@ -1,4 +1,4 @@
-"""Turns columns of runs into phrases, and says for which runs a sentence holds."""
+"""Turns columns of runs into phrases, and states for which runs a sentence holds."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from numbers import Real

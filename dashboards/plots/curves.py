@@ -3,6 +3,7 @@
 import math
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from itertools import chain, count
 from types import MappingProxyType
 from typing import Any
@@ -75,7 +76,7 @@ def split_into_curves(table: pd.DataFrame, along: str = "clients") -> list[Curve
     records = [dict(zip(names, row, strict=True)) for row in ordered.to_numpy(object).tolist()]
     combinations = rows_of(asked.iloc[order], swept)
     ranks = np.array([rank_of.setdefault(each, len(rank_of)) for each in combinations], int)
-    described = _curve_labels(swept, list(rank_of))
+    described = _curve_labels(swept, list(rank_of), {*table["service"]})
     curves: Any = ordered.groupby([ordered["protocol"], ranks])  # The stubs lack the types of keys.
     at = curves.indices
     return [
@@ -211,11 +212,12 @@ def _capacity(row: Mapping[Hashable, Any]) -> dict[str, str]:
     return {"Computed limit": f"{capacity} ({row['bottleneck']})"}
 
 
-def _curve_labels(keys: Sequence[str], combinations: Sequence[tuple[object, ...]]) -> list[str]:
+def _curve_labels(
+    keys: Sequence[str], combinations: Sequence[tuple[object, ...]], services: set[str]
+) -> list[str]:
     """Return a unique description of each combination of values of `keys`, as HTML."""
-    return _numbered(
-        ", ".join(filter(None, map(setting_labels.label, keys, values))) for values in combinations
-    )
+    label = partial(setting_labels.label, services=services)
+    return _numbered(", ".join(filter(None, map(label, keys, values))) for values in combinations)
 
 
 def _numbered(texts: Iterable[str]) -> list[str]:

@@ -20,13 +20,13 @@ BACKENDS = {
     "null_actor": "a null actor on Ray",
 }
 _SETTINGS = {
-    "egress_mbit_s": "outgoing bandwidth of a host (Mbit/s)",
-    "ingress_mbit_s": "incoming bandwidth of a host (Mbit/s)",
+    "egress_mbit_s": "uplink of a host (Mbit/s)",
+    "ingress_mbit_s": "downlink of a host (Mbit/s)",
     "network_delay_ms": "one-way network delay (ms)",
-    "cpu_us_per_client_request": "CPU to receive a request and reply (µs)",
-    "cpu_us_per_executed_request": "CPU to execute a request (µs)",
-    "cpu_us_per_message": "CPU to send or receive a message (µs)",
-    "cpu_ns_per_byte": "CPU to send or receive a byte (ns)",
+    "cpu_us_per_client_request": "CPU time to receive a request and reply (µs)",
+    "cpu_us_per_executed_request": "CPU time to execute a request (µs)",
+    "cpu_us_per_message": "CPU time to send or receive a message (µs)",
+    "cpu_ns_per_byte": "CPU time to send or receive a byte (ns)",
     "modelled_cores": "cores of a host",
 }
 _FITTED_PROFILE = "srds12"

@@ -26,7 +26,7 @@ _MEASURES = {
     "read_ms_p99": "reads p99 (ms)",
     "write_ms_p50": "writes p50 (ms)",
     "write_ms_p99": "writes p99 (ms)",
-    "leaderless_s": "without a leader (s)",
+    "leaderless_s": "time without a leader (s)",
     "unavailability_s": "longest wait (s)",
     "cpu_us_per_request": "CPU (µs/request)",
 }
@@ -49,7 +49,7 @@ class RunTable(NamedTuple):
 
 
 def run_table(runs: pd.DataFrame, warnings: pd.DataFrame, shown: Sequence[str] = ()) -> RunTable:
-    """Return a table with one row per point: its varied settings, results and broken rules.
+    """Return a table with one row per point: its varied settings, results and warnings.
 
     Results have intervals over the valid repeats. The settings `shown` always get a column.
     """
@@ -133,7 +133,7 @@ def _format_cell(key: str, value: Any) -> str:
 
 
 def summarise_warnings(warnings: pd.DataFrame, runs: pd.DataFrame) -> list[tuple[RuleSummary, str]]:
-    """Return a summary of each broken rule, and which runs it concerns; empty if all."""
+    """Return a summary of the warnings of each rule, and which runs it concerns; empty if all."""
     return [
         (summary, _concerned(warnings[warnings["rule"] == summary.name], runs))
         for summary in group_by_rule(warnings)
@@ -147,6 +147,6 @@ def _concerned(warnings: pd.DataFrame, runs: pd.DataFrame) -> str:
     for key in distinguishing_settings(runs, ("suite", *_SETTINGS)):
         values = found[key].unique()
         if len(values) <= min(_VALUES_MAX, runs[key].nunique() - 1):
-            labels = [unescape(setting_labels.label(key, value)) for value in values]
-            texts.append(" or ".join(labels))
+            labels = (setting_labels.label(key, value, found["service"]) for value in values)
+            texts.append(unescape(" or ".join(labels)))
     return ", ".join(texts)

@@ -104,7 +104,7 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
 
 
 def _places(runs: pd.DataFrame) -> Iterator[str]:
-    """Say in which region each host is, once for each value of the setting `regions`."""
+    """Name the region of each host, once for each value of the setting `regions`."""
     of_regions = runs[runs["regions"] != ""].groupby("regions")
     for text, replicas in of_regions["replicas"].max().items():
         names = map(place_name, statistics.host_regions(str(text), replicas))
@@ -113,7 +113,7 @@ def _places(runs: pd.DataFrame) -> Iterator[str]:
 
 
 def _warm_up(folder: Path, runs: pd.DataFrame) -> Iterator[str]:
-    """Say whether the warm-up was long enough for the runs with the most clients, and no fault."""
+    """Report whether the warm-up was long enough for the faultless runs with the most clients."""
     is_fixed = runs["run_length"] == "fixed"
     measured = busiest(runs[statistics.is_valid(runs) & ~has_faults(runs) & is_fixed])
     with suppress(ResultsError):  # Figures need the same tables, and report it.

@@ -5,7 +5,7 @@ Each language has one function. HTML pages need none, because their templates es
 
 import base64
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from html import escape, unescape
 from typing import Any
 from unicodedata import bidirectional, category
@@ -77,3 +77,9 @@ def markdown_text(text: str) -> str:
 def _in_one_line(text: str) -> str:
     """Return a text without line breaks and invisible characters."""
     return "".join(each for each in " ".join(text.split()) if category(each) != "Cf")
+
+
+def listed(words: Iterable[str]) -> str:
+    """Join words by commas and "and"."""
+    *others, last = words
+    return f"{', '.join(others)} and {last}" if others else last

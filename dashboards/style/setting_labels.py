@@ -1,6 +1,6 @@
 """Formats settings for legends, panel titles and hover labels."""
 
-from collections.abc import Hashable, Mapping
+from collections.abc import Hashable, Iterable, Mapping
 from functools import cache
 from numbers import Real
 from typing import Any
@@ -16,7 +16,6 @@ from experiments.suite.run_config import IMPLIED, NAMES, RunConfig
 
 _NAMES = {
     "replicas": "n",
-    "request_bytes": "request size",
     "batch_bytes_max": "batch size",
 }
 _UNITS = {"request_bytes": "bytes", "batch_bytes_max": "bytes"}
@@ -36,12 +35,17 @@ _TITLES = {
 }
 
 
+def sized_item(services: Iterable[str]) -> str:
+    """Return what `request_bytes` is the size of with these services: a record or a request."""
+    return "record" if {*services} == {"kv"} else "request"
+
+
 def title(key: str) -> str:
     """Return the title of a column with a setting, as text. Other names end with their unit."""
     return _TITLES.get(key, key)
 
 
-def label(key: str, value: object) -> str:
+def label(key: str, value: object, services: Iterable[str] = ()) -> str:
     """Return a setting for figures, such as "n = 3". Some are shown without their name."""
     if key in {"case", "protocol"}:
         return format_html(key, value)
@@ -53,7 +57,8 @@ def label(key: str, value: object) -> str:
         return "tuned for the peak" if value else "as set"
     if key == "arrival_rate_rps":
         return f"{format_html(key, value)} offered" if value else format_html(key, value)
-    return f"{_NAMES.get(key, key)} = {AUTO if value == CHOSEN else format_html(key, value)}"
+    name = f"{sized_item(services)} size" if key == "request_bytes" else _NAMES.get(key, key)
+    return f"{name} = {AUTO if value == CHOSEN else format_html(key, value)}"
 
 
 def format_html(key: str, value: object) -> str:
@@ -86,9 +91,9 @@ def non_default_settings(row: Mapping[Hashable, Any]) -> dict[str, str]:
 
 def hover_lines(row: Mapping[Hashable, Any]) -> dict[str, str]:
     """Return `non_default_settings` as the lines of a hover label, with two settings per line."""
-    said = [(key, _brief(value)) for key, value in non_default_settings(row).items()]
+    pairs = [(key, _brief(value)) for key, value in non_default_settings(row).items()]
     lines = {}
-    for (key, value), *second in (said[at : at + 2] for at in range(0, len(said), 2)):
+    for (key, value), *second in (pairs[at : at + 2] for at in range(0, len(pairs), 2)):
         lines[key] = ", ".join([value, *(f"{other}: {text}" for other, text in second)])
     return lines
 

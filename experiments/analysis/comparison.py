@@ -6,7 +6,7 @@ case, a profile or a workload. `changes` lists these differences.
 
 A change is B's median divided by A's, less 1. Its 95% confidence interval is that of a ratio of
 means, by Welch's t on logarithms: docs/results.md gives the reasons. With a precision, it is wider,
-because repeats end when they happen to scatter little.
+because repeats end when their variance happens to be low.
 """
 
 import math
@@ -90,7 +90,7 @@ def changes(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> pd.DataFrame:
 
     Columns: `kind` ("configuration", "code", "versions" or "machine"), `what` (a column of the
     table of runs), `a` and `b` (the values that only one side has). Settings are compared between
-    matching points, if there are any. Older results do not tell how a commit was changed:
+    matching points, if there are any. Older results do not record how a commit was changed:
     it is always listed.
     """
     runs_a, runs_b = _comparable(runs_a), _comparable(runs_b)

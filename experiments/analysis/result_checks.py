@@ -61,6 +61,11 @@ class Rule(NamedTuple):
     """Whether the warning about a group counts points, and not their runs."""
 
     @property
+    def words(self) -> str:
+        """The template of the warning about one run."""
+        return self.wording.one
+
+    @property
     def is_specific(self) -> bool:
         """Whether it is about one kind of numbers, and not about the whole run."""
         return len(self.concerns) == 1

@@ -19,7 +19,7 @@ _SIGMAS = 3.0
 def enough_warmup_s(run: Mapping[Any, Any], timeline: pd.DataFrame) -> float | None:
     """Return when the throughput of a run became steady, in seconds since the clients began.
 
-    From then on, it differs from the mean of the second half by no more than its scatter there. It
+    From then on, it differs from the mean of the second half by no more than its noise there. It
     is measured in steps as long as most requests take, because clients wait for each other in
     batches. Return None if the run has fewer than two such steps. `run` is a row of the table of
     runs, and `timeline` has only that run.

@@ -77,7 +77,7 @@ def _results(folder: Path) -> Files:
 
 
 def _reproduction(folder: Path) -> Files:
-    """Return a reproduction: its suites, and what it says about them."""
+    """Return a reproduction: its suites and its report on them."""
     for name in _TOP_LEVEL_FILES:
         if not (folder / name).is_file():
             right = "bundle a result folder, or what `paxoscope reproduce` made"

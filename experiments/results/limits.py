@@ -278,7 +278,7 @@ def limit_in_words(run: Row) -> str:
         return f"{limit} = {run[limit]:,}"
     words = {
         BATCH_SIZE: "the size of its batches",
-        CLIENTS: f"the load of {run['clients']:,} client{'' if run['clients'] == 1 else 's'}",
+        CLIENTS: f"the number of clients ({run['clients']:,})",
         OFFERED_RATE: f"the offered rate of {run['arrival_rate_rps']:,.0f} requests/s",
         CLIENT_ACTOR: "the CPU of a client actor",
         MACHINE: "the cores of this machine",

@@ -1,7 +1,7 @@
 """The one rule for whether a system keeps up with the requests of open-loop clients.
 
 If it does not, its queue grows for as long as the run lasts, and its latency has no steady value.
-Slightly above the capacity, the queue grows too slowly to tell it from noise in a short run. So
+Slightly above the capacity, the queue grows too slowly to stand out from noise in a short run. So
 the computed capacity counts as evidence, too.
 """
 
@@ -21,7 +21,7 @@ KEPT_UP_SHARE = 0.97
 """Share of the offered requests that a system must answer to keep up."""
 
 NOISE_SIGMAS = 3.0
-"""Standard deviations by which the counts of a Poisson process may differ by chance."""
+"""Standard deviations by which the counts of a Poisson process may deviate from their mean."""
 
 GROWTH_SHARE = 0.2
 """By how much the requests in flight may grow from the first third of a window to the last."""

@@ -1,4 +1,4 @@
-"""Tells the runs of a search for peaks from each other.
+"""Classifies the runs of a search for peaks.
 
 A search chooses the settings that the column `tuned` names, so they differ between protocols. Runs
 are compared by the settings that the user asked for.
@@ -54,7 +54,7 @@ def has_peaks(table: pd.DataFrame) -> bool:
 
 
 def without_lower_loads(table: pd.DataFrame) -> pd.DataFrame:
-    """Return runs or points without those that only show the way to a peak."""
+    """Return runs or points without those that only lead up to a peak."""
     return table[table["peak_role"] != BELOW] if "peak_role" in table else table
 
 

@@ -1,6 +1,6 @@
 """How exactly repeats determine a measure, if their number depends on what they measured.
 
-A sweep that looks after each run stops when the scatter happens to look small. So a plain interval
+A sweep that looks after each run stops when the variance happens to look small. So a plain interval
 is too narrow then. Our stopping rule is adapted from that of Chow and Robbins (1965, On the
 asymptotic theory of fixed-width sequential confidence intervals for the mean, Annals of
 Mathematical Statistics 36, 457-462): repeat until the interval is as narrow as asked. Their rule is
@@ -13,7 +13,7 @@ Two protocols are different if their intervals do not overlap. A sweep goes on u
 unless their medians differ by less than asked.
 
 `tests/benchmarks/precision/coverage.py` measures how often such intervals contain the true value,
-and how often they tell equal protocols apart.
+and how often they report equal protocols as different.
 """
 
 import math
@@ -38,7 +38,7 @@ from experiments.suite.run_config import RunConfig
 Floats = NDArray[np.float64]
 
 REPEATS_MIN = 3
-"""Fewest repeats that have a scatter."""
+"""Fewest repeats that have a variance."""
 
 REPEATS_FOR_CONFIDENCE = 6
 """With fewer repeats, not even their range contains the median with 95% confidence."""
@@ -46,7 +46,7 @@ REPEATS_FOR_CONFIDENCE = 6
 WIDENING = 1.48
 """Width of the interval, relative to that of a mean after a fixed number of repeats.
 
-With it, the interval contains the true median in 95 of 100 cases, whatever the scatter. The median
+With it, the interval contains the true median in 95 of 100 cases, whatever the variance. The median
 alone needs a factor of 1.25.
 """
 
@@ -107,7 +107,7 @@ def interval_reach(values: Floats) -> Floats:
 
 
 def reaches_apart(medians: ArrayLike, reaches: ArrayLike, asked_share: float) -> Floats:
-    """Return how far the intervals of two protocols may reach to tell them apart, else inf.
+    """Return how far the intervals of two protocols may reach to stay disjoint, else inf.
 
     All arrays have the shape (..., 2). The comparison is open if both intervals reach no further
     than `asked_share` of their median, and overlap although the medians differ by more than that.
@@ -124,7 +124,7 @@ def reaches_apart(medians: ArrayLike, reaches: ArrayLike, asked_share: float) ->
 
 
 is_given = answers_offered_rate
-"""Whether the throughput is that of the arriving requests, so that only they scatter."""
+"""Whether the throughput is that of the arriving requests, so that only their number varies."""
 
 
 def rounding(run: Mapping[Any, Any] | pd.DataFrame, measure: str) -> Any:
@@ -216,7 +216,7 @@ def exactness(
 
     It needs from `least` to `most` repeats.
     """
-    if len(rows) < max(least, 2):  # A single run has no scatter.
+    if len(rows) < max(least, 2):  # A single run has no variance.
         valid = f"{len(rows)} valid {'run' if len(rows) == 1 else 'runs'}"
         reason = f"it rests on {valid}" if rows else ""
         return Exactness(math.inf, MEASURES[measure], repeats_needed=least, reason=reason)

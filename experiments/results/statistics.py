@@ -36,7 +36,7 @@ PERCENTILES = window_latency.PERCENTILES
 READ_PERCENTILES = {f"read{column[7:]}": q for column, q in PERCENTILES.items()}
 WRITE_PERCENTILES = {f"write{column[7:]}": q for column, q in PERCENTILES.items()}
 OPERATIONS = (*READ_PERCENTILES, *WRITE_PERCENTILES, "missed_read_share", "loading_share")
-"""What is measured by kind of operation, if the workload tells them apart."""
+"""What is measured by kind of operation, if the workload distinguishes them."""
 USAGE = ("cpu_cores", "network_mbit_s_out", "network_mbit_s_in")
 """Usage of a host in the window: busy cores, and Mbit/s to and from other hosts."""
 
@@ -49,7 +49,7 @@ METRICS = (
 """The metrics of a point, each over its repeats."""
 
 LIMIT = ("limited_by", "busiest_resource", "busiest_share")
-"""The columns that say what limited a run (`experiments.results.limits`)."""
+"""The columns that record what limited a run (`experiments.results.limits`)."""
 
 FAULTS = ("kill", "pause", "suspect", "cut", "slow")
 """The events that disturb a run; others end a fault, or are consequences."""
@@ -202,7 +202,7 @@ def _samples_due_in_window(
 ) -> pd.DataFrame:
     """Return the samples of actors that no fault has paused, if they were due in the window.
 
-    Of a machine that is paused across an end of the window, only the late samples tell.
+    Of a machine that is paused across an end of the window, only late samples give evidence.
     """
     paused = events.loc[events["event"] == "pause", "target"]
     hosts = "host-" + counters["host"].astype(str)
@@ -326,7 +326,7 @@ def recovery_s(replies: NDArray[np.float64], faults_s: NDArray[np.float64]) -> f
     back = np.append(np.flatnonzero(is_back), math.inf)
     longest_s = 0.0
     for fault_s, first in zip(faults_s, bins, strict=True):
-        # Faults within a second cannot be told apart.
+        # Faults within a second cannot be distinguished.
         next_fault = bins[bins >= first + _BINS_PER_S].min(initial=len(replies))
         after = missing[first : next_fault - _BINS_PER_S + 1]
         is_low = (after > tolerated) & (after >= 0.5 * after.max())
@@ -452,7 +452,7 @@ def usage_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) ->
     of_hosts = counters[counters["host"] >= 0]
     sums = sums_in_window(of_hosts, warmup_s, duration_s, by="host", columns=columns)
     longest = sums["leads"].max()
-    # Where a resource is modelled, its real usage says nothing about the hosts.
+    # Where a resource is modelled, its real usage is unrelated to the hosts.
     cpu_s, bytes_out, bytes_in = (
         sums[model if sums[model].any() else real] for real, model in modelled.items()
     )
@@ -599,7 +599,7 @@ def medians(rows: pd.DataFrame, keys: Iterable[str], measures: Iterable[str]) ->
 def _with_caveats(
     points: pd.DataFrame, rows: pd.DataFrame, point: "pd.Series[int]"
 ) -> pd.DataFrame:
-    """Return points with what their repeats say about their latencies.
+    """Return points with the caveats that their repeats have about latencies.
 
     `lower_bound_percentile` is the lowest of the repeats. A point is `overloaded` if half of them
     are. Then it has no latencies.

@@ -120,8 +120,8 @@
 
     // Mantine sets this attribute when the toggle, another window or the system changes the scheme.
     const root = document.documentElement;
-    const tell = () => clientside.set_props("scheme", { data: root.dataset.mantineColorScheme });
-    new MutationObserver(tell).observe(root, { attributeFilter: ["data-mantine-color-scheme"] });
+    const publish = () => clientside.set_props("scheme", { data: root.dataset.mantineColorScheme });
+    new MutationObserver(publish).observe(root, { attributeFilter: ["data-mantine-color-scheme"] });
 
     // Return the element of a component. The keys of its id are in alphabetical order.
     function element(id) {

@@ -1,4 +1,4 @@
-"""Shows the main result: which protocol answers more requests, by how much, why, and when not."""
+"""Shows the main result: which protocol has the higher throughput, by how much, and why."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -191,8 +191,8 @@ def _claims(results: ResultIndex) -> Iterator[Any]:
         with suppress(ResultsError):
             if scores := judged(paper.scores_by_importance(results.reproduction(name))):
                 held = sum(score["verdict"] == "reproduced" for score in scores)
-                text = f"{scores[0]['claim']}. Here: {scores[0]['ours']}."
-                fact = Fact("Claims of papers", f"{held} of {len(scores)} hold", text, {})
+                text = f"{scores[0]['claim']}. Paxoscope measured {scores[0]['ours']}."
+                fact = Fact("Published claims", f"{held} of {len(scores)} reproduced", text, {})
                 yield _fact(fact, f"/paper?{urlencode({'folder': name})}")
 
 
@@ -208,7 +208,7 @@ def _fact(fact: Fact, href: str) -> Any:
         dmc.Paper(
             [
                 dmc.Text(fact.title, c="dimmed", size="sm"),
-                dmc.Text(fact.value, fw=650, fz=24),
+                dmc.Text(fact.value, fw=650, fz=20, lh=1.3, my=4),
                 dmc.Text(fact.text, size="sm"),
             ],
             withBorder=True,

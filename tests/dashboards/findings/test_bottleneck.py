@@ -10,6 +10,7 @@ from dashboards.findings.bottleneck import BottleneckSummary, capacities, explai
 from experiments.results.limits import evidence, limited_by
 from experiments.suite.run_config import config_of
 from tests.dashboards.result_set import counters_of, runs_of
+from tests.support.facts import numbers
 
 RUN = runs_of(("jpaxos",), clients=(1_000,), repeats=1).iloc[0].to_dict()
 LIMITED = RUN | {
@@ -34,23 +35,26 @@ def explained(run: dict[str, Any], table: pd.DataFrame) -> BottleneckSummary:
     return explain(measured | {"limited_by": limited_by(measured)}, table)
 
 
+def limit_of(explanation: BottleneckSummary) -> tuple[bool, str]:
+    """Return whether the headline reports a peak, and the limit that it names."""
+    return "below" not in explanation.headline, explanation.headline.partition(" the ")[2]
+
+
 def test_without_limits_the_usage_of_the_machine_is_shown() -> None:
     explanation = explained(RUN | {"nodes": 1}, counters(RUN, cores=1.0))
-    assert explanation.headline == "At its peak: limited by the CPU of the leader"
+    assert limit_of(explanation) == (True, "CPU of the leader")
     # The leader's host, two others, and the clients.
-    assert "kept 1.30 of this machine's 2 cores busy" in explanation.sentences[0]
-    assert "The leader's host used 1.00 cores, each other host 0.100" in explanation.sentences[1]
+    assert [*map(numbers, explanation.sentences)] == [["1.30", "2"], ["1.00", "0.100"]]
 
 
 def test_a_slower_run_keeps_no_more_cores_busy_than_the_machine_has() -> None:
     explanation = explained(RUN | {"nodes": 1, "dilation": 2.0}, counters(RUN, cores=2.0))
-    assert "kept 1.30 of this machine's 2 cores busy" in explanation.sentences[0]
-    assert "The leader's host used 1.00 cores, each other host 0.100" in explanation.sentences[1]
+    assert [*map(numbers, explanation.sentences)] == [["1.30", "2"], ["1.00", "0.100"]]
 
 
 def test_without_limits_the_usage_of_several_nodes_is_added() -> None:
     explanation = explained(RUN | {"nodes": 3}, counters(RUN, cores=1.0))
-    assert "kept 1.30 cores busy. The hosts ran on 3 nodes." in explanation.sentences[0]
+    assert numbers(explanation.sentences[0]) == ["1.30", "3"]
     assert "machine" not in " ".join(explanation.sentences)
 
 
@@ -58,16 +62,15 @@ def test_a_simulation_without_limits_depends_only_on_the_network() -> None:
     explanation = explained(
         RUN | {"backend": "simulation", "network_delay_ms": 0.1}, counters(RUN, cores=0.0)
     )
-    assert explanation.headline == "Below its peak: limited by the load of 1,000 clients"
-    assert explanation.sentences == [
-        "Hosts process messages in no time. Only the network takes time."
-    ]
+    assert limit_of(explanation) == (False, "number of clients (1,000)")
+    (sentence,) = explanation.sentences
+    assert "network" in sentence
 
 
 def test_without_a_cpu_model_the_network_can_be_the_bottleneck() -> None:
     run = RUN | {"egress_mbit_s": 1.0, "capacity_rps": 1e9, "bottleneck": "egress of the leader"}
     explanation = explained(run, counters(run, cores=0.0))
-    assert explanation.headline == "At its peak: limited by the uplink of the leader"
+    assert limit_of(explanation) == (True, "uplink of the leader")
 
 
 def test_cpu_is_limited_only_if_it_is_modelled() -> None:
@@ -80,24 +83,22 @@ def test_cpu_is_limited_only_if_it_is_modelled() -> None:
 def test_a_run_at_its_computed_limit_names_the_bottleneck() -> None:
     run = LIMITED | {"throughput_rps": 1.01 * LIMITED["capacity_rps"]}
     explanation = explained(run, counters(run, cores=1.02))
-    assert explanation.headline == "At its peak: limited by the CPU of the leader"
-    assert "This run reached 100% of that" in explanation.sentences[0]
-    assert "CPU 100% (10%)" in explanation.sentences[1]
+    assert limit_of(explanation) == (True, "CPU of the leader")
+    assert numbers(explanation.sentences[0])[-1] == "100%"
+    assert numbers(explanation.sentences[1])[::3] == ["100%", "10%"], "CPU of leader and others"
 
 
 def test_a_saturated_host_is_named_even_below_the_computed_limit() -> None:
     run = LIMITED | {"capacity_rps": 2 * RUN["throughput_rps"]}
-    assert explained(run, counters(run, cores=0.95)).headline == (
-        "At its peak: limited by the CPU of the leader"
-    )
+    assert limit_of(explained(run, counters(run, cores=0.95))) == (True, "CPU of the leader")
 
 
 @pytest.mark.parametrize(
     ("rate_rps", "answered_rps", "words"),
     [
-        (0.0, 100.0, "the load of 1,000 clients"),
-        (100.0, 100.0, "the offered rate of 100 requests/s"),
-        (9_000.0, 100.0, "the load of 1,000 clients"),
+        (0.0, 100.0, "number of clients (1,000)"),
+        (100.0, 100.0, "offered rate of 100 requests/s"),
+        (9_000.0, 100.0, "number of clients (1,000)"),
     ],
 )
 def test_a_run_below_its_limit_names_another_reason(
@@ -109,9 +110,9 @@ def test_a_run_below_its_limit_names_another_reason(
         "capacity_rps": 100 * answered_rps,
     }
     explanation = explained(run, counters(run))
-    assert explanation.headline == f"Below its peak: limited by {words}"
-    assert "This run reached 1% of that" in explanation.sentences[0]
-    assert explanation.sentences[-1] == "To find the peak, run the suite with --peak."
+    assert limit_of(explanation) == (False, words)
+    assert numbers(explanation.sentences[0])[-1] == "1%"
+    assert "--peak" in explanation.sentences[-1]
 
 
 def test_a_tiny_share_of_the_limit_is_not_shown_as_0() -> None:

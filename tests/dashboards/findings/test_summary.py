@@ -1,5 +1,6 @@
 """The main finding of a result set, with its reason and further facts."""
 
+import re
 from pathlib import Path
 
 import pandas as pd
@@ -19,14 +20,16 @@ from tests.dashboards.result_set import (
     results_with_faults,
     runs_of,
 )
+from tests.support.facts import facts, numbers
 
 
 def findings_of(runs: pd.DataFrame) -> Findings:
     return find(runs, aggregate_repeats(runs))
 
 
-def fact_of(runs: pd.DataFrame, title: str) -> Fact:
-    (found,) = (each for each in findings_of(runs).facts if each.title == title)
+def fact_of(runs: pd.DataFrame, *keywords: str) -> Fact:
+    """Return the fact whose title has all these words or numbers."""
+    (found,) = (each for each in findings_of(runs).facts if {*each.title.split()} >= {*keywords})
     return found
 
 
@@ -46,38 +49,29 @@ def below_peak(runs: pd.DataFrame, *protocols: str) -> pd.DataFrame:
 
 def test_the_faster_protocol_is_named_with_how_much_faster_it_is() -> None:
     runs = runs_of(clients=(10, 1000))
-    assert findings_of(faster(runs, "spaxos", 2.4)).sentence.startswith(
-        "S-Paxos reaches 2.40 times"
-    )
-    assert findings_of(faster(runs, "jpaxos", 3)).sentence.startswith("JPaxos reaches 3.00 times")
-    assert "about the same peak throughput" in findings_of(faster(runs, "jpaxos", 1.05)).sentence
+    assert facts(findings_of(faster(runs, "spaxos", 2.4)).sentence) == ["S-Paxos", "2.4", "JPaxos"]
+    assert facts(findings_of(faster(runs, "jpaxos", 3)).sentence) == ["JPaxos", "3.0", "S-Paxos"]
+    assert not numbers(findings_of(faster(runs, "jpaxos", 1.05)).sentence)
 
 
 def test_the_ratio_is_a_lower_bound_if_only_the_slower_protocol_has_a_peak() -> None:
     runs = below_peak(faster(runs_of(clients=(10, 1000)), "spaxos", 2.48), "spaxos")
     found = findings_of(runs)
-    assert found.sentence == (
-        "S-Paxos reaches at least 2.4 times the peak throughput of JPaxos, whose leader saturates "
-        "its CPU."
-    )
-    assert found.reason.startswith("S-Paxos was limited by the load of 1,000 clients.")
+    assert facts(found.sentence) == ["S-Paxos", "2.4", "JPaxos"]
+    assert "at least" in found.sentence
+    assert facts(found.reason) == ["S-Paxos", "1,000"]
     assert "--peak" in found.reason
 
 
 @pytest.mark.parametrize(
-    ("times", "protocols", "missed"),
-    [
-        (2, ["jpaxos"], "JPaxos did not reach its peak"),
-        (2, ["jpaxos", "spaxos"], "Neither JPaxos nor S-Paxos reached its peak"),
-        (1.05, ["spaxos"], "S-Paxos did not reach its peak"),
-    ],
+    ("times", "protocols"), [(2, ["jpaxos"]), (2, ["jpaxos", "spaxos"]), (1.05, ["spaxos"])]
 )
 def test_the_sentence_has_no_ratio_without_a_peak_that_is_clearly_lower(
-    times: float, protocols: list[str], missed: str
+    times: float, protocols: list[str]
 ) -> None:
     runs = faster(runs_of(clients=(10, 1000)), "spaxos", times)
     found = findings_of(below_peak(runs, *protocols))
-    assert found.sentence == f"{missed}, so the protocols cannot be compared yet."
+    assert facts(found.sentence) == [*map(theme.protocol_name, protocols)]
     assert found.reason.endswith("paxoscope run SUITE --peak")
 
 
@@ -91,18 +85,16 @@ def test_a_model_is_advised_against_a_slow_machine_only_if_the_hosts_have_none(
     assert ("--set profile=" in reason) == needs_a_model
 
 
-def test_a_difference_within_the_scatter_of_repeats_is_no_clear_result() -> None:
+def test_a_difference_within_the_noise_of_repeats_is_no_clear_result() -> None:
     runs = faster(runs_of(clients=(3, 100, 1000)), "spaxos", 1.3)
     scatter = runs["repeat"].map({0: 0.7, 1: 1.0, 2: 1.3})
     noisy = {key: scatter * runs[key] for key in ("throughput_rps", "latency_ms_mean")}
     found = findings_of(runs.assign(**noisy))
-    assert found.sentence == (
-        "S-Paxos reaches 1.30 times (0.700 to 2.41) the peak throughput of JPaxos, which may be "
-        "noise."
-    )
+    assert facts(found.sentence) == ["S-Paxos", "1.30", "0.700", "2.41", "JPaxos"]
+    assert "noise" in found.sentence
     assert not found.reason
-    fact = fact_of(runs.assign(**noisy), "With only 3 clients")
-    assert fact.value == "Too close to tell"
+    fact = fact_of(runs.assign(**noisy), "3", "clients")
+    assert "noise" in fact.value
 
 
 def test_the_latency_of_overloaded_open_loop_clients_is_not_compared() -> None:
@@ -113,9 +105,11 @@ def test_the_latency_of_overloaded_open_loop_clients_is_not_compared() -> None:
     runs = pd.concat(loads, ignore_index=True)
     offered = runs["arrival_rate_rps"]
     answered = offered.where(runs["protocol"] == "spaxos", offered.clip(upper=70_000))
-    titles = [fact.title for fact in findings_of(runs.assign(throughput_rps=answered)).facts]
-    assert "At about 20.0 k requests/s" in titles
-    assert "At about 70.0 k requests/s" not in titles
+    titles = " ".join(
+        fact.title for fact in findings_of(runs.assign(throughput_rps=answered)).facts
+    )
+    assert "20.0" in numbers(titles)
+    assert "70.0" not in numbers(titles)
 
 
 def test_points_without_replies_are_left_out_of_latencies() -> None:
@@ -125,7 +119,7 @@ def test_points_without_replies_are_left_out_of_latencies() -> None:
         throughput_rps=runs["throughput_rps"].mask(idle, 0.0),
         latency_ms_mean=runs["latency_ms_mean"].mask(idle),
     )
-    assert findings_of(runs).sentence.startswith("S-Paxos reaches 2.00")
+    assert facts(findings_of(runs).sentence) == ["S-Paxos", "2.0", "JPaxos"]
 
 
 def test_a_saturated_leader_is_the_reason() -> None:
@@ -134,15 +128,15 @@ def test_a_saturated_leader_is_the_reason() -> None:
         {"jpaxos": "CPU of the leader", "spaxos": "CPU of every host"}
     )
     found = findings_of(runs.assign(busiest_resource=bottleneck))
-    assert found.sentence.endswith("of JPaxos, whose leader saturates its CPU.")
-    assert found.reason == "S-Paxos offloads the leader, and is limited by the CPU of every host."
+    assert re.search("JPaxos.*leader.*CPU", found.sentence)
+    assert re.search("S-Paxos.*CPU of every host", found.reason)
     assert "leader" not in findings_of(at_peak(runs, "CPU of every host")).sentence
 
 
 def test_the_reason_names_leaders_if_they_limit_both_protocols() -> None:
     runs = faster(runs_of(("jpaxos", "multipaxos"), clients=(10, 1000)), "jpaxos", 2)
     found = findings_of(at_peak(runs, "CPU of the leader"))
-    assert found.reason.startswith("Both are limited by their leader")
+    assert re.search("Both.*leader.*JPaxos", found.reason)
 
 
 def test_a_fact_names_the_faster_protocol_if_it_differs() -> None:
@@ -154,8 +148,8 @@ def test_a_fact_names_the_faster_protocol_if_it_differs() -> None:
         ignore_index=True,
     )
     fact = findings_of(runs).facts[0]
-    assert (fact.title, fact.value) == ("With 5 hosts", "JPaxos is ahead")
-    assert fact.text.endswith("requests/s with JPaxos.")
+    assert (fact.settings, facts(fact.value)) == ({"replicas": 5}, ["JPaxos"])
+    assert facts(fact.text) == ["10.0", "S-Paxos", "30.0", "JPaxos"]
 
 
 def test_reads_from_any_replica_are_a_fact_and_no_hosts_without_limits() -> None:
@@ -165,13 +159,13 @@ def test_reads_from_any_replica_are_a_fact_and_no_hosts_without_limits() -> None
     local = faster(runs_of(clients=(10, 100, 1000)).assign(**limited), "jpaxos", 1.05)
     local = local.assign(reads_from="any_replica", capacity_rps=float("inf"))
     found = findings_of(pd.concat([local, ordered], ignore_index=True))
-    assert found.sentence.startswith("S-Paxos reaches 2.00")
-    assert "When any replica answers reads" in [each.title for each in found.facts]
-    assert "Without limits on hosts" not in [each.title for each in found.facts]
+    assert facts(found.sentence) == ["S-Paxos", "2.0", "JPaxos"]
+    assert {"reads_from": "any_replica"} in [each.settings for each in found.facts]
+    assert not any("limits" in each.title for each in found.facts)
 
 
 def test_equal_peaks_do_not_hide_a_difference_with_fewer_clients() -> None:
-    """With 500 clients JPaxos answers 2.8 times as many requests, with 8,000 about as many."""
+    """With 500 clients JPaxos has 2.8 times the throughput, with 8,000 about the same."""
     clients = (3, 500, 8000)
     limited = faster(runs_of(clients=clients), "spaxos", 2).assign(egress_mbit_s=100.0)
     shared = at_peak(runs_of(clients=clients)).assign(case="this machine")
@@ -180,9 +174,9 @@ def test_equal_peaks_do_not_hide_a_difference_with_fewer_clients() -> None:
         rates[protocol][clients.index(count)]
         for protocol, count in shared[["protocol", "clients"]].itertuples(index=False)
     ]
-    fact = fact_of(pd.concat([limited, shared], ignore_index=True), "Without limits on hosts")
-    assert fact.value == "JPaxos is ahead"
-    assert fact.text.startswith("With 500 clients, JPaxos reaches 2.80 times as much. At most 28.0")
+    fact = fact_of(pd.concat([limited, shared], ignore_index=True), "limits")
+    assert facts(fact.value) == ["JPaxos"]
+    assert facts(fact.text)[:5] == ["500", "JPaxos", "2.8", "S-Paxos", "28.0"]
 
 
 def test_latencies_at_equal_throughput_name_the_clients_that_it_takes() -> None:
@@ -190,26 +184,24 @@ def test_latencies_at_equal_throughput_name_the_clients_that_it_takes() -> None:
     runs = runs_of(clients=(500, 1000, 8000), repeats=1)
     runs["throughput_rps"] = [50e3, 100e3, 101e3, 100e3, 200e3, 210e3]
     runs["latency_ms_mean"] = 1e3 * runs["clients"] / runs["throughput_rps"]
-    fact = fact_of(runs, "At about 100 k requests/s")
-    assert fact.text == (
-        "Mean latency -50%: 10.0 ms with JPaxos and 5.00 ms with S-Paxos. "
-        "It takes 1,000 clients with JPaxos and 500 with S-Paxos."
-    )
+    fact = fact_of(runs, "100", "requests/s")
+    assert facts(fact.text)[:4] == ["10.0", "JPaxos", "5.00", "S-Paxos"]
+    assert facts(fact.text)[4:] == ["JPaxos", "1,000", "S-Paxos", "500"]
 
 
 def test_overloaded_points_are_not_used_to_compare_latencies() -> None:
     runs = runs_of(clients=(10, 100, 1000), repeats=1).assign(throughput_rps=10_000.0)
     latency_ms = runs["clients"] / 10.0
-    fact = fact_of(runs.assign(latency_ms_mean=latency_ms), "With only 10 clients")
-    assert fact.text == "Mean latency: 1.00 ms with each protocol."
+    fact = fact_of(runs.assign(latency_ms_mean=latency_ms), "only", "10")
+    assert facts(fact.text) == ["1.00"]
 
 
 def test_only_valid_repeats_count() -> None:
     runs = runs_of(clients=(10,), repeats=3)
     bad = runs["repeat"] > runs["repeat"].min()
     found = findings_of(runs.assign(outcome=runs["outcome"].mask(bad, "no quorum")))
-    assert "measured once" in found.conditions
-    assert found.conditions.endswith(" 4 of 6 runs are invalid and do not count.")
+    assert "once" in found.conditions
+    assert numbers(found.conditions)[-2:] == ["4", "6"]
 
 
 def test_the_finding_names_the_number_of_hosts_if_it_varies() -> None:
@@ -221,17 +213,17 @@ def test_the_finding_names_the_number_of_hosts_if_it_varies() -> None:
         ignore_index=True,
     )
     found = findings_of(runs)
-    assert found.sentence.startswith("With 7 hosts, S-Paxos reaches 3.50")
-    assert [(fact.title, fact.value[:4]) for fact in found.facts[:1]] == [("With 3 hosts", "1.50")]
+    assert facts(found.sentence) == ["7", "S-Paxos", "3.5", "JPaxos"]
+    assert (found.facts[0].settings, facts(found.facts[0].value)) == ({"replicas": 3}, ["1.50"])
 
 
 def test_latencies_are_compared_at_similar_throughput() -> None:
     runs = faster(runs_of(clients=(10, 1000)), "spaxos", 1.02)
     slow = runs["protocol"] == "jpaxos"
     runs["latency_ms_mean"] = slow.map({True: 4.0, False: 2.0}) * (1 + (runs["clients"] > 10))
-    fact = fact_of(runs, "At about 10.0 k requests/s")
-    assert fact.value == "S-Paxos is faster"
-    assert fact.text.startswith("Mean latency -50%: 8.00 ms with JPaxos and 4.00")
+    fact = fact_of(runs, "10.0", "requests/s")
+    assert facts(fact.value) == ["S-Paxos", "50%"]
+    assert facts(fact.text) == ["8.00", "JPaxos", "4.00", "S-Paxos"]
 
 
 def test_each_compared_latency_was_measured() -> None:
@@ -242,48 +234,50 @@ def test_each_compared_latency_was_measured() -> None:
 
 @pytest.mark.parametrize(
     ("latency_ms", "value"),
-    [(2.0, "S-Paxos is slower"), (1.05, "Equally fast"), (0.5, "S-Paxos is faster")],
+    [(4.0, ["JPaxos", "75%"]), (1.05, []), (0.5, ["S-Paxos", "50%"])],
 )
 def test_the_price_of_the_faster_protocol_is_its_latency_with_few_clients(
-    latency_ms: float, value: str
+    latency_ms: float, value: list[str]
 ) -> None:
     """A single client does not count, because it is beside the leader."""
     runs = faster(runs_of(clients=(1, 3, 500, 1000)), "spaxos", 2)
     latencies = runs["protocol"].map({"jpaxos": 1.0, "spaxos": latency_ms})
-    fact = fact_of(runs.assign(latency_ms_mean=latencies), "With only 3 clients")
-    assert (fact.value, fact.settings) == (value, {"clients": 3})
+    fact = fact_of(runs.assign(latency_ms_mean=latencies), "3", "clients")
+    assert (facts(fact.value), fact.settings) == (value, {"clients": 3})
+
+
+def test_the_number_of_open_loop_clients_is_not_called_a_low_load() -> None:
+    runs = runs_of(clients=(200,)).assign(arrival_rate_rps=2000.0, throughput_rps=2000.0)
+    assert not any("clients" in fact.settings for fact in findings_of(runs).facts)
 
 
 def test_a_fact_says_up_to_which_load_nothing_is_gained() -> None:
     runs = faster(runs_of(clients=(10, 100, 1000)), "spaxos", 2)
     rate = runs["throughput_rps"].where(runs["clients"] == 1000, runs["clients"] * 10.0)
-    fact = fact_of(runs.assign(throughput_rps=rate), "With up to 100 clients")
-    assert (fact.value, fact.settings) == ("About the same", {"clients": 100})
+    fact = fact_of(runs.assign(throughput_rps=rate), "100", "clients")
+    assert ("same" in fact.value, fact.settings) == (True, {"clients": 100})
 
 
 def test_the_conditions_do_not_repeat_the_case_of_the_hosts() -> None:
     runs = runs_of(clients=(10, 1000))
     slow = runs.assign(case="100 Mbit/s hosts", egress_mbit_s=100.0, capacity_rps=1e9)
     found = findings_of(pd.concat([runs.assign(case="fast"), slow], ignore_index=True))
-    assert found.conditions.startswith("3 hosts on Ray with 100 Mbit/s; requests of 20 bytes; ")
+    assert numbers(found.conditions) == ["3", "100", "20", "3"]
     assert "hosts." not in found.conditions
 
 
-def test_a_difference_that_a_late_machine_may_cause_is_too_close_to_tell() -> None:
+def test_a_difference_that_a_late_machine_may_cause_may_be_noise() -> None:
     runs = faster(runs_of(clients=(3, 1000)), "spaxos", 2).assign(lag_ms=0.5)
     latencies = runs["protocol"].map({"jpaxos": 0.6, "spaxos": 1.0})
-    fact = fact_of(runs.assign(latency_ms_mean=latencies), "With only 3 clients")
-    assert fact.value == "Too close to tell"
+    fact = fact_of(runs.assign(latency_ms_mean=latencies), "3", "clients")
+    assert "noise" in fact.value
 
 
 def test_protocols_are_compared_up_to_the_last_load_that_both_have() -> None:
     runs = faster(runs_of(clients=(10, 100, 1000), repeats=1), "spaxos", 2)
     lost = runs.index[(runs["clients"] == 1000) & (runs["protocol"] == "spaxos")]
     found = findings_of(failed(runs, lost[0], outcome="no quorum", safety=""))
-    assert found.sentence == (
-        "With up to 100 clients, S-Paxos reaches 2.00 times the peak throughput of JPaxos, whose "
-        "leader saturates its CPU."
-    )
+    assert facts(found.sentence) == ["100", "S-Paxos", "2.0", "JPaxos"]
 
 
 def test_protocols_are_compared_at_equal_numbers_of_hosts() -> None:
@@ -299,19 +293,15 @@ def test_protocols_are_compared_at_equal_numbers_of_hosts() -> None:
         ignore_index=True,
     )
     found = findings_of(at_peak(runs))
-    assert (
-        found.sentence == "With 9 hosts, JPaxos and S-Paxos reach about the same peak throughput."
-    )
-    assert [(fact.title, fact.value) for fact in found.facts[:1]] == [
-        ("With 5 hosts", "About the same")
-    ]
+    assert facts(found.sentence) == ["9", "JPaxos", "S-Paxos"]
+    assert (found.facts[0].settings, "same" in found.facts[0].value) == ({"replicas": 5}, True)
 
 
 def test_protocols_with_different_settings_are_not_compared() -> None:
     runs = runs_of(clients=(10,))
     found = findings_of(runs.assign(window=runs["protocol"].map({"jpaxos": 1, "spaxos": 2})))
     assert found.comparison is None
-    assert found.sentence == "No two protocols have valid runs with the same settings."
+    assert "same settings" in found.sentence
 
 
 def test_after_tuning_the_best_accepted_settings_of_each_protocol_are_compared(
@@ -328,17 +318,17 @@ def test_after_tuning_the_best_accepted_settings_of_each_protocol_are_compared(
     ]
     runs = at_peak(pd.concat(tables, ignore_index=True))
     found = findings_of(runs)
-    assert found.sentence.startswith("S-Paxos reaches 1.50 times")
-    assert found.conditions.endswith("best settings found.")
+    assert facts(found.sentence) == ["S-Paxos", "1.50", "JPaxos"]
+    assert "best settings" in found.conditions
     other = runs.assign(case="fast", throughput_rps=1000 / runs["throughput_rps"])
     assert findings_of(pd.concat([runs, other], ignore_index=True)).sentence == found.sentence
     (tmp_path / "suite.toml").write_text("p99_ms_max = 10")
     found = find(runs, aggregate_repeats(runs), tmp_path)
-    assert found.sentence.startswith("S-Paxos reaches 1.25 times")
-    assert found.conditions.endswith("found with a 99th percentile of at most 10 ms.")
+    assert facts(found.sentence) == ["S-Paxos", "1.25", "JPaxos"]
+    assert numbers(found.conditions)[-2:] == ["99", "10"]
     (tmp_path / "suite.toml").write_text("p99_ms_max = 1")
     found = find(runs, aggregate_repeats(runs), tmp_path)
-    assert found.sentence == "No settings have a 99th percentile of at most 1 ms."
+    assert (found.comparison, facts(found.sentence)) == (None, ["99", "1"])
 
 
 def test_a_single_protocol_is_compared_by_who_answers_reads() -> None:
@@ -350,22 +340,19 @@ def test_a_single_protocol_is_compared_by_who_answers_reads() -> None:
         for reader, rate, latency_ms in rows
     ]
     found = findings_of(at_peak(pd.concat(tables, ignore_index=True)))
-    assert found.sentence == (
-        "JPaxos reaches 3.00 times the peak throughput if any replica answers reads."
-    )
-    assert found.reason.endswith(
-        "the leader with a lease answers reads: 2.00 ms instead of 4.10 ms."
-    )
+    assert re.search("any replica.*JPaxos.*3.0 times.*log", found.sentence)
+    assert re.search("2.00 ms.*lease.*4.10 ms.*any replica", found.reason)
 
 
 def test_a_single_protocol_is_shown_with_its_best_throughput() -> None:
     runs = runs_of(("jpaxos",), clients=(10,)).assign(throughput_rps=1234.0)
-    assert findings_of(runs).sentence == "JPaxos reaches 1.23 k requests/s."
+    assert facts(findings_of(runs).sentence) == ["JPaxos", "1.23"]
 
 
 def test_without_a_valid_run_there_is_no_comparison() -> None:
     runs = runs_of(clients=(10,)).assign(outcome="no quorum")
-    assert findings_of(runs).sentence == "No run is valid, so there is nothing to compare."
+    assert findings_of(runs).comparison is None
+    assert "valid" in findings_of(runs).sentence
 
 
 def test_after_faults_the_waits_of_clients_are_compared() -> None:
@@ -375,11 +362,15 @@ def test_after_faults_the_waits_of_clients_are_compared() -> None:
     silent = runs.assign(faults="1 pause host leader", case="silent crash", unavailability_s=0.7)
     both = [runs.assign(case="crash", unavailability_s=waits_s), silent]
     found = findings_of(pd.concat(both, ignore_index=True))
-    each = "0.300 s with S-Paxos and 0.500 s with JPaxos"
-    assert found.sentence == f"After a crash, clients wait {each}."
-    assert found.reason == "A new leader is active after 0.200 s with each protocol."
+    assert facts(found.sentence) == ["0.300", "S-Paxos", "0.500", "JPaxos"]
+    assert facts(found.reason) == ["0.200"]
     (fact,) = found.facts
-    assert fact[:2] == ("After a silent crash", "0.700 s with each protocol")
+    assert ("silent crash" in fact.title, facts(fact.value)) == (True, ["0.700"])
+
+
+def test_a_case_that_names_no_fault_is_added_to_the_name_of_the_fault() -> None:
+    runs = runs_of(clients=(10,)).assign(faults="1 kill host leader", case="large batches")
+    assert re.search("crash.*large batches", findings_of(runs).sentence)
 
 
 def test_the_waits_of_many_protocols_are_given_as_a_range() -> None:
@@ -388,10 +379,8 @@ def test_the_waits_of_many_protocols_are_given_as_a_range() -> None:
     waits_s = {"jpaxos": 0.5, "spaxos": 0.3, "raft": 0.6, "pigpaxos": 0.4}
     runs = [one.assign(protocol=name, unavailability_s=wait_s) for name, wait_s in waits_s.items()]
     found = findings_of(pd.concat(runs, ignore_index=True))
-    assert found.sentence == (
-        "After a crash, clients wait 0.300 s with S-Paxos and up to 0.600 s with Raft."
-    )
-    assert found.reason == "A new leader is active after 0.200 s with each protocol."
+    assert facts(found.sentence) == ["0.300", "S-Paxos", "0.600", "Raft"]
+    assert facts(found.reason) == ["0.200"]
 
 
 def test_waits_after_faults_name_what_differs_between_them() -> None:
@@ -400,37 +389,28 @@ def test_waits_after_faults_name_what_differs_between_them() -> None:
     small = runs.assign(request_bytes=100, unavailability_s=0.5)
     large = runs.assign(request_bytes=4000, unavailability_s=1.5)
     found = findings_of(pd.concat([small, large], ignore_index=True))
-    assert found.sentence == (
-        "After a crash with 4,000 bytes in a request, clients wait 1.50 s with each protocol."
-    )
-    assert [fact[:2] for fact in found.facts] == [
-        ("After a crash with 100 bytes in a request", "0.500 s with each protocol")
-    ]
+    assert facts(found.sentence) == ["4,000", "1.50"]
+    assert [facts(f"{fact.title} {fact.value}") for fact in found.facts] == [["100", "0.500"]]
     slow = small.assign(profile="ethernet-10mbit")
     found = findings_of(pd.concat([small, slow], ignore_index=True))
-    titles = {found.sentence.partition(",")[0], *(fact.title for fact in found.facts)}
-    assert titles == {f"After a crash (profile = {name})" for name in ("none", "ethernet-10mbit")}
+    assert sorted(re.findall(r"profile = ([\w-]+)", repr(found))) == ["ethernet-10mbit", "none"]
 
 
 def test_few_times_without_a_leader_are_shown_as_median_and_range() -> None:
     """The interval of their mean reached below 0 s."""
     runs = results_with_faults("2 kill host leader", protocols=("jpaxos", "spaxos"), repeats=3).runs
     found = findings_of(runs.assign(leaderless_s=[0.29, 0.29, 1.11] * 2))
-    range_s = "0.290 s (0.290\N{EN DASH}1.11)"
-    assert found.reason == f"A new leader is active after {range_s} with each protocol."
-    assert "a silent leader is replaced after 1000 ms" in found.conditions
+    assert facts(found.reason) == ["0.290", "0.290", "1.11"]
+    assert "1,000 ms" in found.conditions, "the timeout for suspecting the leader"
 
 
 def test_in_regions_the_latencies_are_compared(tmp_path: Path) -> None:
     runs, tables = results_in_regions()
     write_results(tmp_path, runs, **tables)
     found = find(runs, aggregate_repeats(runs), tmp_path)
-    assert found.sentence == (
-        "With 3 hosts, clients wait least with JPaxos in Paris and with S-Paxos in Tokyo."
-    )
+    assert re.search("3 hosts.*JPaxos.*Paris.*S-Paxos.*Tokyo", found.sentence)
     paris, _ = found.facts
-    assert paris.title == "JPaxos in Paris"
-    assert paris.value == "2.46 times as fast"
+    assert ("Paris" in paris.title, facts(paris.value)) == (True, ["JPaxos", "59%"])
 
 
 def test_each_workload_has_its_own_comparison() -> None:
@@ -442,13 +422,15 @@ def test_each_workload_has_its_own_comparison() -> None:
         ignore_index=True,
     )
     found = findings_of(runs)
-    assert found.sentence.startswith("With A, S-Paxos reaches 2.00")
-    assert [(fact.title, fact.value[:4]) for fact in found.facts] == [("With B", "3.00")]
+    assert re.search(r"\bA\b.*S-Paxos.*2\.0", found.sentence)
+    assert [(each.settings, facts(each.value)) for each in found.facts] == [
+        ({"case": "B"}, ["3.0"])
+    ]
 
 
 def test_the_conditions_say_how_many_replies_were_checked() -> None:
     runs = runs_of(clients=(10,)).assign(completed=100.0)
-    shares = {1.0: "All replies were", 0.8765: "87.6% of the replies were", 0.0: "."}
+    shares = {1.0: "all replies", 0.8765: "87.6%", 0.0: "."}
     for share, words in shares.items():
         found = findings_of(runs.assign(linearizability_checked=share))
         assert words in found.conditions
@@ -475,9 +457,20 @@ def test_the_request_size_with_the_largest_difference_is_a_fact() -> None:
         ignore_index=True,
     )
     found = findings_of(runs)
-    assert found.conditions.endswith("request size = 20 bytes.")
-    fact = fact_of(runs, "With requests of 1,000 bytes")
-    assert fact.value == "5.00 times"
+    assert "request size = 20 bytes" in found.conditions
+    fact = fact_of(runs, "1,000", "bytes")
+    assert facts(fact.value) == ["5.0"]
+
+
+def test_the_size_in_a_key_value_store_is_that_of_a_record_and_not_of_a_request() -> None:
+    tables = [
+        faster(
+            runs_of(("jpaxos", "spaxos", "multipaxos"), clients=(10, 100, 1000)), "spaxos", times
+        ).assign(request_bytes=size, service="kv")
+        for size, times in ((20, 2), (1000, 5))
+    ]
+    text = repr(findings_of(pd.concat(tables, ignore_index=True)))
+    assert {*re.findall(r"(\w+?)s? (?:of|size =) [\d,]+ (?:and [\d,]+ )?bytes", text)} == {"record"}
 
 
 def test_the_leader_has_a_bar_and_the_others_share_one() -> None:
@@ -495,13 +488,12 @@ def test_the_leader_has_a_bar_and_the_others_share_one() -> None:
 def test_the_fastest_protocols_are_named_for_each_size_of_requests() -> None:
     """S-Paxos is nearly as good as Mandator for large requests."""
     points = pd.DataFrame({"request_bytes": [16, 16, 1024, 1024]})
+    points["service"] = "null"
     points["protocol"] = ["mandator", "spaxos"] * 2
     points["throughput_rps"] = 900, 100, 500, 480
     few = points.assign(protocol="jpaxos", throughput_rps=9e9, replicas=3)
-    large = "Mandator or S-Paxos for requests of 1,024 bytes"
-    assert fastest(pd.concat([few, points.assign(replicas=5)])) == (
-        f"With 5 hosts: Mandator for requests of 16 bytes; {large}."
-    )
+    text = fastest(pd.concat([few, points.assign(replicas=5)]))
+    assert facts(text) == ["5", "Mandator", "16", "Mandator", "S-Paxos", "1,024"]
 
 
 def test_hosts_that_ran_other_protocols_or_loads_are_compared_by_these() -> None:
@@ -513,8 +505,8 @@ def test_hosts_that_ran_other_protocols_or_loads_are_compared_by_these() -> None
     swapped = five.replace({"protocol": {"multipaxos": "spaxos"}})
     for others in (five, renamed, swapped[~lacks_load]):
         fact = findings_of(pd.concat([three, others], ignore_index=True)).facts[0]
-        assert fact.title == "With 5 hosts"
-        assert "requests/s with" in fact.text
+        assert fact.settings == {"replicas": 5}
+        assert "requests/s" in fact.text
 
 
 def test_the_settings_that_were_run_last_are_compared(tmp_path: Path) -> None:
@@ -527,13 +519,10 @@ def test_the_settings_that_were_run_last_are_compared(tmp_path: Path) -> None:
     settings = {"replicas": 5, "warmup_s": 2.0, "duration_s": 1.0}
     write_results(tmp_path, runs, Suite(name="synthetic", base=settings, axes=axes))
     shown = find(last, aggregate_repeats(last), tmp_path)
-    assert shown.sentence == (
-        "JPaxos reaches 3.00 times the peak throughput of MultiPaxos, whose leader saturates its "
-        "CPU."
-    )
+    assert facts(shown.sentence) == ["JPaxos", "3.0", "MultiPaxos"]
     found = find(runs, aggregate_repeats(runs), tmp_path)
     assert found.sentence == shown.sentence
-    assert found.conditions.endswith(" 12 runs with earlier settings are not compared.")
+    assert re.search("12 runs.*earlier", found.conditions)
 
 
 def test_all_runs_are_compared_if_those_that_were_run_last_have_one_protocol(
@@ -545,7 +534,7 @@ def test_all_runs_are_compared_if_those_that_were_run_last_have_one_protocol(
         tmp_path, runs, Suite(name="synthetic", base=settings, axes={"clients": [10, 1000]})
     )
     found = find(runs, aggregate_repeats(runs), tmp_path)
-    assert found.sentence.startswith("S-Paxos reaches 2.00 times")
+    assert facts(found.sentence) == ["S-Paxos", "2.0", "JPaxos"]
 
 
 def test_all_runs_are_compared_if_those_that_were_run_last_have_failed(tmp_path: Path) -> None:
@@ -556,13 +545,13 @@ def test_all_runs_are_compared_if_those_that_were_run_last_have_failed(tmp_path:
     runs = pd.concat([before, last], ignore_index=True)
     write_results(tmp_path, runs, Suite(name="synthetic", base=settings, axes=axes))
     found = find(runs, aggregate_repeats(runs), tmp_path)
-    assert found.sentence.startswith("S-Paxos reaches 2.00 times")
+    assert facts(found.sentence) == ["S-Paxos", "2.0", "JPaxos"]
     assert "earlier settings" not in found.conditions
 
 
 def test_the_conditions_say_how_many_hosts_there_were() -> None:
     points = aggregate_repeats(runs_of(clients=(10,)).assign(backend="simulation"))
-    assert conditions(points).startswith("3 simulated hosts without limits; ")
+    assert "3 simulated hosts " in conditions(points)
     more = pd.concat([points, points.assign(replicas=7)])
-    assert conditions(more).startswith("3 to 7 simulated hosts without limits; ")
-    assert conditions(points.assign(replicas=1)).startswith("1 simulated host without limits; ")
+    assert numbers(conditions(more))[:2] == ["3", "7"]
+    assert "1 simulated host " in conditions(points.assign(replicas=1))

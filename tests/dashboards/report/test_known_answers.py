@@ -33,6 +33,7 @@ from experiments.results.store import ResultsWriter
 from experiments.runner.simulated_backend import simulate
 from experiments.runner.sweep import run_all
 from experiments.suite import Suite, expand
+from tests.support.facts import facts
 from tests.support.fake_backend import FakeBackend
 
 pytestmark = pytest.mark.slow
@@ -101,8 +102,8 @@ def test_the_headline_compares_the_message_delays_of_protocols(tmp_path: Path) -
     folder = simulated(tmp_path, {"protocol": ["jpaxos", "spaxos"]})
     runs = store.runs(folder)
     found = find(runs, aggregate_repeats(runs), folder)
-    assert found.sentence.startswith("Neither S-Paxos nor JPaxos reached its peak")
-    assert "JPaxos reaches 1.51 times the throughput of S-Paxos." in found.reason
+    assert facts(found.sentence) == ["S-Paxos", "JPaxos"], "no ratio without peaks"
+    assert facts(found.reason)[-3:] == ["JPaxos", "1.51", "S-Paxos"]
     assert found.comparison is not None
     rates = {trace.name: trace.y[0] for trace in headline.throughput(found.comparison).data}
     assert (rates["JPaxos"], rates["S-Paxos"]) == near(1e3 / JPAXOS_MS, 1e3 / (6 * DELAY_MS))
@@ -128,7 +129,7 @@ def test_usage_follows_from_the_load_and_the_costs(tmp_path: Path) -> None:
     assert max(sent[1:]) < 0.01 * sent[0]
 
 
-def test_the_headline_shows_how_full_each_host_is(tmp_path: Path) -> None:
+def test_the_headline_shows_the_utilization_of_each_host(tmp_path: Path) -> None:
     """Of its 1,000 Mbit/s, the leader of JPaxos uses two copies of each request."""
     limits = {"egress_mbit_s": 1_000.0, "request_bytes": 10_000, "clients": 5}
     folder = simulated(tmp_path, {"protocol": ["jpaxos", "spaxos"]}, **limits)

@@ -29,7 +29,7 @@ SCORES = [
 ]
 PROVENANCE = [
     *("Fitted and assumed values", "Runs that do not count", WARNINGS_HEADING),
-    *("How long it took", "Environment", "Run it again"),
+    *("Running time", "Environment", "Repeating the runs"),
 ]
 
 
@@ -104,7 +104,7 @@ def test_all_links_stay_on_the_page_and_nothing_is_loaded(page: str) -> None:
 def test_a_figure_has_a_caption_and_a_description_of_its_runs(page: str) -> None:
     text = words_of(page)
     assert FIGURES["throughput-clients"].caption in text
-    stands_on = "From srds12_clients: 4 runs (1 of each point); virtual time; host profile srds12"
+    stands_on = "From srds12_clients: 4 runs (1 per point); virtual time; host profile srds12"
     assert f"{stands_on}; 1 of them do not count." in text
 
 
@@ -114,8 +114,8 @@ def test_warnings_name_their_suites_and_compare_no_suites(folder: Path) -> None:
     write_suite(folder, "srds12_replicas", failed(settled, 0, outcome="late"))
     html = render(folder, "throughput-clients", "throughput-replicas")
     warnings = words_of(html[html.index('<ul class="warnings">') :])
-    assert re.search(r"may be noise.* 6 runs", warnings)
-    assert "late" not in warnings[: warnings.index("How long it took")]
+    assert re.search(r"few-repeats 5 points", warnings)
+    assert "late" not in warnings[: warnings.index("Running time")]
     assert "mixed-frames" not in warnings
 
 
@@ -158,7 +158,7 @@ def test_messages_have_a_table_with_formulas_and_a_play_of_a_request(folder: Pat
     assert '<td class="number">n² + n + 2</td>' in html
     assert html.count('<span class="verdict holds">equal</span>') == 48
     assert '"protocol": "spaxos"' in html[html.index('id="recorded"') :]
-    assert Page(html).headings == [SUMMARY, FIGURES["messages"].title, "Run it again"]
+    assert Page(html).headings == [SUMMARY, FIGURES["messages"].title, "Repeating the runs"]
 
 
 def test_a_count_that_differs_from_its_formula_is_marked(folder: Path) -> None:

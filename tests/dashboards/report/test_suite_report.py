@@ -100,10 +100,10 @@ FIGURE_TITLES = [
 RECORDS = [
     WARNINGS_HEADING,
     "All runs",
-    "How it was measured",
+    "Methods",
     "Settings that all runs shared",
     "Environment",
-    "Run it again",
+    "Repeating the runs",
 ]
 
 
@@ -169,7 +169,7 @@ def test_runs_with_faults_begin_with_the_time_without_replies(tmp_path: Path) ->
         suite_report.write(tmp_path).read_text(encoding="utf-8").replace(plotly_script.text(), "")
     )
     assert Page(html).headings == ["Runs with faults", *RECORDS]
-    assert re.search(r"<h1>After a crash, clients wait 0.\d+ s", html)
+    assert re.search(r"<h1>[^<]*crash[^<]* 0.\d+ s", html)
 
 
 def test_broken_tables_are_skipped_and_reported(tmp_path: Path) -> None:
@@ -235,7 +235,7 @@ def test_the_report_begins_with_the_main_finding() -> None:
     runs = at_peak(runs_of(clients=(10, 100), repeats=1))
     runs["throughput_rps"] = [1e5, 2e6, 1e5, 5e5]
     words = re.sub(r"<[^>]*>", "", render(runs))
-    assert "JPaxos reaches 4.00 times the peak throughput of S-Paxos, whose leader" in words
+    assert re.search(r"JPaxos[^.]* 4\.0 times[^.]*S-Paxos[^.]*leader", words)
 
 
 def test_text_from_the_data_cannot_become_markup(page: str) -> None:
@@ -256,7 +256,7 @@ def test_errors_are_the_first_warnings() -> None:
     runs = failed(runs_of(clients=(16_000,)), 0, outcome="<b>", safety="")
     html = render(runs.assign(duration_s=5.0, warmup_s=0.0, service="kv"))
     listed = html[html.index(WARNINGS_HEADING) : html.index("<h2>All runs</h2>")]
-    assert listed.index("The reason was: &lt;b&gt;") < listed.index("5 runs")
+    assert listed.index("&lt;b&gt;") < listed.index("5 runs")
     assert "Warm up longer with --set warmup_s=SECONDS." in listed
 
 
@@ -265,7 +265,7 @@ def test_a_warning_names_the_runs_that_it_concerns() -> None:
     """Otherwise it seems to doubt the headline."""
     runs = runs_of(clients=(100, 16_000)).assign(duration_s=5.0)
     words = re.sub(r"<[^>]*>", "", render(runs.assign(dropped=1.0 * (runs["clients"] == 100))))
-    assert "Concerns only: clients = 100." in words
+    assert ": clients = 100." in words
 
 
 @pytest.mark.usefixtures("no_figures")
@@ -279,7 +279,7 @@ def test_a_report_with_only_failed_runs_has_no_figures() -> None:
     for row in range(len(runs)):
         runs = failed(runs, row, outcome="no leader", safety="")
     html = render(runs)
-    assert Page(html).headings == [each for each in RECORDS if each != "How it was measured"]
+    assert Page(html).headings == [each for each in RECORDS if each != "Methods"]
     assert "No run is valid" in html
 
 

@@ -45,3 +45,8 @@ def test_a_hover_label_has_two_settings_per_line() -> None:
 )
 def test_a_setting_has_a_readable_label(key: str, value: object, words: str) -> None:
     assert label(key, value) == words
+
+
+def test_the_size_in_a_key_value_store_is_that_of_a_record() -> None:
+    assert "record" in label("request_bytes", 1000, ["kv"])
+    assert "record" not in label("request_bytes", 1000, ["kv", "null"])

@@ -102,7 +102,7 @@ def test_the_protocol_family_is_a_separate_evaluation(stage: Stage) -> None:
     assert {config.protocol for config in stage.ran} > {"jpaxos", "spaxos", "pigpaxos", "mandator"}
     ids = {row["id"] for row in json.loads((stage.folder / "scorecard.json").read_text())}
     assert {"pigpaxos-ratio", "compartmentalized-ratio", "mandator-messages"} <= ids
-    assert "Which protocol to choose" in (stage.folder / "report.html").read_text()
+    assert "the fastest protocol" in (stage.folder / "report.html").read_text()
     assert "of another kind" in stage.run("--quick").stderr
 
 

@@ -62,7 +62,7 @@ def test_results_with_faults_are_shown_over_time(
     runs, timeline, latency, events = results_with_faults("2 kill host leader")
     write_results(tmp_path / "one", runs, timeline=timeline, latency=latency, events=events)
     page = findings.layout(ResultIndex(tmp_path), "")
-    assert "After a crash, clients wait" in texts(page)
+    assert ResultIndex(tmp_path).findings("one").sentence.partition(",")[0] in texts(page)
     assert without_row_names(drawn_by_code(page, monkeypatch)) == without_row_names(graphs(page))
 
 

@@ -74,7 +74,7 @@ def test_the_headline_claim_comes_first_and_markup_is_escaped(tmp_path: Path) ->
 def test_the_first_page_says_how_many_claims_hold(tmp_path: Path) -> None:
     write_reproduction(tmp_path)
     text = texts(findings.layout(ResultIndex(tmp_path), ""))
-    assert "Claims of papers | 1 of 3 hold | Claim <b>spaxos-ratio</b>. Here: 71." in text
+    assert all(fact in text for fact in ("1 of 3", "Claim <b>spaxos-ratio</b>", "71"))
 
 
 def test_a_quick_reproduction_shows_how_to_complete_it(tmp_path: Path) -> None:

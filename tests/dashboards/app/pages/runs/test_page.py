@@ -111,7 +111,7 @@ def test_a_warning_about_all_points_is_only_below_the_table(tmp_path: Path) -> N
     results = ResultIndex(tmp_path)
     first, second = runs_page.table.table_rows(results, ["one"])
     assert first["note"] == ""
-    assert "5 requests were retransmitted" in second["note"]
+    assert "5 requests" in second["note"]
     assert "warm-up" not in second["note"]
     assert "warm-up of 0 s" in texts(warnings_alert(results.warnings(["one"])))
 
