@@ -3,7 +3,7 @@
 import gc
 import os
 import signal
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING
 
 import pytest
@@ -35,6 +35,11 @@ os.fsync = lambda _: None
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
+def pytest_addoption(parser: pytest.Parser) -> None:
+    """Add the flag of the fixture `golden`."""
+    parser.addoption("--rewrite", action="store_true", help="store new texts in the golden files")
+
+
 def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> FileScheduling:
     """Return the scheduler that distributes the tests among several processes."""
     return FileScheduling(config, log)
@@ -62,6 +67,23 @@ def live() -> "Iterator[RayBackend]":
 
     with RayBackend() as backend:
         yield backend
+
+
+@pytest.fixture
+def golden(request: pytest.FixtureRequest) -> Callable[[str, str], None]:
+    """Return a function that compares a text with a file in the folder `golden` beside the test.
+
+    With `--rewrite`, it stores the text instead, so that `git diff` shows the new wording.
+    """
+
+    def compare(name: str, text: str) -> None:
+        path = request.path.parent / "golden" / name
+        if request.config.getoption("--rewrite"):
+            path.parent.mkdir(exist_ok=True)
+            path.write_text(text, encoding="utf-8")
+        assert text == path.read_text(encoding="utf-8"), "if this is intended, use --rewrite"
+
+    return compare
 
 
 @pytest.fixture(autouse=True)

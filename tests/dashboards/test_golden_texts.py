@@ -1,0 +1,59 @@
+"""Whole texts that users read: findings, warnings and methods of the released results.
+
+Only these tests pin the wording. After changing it, run them with `--rewrite` and read the diff.
+"""
+
+import re
+import shutil
+from collections.abc import Callable
+from pathlib import Path
+
+import pandas as pd
+import pytest
+
+from dashboards.findings import find
+from dashboards.paper.methods import methods
+from dashboards.paper.references import PLAIN
+from experiments.analysis.result_checks import at_percentile, check_results, group_by_rule
+from experiments.results import store
+from experiments.results.statistics import aggregate_repeats
+from tests.dashboards.result_set import at_peak, runs_of
+
+RELEASED = Path(__file__).parents[1] / "released"
+
+Golden = Callable[[str, str], None]
+
+
+def findings_of(runs: pd.DataFrame, folder: Path | None = None) -> str:
+    return repr(find(runs, aggregate_repeats(runs), folder))
+
+
+def as_file(sections: dict[str, str]) -> str:
+    """Return texts below their headings, with a line for each sentence."""
+    text = "\n".join(f"# {heading}\n{text}\n" for heading, text in sections.items())
+    return re.sub(r"(?<=\.) (?=[A-Z])", "\n  ", text)
+
+
+@pytest.mark.parametrize("name", ["results-68e0449e", "results-format-2"])
+def test_released_results_read_as_in_their_golden_file(
+    name: str, golden: Golden, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    folder = Path(shutil.copytree(RELEASED / name, tmp_path / name))
+    monkeypatch.chdir(tmp_path)  # Commands in the findings have a relative path.
+    runs = store.runs(folder)
+    sections = {
+        f"Findings: {case}": findings_of(rows, folder) for case, rows in runs.groupby("case")
+    }
+    sections["Warnings"] = "\n".join(
+        f"{each.name}: {each.words}. {each.rule.advice}"
+        for each in group_by_rule(at_percentile(check_results(runs)))
+    )
+    sections["Methods"] = methods(runs, PLAIN, folder)
+    golden(f"{name}.txt", as_file(sections))
+
+
+def test_a_comparison_of_peaks_reads_as_in_its_golden_file(golden: Golden) -> None:
+    """The released results have no peaks."""
+    runs = at_peak(runs_of(clients=(3, 1000, 16_000), replicas=(3, 5), repeats=1))
+    busiest = runs["protocol"].map({"jpaxos": "CPU of the leader", "spaxos": "CPU of every host"})
+    golden("peaks.txt", as_file({"Findings": findings_of(runs.assign(busiest_resource=busiest))}))
