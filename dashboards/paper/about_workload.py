@@ -69,16 +69,17 @@ def load(runs: pd.DataFrame) -> Iterator[str]:
 def independence(runs: pd.DataFrame) -> Iterator[str]:
     """Describe how independently clients passed hosts with limits."""
     is_limited = pd.Series([config_of(e).is_limited for e in runs.to_dict("records")], runs.index)
+    # Results without this column are older than `client_groups`, and only show its default.
+    is_limited &= runs["unanswered"].notna()
 
     def describe(some: pd.DataFrame) -> str:
         if not is_limited[some.index].any():
             return ""
         if (groups := some["client_groups"]).max() == 1:
-            return "the requests of clients that sent together passed the modelled hosts together"
+            return "the clients of each client process sent their requests in lockstep"
         return (
-            "clients were independent: their requests and replies passed the modelled hosts in "
-            f"pieces with one request for every {values(groups)} clients, or one by one if there "
-            "were fewer"
+            "clients were independent: requests and replies passed the modelled hosts singly, or "
+            f"in groups of at most one per {values(groups)} clients"
         )
 
     return for_each(runs, [is_limited, runs["client_groups"] > 1], describe)

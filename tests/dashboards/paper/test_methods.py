@@ -98,6 +98,11 @@ def test_clients_are_called_independent_only_on_modelled_hosts() -> None:
     assert about("independent", runs(), runs(egress_mbit_s=10.0)).startswith("In some runs")
 
 
+def test_clients_of_older_results_are_not_called_independent() -> None:
+    """They moved in lockstep, but are read with today's default of `client_groups`."""
+    assert "independent" not in text_of(runs(egress_mbit_s=10.0, unanswered=float("nan")))
+
+
 def test_a_lease_is_named_only_if_a_run_had_one() -> None:
     assert "lease" not in text_of(ycsb("b"), ycsb("b", reads_from="any_replica"))
     assert "lease" in text_of(ycsb("b"), ycsb("b", reads_from="leader"))
