@@ -19,6 +19,7 @@ import numpy.ma  # noqa: F401 - np.unique imports it when first called, which de
 import ray
 import ray.util
 
+from actors import operating_system
 from actors.cluster.errors import ClusterError
 from actors.host_limits.actor_limits import ActorLimits
 from actors.host_limits.limited_runner import LimitedNodeRunner
@@ -130,9 +131,10 @@ class NodeActor:
     async def listen(self, ip: str | None = None) -> TransportAddress:
         """Listen on a free port at `ip`, by default that of this Ray node; return the endpoint."""
         if (count := self._config.cores_per_host) and self._me.role != "client_actor":
-            cores, first = sorted(os.sched_getaffinity(0)), self._me.number * count
+            cores, first = sorted(operating_system.allowed_cores()), self._me.number * count
             own = {cores[core % len(cores)] for core in range(first, first + count)}
-            os.sched_setaffinity(0, own)  # Of this thread, which does all the work.
+            if not operating_system.pin_thread(own):  # This thread does all the work.
+                raise ClusterError("only Linux can pin hosts to cores; set cores_per_host=0")
         self._clock = Clock(self._config.dilation)
         self._noise = LinkNoise(
             self._config,

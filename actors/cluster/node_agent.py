@@ -16,6 +16,7 @@ import ray
 from ray.exceptions import RayError
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
+from actors import operating_system
 from actors.cluster import ray_nodes
 from actors.cluster.actor_group import failure_reason, kill_actors, wait_for_exit
 from actors.cluster.errors import ClusterError
@@ -76,7 +77,7 @@ class NodeAgent:
                     fcntl.flock(locked.enter_context(Path(path).open()), fcntl.LOCK_EX)
             os.kill(process, number)
             deadline_s = time.monotonic() + STOP_TIMEOUT_S
-            while not _has_stopped(process) and time.monotonic() < deadline_s:
+            while not operating_system.has_stopped(process) and time.monotonic() < deadline_s:
                 time.sleep(0.001)  # Other calls would wait for the lock, and this one for them.
 
     async def kill_node(self) -> None:
@@ -135,15 +136,6 @@ class NodeAgents:
             wait_for_exit([actor.shut_down.remote() for actor in actors])
         finally:
             kill_actors(actors)
-
-
-def _has_stopped(process: int) -> bool:
-    """Return whether all threads of a process are suspended, or it has ended."""
-    try:
-        threads = [path.read_text() for path in Path(f"/proc/{process}/task").glob("*/stat")]
-    except OSError:  # One has just ended.
-        return False
-    return all(thread.rpartition(")")[2].split()[0] in "TtZX" for thread in threads)
 
 
 def _lock(folder: str | Path) -> int:

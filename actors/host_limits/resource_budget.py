@@ -19,6 +19,7 @@ from collections.abc import MutableSequence
 from pathlib import Path
 from typing import cast
 
+from actors import operating_system
 from actors.protocols.config import HostLimits
 
 BUDGET_SUFFIX = ".budget"
@@ -44,7 +45,7 @@ class HostResources:
         if path is not None:
             self._file = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
             # Without its space, the first write to the memory would end this process by a signal.
-            os.posix_fallocate(self._file, 0, size)
+            operating_system.allocate(self._file, size)
         memory = memoryview(mmap.mmap(self._file, size)).cast("d")
         self._free_at = cast(MutableSequence[float], memory)
         self._egress_s_per_byte = _s_per_byte(limits.egress_mbit_s)

@@ -7,7 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
-PROCESS = Path("/proc/self")
+from actors.operating_system import PROCESS, allowed_cores
 
 
 class CpuQuota(NamedTuple):
@@ -21,13 +21,13 @@ class CpuQuota(NamedTuple):
 
 def available_cores() -> int:
     """Return how many cores of this machine this process may use, at least 1."""
-    return math.ceil(min(len(os.sched_getaffinity(0)), cpu_quota().cores))
+    return math.ceil(min(len(allowed_cores()), cpu_quota().cores))
 
 
 def cpu_quota(process: Path | None = None) -> CpuQuota:
     """Return the smallest quota of the control groups that a process is in, by default this one."""
     found = [CpuQuota(math.inf, (0, 0))]
-    with suppress(OSError):  # Such as without /proc.
+    with suppress(OSError):  # Only Linux has control groups.
         for group in _groups(process or PROCESS):
             status = group.stat()
             found.append(CpuQuota(_cores(group), (status.st_dev, status.st_ino)))

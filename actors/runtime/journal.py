@@ -4,12 +4,13 @@ Each write adds one entry: the length of its body, and the body, a msgpack array
 may cut the last entry short. It is dropped, because no message depends on it.
 """
 
-import os
 import struct
 from collections.abc import Sequence
 from pathlib import Path
 
 import msgspec
+
+from actors import operating_system
 
 FILE = "journal"
 NEW_FILE = "journal.new"
@@ -48,7 +49,7 @@ class RecordFile:
         self._file.write(body)
         self._file.flush()
         if sync:
-            os.fdatasync(self._file.fileno())
+            operating_system.sync_data(self._file.fileno())
         if replace:
             new_path.rename(self._path)
         self._counts["syncs"] += 1

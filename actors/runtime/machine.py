@@ -2,13 +2,13 @@
 
 import time
 from collections.abc import Sequence
-from pathlib import Path
 from typing import NamedTuple
 
 import psutil
 
-_BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
-_CLOCK_OFFSETS = Path("/proc/self/timens_offsets")  # Since Linux 5.6.
+from actors.operating_system import busy_and_idle_s
+from actors.operating_system import clock_id as clock_id  # noqa: PLC0414 - released here.
+from actors.operating_system import machine_id as machine_id  # noqa: PLC0414 - released here.
 
 
 class CpuUsed(NamedTuple):
@@ -25,20 +25,6 @@ CpuInterval = tuple[CpuUsed, CpuUsed]
 """What was used before a process took part in a run, and at the end."""
 
 
-def machine_id() -> str:
-    """Return the id of this machine, the same for all processes on it."""
-    return _BOOT_ID.read_text(encoding="ascii")
-
-
-def clock_id() -> str:
-    """Return the id of the monotonic clock, the same for all processes that share its origin.
-
-    Containers and the hosts of a test bed may have clocks of their own on one machine.
-    """
-    offsets = _CLOCK_OFFSETS.read_text(encoding="ascii") if _CLOCK_OFFSETS.exists() else ""
-    return machine_id() + offsets
-
-
 def resident_bytes() -> int:
     """Return the resident memory of this process."""
     size: int = psutil.Process().memory_info().rss
@@ -47,10 +33,7 @@ def resident_bytes() -> int:
 
 def cpu_used() -> CpuUsed:
     """Return the CPU that this process and its machine have used so far."""
-    times = psutil.cpu_times()
-    idle_s = times.idle + times.iowait
-    guests_s = times.guest + times.guest_nice  # Linux counts them among the processes, too.
-    busy_s = sum(times) - idle_s - guests_s
+    busy_s, idle_s = busy_and_idle_s(psutil.cpu_times()._asdict())
     return CpuUsed(machine_id(), time.process_time(), busy_s, idle_s)
 
 

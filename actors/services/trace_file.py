@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from actors import operating_system
 from actors.plugins.user_code import file_version
 from actors.protocols.request_batch import U32, Bytes, U32s
 from actors.services.sampling import Hashes
@@ -155,7 +156,7 @@ def _share(name: str, parse: Callable[[], _Table]) -> _Table:
         folder.mkdir(mode=0o700, exist_ok=True)
         with tempfile.NamedTemporaryFile(dir=folder) as new:
             np.save(new, table)
-            os.fsync(new.fileno())
+            operating_system.sync(new.fileno())
             os.link(new.name, path)
         return _load(path)
     return table

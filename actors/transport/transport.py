@@ -9,10 +9,10 @@
    has noticed earlier that the old connection was broken.
 6. A peer that sends malformed data is disconnected, logged and counted. Others are not affected.
 
-Each pair has one duplex connection. Peers on one machine may use Unix sockets, where a message
-costs less than over TCP. Their names are abstract: they need no files, and are visible in one
-network namespace only. A connection delivers all messages of one read at once, and needs no tasks
-or futures per frame. Both event loops, asyncio's and uvloop's, disable Nagle's algorithm.
+Each pair has one duplex connection. Peers on one Linux machine may use Unix sockets, where a
+message costs less than over TCP. Their names are abstract: they need no files, and are visible in
+one network namespace only. A connection delivers all messages of one read at once, and needs no
+tasks or futures per frame. Both event loops, asyncio's and uvloop's, disable Nagle's algorithm.
 
 Everything runs on one event loop. No method may be called from another thread.
 """
@@ -28,6 +28,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, NamedTuple, Protocol, cast
 
+from actors import operating_system
 from actors.protocols.config import Config
 from actors.protocols.messages import Message
 from actors.protocols.registry import PROTOCOLS
@@ -144,9 +145,9 @@ class Transport:
         self._servers.append(server)
         endpoint = TransportAddress(host, server.sockets[0].getsockname()[1])
         self._listener = endpoint.listener(self.me)
-        if self._unix_sockets:
+        if name := self._unix_name(endpoint):
             unix = socket.socket(socket.AF_UNIX)
-            unix.bind(_unix_name(endpoint))
+            unix.bind(name)
             self._servers.append(
                 await loop.create_unix_server(self._accept, sock=unix, backlog=BACKLOG)
             )
@@ -334,9 +335,14 @@ class Transport:
 
     async def _connect_once(self, peer: NodeId, endpoint: TransportAddress) -> None:
         """Connect, and return when the connection is lost."""
-        if self._unix_sockets and await self._connect(peer, endpoint, _unix_name(endpoint)):
+        if (name := self._unix_name(endpoint)) and await self._connect(peer, endpoint, name):
             return
         await self._connect(peer, endpoint)
+
+    def _unix_name(self, endpoint: TransportAddress) -> str:
+        """Return the name of the Unix socket beside a TCP endpoint, or "" if there is none."""
+        name = f"paxoscope {endpoint.host}:{endpoint.port}"
+        return operating_system.abstract_socket(name) if self._unix_sockets else ""
 
     async def _connect(self, peer: NodeId, endpoint: TransportAddress, unix_name: str = "") -> bool:
         """Connect, and wait until the connection is lost. Return whether it reached the peer."""
@@ -377,11 +383,6 @@ def _has_connected(unix: socket.socket, name: str) -> bool:
         unix.connect(name)
         return True
     return False
-
-
-def _unix_name(endpoint: TransportAddress) -> str:
-    """Return the abstract name of the Unix socket beside a TCP endpoint."""
-    return f"\0paxoscope {endpoint.host}:{endpoint.port}"
 
 
 class _Connection(asyncio.BufferedProtocol):

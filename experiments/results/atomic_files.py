@@ -12,6 +12,8 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from actors import operating_system
+
 
 def is_inside(path: Path, folder: Path) -> bool:
     """Return whether a path is below a folder once all links are resolved."""
@@ -55,7 +57,7 @@ def replace_files(contents: Mapping[Path, bytes], folder: Path, *, is_synced: bo
                 file.write(content)
                 if is_synced:
                     file.flush()
-                    os.fsync(file.fileno())
+                    operating_system.sync(file.fileno())
         for path, written in fresh.items():
             with errors_name(path):
                 written.replace(path)
@@ -82,7 +84,7 @@ def _sync_entries(folder: Path) -> None:
     with errors_name(folder):
         descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
         try:
-            os.fsync(descriptor)
+            operating_system.sync(descriptor)
         except OSError as error:
             if error.errno != errno.EINVAL:  # Some file systems cannot sync a folder.
                 raise

@@ -12,6 +12,7 @@ import pandas as pd
 import psutil
 from packaging.requirements import Requirement
 
+from actors import operating_system
 from actors.runtime.cores import available_cores
 from experiments import __version__
 
@@ -31,7 +32,7 @@ def describe() -> dict[str, str | int]:
         "paxoscope_version": __version__,
         **{f"{name}_version": metadata.version(name) for name in _PACKAGES},
         "python_version": platform.python_version(),
-        "cpu_model": _cpu_model(),
+        "cpu_model": operating_system.cpu_model(),
         "cores": available_cores(),
         "memory_bytes": psutil.virtual_memory().total,
         "os": platform.platform(),
@@ -58,12 +59,6 @@ def requirements() -> list[Requirement]:
     """Return the packages that this code needs, without extras."""
     needed = metadata.requires("paxoscope") or ()
     return [Requirement(each) for each in needed if "extra ==" not in each]
-
-
-def _cpu_model() -> str:
-    lines = Path("/proc/cpuinfo").read_text(encoding="utf-8").splitlines()
-    models = [line.partition(":")[2].strip() for line in lines if line.startswith("model name")]
-    return models[0] if models else platform.processor()
 
 
 def commit(root: Path = ROOT) -> str:

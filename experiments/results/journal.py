@@ -20,6 +20,7 @@ from typing import Any, Self
 import numpy as np
 from msgspec import msgpack
 
+from actors import operating_system
 from experiments.results.atomic_files import errors_name
 
 JOURNAL_FILE = "runs.journal"
@@ -109,5 +110,5 @@ class Journal:
         with errors_name(self._path):
             if os.pwrite(self._descriptor, entry, self._size) < len(entry):
                 raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
-            os.fsync(self._descriptor)
+            operating_system.sync(self._descriptor)
         self._size += len(entry)

@@ -29,6 +29,7 @@ from ray._raylet import (  # type: ignore[attr-defined] # Compiled; its stub lac
 from ray.exceptions import AuthenticationError
 from ray.job_config import JobConfig
 
+from actors import operating_system
 from actors.protocols.types import format_error
 from experiments.errors import ConnectionFailed, InputError, RunFailed
 from experiments.results import environment
@@ -44,7 +45,7 @@ TOKEN_HINT = "set RAY_AUTH_TOKEN to what `ray get-auth-token` shows on the head"
 FOLDER_PREFIX = "paxoscope-ray-"
 """How the folder of a local Ray is named where that for temporary files does not do."""
 
-_FOLDERS = ("/tmp", "/var/tmp", "/dev/shm")  # noqa: S108 - a private folder is made there.
+_FOLDERS = operating_system.SHORT_TEMPORARY_FOLDERS
 """Where such a folder may be. Names of Ray's sockets there are short enough for Linux."""
 
 FOLDER_BYTES_MIN = 10_000_000
@@ -192,7 +193,7 @@ def _kill_children(spared: Collection[psutil.Process]) -> None:
     """
     for process in psutil.Process().children(recursive=True):
         if process not in spared:
-            with suppress(psutil.NoSuchProcess, ProcessLookupError):  # It may lead no group.
+            with suppress(psutil.NoSuchProcess, OSError):  # It may lead no group, or a dead one.
                 process.kill()
                 os.killpg(process.pid, signal.SIGKILL)
 

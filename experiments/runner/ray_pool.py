@@ -1,7 +1,6 @@
 """Calls a function on many items as Ray tasks, one on each core of a cluster."""
 
 import math
-import os
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, suppress
@@ -15,8 +14,8 @@ from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 from actors.cluster import ray_nodes
 from actors.cluster.actor_group import failure_reason
 from actors.cluster.node_actors import OTHER_CODE_ADVICE, code_digest
+from actors.operating_system import allowed_cores, machine_id
 from actors.runtime.cores import CpuQuota, cpu_quota
-from actors.runtime.machine import machine_id
 from experiments.errors import ConnectionFailed, RunFailed, WorkerLost
 from experiments.runner.ray_connection import RayConnection
 
@@ -121,4 +120,4 @@ def _count_cores() -> int:
 @ray.remote(num_cpus=0)
 def _cores_of_node() -> tuple[str, set[int], CpuQuota, str]:
     """Return the machine of this node, the cores and the CPU time that it may use, and its code."""
-    return machine_id(), os.sched_getaffinity(0), cpu_quota(), code_digest()
+    return machine_id(), allowed_cores(), cpu_quota(), code_digest()

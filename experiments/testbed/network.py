@@ -18,6 +18,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
+from actors import operating_system
 from experiments.errors import InputError, RunFailed
 from experiments.testbed import cgroups
 
@@ -55,6 +56,8 @@ UNLIMITED = Limits()
 
 def check_prerequisites(limits: Limits = UNLIMITED) -> None:
     """Raise InputError if this user cannot create hosts with such limits on this machine."""
+    if not operating_system.is_linux():
+        raise InputError("a test bed needs the network namespaces of Linux; use a Linux machine")
     for name, limit, least, most in (
         ("cores", limits.cores, cgroups.CORES_MIN, cgroups.CORES_MAX),
         ("rate_mbit_s", limits.rate_mbit_s, RATE_MBIT_S_MIN, RATE_MBIT_S_MAX),

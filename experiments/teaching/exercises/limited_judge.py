@@ -18,8 +18,8 @@ from pathlib import Path
 from typing import Any, NamedTuple, NoReturn
 
 import msgspec
-import psutil
 
+from actors import operating_system
 from actors.runtime.cores import available_cores
 from experiments.teaching.exercises.catalogue import find_exercise
 from experiments.teaching.exercises.judge import Verdict, failure, judge
@@ -111,8 +111,7 @@ def _judge_within(path: Path, limits: Limits) -> Verdict:
     soft_s = int(time.process_time()) + limits.seconds
     resource.setrlimit(resource.RLIMIT_CPU, (soft_s, soft_s + GRACE_S))
     reserve = mmap.mmap(-1, RESERVE_BYTES)
-    memory = psutil.Process().memory_info().vms + (limits.memory_mb << 20)
-    resource.setrlimit(resource.RLIMIT_AS, (memory, memory))
+    operating_system.limit_memory(limits.memory_mb << 20)
     exercise = find_exercise(source, path.stem)
     try:
         return judge(source, path.stem)

@@ -1,0 +1,190 @@
+"""Everything that only Linux offers, each with a fallback for macOS and other Unix systems.
+
+No other module uses such calls or paths, except the test bed, which refuses to run elsewhere.
+The playground imports this module in browsers, which lack `psutil` and `resource`.
+"""
+
+import fcntl
+import os
+import platform
+import signal
+import subprocess
+import sys
+from collections.abc import Collection, Mapping
+from contextlib import suppress
+from functools import cache
+from pathlib import Path
+
+PROCESS = Path("/proc/self")
+"""The folder in which Linux describes this process. Other systems have none."""
+
+SHORT_TEMPORARY_FOLDERS = ("/tmp", "/var/tmp", "/dev/shm")  # noqa: S108 - callers make a private one.
+"""Folders for the files of Unix sockets, whose paths are limited to 108 bytes, or 104 on macOS.
+
+macOS lacks the last one.
+"""
+
+PRINT_PATH_OF_OUTPUT = "readlink /proc/$$/fd/1 || lsof -a -p $$ -d 1 -Fn | sed -n 's/^n//p'"
+"""A shell command that prints the path of the shell's standard output."""
+
+MEMORY_POLL_S = 0.02
+"""The CPU time between two checks of a memory limit that the kernel does not enforce."""
+
+MEMORY_GRACE_BYTES = 16 << 20
+"""What a process may allocate to handle the MemoryError of such a check."""
+
+
+def is_linux() -> bool:
+    """Return whether this is Linux, with /proc mounted."""
+    return sys.platform == "linux" and PROCESS.exists()
+
+
+# --- The machine --------------------------------------------------------------------------------
+
+
+@cache
+def machine_id() -> str:
+    """Return the id of this machine, the same for all processes on it."""
+    boot_id = _read("/proc/sys/kernel/random/boot_id") or _sysctl("kern.bootsessionuuid")
+    return boot_id or platform.node()
+
+
+def clock_id() -> str:
+    """Return the id of the monotonic clock, the same for all processes that share its origin.
+
+    Since Linux 5.6, containers and the hosts of a test bed may have clocks of their own.
+    """
+    return machine_id() + _read(PROCESS / "timens_offsets")
+
+
+def cpu_model() -> str:
+    """Return the name of the processor, or at least that of its architecture."""
+    for line in _read("/proc/cpuinfo").splitlines():
+        if line.startswith("model name"):
+            return line.partition(":")[2].strip()
+    return _sysctl("machdep.cpu.brand_string") or platform.machine()
+
+
+def busy_and_idle_s(times: Mapping[str, float]) -> tuple[float, float]:
+    """Return the busy and the idle seconds in the fields of `psutil.cpu_times`."""
+    idle_s = times["idle"] + times.get("iowait", 0.0)
+    # Linux counts the time of guests among that of processes, too.
+    guests_s = times.get("guest", 0.0) + times.get("guest_nice", 0.0)
+    return sum(times.values()) - idle_s - guests_s, idle_s
+
+
+def _read(path: str | Path) -> str:
+    with suppress(OSError):
+        return Path(path).read_text(encoding="utf-8")
+    return ""
+
+
+def _sysctl(name: str) -> str:
+    """Return a value of the kernel of macOS, or "" if there is none."""
+    command = ["/usr/sbin/sysctl", "-n", name]
+    with suppress(OSError, subprocess.CalledProcessError):
+        done = subprocess.run(command, capture_output=True, text=True, check=True)  # noqa: S603 - our own arguments.
+        return done.stdout.strip()
+    return ""
+
+
+# --- Processes ----------------------------------------------------------------------------------
+
+
+def allowed_cores() -> set[int]:
+    """Return the numbers of the cores that this thread may run on."""
+    if hasattr(os, "sched_getaffinity"):
+        return os.sched_getaffinity(0)
+    return set(range(os.cpu_count() or 1))
+
+
+def pin_thread(cores: Collection[int]) -> bool:
+    """Restrict this thread to some cores. Return false if this system cannot do that."""
+    if not hasattr(os, "sched_setaffinity"):
+        return False
+    os.sched_setaffinity(0, cores)
+    return True
+
+
+def has_stopped(process: int) -> bool:
+    """Return whether all threads of a process are suspended, or it has ended."""
+    if not is_linux():
+        import psutil  # noqa: PLC0415 - browsers lack it.
+
+        with suppress(psutil.NoSuchProcess):
+            return psutil.Process(process).status() in (psutil.STATUS_STOPPED, psutil.STATUS_ZOMBIE)
+        return True
+    try:
+        threads = [path.read_text() for path in Path(f"/proc/{process}/task").glob("*/stat")]
+    except OSError:  # One has just ended.
+        return False
+    return all(thread.rpartition(")")[2].split()[0] in "TtZX" for thread in threads)
+
+
+def limit_memory(more_bytes: int) -> None:
+    """Make the main thread raise MemoryError when this process grows by more than `more_bytes`.
+
+    Linux refuses the allocation. macOS has no reliable limit, so a timer checks the resident memory
+    there, and a single large allocation fails only after it was made.
+    """
+    import resource  # noqa: PLC0415 - browsers lack it.
+
+    import psutil  # noqa: PLC0415 - as above.
+
+    process = psutil.Process()
+    if is_linux():
+        limit = process.memory_info().vms + more_bytes
+        resource.setrlimit(resource.RLIMIT_AS, (limit, limit))
+        return
+    limit = process.memory_info().rss + more_bytes
+
+    def check(*_: object) -> None:
+        nonlocal limit
+        if (used := process.memory_info().rss) > limit:
+            limit = used + MEMORY_GRACE_BYTES
+            raise MemoryError
+
+    signal.signal(signal.SIGPROF, check)
+    signal.setitimer(signal.ITIMER_PROF, MEMORY_POLL_S, MEMORY_POLL_S)
+
+
+# --- Files and sockets --------------------------------------------------------------------------
+
+
+def sync(descriptor: int) -> None:
+    """Make a file or a folder survive a power cut. Raise OSError if that fails."""
+    if hasattr(fcntl, "F_FULLFSYNC"):  # On macOS, fsync leaves the data in the drive's cache.
+        with suppress(OSError):  # Some file systems lack it.
+            fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
+            return
+    os.fsync(descriptor)
+
+
+def sync_data(descriptor: int) -> None:
+    """Sync a file as `sync` does, but skip its timestamps where that is possible."""
+    if hasattr(os, "fdatasync") and not hasattr(fcntl, "F_FULLFSYNC"):
+        os.fdatasync(descriptor)
+    else:
+        sync(descriptor)
+
+
+def allocate(descriptor: int, size: int) -> None:
+    """Extend a file to `size` bytes on disk, keeping its content. Raise OSError without space."""
+    if hasattr(os, "posix_fallocate"):
+        os.posix_fallocate(descriptor, 0, size)
+        return
+    fcntl.flock(descriptor, fcntl.LOCK_EX)  # Another process may extend it, and then write to it.
+    try:
+        while (end := os.fstat(descriptor).st_size) < size:
+            os.pwrite(descriptor, bytes(size - end), end)
+    finally:
+        fcntl.flock(descriptor, fcntl.LOCK_UN)
+
+
+def abstract_socket(name: str) -> str:
+    """Return the address of a Unix socket without a file, or "" if this system has none.
+
+    A socket with a file is no substitute: a killed process would leave the file behind, and macOS
+    limits its path to 104 bytes.
+    """
+    return f"\0{name}" if is_linux() else ""
