@@ -9,15 +9,14 @@ import secrets
 import shlex
 import shutil
 from collections.abc import Collection
-from importlib import metadata
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Literal
 
 import pandas as pd
-from packaging.utils import canonicalize_name
 
+from actors.operating_system import PRINT_PATH_OF_OUTPUT
 from experiments.errors import InputError
+from experiments.jobs.dependencies import Dependencies, pip_requirements
 from experiments.jobs.fetch import SUITE_KEY, attach, hints_for
 from experiments.jobs.job_client import RayJobClient
 from experiments.results import environment
@@ -36,17 +35,10 @@ from experiments.runner.sweep import pending_runs, rows_of, stored_ids
 from experiments.suite import Suite, expand, load_suite
 from experiments.terminal import Terminal, visible
 
-Dependencies = Literal["auto", "pinned", "cluster"]
-
 METADATA_BYTES_MAX = 100_000
 """Ray passes the metadata in one environment variable, which Linux limits to 128 KiB."""
 
 _PREVIOUS_RESULTS = "previous_results"
-
-_PRINT_VERSIONS = (
-    "from importlib.metadata import distributions as all; "
-    "print(*(f'{each.name}=={each.version}' for each in all()))"
-)
 
 
 def submit(
@@ -75,7 +67,7 @@ def submit(
         print(visible(f"{suite.name}: all runs are finished"))
         warn_of_other_version(Terminal(), pd.DataFrame(rows))
         return 0
-    requirements = _pip_requirements(client, dependencies)
+    requirements = pip_requirements(client, dependencies)
     job_id = f"paxoscope-{secrets.token_hex(6)}"
     count = f"{len(missing)} {'run' if len(missing) == 1 else 'runs'}"
     print(visible(f"{suite.name}: {count}, submitted as {job_id}"), flush=True)
@@ -106,7 +98,7 @@ def _entrypoint(job_id: str, remote_dir: str, parallel: int | None) -> str:
         f"folder={quoted}; "
         f'mkdir -p "$folder" && cp {_PREVIOUS_RESULTS}/* "$folder" && '
         # Standard output is a file in Ray's log directory.
-        f'ln -s "$folder" "$(dirname "$(readlink /proc/$$/fd/1)")/{job_id}" && '
+        f'ln -s "$folder" "$(dirname "$({PRINT_PATH_OF_OUTPUT})")/{job_id}" && '
         f"COLUMNS={shutil.get_terminal_size().columns} exec python3 -m experiments run "
         f'"$folder/{SUITE_FILE}" --address auto --out "$folder" --no-report{options}'
     )
@@ -132,30 +124,3 @@ def _build_job_package(
         finished = table[~table["run_id"].isin(replaced)]
         if len(finished):
             (previous / RUNS_FILE).write_bytes(encode(arrow(finished)))
-
-
-def _pip_requirements(client: RayJobClient, dependencies: Dependencies) -> list[str]:
-    """Return the requirements that Ray has to install for a job."""
-    if dependencies == "cluster":
-        return []
-    # The cluster has its own Ray.
-    names = {each.name for each in environment.requirements()} - {"ray"}
-    pinned = sorted(f"{canonicalize_name(name)}=={metadata.version(name)}" for name in names)
-    if dependencies == "pinned":
-        return pinned
-    different = sorted({*pinned} - _versions_on_head(client))
-    if different:
-        print(f"installing for this job, because the head lacks {', '.join(different)}")
-    return pinned if different else []
-
-
-def _versions_on_head(client: RayJobClient) -> set[str]:
-    """Return the packages that are installed on the head, as `name==version`."""
-    job_id = f"paxoscope-versions-{secrets.token_hex(6)}"
-    client.submit(job_id, f"python3 -P -c {shlex.quote(_PRINT_VERSIONS)}")
-    client.wait(job_id)
-    versions: dict[str, str] = {}
-    for each in client.log(job_id).split():
-        name, _, version = each.partition("==")
-        versions.setdefault(canonicalize_name(name), version)  # Python imports the first.
-    return {f"{name}=={version}" for name, version in versions.items()}

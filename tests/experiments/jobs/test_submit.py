@@ -1,5 +1,6 @@
 """`paxoscope submit`, `attach` and `fetch` against a fake job client."""
 
+import platform
 import subprocess
 import sys
 import time
@@ -15,7 +16,7 @@ from typer.testing import CliRunner, Result
 
 from experiments.cli.app import app
 from experiments.errors import ConnectionFailed, InputError
-from experiments.jobs import fetch, submit
+from experiments.jobs import dependencies, fetch, submit
 from experiments.jobs.job_client import RayJobClient
 from experiments.results import environment, progress_file, store
 from experiments.results.store import ResultsError, ResultsWriter
@@ -27,6 +28,7 @@ from tests.support.fake_backend import FakeBackend
 
 ADDRESS = "http://head:8265"
 JOB = "paxoscope-0123456789ab"
+PYTHON = f"python=={platform.python_version()}"
 SUITE = 'name = "tiny"\n[base]\nreplicas = 1\nprotocol = "unreplicated"\n'
 
 
@@ -123,7 +125,7 @@ def test_dependencies_are_installed_if_the_head_has_other_versions(
     """If a package is listed twice, the first version counts, because Python imports that one."""
     numpy = "0.1" if is_different else metadata.version("numpy")
     others = {f"{each.name}=={each.version}" for each in metadata.distributions()}
-    client.versions = " ".join([f"numpy=={numpy}", *others, "numpy==0.2"])
+    client.versions = " ".join([PYTHON, f"numpy=={numpy}", *others, "numpy==0.2"])
     result = _submit()
     assert result.exit_code == 0, result.output
     *_, runtime_env = client.submitted.values()
@@ -134,12 +136,52 @@ def test_dependencies_are_installed_if_the_head_has_other_versions(
 def test_pinned_dependencies_are_the_local_versions_without_ray(
     client: FakeClient,
 ) -> None:
+    client.versions = PYTHON
     assert _submit("--dependencies", "pinned").exit_code == 0
-    (runtime_env,) = client.submitted.values()
+    *_, runtime_env = client.submitted.values()
     pins = dict(each.split("==") for each in runtime_env["pip"])
     assert {"numpy", "pandas", "pyarrow", "uvloop", "typer"} <= pins.keys()
     assert not {"ray", "pytest", "paxoscope"} & pins.keys()
     assert pins == {name: metadata.version(name) for name in pins}
+
+
+@pytest.mark.parametrize(
+    ("option", "numpy", "installs"),
+    [("auto", "2.3.0", False), ("auto", "1.26.4", True), ("pinned", "2.3.0", True)],
+)
+def test_local_versions_are_not_pinned_for_another_python(
+    client: FakeClient, monkeypatch: pytest.MonkeyPatch, option: str, numpy: str, installs: bool
+) -> None:
+    """The local versions may not exist for it. Any supported ones will do."""
+    monkeypatch.setattr(platform, "python_version", lambda: "3.12.3")
+    others = [f"{each.name}=={each.version}" for each in metadata.distributions()]
+    client.versions = " ".join(["python==3.11.9", f"numpy=={numpy}", *others])
+    result = _submit("--dependencies", option)
+    assert result.exit_code == 0, result.output
+    assert {"3.11", "3.12,"} <= {*result.stdout.split()}
+    *_, runtime_env = client.submitted.values()
+    ranges = {str(each) for each in environment.requirements() if each.name != "ray"}
+    assert {*runtime_env.get("pip", ())} == (ranges if installs else set())
+
+
+@pytest.mark.parametrize("printed", ["python==3.10.12", "sh: python3: not found"])
+def test_a_head_without_a_supported_python_is_refused(client: FakeClient, printed: str) -> None:
+    client.versions = printed
+    result = _submit()
+    (line,) = result.stderr.splitlines()
+    assert (result.exit_code, ">=3.11" in line, len(client.submitted)) == (2, True, 1)
+
+
+def test_the_versions_of_a_real_python_are_read(
+    client: FakeClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def run(_: str, entrypoint: str) -> None:
+        command = entrypoint.replace("python3", sys.executable, 1)
+        printed = subprocess.check_output(["sh", "-c", command], text=True)
+        client.versions = f"Running entrypoint for job: {entrypoint}\n{printed}"
+
+    monkeypatch.setattr(client, "submit", run)
+    assert dependencies.pip_requirements(client, "auto") == []
 
 
 def test_the_package_holds_the_code_the_suite_and_finished_runs(tmp_path: Path) -> None:

@@ -109,7 +109,7 @@ def test_a_suite_runs_on_the_cluster_and_its_results_are_fetched(lab: Lab) -> No
     lab.suite.write_text(f'description = "{200_000 * "x"}"\n{SUITE}{LIVE_AND_SIMULATED}')
     done = lab.submit("--follow", "--parallel=2", "--dependencies=auto").ended()
     assert done.code == 0, done
-    assert "installing for this job" not in done.out
+    assert "installing" not in done.out
     assert "[2/2] " in done.out
     assert f"results: {lab.home} (2 runs fetched" in done.out
     assert (lab.home / "report.html").is_file()

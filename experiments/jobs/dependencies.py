@@ -1,0 +1,96 @@
+"""Chooses the packages that Ray installs for a job.
+
+The versions of this machine are pinned only if the head has the same Python, because they may not
+exist for another one. Otherwise any versions that Paxoscope supports will do.
+"""
+
+import platform
+import secrets
+import shlex
+from collections.abc import Mapping
+from importlib import metadata
+from typing import Literal
+
+from packaging.requirements import Requirement
+from packaging.specifiers import SpecifierSet
+from packaging.utils import canonicalize_name
+
+from experiments.errors import InputError
+from experiments.jobs.job_client import RayJobClient
+from experiments.results import environment
+from experiments.terminal import visible
+
+Dependencies = Literal["auto", "pinned", "cluster"]
+
+_PRINT_VERSIONS = (
+    "from importlib.metadata import distributions as all; import sys; "
+    "print('python==%d.%d.%d' % sys.version_info[:3], "
+    "*(f'{each.name}=={each.version}' for each in all()))"
+)
+
+
+def pip_requirements(client: RayJobClient, dependencies: Dependencies) -> list[str]:
+    """Return the requirements that Ray has to install for a job.
+
+    Raise InputError if the head has no Python that Paxoscope supports.
+    """
+    if dependencies == "cluster":
+        return []
+    installed = _versions_on_head(client)
+    python = _supported_python(client, installed)
+    there = {"python_version": _release(python), "python_full_version": python}
+    wanted = [
+        each
+        for each in environment.requirements()
+        if each.name != "ray"  # The cluster has its own.
+        and (each.marker is None or each.marker.evaluate(there))
+    ]
+    ours = _release(platform.python_version())
+    if _release(python) == ours:
+        wanted = [Requirement(f"{_name(each)}=={metadata.version(each.name)}") for each in wanted]
+    else:
+        print(
+            f"the head has Python {_release(python)} and this machine {ours}, "
+            "so the job may use other versions of packages"
+        )
+    lacking = sorted(str(each) for each in wanted if not _is_met(each, installed))
+    if lacking and dependencies == "auto":
+        print(f"installing packages for this job, because the head lacks {', '.join(lacking)}")
+    return sorted(map(str, wanted)) if lacking or dependencies == "pinned" else []
+
+
+def _versions_on_head(client: RayJobClient) -> dict[str, str]:
+    """Return the versions of `python` and of all packages on the head, by name."""
+    job_id = f"paxoscope-versions-{secrets.token_hex(6)}"
+    # Unlike -P, this variable does not end a Python before 3.11, whose version is needed, too.
+    client.submit(job_id, f"PYTHONSAFEPATH=1 python3 -c {shlex.quote(_PRINT_VERSIONS)}")
+    client.wait(job_id)
+    versions: dict[str, str] = {}
+    for each in client.log(job_id).split():
+        name, _, version = each.partition("==")
+        if version[:1].isdigit():  # The log also repeats the command.
+            versions.setdefault(canonicalize_name(name), version)  # Python imports the first.
+    return versions
+
+
+def _supported_python(client: RayJobClient, installed: Mapping[str, str]) -> str:
+    needed = SpecifierSet(metadata.metadata("paxoscope")["Requires-Python"])
+    python = installed.get("python")
+    if python is None or not needed.contains(python):
+        found = f"Python {visible(python)}" if python else "no python3 that reports its version"
+        raise InputError(f"{client.address}: the head has {found}; Paxoscope needs Python {needed}")
+    return python
+
+
+def _is_met(requirement: Requirement, installed: Mapping[str, str]) -> bool:
+    version = installed.get(_name(requirement))
+    return version is not None and requirement.specifier.contains(version, prereleases=True)
+
+
+def _name(requirement: Requirement) -> str:
+    return canonicalize_name(requirement.name)
+
+
+def _release(python: str) -> str:
+    """Return the part of a version that decides which packages exist, such as 3.11."""
+    return ".".join(python.split(".")[:2])
