@@ -1,0 +1,167 @@
+"""Paxoscope works without what only Linux has. No test here has run on a real Mac."""
+
+import errno
+import fcntl
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from actors import operating_system
+from experiments.results import store
+from experiments.results.environment import ROOT
+
+LINUX_ONLY = re.compile(
+    r"""/proc\b|/sys/|/dev/shm|["']\\0\w|boot_id|sched_[gs]et|fdatasync|os\.fsync|posix_fa|prctl"""
+    r"|pidfd|memfd|eventfd|timerfd|epoll|pipe2|O_DIRECT\b|O_TMPFILE|RLIMIT_AS|prlimit|RUSAGE_THREAD"
+    r"|CLOCK_BOOTTIME|TCP_(CORK|QUICKACK|KEEPIDLE|USER_TIMEOUT|INFO)|SO_PEERCRED|MSG_MORE"
+    r"|cpu_affinity|io_counters|memory_maps|\.iowait|\.guest|sigtimedwait|sigwaitinfo|SIGRTMIN"
+    r"""|get_context\(["']fork["']\)"""
+)
+EXEMPT = ("actors/operating_system.py", "experiments/testbed/")
+
+
+def test_only_one_module_and_the_test_bed_use_what_only_linux_has() -> None:
+    packages = ("actors", "experiments", "dashboards", "paxoscope")
+    paths = [path for package in packages for path in (ROOT / package).rglob("*.py")]
+    uses = {str(path.relative_to(ROOT)): LINUX_ONLY.search(path.read_text()) for path in paths}
+    assert uses[EXEMPT[0]]
+    assert {name: use[0] for name, use in uses.items() if use and not name.startswith(EXEMPT)} == {}
+
+
+# --- Fallbacks ----------------------------------------------------------------------------------
+
+
+def test_allocating_without_fallocate_keeps_the_content(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delattr(os, "posix_fallocate", raising=False)
+    (path := tmp_path / "file").write_bytes(b"abc")
+    with path.open("r+b") as file:
+        for size in (5, 2):
+            operating_system.allocate(file.fileno(), size)
+    assert path.read_bytes() == b"abc\0\0"
+
+
+@pytest.mark.parametrize("is_supported", [True, False])
+def test_a_sync_flushes_the_cache_of_the_drive_where_fsync_does_not(
+    monkeypatch: pytest.MonkeyPatch, is_supported: bool
+) -> None:
+    calls: list[object] = []
+
+    def control(_: int, command: int) -> None:
+        if not is_supported:
+            raise OSError(errno.ENOTSUP, "not on this file system")
+        calls.append(command)
+
+    monkeypatch.setattr(fcntl, "F_FULLFSYNC", 51, raising=False)
+    monkeypatch.setattr(fcntl, "fcntl", control)
+    monkeypatch.setattr(os, "fsync", lambda _: calls.append("fsync"))
+    operating_system.sync(0)
+    operating_system.sync_data(0)
+    assert calls == 2 * [51 if is_supported else "fsync"]
+
+
+def test_a_stopped_process_is_recognised_without_proc(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(operating_system, "is_linux", lambda: False)
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as process:
+        try:
+            assert not operating_system.has_stopped(process.pid)
+            process.send_signal(signal.SIGSTOP)
+            os.waitpid(process.pid, os.WUNTRACED)
+            assert operating_system.has_stopped(process.pid)
+        finally:
+            process.kill()
+    assert operating_system.has_stopped(process.pid)
+
+
+@pytest.mark.skipif(not shutil.which("lsof"), reason="needs lsof, which macOS has")
+def test_a_shell_finds_its_output_without_proc(tmp_path: Path) -> None:
+    script = f'readlink() {{ false; }}; echo "$({operating_system.PRINT_PATH_OF_OUTPUT})"'
+    with (path := tmp_path / "job log").open("w") as log:
+        subprocess.run(["sh", "-c", script], stdout=log, check=True)
+    assert path.read_text() == f"{path.resolve()}\n"
+
+
+# --- Commands -----------------------------------------------------------------------------------
+
+
+def without_linux(folder: Path, command: str, code: int = 0) -> subprocess.CompletedProcess[str]:
+    """Run a command of Paxoscope. Neither it nor its children have what only Linux has."""
+    path = os.pathsep.join(map(str, (ROOT / "tests" / "support" / "without_linux", ROOT)))
+    done = subprocess.run(
+        [sys.executable, "-m", "experiments", *command.split()],
+        cwd=folder,
+        env=os.environ | {"PYTHONPATH": path, "WITHOUT_LINUX_LOG": str(folder / "processes")},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert done.returncode == code, done.stdout + done.stderr
+    return done
+
+
+SUITE = 'name = "s"\n[base]\nprotocol = "spaxos"\nclients = 2\nwarmup_s = 0.1\n'
+
+
+@pytest.mark.slow
+def test_a_suite_runs_in_virtual_time_without_linux(tmp_path: Path) -> None:
+    settings = 'backend = "simulation"\nnetwork_delay_ms = 2\nduration_s = 0.3\n'
+    (tmp_path / "s.toml").write_text(f"repeats = 2\n{SUITE}{settings}")
+    without_linux(tmp_path, "run s.toml --parallel=2")
+    runs = store.runs(tmp_path / "results" / "s")
+    assert [*runs["outcome"]] == ["ok", "ok"]
+    assert {*runs["cores"]} == {os.cpu_count()}
+    assert runs["cpu_model"].all()
+    assert (tmp_path / "results" / "s" / "report.html").is_file()
+
+
+@pytest.mark.ray
+def test_a_suite_runs_on_ray_without_linux_but_cannot_pin_cores(tmp_path: Path) -> None:
+    """The first case has a journal, a shared budget, a paused process and a restarted one."""
+    faults = (
+        "0.3s pause replica 2; 0.6s resume replica 2; 0.9s kill replica 1; 1s restart replica 1"
+    )
+    (tmp_path / "s.toml").write_text(
+        f'{SUITE}duration_s = 2\n[cases.all]\ncrash_model = "full"\negress_mbit_s = 100\n'
+        f'faults = "{faults}"\n[cases.pinned]\ncores_per_host = 1\nprotocol = "jpaxos"\n'
+    )
+    without_linux(tmp_path, "run s.toml --no-report", code=1)
+    assert "default_worker.py" in (tmp_path / "processes").read_text()
+    runs = store.runs(tmp_path / "results" / "s").set_index("case")
+    assert [*runs.loc["all", ["outcome", "safety"]]] == ["ok", "ok"]
+    assert runs.loc["all", "completed"] > 0
+    assert "cores_per_host" in runs.loc["pinned", "outcome"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "command",
+    ["check --protocol jpaxos --seeds 2 --replicas 3 --faults crash", "messages --protocol jpaxos"],
+)
+def test_the_checker_works_without_linux(tmp_path: Path, command: str) -> None:
+    assert without_linux(tmp_path, command).stdout
+
+
+@pytest.mark.slow
+def test_grading_limits_memory_without_linux(tmp_path: Path) -> None:
+    source = (ROOT / "experiments/teaching/exercises/files/small_quorum.py").read_text()
+    (tmp_path / "unsolved.py").write_text(source)
+    # Bounded, so that a missing limit fails this test and not the machine.
+    (tmp_path / "greedy.py").write_text(f"{source}\nKEPT = [b'x' * 10**6 for _ in range(600)]\n")
+    without_linux(tmp_path, "grade unsolved.py greedy.py --memory 60 --json all.json", code=1)
+    unsolved, greedy = json.loads((tmp_path / "all.json").read_text())
+    assert re.search("MB|MemoryError", greedy["reason"])
+    assert not re.search("MB|MemoryError|crashed", unsolved["reason"])
+
+
+@pytest.mark.parametrize("command", ["up", "list"])
+def test_the_test_bed_refuses_in_one_line_without_linux(tmp_path: Path, command: str) -> None:
+    (line,) = without_linux(tmp_path, f"testbed {command}", code=2).stderr.splitlines()
+    assert "Linux" in line
