@@ -4,6 +4,7 @@ A protocol is a file that defines a `PROTOCOL`, in this package or in the curren
 docs/tutorials/add_a_protocol.md has an example.
 """
 
+import math
 from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple, TypeVar, get_args
 from typing import Protocol as TypingProtocol
@@ -19,6 +20,7 @@ from actors.protocols.log.quorums import Majority, Quorums
 from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import SHARED_MESSAGES, Accept, Message, Propose
 from actors.protocols.node import Node
+from actors.protocols.presentation import Paper, format_validation_error, presentation_of
 from actors.protocols.types import ReplicaId, Role
 
 Records = Sequence[bytes]
@@ -60,7 +62,7 @@ class Round(TypingProtocol):
 
 
 def order(round_: Round, config: WorkloadConfig, value: bytes) -> None:
-    """Order one instance. If only the leader gets votes, its next Propose tells the others."""
+    """Order one instance. If only the leader gets votes, its next Propose informs the others."""
     round_.send(LEADER, Propose(0, NUMBER, value, NUMBER))
     for follower in range(1, config.replicas):
         round_.send(follower, Accept(0, NUMBER), None if config.accept_to == "all" else LEADER)
@@ -111,6 +113,22 @@ class Protocol(NamedTuple):
     """Values of `protocol_options` that `paxoscope check` uses in turn."""
     tuned_options: Sequence[str] = ()
     """Values of `protocol_options` among which `--peak` chooses, beside the default."""
+    label: str = ""
+    """Its name for readers, such as "S-Paxos". By default, `name`."""
+    colour: str = ""
+    """Its colour in figures, such as "#D55E00". It should be visible on white and on black."""
+    paper: Paper | None = None
+    """The publication that `paxoscope paper` cites for it."""
+    combines: tuple[str, ...] = ()
+    """The protocols that it combines. Their papers are cited, too."""
+    offloading: str = ""
+    """How it offloads its leader, such as "relays"."""
+    baseline: str = ""
+    """For shipped ones: the protocol whose leader it offloads, such as "jpaxos"."""
+    rank: float = math.inf
+    """For shipped ones: its place in the palette and in menus. By default, the last."""
+    comparisons: tuple[tuple[str, ...], ...] = ()
+    """For shipped ones: what the playground shows side by side. By default, JPaxos and it."""
 
     @property
     def client_facing_role(self) -> Role:
@@ -138,11 +156,11 @@ def parse_options(text: str, options: type[Options]) -> Options:
     try:
         return msgspec.convert(given, options, strict=False)
     except msgspec.ValidationError as error:
-        reason, _, where = str(error).replace("`", "").partition(" - at $.")
-        raise ValueError(f"{where}: {reason}" if where else reason) from error
+        raise ValueError(format_validation_error(error)) from error
 
 
 def _check(protocol: Protocol) -> None:
+    presentation_of(protocol)
     assert protocol.quorums(3).crashes_tolerated >= 0
     tags = {message.__struct_config__.tag for message in SHARED_MESSAGES}
     for message in [each for each in protocol.messages if each not in SHARED_MESSAGES]:

@@ -10,6 +10,7 @@ from dashboards.paper.message_sizes import SIZES
 from dashboards.paper.references import cite
 from dashboards.paper.wording import count, either, for_each, percent, span, values
 from dashboards.style.setting_labels import defaults
+from experiments.results import presentations
 from experiments.results.trace_mix import trace_mix
 from experiments.suite.run_config import config_of
 
@@ -202,7 +203,8 @@ def sizes(runs: pd.DataFrame) -> Iterator[str]:
 
 def reads(runs: pd.DataFrame) -> Iterator[str]:
     """Describe how reads were served, if there were any."""
-    runs = runs[runs["protocol"] != "unreplicated"]  # It has neither a log nor a leader.
+    alone = [name for name, each in presentations.shipped().items() if not each.is_replicated]
+    runs = runs[~runs["protocol"].isin(alone)]  # They have neither a log nor a leader.
     drawn = _with_drawn_requests(runs)
     has_reads = runs["read_ms_p50"].notna() | (runs["reads_from"] != "log")
     used = {*runs.loc[has_reads, "reads_from"], *drawn.loc[drawn[_MIX[0]] > 0, "reads_from"]}

@@ -1,14 +1,18 @@
 """The BibTeX entries that a paper may need, and how a text cites them.
 
-A plain text cites by `cite`. So `cited_in` finds exactly the entries that it needs.
+A plain text cites by `cite`. So `cited_in` finds exactly the entries that it needs. The paper of
+a protocol stands in its `PROTOCOL`, and all others in references.bib.
 """
 
 import re
+import unicodedata
 from collections.abc import Callable, Collection
 from importlib.resources import files
 from typing import NamedTuple
 
 from dashboards.style.markup import latex_text, markdown_text
+from experiments.results import presentations
+from experiments.results.presentations import Paper
 
 _ENTRIES = {
     match[1]: match[0]
@@ -19,13 +23,9 @@ _ENTRIES = {
     )
 }
 
-KEYS: Collection[str] = _ENTRIES.keys()
-"""The names of the protocols with a paper, `ycsb`, `paxoscope`, and the statistical methods."""
-
-_COMBINED = {"pigraft": ("raft", "pigpaxos"), "sraft": ("raft", "spaxos")}
-"""Protocols without a paper of their own, and the papers that describe their parts."""
-
-_CITATION = re.compile(rf"\[@((?:(?:{'|'.join(KEYS)}),?)+)\]")
+_ACCENTS = dict(zip("\u0300\u0301\u0302\u0303\u0307\u0308\u030c\u0327", "`'^~.\"vc", strict=True))
+"""LaTeX's command for each combining character. BibTeX sorts and abbreviates only ASCII."""
+_LETTERS = {"ł": "l", "Ł": "L", "ø": "o", "Ø": "O", "ß": "ss"}
 
 
 class Language(NamedTuple):
@@ -42,7 +42,10 @@ PLAIN = Language(str, lambda _: "")
 
 def keys_of(name: str) -> tuple[str, ...]:
     """Return the keys of the entries that describe a protocol, a method or Paxoscope."""
-    return _COMBINED.get(name, (name,) if name in KEYS else ())
+    if name in _ENTRIES:
+        return (name,)
+    names = (name, *presentations.find(name).combines)
+    return tuple(_key(each) for each in names if presentations.find(each).paper)
 
 
 def cite(name: str) -> str:
@@ -52,12 +55,12 @@ def cite(name: str) -> str:
 
 def cited_in(text: str) -> list[str]:
     """Return the keys that a plain text cites, in order."""
-    return [*dict.fromkeys(key for keys in _CITATION.findall(text) for key in keys.split(","))]
+    return [*dict.fromkeys(key for keys in _split(text)[1::2] for key in keys.split(","))]
 
 
 def write(text: str, language: Language) -> str:
     """Return a plain text and its citations in a language."""
-    first, *rest = _CITATION.split(text)
+    first, *rest = _split(text)
     parts = [language.text(first)]
     for keys, after in zip(rest[::2], rest[1::2], strict=True):
         space = " " if after.startswith(" ") else ""  # Languages strip their texts.
@@ -67,4 +70,64 @@ def write(text: str, language: Language) -> str:
 
 def bibtex(keys: Collection[str]) -> str:
     """Return the entries with these keys as a BibTeX file."""
-    return "\n".join(_ENTRIES[key] for key in keys)
+    entries = _entries()
+    return "\n".join(entries[key] for key in keys)
+
+
+def _split(text: str) -> list[str]:
+    """Split a text at the marks that cite known entries. Every second part has the keys of one."""
+    return re.split(rf"\[@((?:(?:{'|'.join(_entries())}),?)+)\]", text)
+
+
+def _entries() -> dict[str, str]:
+    names = (*presentations.shipped(), *presentations.own())
+    papers = {_key(name): presentations.find(name).paper for name in names}
+    return {key: _entry(key, paper) for key, paper in papers.items() if paper} | _ENTRIES
+
+
+def _key(protocol: str) -> str:
+    return re.sub(r"\W", "_", protocol, flags=re.ASCII)
+
+
+def _entry(key: str, paper: Paper) -> str:
+    kinds = {
+        "article": paper.journal,
+        "inproceedings": paper.conference,
+        "techreport": paper.institution,
+    }
+    kind = next((kind for kind, place in kinds.items() if place), "misc")
+    fields = {
+        "author": " and ".join(_text(each).replace(" and ", " {and} ") for each in paper.authors),
+        "title": f"{{{_text(paper.title)}}}",  # The braces keep the capitals of names.
+        "journal": _text(paper.journal),
+        "booktitle": _text(paper.conference),
+        "institution": _text(paper.institution),
+        "volume": _text(paper.volume),
+        "number": _text(paper.number),
+        "pages": "--".join(map(_text, re.split("[-\N{EN DASH}]+", paper.pages))),
+        "year": _text(paper.year),
+        "doi": paper.doi,
+        "eprint": paper.arxiv,
+        "archiveprefix": paper.arxiv and "arXiv",
+        "url": paper.url,
+    }
+    lines = "".join(f"  {field} = {{{value}}},\n" for field, value in fields.items() if value)
+    return f"@{kind}{{{key},\n{lines}}}\n"
+
+
+def _text(value: str | int) -> str:
+    """Return a plain text as the value of a field."""
+    # BibTeX counts braces even after a backslash.
+    parts = re.split("([{}])", unicodedata.normalize("NFC", " ".join(str(value).split())))
+    braces = {"{": r"\textbraceleft{}", "}": r"\textbraceright{}"}
+    # `latex_text` strips its text, so the spaces beside a brace need a guard.
+    escaped = "".join(braces.get(part) or latex_text(f".{part}.")[1:-1] for part in parts)
+    return "".join(map(_in_ascii, escaped))
+
+
+def _in_ascii(character: str) -> str:
+    """Return LaTeX's command for a Latin letter with an accent; other characters unchanged."""
+    parts = unicodedata.normalize("NFD", character)
+    if parts[0].isascii() and (command := _ACCENTS.get(parts[1:])):
+        return f"{{\\{command}{{{parts[0]}}}}}"
+    return f"{{\\{_LETTERS[character]}}}" if character in _LETTERS else character

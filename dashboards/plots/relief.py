@@ -18,21 +18,19 @@ from dashboards.plots.curves import (
     varying_settings,
 )
 from dashboards.style import theme
+from experiments.results import presentations
 from experiments.results.limits import RESOURCES, is_peak
 from experiments.results.peaks import as_asked, with_most_clients
 
-UNRELIEVED = ("raft", "jpaxos")
-"""Protocols whose leader sends all requests to all other hosts."""
+_SHIPPED = presentations.shipped()
 
-WAYS = {
-    "pigraft": "relays",
-    "pigpaxos": "relays",
-    "compartmentalized": "proxies",
-    "sraft": "shared dissemination",
-    "spaxos": "shared dissemination",
-    "mandator": "shared dissemination",
-}
-"""How a protocol relieves its leader."""
+UNRELIEVED = tuple(
+    name for name in reversed(_SHIPPED) if any(name == each.baseline for each in _SHIPPED.values())
+)
+"""Protocols whose leader sends all requests to all other hosts, the latest first."""
+
+_WAYS = {"relays": 0, "proxies": 1, "shared dissemination": 2}
+"""The order of the values of `offloading`: by how much of the leader's work they move."""
 
 HELPS_FROM = 1.1
 """A leader is relieved if it answers at least so many times as many requests."""
@@ -100,13 +98,16 @@ def network_name(mbit_s: float) -> str:
 
 def way(protocol: str) -> str:
     """Return how a protocol relieves its leader, as plain text."""
-    return WAYS.get(protocol, theme.protocol_name(protocol))
+    return presentations.find(protocol).offloading or theme.protocol_name(protocol)
 
 
 def in_order(protocols: Iterable[str]) -> list[str]:
-    """Return different protocols in the order of `WAYS`."""
+    """Return different protocols by their `offloading`, their baseline and their rank."""
     names = {*protocols}
-    return [*(each for each in WAYS if each in names), *sorted(names - WAYS.keys())]
+    known = [each for base in UNRELIEVED for each in _SHIPPED.values() if each.baseline == base]
+    known.sort(key=lambda each: _WAYS.get(each.offloading, len(_WAYS)))
+    first = [each.name for each in known if each.name in names]
+    return [*first, *sorted(names - {*first})]
 
 
 @theme.plot(

@@ -20,6 +20,7 @@ from numpy.typing import ArrayLike
 from plotly.subplots import make_subplots
 
 from dashboards.style.markup import figure_text, shorten
+from experiments.results import presentations
 from experiments.results.offered_load import has_no_steady_value
 from experiments.results.statistics import ENDS, Interval
 from experiments.results.statistics import interval as interval_of
@@ -90,27 +91,19 @@ SI_TICKS = "~s"
 PLAIN_TICKS = ",~g"
 """For values that may be below 1, or whose unit has a prefix: avoids 500m cores and 5k ms."""
 
-# Okabe and Ito's palette, which readers with colour vision deficiencies can distinguish. Other
-# colours replace its yellow and its light blue, which are too faint on white paper.
-PROTOCOLS = {
-    "jpaxos": ("JPaxos", "#0072B2"),
-    "spaxos": ("S-Paxos", "#D55E00"),
-    "multipaxos": ("MultiPaxos", "#009E73"),
-    "pigpaxos": ("PigPaxos", "#CC79A7"),
-    "compartmentalized": ("Compartmentalized", "#A6761D"),
-    "mandator": ("Mandator", "#8458BD"),
-    "raft": ("Raft", "#1E8A99"),
-    "pigraft": ("PigRaft", "#B8509E"),
-    "sraft": ("S-Raft", "#5E8C31"),
-    "unreplicated": ("Unreplicated", "#7B8794"),
-}
+PROTOCOLS = {name: (each.label, each.colour) for name, each in presentations.shipped().items()}
+"""The label and the colour of each shipped protocol, as its `PROTOCOL` gives them.
+
+The first colours are of Okabe and Ito's palette, which readers with colour vision deficiencies can
+distinguish. Its yellow and its light blue are too faint on white paper.
+"""
 _SPARE_COLOURS = ("#C0392B", "#8D6E63", "#D6336C", "#3A7BD5", "#827717")
 """Enough that the protocols of the tutorials, and most others, differ."""
 HOST_COLOURS = ("#8A6FC9", "#A6761D", "#1E8A99", "#B8509E", "#5E8C31", "#C0392B", "#3A7BD5")
 """Colours of hosts in a figure of one protocol. Each host also has its own dash style."""
 
-COLOURS = (*(shade for _, shade in PROTOCOLS.values()), *_SPARE_COLOURS)
-"""All colours that a protocol can have."""
+COLOURS = (*(shade for _, shade in PROTOCOLS.values() if shade), *_SPARE_COLOURS)
+"""All colours that a protocol can have, unless a user chooses another."""
 
 _SYMBOLS = ("circle", "square", "diamond", "triangle-up", "cross", "x", "star", "pentagon")
 _DASHES = ("solid", "dash", "dot", "dashdot", "longdash", "longdashdot")
@@ -128,7 +121,7 @@ def label(protocol: str) -> str:
 
 def protocol_name(protocol: str) -> str:
     """Return the display name of a protocol, as plain text."""
-    return PROTOCOLS[protocol][0] if protocol in PROTOCOLS else protocol
+    return presentations.find(protocol).label or protocol
 
 
 def text_colour(colour: str) -> str:
@@ -142,16 +135,17 @@ def split_by_protocol(text: str) -> list[tuple[str, str]]:
     Intervals, such as 11.9\u201312.8, stay on one line.
     """
     text = text.replace("\N{EN DASH}", "\N{EN DASH}\N{WORD JOINER}")
-    colours = {name: text_colour(colour) for name, colour in PROTOCOLS.values()}
+    labels = {presentations.find(name).label: name for name in (*PROTOCOLS, *presentations.own())}
+    colours = {label: text_colour(colour(name)) for label, name in labels.items() if label}
     longest_first = sorted(colours, key=len, reverse=True)
-    parts = re.split(f"({'|'.join(map(re.escape, longest_first))})", text)
+    parts = re.split(rf"(?<!\w)({'|'.join(map(re.escape, longest_first))})(?!\w)", text)
     return [(part, colours.get(part, "")) for part in parts if part]
 
 
 def colour(protocol: str) -> str:
     """Return the colour of a protocol. It is the same in every figure and every process."""
-    if protocol in PROTOCOLS:
-        return PROTOCOLS[protocol][1]
+    if chosen := presentations.find(protocol).colour:
+        return chosen
     return _SPARE_COLOURS[zlib.crc32(protocol.encode()) % len(_SPARE_COLOURS)]
 
 

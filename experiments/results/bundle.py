@@ -17,7 +17,7 @@ from tempfile import TemporaryDirectory
 import pandas as pd
 
 from experiments.errors import InputError
-from experiments.results import environment, store
+from experiments.results import environment, presentations, store
 from experiments.results.atomic_files import replace_file
 from experiments.results.journal import JOURNAL_FILE
 from experiments.results.reproduction_files import COMMANDS, MESSAGES, OPTIONS_FILE, SCORECARD
@@ -101,9 +101,12 @@ def _suite(folder: Path, command: str) -> Files:
         raise InputError(f"{folder}: {_RUNNING} `paxoscope {command}` first")
     store.read_suite(folder)  # Raises an error if it is damaged.
     tables = store.read_measurement_files(folder)
+    presentations.load(folder)  # As above.
+    labels = folder.glob(presentations.FILE)
     return {
         SUITE_FILE: (folder / SUITE_FILE).read_bytes(),
         RUNS_FILE: read_file(folder / RUNS_FILE, folder),
+        **{path.name: path.read_bytes() for path in labels if path.is_file()},
         **{_name(path, folder): content for path, content in tables.items()},
     }
 

@@ -1,6 +1,7 @@
 """A result folder: one row for each run, and the measurements of each run over time.
 
     suite.toml                   the suite as it was run last, overrides included
+    protocols.json               labels, colours and papers of a user's protocols, if they have any
     runs.parquet                 one row for each run
     timeline/<run_id>.parquet    requests by client actor and time bin
     latency/<run_id>.parquet     latency histograms by client actor, bin and bucket
@@ -29,7 +30,7 @@ import pandas as pd
 import pyarrow as pa
 
 from actors.protocols.clients.regions import normal_form
-from experiments.results import journal, table_files
+from experiments.results import journal, presentations, table_files
 from experiments.results.atomic_files import make_folder, replace_file, replace_files
 from experiments.results.journal import JOURNAL_FILE, Journal
 from experiments.results.limits import with_limits
@@ -177,6 +178,7 @@ def all_runs(folder: str | Path) -> pd.DataFrame:
     _check_columns(table, RUNS_COLUMNS, path)
     if not table["run_id"].str.fullmatch("[A-Za-z0-9_-]+").all():  # It becomes a file's name.
         raise ResultsError(f"{path}: invalid run_id")
+    presentations.load(folder)
     return with_limits(_in_normal_form(table))
 
 
@@ -378,6 +380,7 @@ class ResultsWriter:
         replace_file(
             self.folder / SUITE_FILE, suite + _SUITE_DIGEST + f"{digest(suite)}\n".encode()
         )
+        presentations.save(self.folder, _protocols(self._suite))
         self._has_tables = any((self.folder / name).is_dir() for name in TABLES)
         for name in TABLES:
             make_folder(self.folder / name)
@@ -459,6 +462,13 @@ class ResultsWriter:
         replace_file(self.folder / RUNS_FILE, content)
         self._journal.follow(content)
         self._merged, self._recent = table, {}
+
+
+def _protocols(suite: Suite) -> set[str]:
+    """Return the protocols that a suite names, without expanding it."""
+    tables = [suite.base, *suite.cases.values()]
+    named = [each["protocol"] for each in tables if "protocol" in each]
+    return {*map(str, [*named, *suite.axes.get("protocol", ())])}
 
 
 def _first_file(folder: Path) -> str:

@@ -5,6 +5,7 @@ from typing import get_args
 
 from actors.protocols.config import ReadsFrom
 from actors.protocols.jpaxos.replica import FORMULAS, JPaxosReplica, cost
+from actors.protocols.presentation import Paper
 from actors.protocols.registry import Protocol
 
 
@@ -22,4 +23,17 @@ PROTOCOL = Protocol(
     cost=partial(cost, is_batched=False),
     formulas=FORMULAS,
     reads_from=get_args(ReadsFrom),
+    label="MultiPaxos",
+    colour="#009E73",
+    paper=Paper(
+        "The Part-Time Parliament",
+        ("Lamport, Leslie",),
+        1998,
+        journal="ACM Transactions on Computer Systems",
+        volume=16,
+        number=2,
+        pages="133-169",
+        doi="10.1145/279227.279229",
+    ),
+    rank=3,
 )

@@ -21,6 +21,7 @@ from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import Message, Requests
 from actors.protocols.node import Effect
 from actors.protocols.paxos.paxos import NO_OP
+from actors.protocols.presentation import Paper
 from actors.protocols.registry import LEADER, Formula, Protocol, Round, order
 from actors.protocols.request_batch import RequestBatch
 from actors.protocols.types import Instance, NodeId, ReplicaId
@@ -166,4 +167,22 @@ PROTOCOL = Protocol(
     cost=cost,
     formulas=FORMULAS,
     reads_from=get_args(ReadsFrom),
+    label="JPaxos",
+    colour="#0072B2",
+    paper=Paper(
+        "JPaxos: State Machine Replication Based on the Paxos Protocol",
+        (
+            "Kończak, Jan",
+            "Santos, Nuno",
+            "Żurkowski, Tomasz",
+            "Wojciechowski, Paweł T.",
+            "Schiper, André",
+        ),
+        2011,
+        institution="EPFL",
+        number=167765,
+        url="https://infoscience.epfl.ch/record/167765",
+    ),
+    rank=1,
+    comparisons=(("jpaxos",),),
 )

@@ -31,4 +31,7 @@ PROTOCOL = Protocol(
     batches_requests=False,
     reads_from=("log",),
     cost=_cost,
+    label="Unreplicated",
+    colour="#7B8794",
+    rank=10,
 )

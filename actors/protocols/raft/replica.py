@@ -11,6 +11,7 @@ from actors.protocols.config import Config, ReadsFrom, WorkloadConfig
 from actors.protocols.execution.service import Service
 from actors.protocols.jpaxos.replica import FORMULAS, JPaxosReplica, cost
 from actors.protocols.messages import Append, RequestVote
+from actors.protocols.presentation import Paper
 from actors.protocols.raft.published import PublishedRaftLog, VoteRefused
 from actors.protocols.raft.replicated_log import RaftLog
 from actors.protocols.registry import Protocol, Round, parse_options
@@ -53,4 +54,15 @@ PROTOCOL = Protocol(
     options=RaftOptions,
     formulas={"leader": FORMULAS["leader"]},
     reads_from=get_args(ReadsFrom),
+    label="Raft",
+    colour="#1E8A99",
+    paper=Paper(
+        "In Search of an Understandable Consensus Algorithm",
+        ("Ongaro, Diego", "Ousterhout, John"),
+        2014,
+        conference="2014 USENIX Annual Technical Conference",
+        pages="305-319",
+    ),
+    rank=7,
+    comparisons=(("raft", "jpaxos"),),
 )

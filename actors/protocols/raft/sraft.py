@@ -29,4 +29,11 @@ PROTOCOL = SPAXOS._replace(
     crash_models=("crash_stop", "full"),
     cost=_cost,
     formulas={"leader": SPAXOS.formulas["leader"]},
+    label="S-Raft",
+    colour="#5E8C31",
+    paper=None,
+    combines=("raft", "spaxos"),
+    baseline="raft",
+    rank=9,
+    comparisons=(),
 )

@@ -28,6 +28,7 @@ from actors.protocols.jpaxos.replica import cost
 from actors.protocols.log.failure_detector import HEARTBEAT
 from actors.protocols.log.quorums import Grid, bits
 from actors.protocols.messages import Accept, Alive, Message, Propose, Votes
+from actors.protocols.presentation import Paper
 from actors.protocols.registry import LEADER, NUMBER, Protocol, Round
 from actors.protocols.relays.pigpaxos import (
     SET_ASIDE_S,
@@ -250,4 +251,29 @@ PROTOCOL = Protocol(
     reads_from=("log", "any_replica"),
     quorums=Grid,
     cost=_cost,
+    label="Compartmentalized",
+    colour="#A6761D",
+    paper=Paper(
+        "Scaling Replicated State Machines with Compartmentalization",
+        (
+            "Whittaker, Michael",
+            "Ailijiang, Ailidani",
+            "Charapko, Aleksey",
+            "Demirbas, Murat",
+            "Giridharan, Neil",
+            "Hellerstein, Joseph M.",
+            "Howard, Heidi",
+            "Stoica, Ion",
+            "Szekeres, Adriana",
+        ),
+        2021,
+        journal="Proceedings of the VLDB Endowment",
+        volume=14,
+        number=11,
+        pages="2203-2215",
+    ),
+    offloading="proxies",
+    baseline="jpaxos",
+    rank=5,
+    comparisons=(("pigpaxos", "compartmentalized"),),
 )

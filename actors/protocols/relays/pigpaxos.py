@@ -31,6 +31,7 @@ from actors.protocols.jpaxos.replica import JPaxosReplica, cost
 from actors.protocols.jpaxos.routes import Proposal, RoutedPropose
 from actors.protocols.log.quorums import bits
 from actors.protocols.messages import Accept, Propose, Votes
+from actors.protocols.presentation import Paper
 from actors.protocols.registry import LEADER, NUMBER, Formula, Protocol, Round, parse_options
 from actors.protocols.types import (
     Instance,
@@ -384,4 +385,18 @@ PROTOCOL = Protocol(
     tuned_options=tuple(f"relay_groups={groups}" for groups in (1, 3, 4)),
     checked_options=("", "relay_groups=1", "relay_groups=3"),
     reads_from=get_args(ReadsFrom),
+    label="PigPaxos",
+    colour="#CC79A7",
+    paper=Paper(
+        "PigPaxos: Devouring the Communication Bottlenecks in Distributed Consensus",
+        ("Charapko, Aleksey", "Ailijiang, Ailidani", "Demirbas, Murat"),
+        2021,
+        conference="Proceedings of the 2021 International Conference on Management of Data",
+        pages="235-247",
+        doi="10.1145/3448016.3452834",
+    ),
+    offloading="relays",
+    baseline="jpaxos",
+    rank=4,
+    comparisons=(("jpaxos", "pigpaxos"),),
 )

@@ -61,4 +61,11 @@ PROTOCOL = PIGPAXOS._replace(
     replica=PigRaftReplica,
     messages=(*PIGPAXOS.messages, RequestVote, Append, RelayEntry, RelayedAppend),
     crash_models=("crash_stop", "full"),
+    label="PigRaft",
+    colour="#B8509E",
+    paper=None,
+    combines=("raft", "pigpaxos"),
+    baseline="raft",
+    rank=8,
+    comparisons=(("raft", "pigraft", "sraft"),),
 )

@@ -24,6 +24,7 @@ from actors.protocols.log.durable_state import DurableState
 from actors.protocols.log.recovery import IncarnationVector
 from actors.protocols.messages import Message
 from actors.protocols.node import Effect, EffectBuffer
+from actors.protocols.presentation import Paper
 from actors.protocols.registry import LEADER, NUMBER, Formula, Protocol, Round
 from actors.protocols.spaxos.batch_ids import SequenceSet, decode_ids
 from actors.protocols.spaxos.coordinator import SPaxosCoordinator
@@ -201,4 +202,16 @@ PROTOCOL = Protocol(
         "all": Formula("n² + 3n + 2", lambda n: n**2 + 3 * n + 2),
         "leader": Formula("5n + 2", lambda n: 5 * n + 2),
     },
+    label="Mandator",
+    colour="#8458BD",
+    paper=Paper(
+        "Mandator and Sporades: Robust Wide-Area Consensus with Efficient Request Dissemination",
+        ("Tennage, Pasindu", "Desjardins, Antoine", "Kokoris Kogias, Eleftherios"),
+        2022,
+        arxiv="2209.06152",
+    ),
+    offloading="shared dissemination",
+    baseline="jpaxos",
+    rank=6,
+    comparisons=(("spaxos", "mandator"), ("jpaxos", "pigpaxos", "spaxos", "mandator")),
 )

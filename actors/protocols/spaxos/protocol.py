@@ -2,6 +2,7 @@
 
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.messages import Decide
+from actors.protocols.presentation import Paper
 from actors.protocols.registry import LEADER, NUMBER, Formula, Protocol, Round, order
 from actors.protocols.spaxos.batch_ids import ID_BYTES, encode_ids
 from actors.protocols.spaxos.coordinator import SPaxosCoordinator
@@ -53,4 +54,18 @@ PROTOCOL = Protocol(
         "all": Formula("2n² + 2n + 2", lambda n: 2 * n**2 + 2 * n + 2),
         "leader": Formula("n² + 4n + 2", lambda n: n**2 + 4 * n + 2),
     },
+    label="S-Paxos",
+    colour="#D55E00",
+    paper=Paper(
+        "S-Paxos: Offloading the Leader for High Throughput State Machine Replication",
+        ("Biely, Martin", "Milosevic, Zarko", "Santos, Nuno", "Schiper, André"),
+        2012,
+        conference="2012 IEEE 31st Symposium on Reliable Distributed Systems",
+        pages="111-120",
+        doi="10.1109/SRDS.2012.66",
+    ),
+    offloading="shared dissemination",
+    baseline="jpaxos",
+    rank=2,
+    comparisons=(("jpaxos", "spaxos"),),
 )

@@ -17,6 +17,7 @@ from dashboards.playground.lessons import LESSONS
 from dashboards.style import theme
 from experiments.checking.case_options import playable
 from experiments.errors import InputError
+from experiments.results import presentations
 from experiments.teaching.play_requests import answer_plays, read_recorded_case
 
 PLAYS = "/playground/plays"
@@ -43,6 +44,7 @@ def layout(_results: ResultIndex, query: str) -> Any:
     setup = {
         "lessons": [lesson._asdict() for lesson in LESSONS],
         "protocols": player.looks([protocol] if protocol else playable()),
+        "comparisons": presentations.comparisons(),
         "plays": PLAYS,
         "player": PLAYER,
         "scripts": SCRIPTS,

@@ -3,20 +3,7 @@
 import { button, element } from "./elements.js";
 
 const CHOICES = {
-    protocols: {
-        label: "Protocols",
-        options: [
-            "jpaxos",
-            "jpaxos,spaxos",
-            "jpaxos,pigpaxos",
-            "spaxos,mandator",
-            "pigpaxos,compartmentalized",
-            "jpaxos,pigpaxos,spaxos,mandator",
-            "raft,jpaxos",
-            "raft,pigraft,sraft",
-        ],
-        value: "jpaxos,spaxos",
-    },
+    protocols: { label: "Protocols", value: "jpaxos,spaxos" }, // Each PROTOCOL has its options.
     hosts: { label: "Hosts", options: [3, 5, 7], value: 3 },
     clients: { label: "Clients", options: [1, 3, 5, 12, 24, 48], value: 3 },
     request_bytes: { label: "Request", options: [20, 1000, 4000], value: 1000 },
@@ -30,14 +17,14 @@ const NAMES = {
 
 export class Controls {
     // `onLesson` gets a lesson, `onChoice` the settings that were changed.
-    constructor(lessons, protocols, { onLesson, onChoice }) {
+    constructor(lessons, protocols, comparisons, { onLesson, onChoice }) {
         this.buttons = lessons.map((lesson) => [lesson, button(lesson.name, () => onLesson(lesson))]);
         this.lessons = element("nav", { class: "lessons", "aria-label": "Lessons" });
         this.lessons.append(...this.buttons.map(([, made]) => made));
         // A clicked lesson gets no focus. Otherwise, the space bar would click it again.
         this.lessons.onmousedown = (event) => event.preventDefault();
         this.protocols = protocols;
-        this.selects = Object.entries(CHOICES).map(([key, { options }]) => {
+        this.selects = Object.entries(CHOICES).map(([key, { options = comparisons }]) => {
             const select = element("select", { name: key });
             options.forEach((value) => this.offer(select, value));
             select.onchange = () => onChoice({ [key]: select.value });
@@ -45,7 +32,7 @@ export class Controls {
         });
         const [ofProtocols] = this.selects;
         for (const { name } of protocols) {
-            if (!CHOICES.protocols.options.some((names) => names.split(",").includes(name))) {
+            if (!comparisons.some((names) => names.split(",").includes(name))) {
                 this.offer(ofProtocols, `jpaxos,${name}`);
             }
         }

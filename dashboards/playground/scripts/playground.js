@@ -96,8 +96,8 @@ export class Playground {
     }
 
     addControls() {
-        const { lessons, protocols } = this.setup;
-        this.controls = new Controls(lessons, protocols, {
+        const { lessons, protocols, comparisons } = this.setup;
+        this.controls = new Controls(lessons, protocols, comparisons, {
             onLesson: (lesson) => this.choose(lesson),
             onChoice: (settings) => this.change(withSettings(this.script, settings)),
         });

@@ -15,7 +15,7 @@ def test_every_replicated_protocol_has_a_reference() -> None:
     for protocol in replicated_protocols():
         keys = references.keys_of(protocol)
         assert keys
-        assert {*keys} <= {*references.KEYS}
+        assert references.bibtex(keys).count("\n  title = ") == len(keys)
 
 
 def test_the_entries_are_those_of_the_given_keys() -> None:

@@ -1,0 +1,104 @@
+"""Finds the label, colour and paper of a protocol by its name, and never imports a user's code.
+
+A result folder keeps those of the user's own protocols in protocols.json. Reading the folder makes
+them known to this process.
+"""
+
+from collections.abc import Iterable
+from functools import cache
+from pathlib import Path
+
+import msgspec
+
+from actors.protocols.presentation import Paper, Presentation, presentation_of
+from actors.protocols.registry import PROTOCOLS, Protocol
+from experiments.results.atomic_files import is_inside, replace_file
+from experiments.results.table_files import ResultsError
+
+__all__ = ["FILE", "Paper", "comparisons", "find", "load", "own", "save", "shipped"]
+
+FILE = "protocols.json"
+
+_NONE = Presentation()
+_loaded: dict[str, Presentation] = {}
+
+
+@cache
+def shipped() -> dict[str, Protocol]:
+    """Return the shipped protocols by name, in the order of their `rank`."""
+    return dict(sorted(PROTOCOLS.shipped().items(), key=lambda each: each[1].rank))
+
+
+def find(name: str) -> Presentation:
+    """Return the presentation of a protocol. It is empty if the protocol has none or is unknown."""
+    return _of_shipped().get(name) or own().get(name, _NONE)
+
+
+def own() -> dict[str, Presentation]:
+    """Return the presentations of a user's protocols that this process has imported or read.
+
+    Protocols that share a label go by their names, so that readers can tell them apart.
+    """
+    imported = {name: each for name, each in PROTOCOLS.known().items() if name not in shipped()}
+    given = _loaded | {name: presentation_of(each) for name, each in imported.items()}
+    found = {name: _without_inherited(each) for name, each in given.items()}
+    labels = [each.label for each in found.values()]
+    return {
+        name: each if labels.count(each.label) == 1 else msgspec.structs.replace(each, label="")
+        for name, each in found.items()
+    }
+
+
+def comparisons() -> list[str]:
+    """Return the `comparisons` of all shipped protocols: by baseline, and the smallest first."""
+
+    def place(names: tuple[str, ...]) -> tuple[float, ...]:
+        first, *_ = members = [shipped()[name] for name in names]
+        baseline = shipped().get(first.baseline, first)
+        return baseline.rank, len(names), *(each.rank for each in members)
+
+    given = dict.fromkeys(names for each in shipped().values() for names in each.comparisons)
+    return [",".join(names) for names in sorted(given, key=place)]
+
+
+def save(folder: Path, names: Iterable[str]) -> None:
+    """Store the presentations of those of these protocols that are a user's own and imported."""
+    before, known = _read(folder), PROTOCOLS.known()
+    imported = sorted({*names} & known.keys() - shipped().keys())
+    given = before | {name: _without_inherited(presentation_of(known[name])) for name in imported}
+    after = {name: each for name, each in given.items() if each != _NONE}
+    if after != before:
+        replace_file(folder / FILE, msgspec.json.format(msgspec.json.encode(after)) + b"\n")
+
+
+def load(folder: Path) -> None:
+    """Make the presentations in a result folder known. Raise ResultsError if they are damaged."""
+    _loaded.update(_read(folder))
+
+
+def _read(folder: Path) -> dict[str, Presentation]:
+    path = folder / FILE
+    if not path.is_file():
+        return {}
+    try:
+        if not is_inside(path, folder):
+            raise ValueError("leads out of the folder of its results")
+        return msgspec.json.decode(path.read_bytes(), type=dict[str, Presentation])
+    except (OSError, ValueError, msgspec.DecodeError) as error:
+        raise ResultsError(f"{path}: cannot be read: {error}; restore or delete it") from error
+
+
+@cache
+def _of_shipped() -> dict[str, Presentation]:
+    return {name: presentation_of(protocol) for name, protocol in shipped().items()}
+
+
+def _without_inherited(given: Presentation) -> Presentation:
+    """Return a presentation without what `_replace` has copied from a shipped protocol."""
+    fields = msgspec.structs.asdict(given)
+    for each in _of_shipped().values():
+        if each.label == given.label:
+            fields = {key: value for key, value in fields.items() if value != getattr(each, key)}
+        elif each.colour == given.colour:
+            fields.pop("colour", None)
+    return Presentation(**fields)
