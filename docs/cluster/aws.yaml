@@ -1,6 +1,7 @@
 # A head for clients and three hosts on AWS, for Ray's cluster launcher: `ray up docs/cluster/aws.yaml`.
-# Run the launcher in the checkout: it copies the current folder to every machine. First put an image with Python 3.11
-# or newer into it: Ray's own choice has 3.6. That of Ubuntu 24.04 (Python 3.12) in your region is what this says:
+# Run the launcher in the checkout: it copies the current folder to every machine.
+# Enter an image with Python 3.11 or newer as ImageId, because Ray's default has 3.6.
+# This command prints the image of Ubuntu 24.04 (Python 3.12) for a region:
 #   aws ssm get-parameters --region eu-central-1 --output text --query 'Parameters[0].Value' \
 #     --names /aws/service/canonical/ubuntu/server/24.04/stable/current/amd64/hvm/ebs-gp3/ami-id
 cluster_name: paxoscope
@@ -8,7 +9,7 @@ cluster_name: paxoscope
 provider:
   type: aws
   region: eu-central-1
-  availability_zone: eu-central-1a # One zone: the network between zones is slower, and costs.
+  availability_zone: eu-central-1a # One zone: traffic between zones is slower, and is billed.
   cache_stopped_nodes: false
 
 auth:
@@ -24,7 +25,7 @@ available_node_types:
       ImageId: &image ami-PUT-YOURS-HERE # See above.
       BlockDeviceMappings: &disk [{DeviceName: /dev/sda1, Ebs: {VolumeSize: 30, VolumeType: gp3}}]
     resources: {}
-    labels: {paxoscope: client_actor} # Clients live here and no hosts: docs/cluster/README.md, Placement.
+    labels: {paxoscope: client_actor} # Runs the clients and no hosts.
   host:
     min_workers: 3
     max_workers: 3
@@ -38,8 +39,9 @@ head_node_type: head
 
 file_mounts:
   "~/paxoscope-source": "."
-  "~/.ray/auth_token": "~/.ray/auth_token" # Made by `ray get-auth-token --generate`.
-rsync_exclude: [".git", ".venv", "results"]
+  "~/.ray/auth_token": "~/.ray/auth_token" # Create it with `ray get-auth-token --generate`.
+# Without its slash, "/results" would also match the package experiments/results.
+rsync_exclude: ["/.git", "/.venv", "/results"]
 
 setup_commands:
   - cloud-init status --wait > /dev/null || true # It may still be installing.
@@ -48,7 +50,7 @@ setup_commands:
   - ~/paxoscope-env/bin/pip install -q -c ~/paxoscope-source/constraints.txt -e ~/paxoscope-source boto3
   - grep -q paxoscope-env ~/.bashrc || sed -i '1i export RAY_AUTH_MODE=token PATH=~/paxoscope-env/bin:$PATH' ~/.bashrc
 
-# Ray gives its workers a low priority unless told otherwise; here they are what is measured.
+# By default Ray lowers the priority of its workers, which are the measured processes.
 head_start_ray_commands:
   - ray stop
   - RAY_AUTH_MODE=token RAY_worker_niceness=0 ray start --head --port=6379 --autoscaling-config=~/ray_bootstrap_config.yaml

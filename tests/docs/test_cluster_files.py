@@ -1,6 +1,7 @@
 """The example files for Ray's cluster launcher are valid and complete."""
 
 import os
+import shutil
 import subprocess
 from pathlib import Path
 from typing import Any
@@ -63,3 +64,21 @@ def test_shells_on_a_node_find_the_code_and_the_token(path: Path, tmp_path: Path
     ).stdout
     assert output.startswith(f"token {tmp_path}/paxoscope-env/bin:")
     assert output.count("paxoscope-env") == 1
+
+
+@pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
+def test_exclusions_apply_only_to_the_top_of_the_checkout(path: Path) -> None:
+    """Without a leading slash, rsync matches a name at any depth."""
+    assert all(pattern.startswith("/") for pattern in _config(path)["rsync_exclude"])
+
+
+@pytest.mark.skipif(not shutil.which("rsync"), reason="needs rsync")
+@pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
+def test_nodes_get_the_package_of_results_but_no_results(path: Path, tmp_path: Path) -> None:
+    for name in ("experiments/results/store.py", "results/demo/suite.toml", ".venv/a", ".git/a"):
+        (file := tmp_path / "here" / name).parent.mkdir(parents=True)
+        file.touch()
+    excluded = [f"--exclude={pattern}" for pattern in _config(path)["rsync_exclude"]]
+    subprocess.run(["rsync", "-a", *excluded, "./", "../there/"], cwd=tmp_path / "here", check=True)
+    copied = [each for each in (tmp_path / "there").rglob("*") if each.is_file()]
+    assert copied == [tmp_path / "there/experiments/results/store.py"]

@@ -23,6 +23,8 @@ from experiments.suite import load_suite
 
 FOLDER = Path(__file__).parents[2] / "docs" / "cluster" / "kubernetes"
 MANIFEST: dict[str, Any] = yaml.safe_load((FOLDER / "rayjob.yaml").read_text())
+_CLUSTER = MANIFEST["spec"]["rayClusterSpec"]
+PODS = [each["template"] for each in (_CLUSTER["headGroupSpec"], *_CLUSTER["workerGroupSpecs"])]
 SCHEMA = os.environ.get("KUBERAY_SCHEMA")
 
 # The type of each field. `object` is a mapping with keys of one's own.
@@ -36,10 +38,13 @@ _TEMPLATE = {
                 ]
             }
         },
+        "hostNetwork": bool,
+        "dnsPolicy": str,
         "containers": [
             {
                 "name": str,
                 "image": str,
+                "imagePullPolicy": str,
                 "env": [{"name": str, "value": str}],
                 "resources": {"requests": object, "limits": object},
             }
@@ -118,3 +123,30 @@ def test_the_image_has_the_tested_version_of_ray() -> None:
     assert f"\nFROM rayproject/ray:{ray}-py3" in (FOLDER / "Dockerfile").read_text()
     images = re.findall(r"image: (.*)", (FOLDER / "rayjob.yaml").read_text())
     assert {*images} == {f"REGISTRY/paxoscope:{__version__}"}
+
+
+def test_pods_resolve_the_head_also_on_the_network_of_their_machines() -> None:
+    assert {pod["spec"]["dnsPolicy"] for pod in PODS} == {"ClusterFirstWithHostNet"}
+    text = (FOLDER / "rayjob.yaml").read_text().replace("&host_network false", "&host_network true")
+    (workers,) = yaml.safe_load(text)["spec"]["rayClusterSpec"]["workerGroupSpecs"]
+    assert workers["template"]["spec"]["hostNetwork"] is True
+
+
+def test_a_rebuilt_image_replaces_the_cached_one() -> None:
+    policies = {each["imagePullPolicy"] for pod in PODS for each in pod["spec"]["containers"]}
+    assert policies == {"Always"}
+
+
+def test_no_two_pods_share_a_machine_not_even_with_the_head() -> None:
+    for pod in PODS:
+        ((rule,),) = pod["spec"]["affinity"]["podAntiAffinity"].values()
+        assert rule["topologyKey"] == "kubernetes.io/hostname"
+        avoided = rule["labelSelector"]["matchLabels"].items()
+        assert all(avoided <= other["metadata"]["labels"].items() for other in PODS)
+
+
+def test_the_whole_log_of_the_job_is_shown() -> None:
+    """With a selector, kubectl shows only the last 10 lines by default."""
+    commands = re.findall(r"kubectl logs .*--selector.*", FOLDER.with_suffix(".md").read_text())
+    assert commands
+    assert all("--tail=-1" in command.split() for command in commands)

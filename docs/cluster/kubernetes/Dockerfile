@@ -1,9 +1,9 @@
 # Paxoscope in Ray's own image. In the checkout:
 #   docker build -t REGISTRY/paxoscope:0.1.0 -f docs/cluster/kubernetes/Dockerfile .
-# The versions of Ray and Python are those of constraints.txt and of your own environment.
+# Ray has the version of constraints.txt.
 FROM rayproject/ray:2.61.0-py311
 
-# pip installs the last commit, and records it. So each result names its code.
+# pip installs the last commit and records it, so that each result names its code.
 COPY --chown=ray:users .git /home/ray/paxoscope.git
 COPY --chown=ray:users constraints.txt /home/ray/
 RUN pip install --no-cache-dir -c constraints.txt git+file:///home/ray/paxoscope.git

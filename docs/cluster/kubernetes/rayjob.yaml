@@ -8,18 +8,28 @@ spec:
   entrypoint: paxoscope run demo --address auto --out /home/ray/results/demo
   shutdownAfterJobFinishes: false # The results are on the head: fetch them first.
   rayClusterSpec:
-    rayVersion: 2.61.0 # That of the image.
-    authOptions: {mode: token} # Everyone who can connect to Ray can run code on it.
+    rayVersion: 2.61.0 # The version in the image.
+    authOptions: {mode: token} # Anyone who can connect to Ray can run code on it.
     headGroupSpec:
       labels: {paxoscope: client_actor} # Clients run here, and no hosts.
       rayStartParams: {}
       template:
+        metadata:
+          labels: {app: paxoscope}
         spec:
+          affinity: &affinity # One pod on each machine. With too few machines, pods stay pending.
+            podAntiAffinity:
+              requiredDuringSchedulingIgnoredDuringExecution:
+                - topologyKey: kubernetes.io/hostname
+                  labelSelector: {matchLabels: {app: paxoscope}}
+          hostNetwork: &host_network false # With true, all pods use the network of their machines.
+          dnsPolicy: ClusterFirstWithHostNet # Otherwise such pods cannot resolve the head's name.
           containers:
             - name: ray-head
               image: REGISTRY/paxoscope:0.1.0
+              imagePullPolicy: Always # A rebuilt image has the same tag.
               env: &env
-                # Ray gives its workers a low priority. Here they are what is measured.
+                # By default Ray lowers the priority of its workers, which are measured.
                 - {name: RAY_worker_niceness, value: "0"}
               # Equal requests and limits of whole cores: other pods get none of them.
               resources:
@@ -34,16 +44,15 @@ spec:
         rayStartParams: {}
         template:
           metadata:
-            labels: {app: paxoscope-host}
+            labels: {app: paxoscope}
           spec:
-            affinity: # Each host on a machine of its own. Without enough machines, pods stay pending.
-              podAntiAffinity:
-                requiredDuringSchedulingIgnoredDuringExecution:
-                  - topologyKey: kubernetes.io/hostname
-                    labelSelector: {matchLabels: {app: paxoscope-host}}
+            affinity: *affinity
+            hostNetwork: *host_network
+            dnsPolicy: ClusterFirstWithHostNet
             containers:
               - name: ray-worker
                 image: REGISTRY/paxoscope:0.1.0
+                imagePullPolicy: Always
                 env: *env
                 resources:
                   requests: {cpu: "4", memory: 8Gi}
