@@ -134,7 +134,7 @@ class ActorGroup:
             silent = [each for each in awaited if each not in answers]
             nodes = {self.members[each].ray_node for each in silent}
             problems = await asyncio.gather(*map(ray_nodes.diagnose, nodes))
-            reasons = [f"no answer to {method} after {timeout_s:g} s", *filter(None, problems)]
+            reasons = [f"{method} timed out after {timeout_s:g} s", *filter(None, problems)]
             raise ClusterError(f"{', '.join(map(str, silent))}: {'; '.join(reasons)}") from None
         return {address: answers[address] for address in addresses if address in answers}
 

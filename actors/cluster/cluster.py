@@ -186,7 +186,7 @@ class Cluster:
                 judging.cancel()
         for client, all_answered in answered.items():
             if not all_answered:
-                raise ClusterError(f"{client} still waits for replies after the run")
+                raise ClusterError(f"{client} still has outstanding requests after the run")
 
     async def _end_load_when(self, is_enough: EnoughRule, loaded_s: float) -> None:
         clients = self._group.with_role("client_actor")
@@ -208,8 +208,8 @@ class Cluster:
         )
         for replica, in_time in settled.items():
             if not in_time:
-                late = f"{SETTLE_TIMEOUT_S:g} s after the run"
-                raise ClusterError(f"{replica} has not executed all of {most} batches {late}")
+                late = f"within {SETTLE_TIMEOUT_S:g} s of the end of the run"
+                raise ClusterError(f"{replica} did not execute all {most} batches {late}")
 
     # --- Measuring ---
 

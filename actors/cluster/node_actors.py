@@ -51,7 +51,7 @@ _log = logging.getLogger(__name__)
 Link = tuple[ReplicaId, ReplicaId]
 """The link from one host to another."""
 
-OTHER_CODE_ADVICE = "install one version on all nodes, or start again if files were edited"
+OTHER_CODE_ADVICE = "install the same version on all nodes, or restart Ray after editing files"
 
 
 class ClientResults(NamedTuple):

@@ -14,7 +14,7 @@ from actors.transport.clock import TIMER_RESOLUTION_S
 
 
 class Timer(Protocol):
-    """Tells the time of a run, and makes calls at a time."""
+    """Reads the time of a run, and schedules calls."""
 
     def now(self) -> float:
         """Return the time of the run."""

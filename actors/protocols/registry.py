@@ -149,7 +149,7 @@ def parse_options(text: str, options: type[Options]) -> Options:
         name, _, value = pair.partition("=")
         if name not in options.__struct_fields__:
             known = ", ".join(options.__struct_fields__) or "none"
-            raise ValueError(f"{name} is no option of this protocol; there are: {known}")
+            raise ValueError(f"{name} is not an option of this protocol; its options are: {known}")
         if name in given:
             raise ValueError(f"{name} is given twice")
         given[name] = value

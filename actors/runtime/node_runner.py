@@ -140,7 +140,7 @@ class NodeRunner:
         _log.info("%s is connected to %s", self.me, peer)
 
     def disconnected(self, peer: NodeId) -> None:
-        """Tell the node that a connection is lost, if it wants to know."""
+        """Notify the node of a lost connection, if it handles that."""
         _log.info("%s is disconnected from %s", self.me, peer)
         if self._has_started and isinstance(self._node, ConnectionObserver):
             self.step(partial(self._node.on_disconnect, peer))

@@ -51,7 +51,7 @@ class RayJobClient:
             self._session.proxies = _proxies(self.address)
             mode = self._request("GET", "/api/authentication_mode").json()["authentication_mode"]
         except ConnectionFailed as error:
-            hint = "jobs go to the dashboard of the head, by default on port 8265"
+            hint = "use the address of Ray's dashboard on the head, by default port 8265"
             raise ConnectionFailed(f"{error}; {hint}") from error
         except (LookupError, TypeError, ValueError) as error:
             reason = "not Ray's dashboard, such as http://HEAD:8265"

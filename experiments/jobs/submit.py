@@ -85,7 +85,7 @@ def _check_ray_version(client: RayJobClient) -> None:
     version = client.ray_version()
     needed = next(each for each in environment.requirements() if each.name == "ray")
     if not needed.specifier.contains(version):
-        raise InputError(f"{client.address}: runs Ray {version}; this needs {needed}")
+        raise InputError(f"{client.address}: runs Ray {version}; Paxoscope needs {needed}")
 
 
 def _entrypoint(job_id: str, remote_dir: str, parallel: int | None) -> str:

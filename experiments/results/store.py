@@ -250,7 +250,7 @@ def _measurements(
         table = read_table(path, folder, _digest_of(name, known.get(run_id)))
         # Older results have no digests.
         if "run_id" in table.column_names and {*table["run_id"].unique().to_pylist()} - {run_id}:
-            raise ResultsError(f"{path}: cannot be read: has the table of another run")
+            raise ResultsError(f"{path}: cannot be read: holds the table of another run")
         parts.append(table)
     table = pa.concat_tables(parts, promote_options="permissive").to_pandas()
     _check_columns(table, ["run_id", *TABLES[name]], folder / name)
@@ -273,7 +273,7 @@ events = partial(_measurements, "events")
 def _check_columns(table: pd.DataFrame, columns: Iterable[str], where: Path) -> None:
     """Raise ResultsError for a missing column."""
     if lacking := [key for key in columns if key not in table]:
-        reason = f"lacks the column {lacking[0]}: written by another version, or no result table"
+        reason = f"lacks the column {lacking[0]}: written by another version, or not a result table"
         raise ResultsError(f"{where}: {reason}; run the suite into a new folder")
 
 

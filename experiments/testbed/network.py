@@ -65,14 +65,14 @@ def check_prerequisites(limits: Limits = UNLIMITED) -> None:
         if limit != 0 and not least <= limit <= most:  # Also refuses nan.
             raise InputError(f"{name} = {limit:g}: must be from {least:g} to {most:g}, or 0")
     if os.geteuid() != 0:
-        raise InputError("a test bed makes network namespaces, which needs root")
+        raise InputError("a test bed needs root to create network namespaces; use sudo")
     if missing := [tool for tool in _TOOLS if shutil.which(tool) is None]:
         tools = " and ".join(missing)
         raise InputError(f"a test bed needs {tools}: install iproute2 and util-linux")
     try:
         _call("unshare --net true")
     except RunFailed as error:
-        raise InputError(f"a test bed makes network namespaces: {error}") from error
+        raise InputError(f"a test bed cannot create network namespaces here: {error}") from error
 
 
 def list_networks(prefix: str) -> set[str]:

@@ -92,7 +92,7 @@ class Testbed:
         for host in [host for host, start in starts.items() if not _is_successful(host, start)]:
             if not restarts:
                 output = self._log(host).read_text(errors="replace").strip()
-                *_, reason = ["it does not say why", *output.splitlines()]
+                *_, reason = ["it printed no reason", *output.splitlines()]
                 raise RunFailed(f"{host}: Ray does not start: {reason.strip()}")
             self.network.kill(host)
             self.start_ray([host], restarts - 1)
@@ -172,7 +172,7 @@ def allocate(limits: Limits = network.UNLIMITED) -> Testbed:
             with suppress(FileExistsError):  # Another process has just taken it.
                 bed.folder.mkdir()
                 return bed
-    raise InputError(f"there are {NUMBER_MAX} test beds already; take some of them down")
+    raise InputError(f"{NUMBER_MAX} test beds exist; remove one with `paxoscope testbed down N`")
 
 
 def list_testbeds() -> list[Testbed]:

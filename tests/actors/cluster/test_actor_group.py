@@ -78,7 +78,7 @@ def test_a_timeout_names_the_silent_actors_and_the_problem_of_their_node(
         one.answers["f"] = other.answers["f"] = ...
         await group.call_all([A, B], "f")
 
-    assert run_and_get_error(test) == f"{A}, {B}: no answer to f after 0.01 s; its node is lost"
+    assert run_and_get_error(test) == f"{A}, {B}: f timed out after 0.01 s; its node is lost"
 
 
 def test_paused_actors_are_called_and_not_awaited() -> None:

@@ -115,7 +115,7 @@ def test_a_cluster_with_an_old_ray_is_refused(client: FakeClient) -> None:
     client.version = "2.9.0"
     result = _submit()
     assert (result.exit_code, client.submitted) == (2, {})
-    assert "runs Ray 2.9.0; this needs ray" in result.stderr
+    assert "runs Ray 2.9.0; Paxoscope needs ray" in result.stderr
 
 
 @pytest.mark.parametrize("is_different", [False, True])

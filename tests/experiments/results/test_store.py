@@ -339,7 +339,7 @@ def test_a_table_with_other_columns_is_reported(tmp_path: Path) -> None:
 
 def lacks(key: str) -> str:
     return (
-        f"lacks the column {key}: written by another version, or no result table; "
+        f"lacks the column {key}: written by another version, or not a result table; "
         "run the suite into a new folder"
     )
 

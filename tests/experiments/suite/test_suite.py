@@ -169,12 +169,12 @@ FILE_ERRORS = {
     ),
     "[base]\nprotocol = 1": "protocol = 1: must be text in quotes",
     '[base]\nprotocol_options = "relay_groups=3"': (
-        "protocol_options = 'relay_groups=3': relay_groups is no option of this protocol; "
-        "there are: none (protocol = jpaxos)"
+        "protocol_options = 'relay_groups=3': relay_groups is not an option of this protocol; "
+        "its options are: none (protocol = jpaxos)"
     ),
     '[base]\nprotocol = "pigpaxos"\nprotocol_options = "groups=3"': (
-        "protocol_options = 'groups=3': groups is no option of this protocol; "
-        "there are: relay_groups (protocol = pigpaxos)"
+        "protocol_options = 'groups=3': groups is not an option of this protocol; "
+        "its options are: relay_groups (protocol = pigpaxos)"
     ),
     '[base]\nprotocol = "pigpaxos"\nprotocol_options = "relay_groups=1 relay_groups = 2"': (
         "protocol_options = 'relay_groups=1 relay_groups=2': relay_groups is given twice "

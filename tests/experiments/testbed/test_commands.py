@@ -176,7 +176,7 @@ def test_missing_root_rights_are_reported_in_one_line(
 ) -> None:
     monkeypatch.setattr(os, "geteuid", lambda: 1000)
     result = _invoke(*command)
-    line = "paxoscope: a test bed makes network namespaces, which needs root\n"
+    line = "paxoscope: a test bed needs root to create network namespaces; use sudo\n"
     assert (result.exit_code, result.stderr) == (2, line)
 
 

@@ -240,5 +240,5 @@ def test_the_number_of_test_beds_is_limited(
     possible: None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(beds, "NUMBER_MAX", 0)
-    with pytest.raises(InputError, match="there are 0 test beds already"):
+    with pytest.raises(InputError, match="0 test beds exist"):
         beds.allocate()
