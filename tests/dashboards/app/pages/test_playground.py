@@ -90,6 +90,12 @@ def test_a_message_can_be_delayed_by_a_click(site: Site) -> None:
     expect(page).to_have_url(re.compile("delay=jpaxos\\+\\d+\\+60"))
 
 
+def test_the_menu_offers_the_comparisons_of_all_protocols(site: Site) -> None:
+    menu = open_page(site, lesson="2").locator("select[name=protocols]")
+    for offered in ("Raft, PigRaft, S-Raft", "JPaxos, MultiPaxos"):  # Given, and by default.
+        expect(menu).to_contain_text(offered)
+
+
 def test_the_last_change_can_be_undone(site: Site) -> None:
     page = open_page(site, lesson="4", t="10")
     undo = page.get_by_role("button", name="Undo")
