@@ -17,7 +17,7 @@ import numbers, pickle, pkgutil, platform, secrets, sysconfig, tarfile, urllib.p
 const OURS = `
 import sys
 sys.dont_write_bytecode = False
-from experiments.analysis import play_requests
+from experiments.teaching import play_requests
 from experiments.checking.case_options import playable
 playable()
 sys.dont_write_bytecode = True

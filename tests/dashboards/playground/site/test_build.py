@@ -106,3 +106,13 @@ def test_changed_code_has_another_address(tmp_path: Path, monkeypatch: pytest.Mo
 
 def test_the_first_protocol_of_the_editor_is_that_of_the_tutorial() -> None:
     assert TUTORIAL.source == example()
+
+
+def test_the_worker_imports_only_modules_that_the_site_has(tmp_path: Path) -> None:
+    """Otherwise Python does not start, which only the tests with Pyodide would notice."""
+    build.write(tmp_path)
+    imported = re.findall(
+        r"^from (experiments\S*) import", (tmp_path / "worker.js").read_text(), re.MULTILINE
+    )
+    assert imported
+    assert set(imported) <= modules.needed().keys()
