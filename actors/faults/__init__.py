@@ -1,1 +1,1 @@
-"""The language of fault schedules, and what a system cannot do of them."""
+"""Fault schedules: their language and their validation."""

@@ -193,7 +193,9 @@ class FaultSchedule:
         for target in event.action.targets:
             number = numbers.get(str(target.who), target.who)
             if number is None:
-                reason = "comes before the event that `it` means; give a time with +"
+                reason = (
+                    "happens before the event that `it` refers to; give a relative time, with +"
+                )
                 raise FaultError(f"{describe_position(index, str(event))}: {reason}")
             targets.append(Target(target.part, number))
         if targets:
@@ -238,11 +240,11 @@ def _parse_event(words: str, before: Sequence[Event]) -> Event:
         float(parse_number(each, "s")) if each else None for each in (period, until)
     )
     if math.inf in (time_s, every_s, until_s) or every_s == 0:
-        raise FaultError("times must be finite, and a period more than 0")
+        raise FaultError("times must be finite, and a period must be positive")
     if until_s is not None and until_s <= time_s:
-        raise FaultError(f"a random time must end after {format_number(time_s)}")
+        raise FaultError(f"the range of a random time must end after {format_number(time_s)}")
     if follows and not before:
-        raise FaultError("no event comes before it; give a time without +")
+        raise FaultError("the first event cannot have a relative time; remove the +")
     if verb not in _SYNTAX:
         raise FaultError(_must_be(verb, tuple(_SYNTAX)))
     action = _parse_action(cast(Verb, verb), arguments or "", before)
@@ -261,7 +263,7 @@ def _parse_action(verb: Verb, arguments: str, before: Sequence[Event]) -> Action
     named = filter(None, (found.get("TARGET"), found.get("OTHER")))
     targets = tuple(_parse_target(verb, words, before) for words in named)
     if len(set(targets)) < len(targets):
-        raise FaultError("the two hosts must be different ones")
+        raise FaultError("the two hosts must be different")
     delay_ms = float(parse_number(found.get("DELAY", "0"), "ms"))
     if "DELAY" in found and not 0 < delay_ms <= DELAY_MS_MAX:
         raise FaultError(f"the delay must be more than 0 and at most {DELAY_MS_MAX:,} ms")
@@ -274,7 +276,7 @@ def _parse_target(verb: Verb, words: str, before: Sequence[Event]) -> Target:
     if words == "it":
         meant = _find_it(before)
         if meant is None:
-            raise FaultError("no event before has a target that `it` could mean")
+            raise FaultError("no earlier event has a target that `it` could refer to")
         part, who = before[meant].action.targets[0].part, "it"
     if part not in get_args(Part):
         raise FaultError(_must_be(part, (*parts, "it")))

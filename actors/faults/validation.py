@@ -39,8 +39,8 @@ def check(
         reasons = [_unknown(target, counts[target.part]) for target in event.action.targets]
         if event.action.verb == "restart" and crash_model == "crash_stop":
             reasons.append(
-                'needs crash_model = "epoch" or "full"; under "crash_stop" nothing is stored, '
-                "and a replica that forgot its votes must not return"
+                'needs crash_model = "epoch" or "full"; under "crash_stop" a replica has no stable '
+                "storage, so it cannot safely rejoin"
             )
         for reason in filter(None, reasons):
             is_possible = False
@@ -85,15 +85,15 @@ def _rehearse(
                 down.add(target.number)
                 lost |= {target.number} if target.part == "node" else set()
             elif fault.action.verb == "restart" and target.number in lost:
-                raise FaultError(f"cannot restart {target}: its node is killed by then")
+                raise FaultError(f"cannot restart {target}: its node has been killed")
             elif fault.action.verb == "restart" and target.part != "coordinator":
                 down.discard(target.number)
     else:
         raise FaultError(f"must be at most {FAULTS_MAX:,} faults; repeat them less often")
     if lost and len(down) > crashes_tolerated:
-        most = f"at most {crashes_tolerated} may be"
-        yield f"{len(down)} of {replicas} hosts would be down for good; {most}"
+        most = f"the protocol tolerates at most {crashes_tolerated}"
+        yield f"{len(down)} of {replicas} hosts would stay down; {most}"
     for index, event in enumerate(events):
         if index not in happened:
-            late = f"must come before the window ends, duration_s = {format_number(window_s)}"
+            late = f"must come before the window ends at duration_s = {format_number(window_s)}"
             yield f"{describe_position(index, str(event))}: {late}"

@@ -39,13 +39,13 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
     """The limits of a modelled host. A profile is a named set of them."""
 
     profile: Annotated[
-        str, Meta(description="named set of host limits; the settings below override it")
+        str, Meta(description="named set of host limits; individual settings override it")
     ] = "none"
     egress_mbit_s: Annotated[
-        float, Meta(ge=0, le=1e6, description="what a host can send, in Mbit/s; 0 = no limit")
+        float, Meta(ge=0, le=1e6, description="uplink of a host, in Mbit/s; 0 = no limit")
     ] = 0.0
     ingress_mbit_s: Annotated[
-        float, Meta(ge=0, le=1e6, description="what a host can receive, in Mbit/s; 0 = no limit")
+        float, Meta(ge=0, le=1e6, description="downlink of a host, in Mbit/s; 0 = no limit")
     ] = 0.0
     network_delay_ms: Annotated[
         Milliseconds,
@@ -59,28 +59,28 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
     ] = 0.0
     cpu_us_per_message: Annotated[
         float,
-        Meta(ge=0, le=1e6, description="CPU time to send, or to receive, a host's message"),
+        Meta(ge=0, le=1e6, description="CPU time to send or receive a message between hosts"),
     ] = 0.0
     cpu_ns_per_byte: Annotated[
-        float, Meta(ge=0, le=1e6, description="CPU time for a byte sent or received")
+        float, Meta(ge=0, le=1e6, description="CPU time per byte sent or received")
     ] = 0.0
     modelled_cores: Annotated[int, Meta(ge=1, le=1024, description="cores of a modelled host")] = 1
     disk: Annotated[
-        str, Meta(description="named set of limits of the disk; the settings below override it")
+        str, Meta(description="named set of disk limits; individual settings override it")
     ] = "none"
     disk_sync_ms: Annotated[
         Milliseconds,
-        Meta(ge=0, le=10_000, description="time of a sync, apart from its bytes"),
+        Meta(ge=0, le=10_000, description="latency of an fsync, excluding the time to write"),
     ] = 0.0
     disk_mb_s: Annotated[
-        float, Meta(ge=0, le=1e6, description="what a disk can write, in MB/s; 0 = no limit")
+        float, Meta(ge=0, le=1e6, description="disk write bandwidth, in MB/s; 0 = no limit")
     ] = 0.0
     dilation: Annotated[
         float,
         Meta(
             ge=1,
             le=DILATION_MAX,
-            description="factor by which a run is slowed down; all results are in modelled time",
+            description="time dilation: factor that slows a run down; results are in modelled time",
         ),
     ] = 1.0
     cores_per_host: Annotated[
@@ -134,63 +134,67 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     protocol: Annotated[str, Meta(description="protocol that orders the requests")] = "jpaxos"
     protocol_options: Annotated[
         str,
-        Meta(description="settings that only this protocol has, such as relay_groups=3"),
+        Meta(description="protocol-specific options, such as relay_groups=3"),
     ] = ""
     replicas: Annotated[int, Meta(ge=1, le=201, description="number of replicas n; odd")] = 3
     clients: Annotated[
         int,
         Meta(ge=1, le=CLIENTS_MAX, description="total number of clients"),
     ] = 1000
-    service: Annotated[str, Meta(description="the replicated service")] = "null"
+    service: Annotated[str, Meta(description="the replicated state machine")] = "null"
     accept_to: Annotated[
-        AcceptTo, Meta(description="receivers of Accept: all replicas, or the leader")
+        AcceptTo, Meta(description="who receives Accept (phase 2b): all replicas, or the leader")
     ] = "all"
     reads_from: Annotated[
         ReadsFrom,
         Meta(
-            description="who answers reads: all replicas order them like other requests (log), the "
-            "leader alone by a lease, or any replica once it has caught up with a quorum"
+            description="how reads are served: through the log like writes (log), by the leader "
+            "under a lease (leader), or by any replica with a quorum read (any_replica)"
         ),
     ] = "log"
     window: Annotated[
-        int, Meta(ge=1, le=WINDOW_MAX, description="undecided instances open at the same time")
+        int, Meta(ge=1, le=WINDOW_MAX, description="pipeline depth: undecided instances in flight")
     ] = 2
     batch_bytes_max: Annotated[
-        int, Meta(ge=1, le=8 << 20, description="largest proposed value")
+        int, Meta(ge=1, le=8 << 20, description="maximum size of a proposed batch")
     ] = 65_507
     batch_delay_ms: Annotated[
         Milliseconds,
         Meta(
             ge=0,
             le=10_000,
-            description="longest wait for a fuller batch (not S-Paxos)",
+            description="maximum wait for a batch to fill (not S-Paxos)",
         ),
     ] = 0.0
     dissemination_batch_bytes_max: Annotated[
-        int, Meta(ge=1, le=8 << 20, description="largest disseminated batch (S-Paxos)")
+        int, Meta(ge=1, le=8 << 20, description="maximum size of a disseminated batch (S-Paxos)")
     ] = 65_507
     dissemination_batch_delay_ms: Annotated[
         Milliseconds,
-        Meta(ge=0, le=10_000, description="longest wait for a fuller disseminated batch (S-Paxos)"),
+        Meta(
+            ge=0, le=10_000, description="maximum wait for a disseminated batch to fill (S-Paxos)"
+        ),
     ] = 0.0
     dissemination_window: Annotated[
-        int, Meta(ge=1, le=1024, description="unstable batches open per coordinator (S-Paxos)")
+        int, Meta(ge=1, le=1024, description="unstable batches in flight per coordinator (S-Paxos)")
     ] = 2
     ack_delay_ms: Annotated[
         Milliseconds,
-        Meta(
-            ge=0, le=10_000, description="longest wait of a BatchAck for another message (S-Paxos)"
-        ),
+        Meta(ge=0, le=10_000, description="maximum wait to piggyback a BatchAck (S-Paxos)"),
     ] = 0.0
     heartbeat_interval_ms: Annotated[
-        Milliseconds, Meta(ge=1, le=60_000, description="time between two Alive messages")
+        Milliseconds, Meta(ge=1, le=60_000, description="interval between heartbeats (Alive)")
     ] = 100.0
     suspect_timeout_ms: Annotated[
         Milliseconds,
-        Meta(ge=10, le=600_000, description="silence after which a leader is suspected"),
+        Meta(
+            ge=10,
+            le=600_000,
+            description="time without messages until a replica suspects the leader",
+        ),
     ] = 1000.0
     retransmit_timeout_ms: Annotated[
-        Milliseconds, Meta(ge=1, le=60_000, description="shortest time before a message is resent")
+        Milliseconds, Meta(ge=1, le=60_000, description="minimum retransmission timeout")
     ] = 200.0
     catch_up_delay_ms: Annotated[
         Milliseconds,
@@ -205,7 +209,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Meta(
             ge=1,
             le=1 << 22,
-            description="unanswered requests at which a host stops reading from clients",
+            description="unanswered requests at which a host applies backpressure to clients",
         ),
     ] = 65_536
     requests_per_frame_max: Annotated[
@@ -219,8 +223,8 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Meta(
             ge=1,
             le=CLIENTS_MAX,
-            description="independent groups in which clients pass hosts with limits; more groups "
-            "are more exact, and slower to simulate",
+            description="groups of clients that modelled hosts serve independently; more groups "
+            "are more accurate, but slower to simulate",
         ),
     ] = 32
     execution_backlog_max: Annotated[
@@ -228,42 +232,42 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Meta(
             ge=1,
             le=1 << 20,
-            description="decided batches waiting for execution at which proposing stops (S-Paxos)",
+            description="unexecuted decided batches at which the leader stops proposing (S-Paxos)",
         ),
     ] = 128
     frame_bytes_max: Annotated[
-        int, Meta(ge=4 << 20, le=256 << 20, description="largest frame accepted from a peer")
+        int, Meta(ge=4 << 20, le=256 << 20, description="maximum size of a frame from a peer")
     ] = 16 << 20
     queue_bytes_max: Annotated[
         int,
         Meta(
             ge=1 << 16,
             le=1 << 30,
-            description="bytes queued for one peer beyond which frames are dropped",
+            description="maximum send queue per peer; further frames are dropped",
         ),
     ] = 64 << 20
     transport: Annotated[
         Transport,
         Meta(
-            description="carrier of messages: Unix sockets on a machine and TCP between machines "
-            "(sockets), TCP alone, or Ray actor calls"
+            description="how messages travel: Unix sockets within a machine and TCP between "
+            "machines (sockets), TCP only (tcp), or Ray actor calls (ray)"
         ),
     ] = "sockets"
 
     regions: Annotated[
         str,
         Meta(
-            description="round trips between the regions of hosts and client actors: aws-2020, "
-            "aws-2021, or a table of your own; empty = all in one region"
+            description="round-trip times between regions: aws-2020, aws-2021, or a table of your "
+            "own; empty = a single region"
         ),
     ] = ""
     jitter_ms: Annotated[
         Milliseconds,
-        Meta(ge=0, le=10_000, description="mean additional delay of a message, exponential"),
+        Meta(ge=0, le=10_000, description="mean jitter of a message, exponentially distributed"),
     ] = 0.0
     loss_fraction: Annotated[
         float,
-        Meta(ge=0, le=0.9, description="share of messages that are lost and sent again, as by TCP"),
+        Meta(ge=0, le=0.9, description="fraction of messages lost and retransmitted, as by TCP"),
     ] = 0.0
     crash_model: Annotated[
         CrashModel,
@@ -277,8 +281,8 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Meta(
             ge=1,
             le=1 << 34,
-            description="executed log, and executed payloads, kept for lagging replicas; "
-            "beyond that they fetch a snapshot",
+            description="executed log and payloads retained for lagging replicas; replicas that "
+            "lag further fetch a snapshot",
         ),
     ] = 64 << 20
     journal_bytes_max: Annotated[
@@ -286,7 +290,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Meta(
             ge=1,
             le=1 << 36,
-            description="journal size at which a snapshot replaces it (full)",
+            description="journal size at which a snapshot compacts it (crash_model full)",
         ),
     ] = 256 << 20
 
@@ -322,40 +326,40 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     """A replicated system and its clients."""
 
     workload: Annotated[
-        str, Meta(description="named set of workload settings; settings of your own override it")
+        str, Meta(description="named set of workload settings; individual settings override it")
     ] = "none"
     client_actors: Annotated[
         int, Meta(ge=1, le=CLIENT_ACTORS_MAX, description="number of client actors")
     ] = 1
     request_bytes: Annotated[
-        int, Meta(ge=0, le=REQUEST_BYTES_MAX, description="payload of a request")
+        int, Meta(ge=0, le=REQUEST_BYTES_MAX, description="payload size of a request")
     ] = 20
     arrival_rate_rps: Annotated[
         float,
         Meta(
             ge=0,
             le=1e8,
-            description="total arrival rate of open-loop requests; 0 = closed loop",
+            description="total rate of open-loop Poisson arrivals; 0 = closed-loop clients",
         ),
     ] = 0.0
     client_timeout_ms: Annotated[
         Milliseconds,
-        Meta(ge=10, le=600_000, description="silence after which a client tries another host"),
+        Meta(ge=10, le=600_000, description="time without a reply until a client retransmits"),
     ] = 2000.0
     kv_keys: Annotated[int, Meta(ge=1, le=1 << 32, description="distinct keys (kv service)")] = (
         10_000
     )
     kv_get_fraction: Annotated[
-        float, Meta(ge=0, le=1, description="share of requests that are gets (kv service)")
+        float, Meta(ge=0, le=1, description="fraction of requests that are reads (kv service)")
     ] = 0.5
     kv_reads: Annotated[
-        Reads, Meta(description="operation in place of gets: scans of up to 100 keys (kv service)")
+        Reads, Meta(description="read operation: get, or scan of up to 100 keys (kv service)")
     ] = "get"
     kv_writes: Annotated[
         Writes,
         Meta(
-            description="all other requests: puts, compare-and-sets and deletes on an empty store "
-            "(mixed), or one operation on a store that the first requests fill (kv service)"
+            description="write operations: puts, compare-and-sets and deletes on an empty store "
+            "(mixed), or a single operation on a preloaded store (kv service)"
         ),
     ] = "mixed"
     kv_zipf_skew: Annotated[
@@ -369,20 +373,20 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     kv_popular_keys: Annotated[
         PopularKeys,
         Meta(
-            description="keys that a skew makes popular: neighbours, scattered ones as in YCSB, "
-            "or the latest inserts (kv service)"
+            description="hot keys under a skew: adjacent, scattered as in YCSB, or the latest "
+            "inserts (kv service)"
         ),
     ] = "adjacent"
     kv_conflict_fraction: Annotated[
         float,
-        Meta(ge=0, le=1, description="share of requests that all use the same key (kv service)"),
+        Meta(ge=0, le=1, description="fraction of requests that access one hot key (kv service)"),
     ] = 0.0
     kv_value_sizes: Annotated[
         ValueSizes,
         Meta(description="distribution of value sizes, whose mean is request_bytes (kv service)"),
     ] = "fixed"
     kv_trace: Annotated[
-        str, Meta(description="CSV file of requests to replay; empty = random ones (kv service)")
+        str, Meta(description="CSV trace to replay; empty = random requests (kv service)")
     ] = ""
     seed: Annotated[int, Meta(ge=0, le=(1 << 63) - 1, description="seed of all randomness")] = 1
 

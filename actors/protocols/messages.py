@@ -1,5 +1,16 @@
 """The messages of the replicated log and of clients, which protocols share.
 
+The names are those of JPaxos. Mind that our `Propose` is Lamport's *accept*, and our `Accept` is
+his *accepted*:
+
+- `Prepare` is phase 1a. In Raft, `RequestVote` takes its place.
+- `PrepareOk` is phase 1b, the promise. In Raft it is the vote for a candidate.
+- `Propose` is phase 2a. In Raft, `Append` (AppendEntries) takes its place.
+- `Accept` is phase 2b, the vote for a value.
+
+A view is a ballot or term, an instance is a slot or log index, and decided means chosen or
+committed.
+
 All messages are encoded with msgpack, as an array that starts with `tag`. `value` is opaque to the
 replicated log. `requests` and `replies` are encoded `RequestBatch`es.
 """
@@ -17,7 +28,7 @@ class Message(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_field
 
 
 class Prepare(Message, frozen=True, tag=1):
-    """A candidate requests promises for `view`, with the values accepted from `first` on."""
+    """Phase 1a: a candidate requests promises for `view`, and the votes from `first` on."""
 
     view: View
     first: Instance
@@ -32,7 +43,7 @@ class Accepted(Message, frozen=True):
 
 
 class PrepareOk(Message, frozen=True, tag=2):
-    """A replica promises `view`, and sends what it has `accepted` from `undecided` on.
+    """Phase 1b: a replica promises `view`, and sends what it has `accepted` from `undecided` on.
 
     It knows all decisions below `undecided`. `epochs` holds the incarnation number of each replica,
     as far as known. It is empty unless `crash_model` is `epoch`.
@@ -45,7 +56,10 @@ class PrepareOk(Message, frozen=True, tag=2):
 
 
 class Propose(Message, frozen=True, tag=3):
-    """The leader proposes `value` in `instance`. All instances below `undecided` are decided."""
+    """Phase 2a, Lamport's *accept*: the leader proposes `value` in `instance`.
+
+    All instances below `undecided` are decided.
+    """
 
     view: View
     instance: Instance
@@ -54,7 +68,7 @@ class Propose(Message, frozen=True, tag=3):
 
 
 class Accept(Message, frozen=True, tag=4):
-    """A replica has accepted the leader's value of `view` in `instance`."""
+    """Phase 2b, Lamport's *accepted*: a replica has accepted the value of `view` in `instance`."""
 
     view: View
     instance: Instance
@@ -78,8 +92,8 @@ class Decide(Message, frozen=True, tag=5):
 class Alive(Message, frozen=True, tag=6):
     """Heartbeat, with the sender's first undecided and first unexecuted instance.
 
-    `has_leader` is false if the sender has lost the leader of `view`, or is this leader and has
-    lost its quorum. The sender receives nothing from the `silent` replicas.
+    `has_leader` is false if the sender suspects the leader of `view`, or is this leader and has
+    lost its quorum. The sender suspects the `silent` replicas.
     """
 
     view: View
@@ -105,7 +119,7 @@ class CatchUpResponse(Message, frozen=True, tag=8):
 
 
 class LogTruncated(Message, frozen=True, tag=9):
-    """The requested data was dropped. Who has not executed `instance` needs a snapshot."""
+    """The requested data was truncated. A replica that is behind `instance` needs a snapshot."""
 
     instance: Instance
 
@@ -175,7 +189,7 @@ class RecoveryResponse(Message, frozen=True, tag=43):
     epochs: list[int]
 
 
-# --- Reads that are not ordered ------------------------------------------------------------------
+# --- Local reads --------------------------------------------------------------------------------
 
 
 class Lease(Message, frozen=True, tag=14):
@@ -189,7 +203,7 @@ class Lease(Message, frozen=True, tag=14):
 
 
 class ReadIndexQuery(Message, frozen=True, tag=15):
-    """A replica asks up to where others know the log. Its reads wait for all below `awaited`."""
+    """A replica asks another for its read index. Its reads wait for all below `awaited`."""
 
     number: int
     awaited: Instance
@@ -206,7 +220,7 @@ class ReadIndex(Message, frozen=True, tag=16):
 
 
 class Requests(Message, frozen=True, tag=10):
-    """Requests of clients that share a frame. With `are_copies` they were sent before."""
+    """Requests of clients that share a frame. With `are_copies` they are retransmissions."""
 
     requests: bytes
     are_copies: bool = False

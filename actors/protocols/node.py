@@ -27,7 +27,7 @@ class SetTimer(msgspec.Struct, frozen=True, gc=False):
 
 
 class Throttle(msgspec.Struct, frozen=True, gc=False):
-    """Stop reading from clients, or resume if `on` is false."""
+    """Apply backpressure to clients, or release it if `on` is false."""
 
     on: bool
 
@@ -74,7 +74,7 @@ class EffectBuffer:
         self._effects.append(SetTimer(name, at))
 
     def throttle(self, on: bool) -> None:
-        """Stop reading from clients, or resume."""
+        """Apply backpressure to clients, or release it."""
         self._effects.append(Throttle(on))
 
     def store(self, record: bytes, *, lazy: bool = False) -> None:

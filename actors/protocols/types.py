@@ -5,10 +5,10 @@ from functools import cache
 from typing import Literal, NamedTuple
 
 View = int
-"""Number of a view. The leader of view v is replica v mod n."""
+"""Number of a view: a ballot in Paxos, a term in Raft. The leader of view v is replica v mod n."""
 
 Instance = int
-"""Position in the replicated log, from 0."""
+"""Position in the replicated log, from 0: a slot in Paxos, an index in Raft."""
 
 ReplicaId = int
 """Number of a replica and of its host, from 0 to n - 1."""

@@ -45,7 +45,7 @@ _SNAPSHOT = msgspec.msgpack.Decoder(list[tuple[_Key, bytes]])
 
 
 class KvService:
-    """The copy of one replica, empty at first."""
+    """The state machine of one replica, empty at first."""
 
     def __init__(self) -> None:
         self._values: dict[bytes, bytes] = {}

@@ -44,7 +44,7 @@ def _zeros(count: int, size: int) -> ByteStringArray:
 
 SERVICE = ServiceDefinition(
     name="null",
-    description="does nothing and replies with 8 bytes: measures the protocols alone",
+    description="does no work and replies with 8 bytes, to measure the protocol alone",
     service=NullService,
     workload=NullWorkload,
 )

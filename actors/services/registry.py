@@ -22,7 +22,7 @@ class ServiceDefinition(msgspec.Struct, frozen=True, kw_only=True):
     description: str
     """One line for users."""
     service: Callable[[], Service]
-    """Return the copy of one replica, in its initial state."""
+    """Return the state machine of one replica, in its initial state."""
     workload: Callable[[WorkloadConfig], Workload]
     """Return the generator of the commands that clients send."""
 

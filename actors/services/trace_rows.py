@@ -299,7 +299,7 @@ def _find_error(path: str, layout: _Layout, rows: int) -> str:
                 return f"line {line}: {error}"
 
 
-_OPEN_QUOTE = "must have a second quote for each first one"
+_OPEN_QUOTE = "has a quote that is never closed"
 
 
 def _check_row(cells: list[str], layout: _Layout) -> None:

@@ -34,7 +34,7 @@ _ALL = slice(None)
 
 
 class _Frame(NamedTuple):
-    """Messages on their way from one process to another. Without any it ends the connection."""
+    """Messages in flight from one process to another. Without any it ends the connection."""
 
     port: "Port"
     """That of the sender."""
@@ -65,9 +65,9 @@ class Port:
         self.network = Traffic()
         self.local = Traffic()
         self.bytes_leaving = [0, 0]
-        """Bytes on their way to hosts, and to clients."""
+        """Bytes in flight to hosts, and to clients."""
         self.bytes_arriving = [0, 0]
-        """Bytes on their way from hosts, and from clients."""
+        """Bytes in flight from hosts, and from clients."""
         self.frames_dropped = 0
         self.messages_cut = 0
         self.crashed_at = math.inf
@@ -114,7 +114,7 @@ class HostSimulator(Simulator):
     """
 
     def __init__(self, config: WorkloadConfig, recording: Recording | None = None) -> None:
-        assert config.network_delay_ms > 0, "in no time closed-loop clients would go on for ever"
+        assert config.network_delay_ms > 0, "closed-loop clients would never let time advance"
         # The delays of all links are those of the hosts.
         messages = PROTOCOLS.find(config.protocol).messages
         network = Network(0.0, 0.0)

@@ -62,7 +62,7 @@ class Network:
     def partition(
         self, one: Iterable[NodeId], other: Iterable[NodeId], *, one_way: bool = False
     ) -> None:
-        """Cut all links between two groups: both ways, or only from the first to the second."""
+        """Cut all links between two groups, or only those from the first to the second."""
         there = set(product(one, other))
         self.cut |= there if one_way else there | {(b, a) for a, b in there}
 

@@ -31,7 +31,7 @@ class MessageRecord:
     left_s: float | None = None
     """When it had passed the network interface of its sender."""
     arrived_s: float | None = None
-    """When its receiver read it; None if it is lost or still on its way."""
+    """When its receiver read it; None if it is lost or still in flight."""
 
 
 class OpenInstance(NamedTuple):

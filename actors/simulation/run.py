@@ -75,7 +75,7 @@ def simulate_run(
         if not is_settled:
             reason = f"{_unsettled(system)} {settle_s:g} s after the load"
             if faults is None and system.replicas[0].ordering.view:
-                reason += "; busy leaders were replaced: wait longer with suspect_timeout_ms=8000"
+                reason += "; overloaded leaders were falsely suspected: set suspect_timeout_ms=8000"
             raise SimulationError(reason)
     clients = {NodeId("client_actor", number): each for number, each in enumerate(system.clients)}
     latencies = {address: each.latencies.table() for address, each in clients.items()}
@@ -115,7 +115,7 @@ def _load_store(system: System) -> float:
 def _unsettled(system: System) -> str:
     """Return what a system has still to do."""
     waiting = sum(clients.outstanding for clients in system.clients)
-    return f"{waiting} requests stay unanswered" if waiting else "a replica lags behind"
+    return f"{waiting} requests are still unanswered" if waiting else "a replica lags behind"
 
 
 def describe_failure(error: Exception) -> str:

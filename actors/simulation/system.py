@@ -148,14 +148,14 @@ class System:
     def _restart_problem(self, address: NodeId) -> str:
         """Return why a node cannot start again, or nothing."""
         if address.role == "client_actor":
-            return "a client actor cannot be restarted: its clients' numbers would start again"
+            return "a client actor cannot be restarted: its clients would reuse sequence numbers"
         if self.config.crash_model == "crash_stop":
             return (
-                f"{address} must not start again: under crash_stop nothing of it is stored; "
+                f"{address} cannot restart: under crash_stop it has no stable storage; "
                 "use crash_model epoch or full"
             )
         if self.world.process(address).disk.is_full:
-            return f"{address} cannot start again: its disk is full"
+            return f"{address} cannot restart: its disk is full"
         return ""
 
     def pause(self, who: ReplicaId | NodeId) -> None:

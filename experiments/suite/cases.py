@@ -1,7 +1,7 @@
-"""What becomes of the cases of a suite whose settings are overridden.
+"""Renames and merges the cases of a suite whose settings are overridden.
 
-The name of a case describes its first settings: as many as tell it from all other cases. Further
-settings go with them, such as the number of clients that keeps more hosts busy.
+The name of a case describes its first settings: as many as distinguish it from all other cases.
+Further settings go with them, such as the number of clients that keeps more hosts busy.
 """
 
 from collections.abc import Mapping, Sequence

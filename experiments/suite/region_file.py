@@ -247,7 +247,7 @@ def _name(text: str) -> str:
 def _unit(titles: Sequence[str], default: str = "ms") -> str:
     """Return the unit that the last of these titles names, as in "RTT (ms)" or "rtt_us"."""
     for title in filter(_ONE_WAY.search, titles):
-        raise ValueError(f"{title!r}: must have round trips, which are twice the one-way delays")
+        raise ValueError(f"{title!r}: must have round-trip times, not one-way delays")
     found = [unit for title in titles for unit in _UNIT.findall(title)]
     return _UNITS[found[-1]] if found else default
 

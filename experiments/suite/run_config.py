@@ -64,13 +64,13 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
     run_length: Annotated[
         Literal["fixed", "as_needed"],
         Meta(
-            description="warm up and measure for the times above, or at most so long: until the "
-            "run is steady, and until its results no longer change"
+            description="use warmup_s and duration_s in full (fixed), or as upper bounds: end "
+            "them at steady state and when the results have converged (as_needed)"
         ),
     ] = "fixed"
     placement: Annotated[
         Literal["spread", "strict_spread"],
-        Meta(description="put hosts on different nodes if there are enough, or always"),
+        Meta(description="place hosts on distinct nodes: if possible, or strictly"),
     ] = "spread"
     host_labels: Annotated[str, Meta(description="node labels for hosts; separate hosts by ;")] = (
         "paxoscope!=client_actor"
@@ -81,28 +81,25 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
     case: Annotated[str, Meta(description="name of the case of the suite")] = ""
     faults: Annotated[
         str,
-        Meta(description="faults and their times, as docs/suites.md describes; empty = none"),
+        Meta(description="fault schedule, as docs/suites.md describes; empty = none"),
     ] = ""
     backend: Annotated[
         Literal["ray", "simulation", "null_actor"],
         Meta(
-            description="on Ray; in virtual time, which needs a network delay; or calls of a Ray "
-            "actor that does nothing, for comparison"
+            description="Ray actors (ray), the deterministic simulator (simulation), or calls to "
+            "an empty Ray actor, as a baseline (null_actor)"
         ),
     ] = "ray"
     own_files: Annotated[
         str,
-        Meta(
-            description="identifies the content of your own protocol, service and trace; set by "
-            "Paxoscope"
-        ),
+        Meta(description="digests of your own protocol, service and trace; set by Paxoscope"),
     ] = ""
     tuned: Annotated[
-        str, Meta(description="settings that the search for the peak chose; set by Paxoscope")
+        str, Meta(description="settings that the peak search chose; set by Paxoscope")
     ] = ""
     peak_role: Annotated[
         Literal["", "trial", "below", "at"],
-        Meta(description="part of the run in the search for the peak; set by Paxoscope"),
+        Meta(description="role of the run in the peak search; set by Paxoscope"),
     ] = ""
 
     @property
@@ -304,7 +301,7 @@ def conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
     if config.clients < config.client_actors:
         yield "clients", f"must be at least client_actors = {config.client_actors}"
     if len(node_selector.parse_for_hosts(config.host_labels)) not in (1, config.replicas):
-        yield "host_labels", "must be one, or one for each replica"
+        yield "host_labels", "must be one selector for all hosts, or one for each replica"
     yield from _size_conflicts(config)
     protocol = PROTOCOLS.find(config.protocol)
     try:
@@ -322,7 +319,10 @@ def conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
     ):
         yield "reads_from", f"must be log with service = {config.service}, which has no reads"
     if config.reads_from == "leader" and "suspect" in config.faults:
-        yield "reads_from", "must be log or any_replica with the fault suspect: a lease prevents it"
+        yield (
+            "reads_from",
+            "must be log or any_replica with the fault suspect, which a lease blocks",
+        )
     if config.suspect_timeout_ms <= config.heartbeat_interval_ms:
         least = f"heartbeat_interval_ms = {config.heartbeat_interval_ms:g}"
         yield "suspect_timeout_ms", f"must be more than {least}"
@@ -397,24 +397,24 @@ def can_end_early(config: RunConfig) -> bool:
 def _backend_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
     """Yield the settings that the backend, or a protocol without replication, does not support."""
     if config.backend == "simulation" and not config.network_delay_ms:
-        yield "backend", "virtual time needs a profile, or a network_delay_ms such as 0.1"
+        yield "backend", "the simulator needs a profile, or a network_delay_ms such as 0.1"
     if config.backend == "simulation" and config.transport == "ray":
-        yield "transport", "virtual time has no Ray calls: leave it out"
+        yield "transport", "the simulator has no Ray calls: leave out this setting"
     if config.run_length == "as_needed" and not can_end_early(config):
-        yield "run_length", "must be fixed with faults, and with a null actor"
+        yield "run_length", "must be fixed with faults or with backend = null_actor"
     if config.backend == "null_actor" and config.is_limited:
-        yield "backend", "a null actor cannot have limits: leave out the profile"
+        yield "backend", "a null actor cannot have host limits: leave out the profile"
     required: dict[str, Mapping[str, Value]] = {}
     if not PROTOCOLS.find(config.protocol).is_replicated:
-        required[f"protocol = {config.protocol}"] = _UNREPLICATED_SETTINGS
+        required[f"with protocol = {config.protocol}"] = _UNREPLICATED_SETTINGS
     if config.backend == "null_actor":
-        required["backend = null_actor"] = _NULL_ACTOR_SETTINGS
+        required["with backend = null_actor"] = _NULL_ACTOR_SETTINGS
     if not config.is_limited:
-        required["hosts without limits"] = {"dilation": 1}
+        required["unless the hosts have limits"] = {"dilation": 1}
     for reason, settings in required.items():
         for key, value in settings.items():
             if getattr(config, key) != value:
-                yield key, f"must be {value!r} with {reason}"
+                yield key, f"must be {value!r} {reason}"
 
 
 _UNREPLICATED_SETTINGS: Mapping[str, Value] = {

@@ -64,7 +64,7 @@ def fetched_but_not_durable(
 
 @mutant(SPaxosCoordinator._retransmit, "plots-restarts", protocols=SPAXOS)
 def own_replica_left_out(self: SPaxosCoordinator) -> None:
-    """A coordinator does not resend batches to the replica of its host, which may not know it."""
+    """A coordinator does not retransmit batches to its own replica, which may not know it."""
     me, self._me = self._me, -1
     own_replica_left_out.original(self)
     self._me = me
@@ -184,7 +184,7 @@ def host_answers_nobody(self: SPaxosReplica, replies: RequestBatch) -> None:
 
 @mutant(ClientSessions._throttle, "tight", protocols=BOTH)
 def reads_no_more(self: ClientSessions) -> None:
-    """A host that stops reading from clients never resumes."""
+    """A host that applies backpressure to clients never releases it."""
     if self.pending >= self._pending_max and not self._throttled:
         self._throttled = True
         self._out.throttle(True)

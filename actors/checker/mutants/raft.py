@@ -24,7 +24,7 @@ def vote_for_an_older_log(self: Raft, sender: ReplicaId, message: RequestVote) -
 
 @mutant(Raft._take_over, protocols=RAFT)
 def longest_log_wins(self: Raft, promises: Mapping[ReplicaId, PrepareOk], now: float) -> None:
-    """A candidate takes the longest log for the newest one."""
+    """A candidate mistakes the longest log for the most up-to-date one."""
     longest = max(
         (each.accepted for each in promises.values()),
         key=lambda accepted: accepted[-1].instance if accepted else -1,
@@ -35,9 +35,9 @@ def longest_log_wins(self: Raft, promises: Mapping[ReplicaId, PrepareOk], now: f
     longest_log_wins.original(self, {}, now)
 
 
-@mutant(FailureDetector.hears_leader, "isolated", "links", protocols=RAFT, replicas=(5,))
+@mutant(FailureDetector.trusts_leader, "isolated", "links", protocols=RAFT, replicas=(5,))
 def pre_vote_with_check_quorum(self: FailureDetector, view: View, now: float) -> bool:
-    """A replica that still hears a leader refuses each election, although that one has given up."""
+    """A replica connected to its leader refuses to vote, although that leader has no quorum."""
     return leader_of(view, self._replicas) not in self.silent(now)
 
 
@@ -88,7 +88,7 @@ def rest_kept_after_a_conflict(self: RaftEntries, instance: Instance) -> None:
 
 @mutant(Raft.learn_decided_below, protocols=RAFT)
 def decided_without_a_match(self: Raft, view: View, undecided: Instance) -> None:
-    """A replica takes its entries for decided before it has compared them with the leader's."""
+    """A replica treats its entries as committed before it has matched them with the leader's."""
     self._matching = self._log.end
     decided_without_a_match.original(self, view, undecided)
 
@@ -109,6 +109,6 @@ def snapshot_without_its_view(self: RaftEntries, instance: Instance, _view: View
 
 @mutant(Raft._propose, protocols=RAFT)
 def view_begun_without_an_entry(self: Raft, instance: Instance, value: bytes, now: float) -> None:
-    """A new leader proposes no empty entry, so nothing decides those that it has taken over."""
+    """A new leader appends no no-op, so the entries of earlier views are never committed."""
     if value:
         view_begun_without_an_entry.original(self, instance, value, now)

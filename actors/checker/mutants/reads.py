@@ -1,4 +1,4 @@
-"""The mutants of reads that are not ordered."""
+"""The mutants of local reads: lease reads and quorum reads."""
 
 # ruff: noqa: D401 - the docstrings of mutants describe bugs.
 
@@ -18,7 +18,7 @@ from actors.protocols.types import Instance, NodeId, ReplicaId
 
 @mutant(LocalReads._conclude, "reads", protocols=BOTH)
 def read_from_one_replica(self: LocalReads) -> None:
-    """A replica reads without waiting for the others to say how far the log is."""
+    """A replica reads without waiting for the read index of a quorum."""
     self._answered = (1 << len(self._others) + 1) - 1
     read_from_one_replica.original(self)
 
@@ -36,12 +36,12 @@ def read_index_asked_once(_self: LocalReads, _now: float) -> None:
 
 @mutant(Consensus.fill_up_to, "plots-reads")
 def awaited_instance_left_open(_self: Consensus, _instance: Instance, _now: float) -> None:
-    """Reads wait for ever for an instance that its leader has given up."""
+    """Reads wait forever for an instance that its leader has given up."""
 
 
 @mutant(LeaderLease.is_granted, "reads")
 def promise_during_a_lease(_self: LeaderLease, _now: float) -> bool:
-    """A replica that has granted a lease helps another candidate at once."""
+    """A replica that has granted a lease promises another candidate's view at once."""
     return False
 
 
@@ -84,7 +84,7 @@ def late_read_index(self: LocalReads, sender: ReplicaId, message: ReadIndex) -> 
 def answered_while_recovering(
     self: ReplicatedLog, sender: NodeId, message: Message, now: float, **options: bool
 ) -> None:
-    """A replica that has forgotten its votes says how far the log is (epoch)."""
+    """A replica that has forgotten its votes reports a read index (epoch)."""
     if self.is_recovering and isinstance(message, ReadIndexQuery):
         self.reads.on_query(sender.number, message, now)
     else:

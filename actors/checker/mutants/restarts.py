@@ -190,7 +190,7 @@ def snapshot_cut_short(
 
 @mutant(SnapshotTransfer.on_timer, "snapshots", protocols=BOTH)
 def source_never_given_up(self: SnapshotTransfer, now: float) -> None:
-    """A replica that has a part of a snapshot waits for its source for ever."""
+    """A replica that has a part of a snapshot waits for its source forever."""
     if self._parts:
         self._attempts = 0
     source_never_given_up.original(self, now)

@@ -161,13 +161,13 @@ def lowest_view_learnt(
 ) -> dict[Instance, Accepted]:
     """A new leader re-proposes the value of the lowest view, not the highest."""
     first = self._log.first_undecided
-    learnt = {each.instance: each for each in self._log.accepted_from(first)}
+    learned = {each.instance: each for each in self._log.accepted_from(first)}
     for promise in promises.values():
         for accepted in promise.accepted:
-            best = learnt.get(accepted.instance)
+            best = learned.get(accepted.instance)
             if best is None or accepted.view < best.view:
-                learnt[accepted.instance] = accepted
-    return {instance: accepted for instance, accepted in learnt.items() if instance >= first}
+                learned[accepted.instance] = accepted
+    return {instance: accepted for instance, accepted in learned.items() if instance >= first}
 
 
 @mutant(Paxos._merge_accepted)
@@ -175,9 +175,9 @@ def last_instance_lost(
     self: Paxos, promises: dict[ReplicaId, PrepareOk]
 ) -> dict[Instance, Accepted]:
     """A new leader misses the last accepted instance."""
-    learnt: dict[Instance, Accepted] = last_instance_lost.original(self, promises)
-    learnt.pop(max(learnt, default=-1), None)
-    return learnt
+    learned: dict[Instance, Accepted] = last_instance_lost.original(self, promises)
+    learned.pop(max(learned, default=-1), None)
+    return learned
 
 
 @mutant(Paxos._propose, "views", "plots", replicas=(3,))
@@ -207,7 +207,7 @@ def promise_too_large(_self: Paxos, _instance: Instance, _value: bytes) -> bool:
 
 @mutant(FailureDetector.can_lead, "isolated", protocols=BOTH)
 def deaf_leader_silent(_self: FailureDetector, _now: float, *, is_candidate: bool) -> bool:  # noqa: ARG001
-    """A leader that hears from no majority does not say so."""
+    """A leader that has lost its quorum does not report that."""
     return True
 
 
@@ -215,7 +215,7 @@ def deaf_leader_silent(_self: FailureDetector, _now: float, *, is_candidate: boo
 def leader_replaced_by_one(
     self: FailureDetector, view: View, now: float, *, is_behind: bool
 ) -> bool:
-    """A replica that has lost the leader replaces it, although others hear it."""
+    """A replica that suspects the leader replaces it, although the others do not."""
     self._leaderless_in = [view] * self._replicas
     return bool(leader_replaced_by_one.original(self, view, now, is_behind=is_behind))
 

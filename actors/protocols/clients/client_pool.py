@@ -3,14 +3,14 @@
 `clients.arrivals` decides when they send. Latency starts when a request arrives: in a closed loop
 this is when it is first sent. State is kept in arrays indexed by client id.
 
-A client without a reply resends its request after a timeout (`retry_timeouts`), with the same
+A client without a reply retransmits its request after a timeout (`retry_timeouts`), with the same
 sequence. It uses another host if its own has not replied to any client in that time, or after the
 second time. If the connection to its host breaks, it uses another one at once.
 
 Clients that follow the leader all use the same host (`leader_choice`). Other clients have hosts of
-their own, the nearest ones. So have all clients for reads that any replica may answer
-(`reads_from`). If a host fails, its clients leave it until it replies again. Now and then a client
-repeats its last request there.
+their own, the nearest ones. So do all clients for reads that any replica may answer (`reads_from`).
+If a host fails, its clients leave it until it replies again. Now and then a client repeats its last
+request there.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -26,7 +26,7 @@ from actors.protocols.clients.latency_histogram import LatencyTable, LatencyTime
 from actors.protocols.clients.leader_choice import LeaderChoice
 from actors.protocols.clients.loading import loading_requests
 from actors.protocols.clients.operation_latency import OperationLatencies, operation_latencies
-from actors.protocols.clients.retry_timeouts import COPIES_MIN, RetryTimeouts
+from actors.protocols.clients.retry_timeouts import RETRIES_MIN, RetryTimeouts
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.execution.service import CheckedWorkload, ReadableWorkload, Workload
 from actors.protocols.messages import Message, Reads, Redirect, Replies, Requests
@@ -140,7 +140,7 @@ class ClientPool:
         self._set_timer()
 
     def stop(self) -> None:
-        """Send no new requests. Outstanding ones are still resent."""
+        """Send no new requests. Outstanding ones are still retransmitted."""
         self._running = False
 
     @property
@@ -171,7 +171,7 @@ class ClientPool:
         return (self._sequences - self._outstanding)[self._share]
 
     def reads_per_client(self) -> U32s:
-        """Return how many answered requests of each client in this pool were not ordered."""
+        """Return how many answered requests of each client in this pool were local reads."""
         return self._reads_completed[self._share]
 
     def answers(self) -> Answers:
@@ -265,7 +265,7 @@ class ClientPool:
         self._resend(affected[self._waits_for_own_host[affected]])
 
     def on_timer(self, name: str, now: float) -> None:
-        """Send new requests, or resend those that have timed out."""
+        """Send new requests, or retransmit those that have timed out."""
         self._now = now
         if name == ARRIVAL:
             self._arrival_at = float("inf")
@@ -331,7 +331,7 @@ class ClientPool:
         """Use another leader. A few clients ask it first, and all others when it replies."""
         self._leader_choice.switch_to(host, self._now)
         self._timeouts.reset()
-        self._resend(self._requests_elsewhere()[:COPIES_MIN])
+        self._resend(self._requests_elsewhere()[:RETRIES_MIN])
 
     def _requests_elsewhere(self) -> U32s:
         """Return the clients whose requests the leader does not have."""
@@ -425,7 +425,7 @@ class ClientPool:
         return {"outstanding": self.outstanding, "waiting": self._arrival_process.queued_requests}
 
     def counts(self) -> dict[str, float]:
-        """Return the numbers of completed and of resent requests."""
+        """Return the numbers of completed and of retransmitted requests."""
         return {"completed": self._completed, "retried": self.retried}
 
 

@@ -1,12 +1,12 @@
 """The host that all clients use, if only the leader replies.
 
-Clients switch together when it redirects them, is silent or is disconnected. At first only a few
+Clients switch together when it redirects them, times out or is disconnected. At first only a few
 send their requests to the next host, and the others when it replies. So a slow leader that is
-thought to be dead does not receive all requests again.
+falsely suspected does not receive all requests again.
 
 They ignore redirects to a host that they left since the last retry timer, or that failed less than
-twice `client_timeout_ms` ago. In that case one client resends its request at each retry timer, and
-after `client_timeout_ms` all switch to the next host. A reply takes its host off the list of
+twice `client_timeout_ms` ago. In that case one client retransmits its request at each retry timer,
+and after `client_timeout_ms` all switch to the next host. A reply takes its host off the list of
 ignored hosts, and all others, too, if all clients use it.
 """
 

@@ -32,7 +32,7 @@ class OperationLatencies(NamedTuple):
 def operation_latencies(
     workload: Workload, answers: Answers, started_s: float, bin_s: float = 0.1
 ) -> OperationLatencies:
-    """Return the latencies since requests were sent, or none if the workload cannot tell reads."""
+    """Return the latencies since requests were sent, or none if reads cannot be identified."""
     cells, counts = [np.empty(0, np.int64)], [np.empty(0, np.int64)]
     for start in range(0, len(answers.rows), _ROWS_AT_ONCE):
         if not isinstance(workload, ClassifiedWorkload):

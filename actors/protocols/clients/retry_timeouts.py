@@ -1,10 +1,10 @@
-"""After how long clients resend their requests, and how many of them together.
+"""The retransmission timeouts of clients, and how many clients may retransmit at once.
 
 A client waits for `client_timeout_ms`, and twice as long after each retry. It waits at least three
 times as long as replies take on average. Both keep retries from overloading a system.
 
 Before the first replies, clients cannot know how long these take. So at each retry timer, no more
-clients resend than got a reply since the one before, or `COPIES_MIN`.
+clients retransmit than got a reply since the one before, or `RETRIES_MIN`.
 """
 
 import numpy as np
@@ -16,8 +16,8 @@ from actors.protocols.request_batch import U32, U32s
 TIMEOUT_FACTOR_MAX = 8
 """The longest time that retries alone make a client wait, as a multiple of `client_timeout_ms`."""
 
-COPIES_MIN = 64
-"""How many clients may resend together, even if nobody gets replies."""
+RETRIES_MIN = 64
+"""How many clients may retransmit together, even if nobody gets replies."""
 
 
 class RetryTimeouts:
@@ -48,20 +48,20 @@ class RetryTimeouts:
         self._replies += count
 
     def find_late(self, is_waiting: NDArray[np.bool_], now: float) -> U32s:
-        """Return which of the waiting clients may resend: those that have waited longest."""
+        """Return which of the waiting clients may retransmit: those that have waited longest."""
         timeouts_s = np.maximum(self.shortest_s * self._factors, self.timeout_s)
         late = np.flatnonzero(is_waiting & (now - self.sent_at >= timeouts_s)).astype(U32)
-        allowed = max(COPIES_MIN, self._replies)
+        allowed = max(RETRIES_MIN, self._replies)
         if len(late) > allowed:
             late = late[np.argsort(self.sent_at[late], kind="stable")[:allowed]]
         return late
 
     def have_retried(self, clients: U32s) -> NDArray[np.bool_]:
-        """Return which clients have resent their requests after a timeout."""
+        """Return which clients have retransmitted their requests after a timeout."""
         return self._factors[clients] > 1
 
     def back_off(self, clients: U32s) -> None:
-        """Double the timeouts of clients, which resend their requests."""
+        """Double the timeouts of clients, which retransmit their requests."""
         self._factors[clients] = np.minimum(2 * self._factors[clients], TIMEOUT_FACTOR_MAX)
 
     def reset(self) -> None:

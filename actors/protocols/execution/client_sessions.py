@@ -1,9 +1,9 @@
 """The client sessions of a host: admits requests and routes replies.
 
 A client has one request outstanding. Retries of a pending request are dropped, so a host admits
-each request once. If clients have sent some of the admitted ones before (`has_copies`), hosts
-answer those that are executed, and do not order them again. The executor detects all other
-duplicates. State is kept in arrays indexed by client.
+each request once. If some of the admitted requests are retransmissions (`has_copies`), hosts answer
+those that are executed, and do not order them again. The executor detects all other duplicates.
+State is kept in arrays indexed by client.
 """
 
 from collections.abc import Iterator

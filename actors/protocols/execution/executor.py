@@ -1,4 +1,4 @@
-"""Executes batches of requests, each request exactly once.
+"""Applies batches of requests to the state machine, each request exactly once.
 
 A client has one request outstanding and numbers its requests from 1. So a replica stores one
 sequence and one reply per client. It executes a request if its sequence is higher than the last

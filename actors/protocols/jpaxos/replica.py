@@ -1,4 +1,4 @@
-"""JPaxos: the leader receives the requests of all clients and proposes them in batches.
+"""JPaxos: Multi-Paxos with batching and pipelining, whose leader receives all requests.
 
 Every replica executes the decided batches. The leader replies, and other replicas redirect clients
 to it. Multi-Paxos is the same with one request per instance.
@@ -30,7 +30,7 @@ BATCH = "batch"
 
 
 class JPaxosReplica(RoutedReplica):
-    """A replica of JPaxos. A protocol that overrides `replicate` sends its messages other ways."""
+    """A replica of JPaxos. A protocol that overrides `replicate` chooses its own routes."""
 
     _requests_per_instance_max = 0  # As many as fit a batch.
     _quorums: Callable[[int], Quorums] = Majority
@@ -95,7 +95,7 @@ class JPaxosReplica(RoutedReplica):
     def _admit_requests(self) -> None:
         view, leader = self.ordering.view, self.ordering.leader
         if view != self._admitting_view:
-            # Requests of another view may or may not be ordered. Their clients resend them.
+            # Requests of another view may or may not be ordered. Clients retransmit them.
             self._admitting_view = view
             self._batcher.clear()
             self._sessions.redirect(leader)

@@ -1,14 +1,14 @@
-"""Who sends proposals and votes to whom.
+"""The routes of phase 2: who sends proposals and votes to whom.
 
 By default the leader sends each proposal to all other replicas, and they send their votes back. A
-protocol that overrides `replicate` chooses other ways, such as a chain or relays.
+protocol that overrides `replicate` chooses other routes, such as a chain or relays.
 
 It changes only which replicas a message passes. The rest is up to the replicated log:
 
-- A replica votes if its log accepts the proposal, whichever way that has come.
-- Only new proposals take other ways. If votes are missing, the leader sends the proposal again,
-  directly. It does the same with new ones for a while, since a link between others may be broken.
-- If another replica passes a proposal on, this is no sign that the leader is up.
+- A replica votes if its log accepts the proposal, by whichever route it has come.
+- Only new proposals take other routes. If votes are missing, the leader retransmits the proposal
+  directly. It also sends new ones directly for a while, since a link between others may be broken.
+- A relayed proposal is no evidence that the leader is up.
 - Votes go to the leader, whatever `accept_to` says.
 """
 
@@ -36,7 +36,7 @@ from actors.protocols.types import (
 
 
 class RoutedPropose(Message, frozen=True):
-    """A proposal that takes a way of the protocol, which adds a tag and its own fields."""
+    """A proposal that takes a route of the protocol, which adds a tag and its own fields."""
 
     proposal: Propose
 
@@ -50,14 +50,14 @@ class PassedPropose(RoutedPropose, frozen=True, kw_only=True):
 Proposal = tuple[View, Instance]
 
 PAUSE_MIN, PAUSE_MAX = 4, 64
-"""How long a leader avoids ways that have failed, in multiples of `retransmit_timeout_ms`.
+"""How long a leader avoids routes that have failed, in multiples of `retransmit_timeout_ms`.
 
 The pause doubles each time, until they work again.
 """
 
 
 class RoutedReplica(LogReplica):
-    """Sends proposals and votes by the ways that a protocol chooses."""
+    """Sends proposals and votes by the routes that a protocol chooses."""
 
     def __init__(self, me: ReplicaId, config: Config) -> None:
         self._me = me
@@ -66,9 +66,9 @@ class RoutedReplica(LogReplica):
         self._out = EffectBuffer()
         self._has_own_ways = type(self).replicate is not RoutedReplica.replicate
         self._last_proposal: Proposal = -1, -1
-        """The last proposal of this leader. Earlier ones are sent again, directly."""
+        """The last proposal of this leader. Earlier ones are retransmitted directly."""
         self._silent: set[ReplicaId] = set()
-        """Replicas that have not voted in time, or that do not hear this leader."""
+        """Replicas that have not voted in time, or that suspect this leader."""
         self._retransmit_s = config.retransmit_timeout_ms / 1e3
         self._pause = PAUSE_MIN
         self._paused_until = 0.0
@@ -83,7 +83,7 @@ class RoutedReplica(LogReplica):
         self.out = self._out
         """Collects the messages to send."""
 
-    # --- Ways that a protocol may choose ---
+    # --- Routes that a protocol may choose ---
 
     def replicate(self, proposal: Propose) -> None:
         """Send a new proposal to the other replicas. Only the leader calls this.
@@ -150,7 +150,7 @@ class RoutedReplica(LogReplica):
             del self._received[next(iter(self._received))]
 
     def _on_votes(self, sender: NodeId, message: Votes, now: float) -> None:
-        """Count votes that another replica has collected. So the ways work."""
+        """Count votes that another replica has collected. So the routes work."""
         if self._leader_of(message.view).number != self._me:
             raise RemoteProtocolError(f"{sender} sends votes to a replica that does not lead")
         self._pause = PAUSE_MIN
@@ -167,7 +167,7 @@ class RoutedReplica(LogReplica):
         self.ordering.on_message(voter, vote, now)
 
     def _on_alive(self, replica: ReplicaId, message: Alive) -> None:
-        """Rely on a replica only if it hears this leader."""
+        """Rely on a replica only if it does not suspect this leader."""
         if message.has_leader:  # A silent replica gets no proposal by which it could prove itself.
             self._silent.discard(replica)
         else:
@@ -210,7 +210,7 @@ class RoutedReplica(LogReplica):
         return routed
 
     def _replicate(self, proposal: Propose) -> None:
-        """Send a new proposal by the ways of the protocol."""
+        """Send a new proposal by the routes of the protocol."""
         self.others = self._answering()
         self.replicate(proposal)
         if not self._out:
@@ -236,7 +236,7 @@ class RoutedReplica(LogReplica):
         return is_passed_on
 
     def _on_missing_votes(self, replicas: Sequence[NodeId]) -> None:
-        """Avoid replicas that have not voted for a proposal, and for a while all ways."""
+        """Avoid replicas that have not voted for a proposal, and for a while all routes."""
         self._silent.update(replica.number for replica in replicas)
         if self._now >= self._paused_until:
             self._paused_until = self._now + self._pause * self._retransmit_s

@@ -1,13 +1,13 @@
-"""Repeats messages with exponential backoff.
+"""Retransmits messages with exponential backoff.
 
-The owner of a query has a timer. The query is repeated after 1 tick, then after 2, 4 and 8 more,
-and from then on every 8. Progress resets the backoff.
+The owner of a query has a timer. The query is retransmitted after 1 tick, then after 2, 4 and 8
+more, and from then on every 8. Progress resets the backoff.
 
 A lost query therefore costs one tick. A response that is queued behind other traffic causes only a
-few repeats.
+few retransmissions.
 
-Proposals and batches are large, and sent all the time. So `ResendDelay` learns how long their
-answers take.
+Proposals and batches are large, and sent all the time. So `ResendDelay` adapts their timeout to the
+round-trip time.
 """
 
 from typing import NamedTuple
@@ -45,43 +45,43 @@ class ExponentialBackoff:
 
 
 RESEND_FACTOR_MAX = 8
-"""The longest delay between two copies, as a multiple of the shortest one that is configured."""
+"""The longest retransmission timeout, as a multiple of the configured minimum."""
 
 
 class Transmission(NamedTuple):
-    """The last copy of a message that waits for its answer."""
+    """The last transmission of a message that waits for its answer."""
 
     sent_at: float
     delay_s: float
-    """After how long to send the next copy."""
+    """The timeout until the next retransmission."""
     first_at: float
-    """When the first copy was sent."""
+    """When the message was first sent."""
     is_repeated: bool = False
-    """Whether there were earlier copies."""
+    """Whether this is a retransmission."""
 
     def is_due(self, now: float) -> bool:
-        """Return whether to send the next copy."""
+        """Return whether to retransmit the message."""
         return now >= self.sent_at + self.delay_s  # The timer's sum: equally rounded.
 
 
 class ResendDelay:
-    """Decides after how long to resend messages: three times the average wait for an answer.
+    """The retransmission timeout: three times the average wait for an answer.
 
-    The delay doubles with each copy. If a message was answered after it was repeated, its answer
-    may have been slow. So the next message begins with the delay that this one has reached, as in
+    The timeout doubles with each retransmission. If a message was answered after one, its answer
+    may have been slow. So the next message begins with the timeout that this one has reached, as in
     Karn's algorithm for TCP.
 
-    If answers take long, copies are at most `factor_max` times the shortest delay apart, unless the
-    last answer took longer. Nodes that serve clients need a low factor. Otherwise an outage would
-    last much longer than its cause.
+    If answers take long, retransmissions are at most `factor_max` times the shortest timeout apart,
+    unless the last answer took longer. Nodes that serve clients need a low factor. Otherwise an
+    outage would last much longer than its cause.
     """
 
     def __init__(self, min_s: float, factor_max: int = 2) -> None:
         self._min_s = min_s
         self._factor_max = factor_max
-        self._answer_s = 0.0  # From the last copy to the answer, on average.
+        self._answer_s = 0.0  # From the last transmission to the answer, on average.
         self._reached_s = 0.0
-        self._waited_s = 0.0  # From the first copy to the last answer, if there were several.
+        self._waited_s = 0.0  # From the first transmission to the last answer, if retransmitted.
 
     @property
     def _shortest_s(self) -> float:
@@ -98,11 +98,11 @@ class ResendDelay:
         return Transmission(now, self.next_s, first_at=now)
 
     def resend(self, last: Transmission, now: float) -> Transmission:
-        """Return the transmission of the next copy."""
+        """Return the next retransmission of a message."""
         longest_s = max(
             RESEND_FACTOR_MAX * self._min_s,
             self._factor_max * self._shortest_s,
-            # The last answer may have been one to the first copy, or an outage may have ended.
+            # The last answer may be to the first transmission, or an outage may have ended.
             1.25 * min(self._waited_s, RESEND_FACTOR_MAX * self._shortest_s),
         )
         delay_s = min(2 * last.delay_s, longest_s)
@@ -110,7 +110,7 @@ class ResendDelay:
 
     def record_answer(self, last: Transmission, now: float) -> None:
         """Learn from the answer to a message."""
-        # An isolated leader sends no copies. How long it was isolated must not count.
+        # An isolated leader does not retransmit. How long it was isolated must not count.
         answer_s = min(now - last.sent_at, last.delay_s)
         self._answer_s += 0.1 * (answer_s - self._answer_s)
         self._reached_s = last.delay_s if last.is_repeated else 0.0

@@ -1,14 +1,15 @@
 """What Multi-Paxos and Raft have in common: views, promises, and the open instances of a leader.
 
-- The leader of view v is replica v mod n. View 0 needs no promises, because nothing was accepted
-  before it.
+- A view is a ballot of Paxos, or a term of Raft. The leader of view v is replica v mod n. View 0
+  needs no phase 1, because nothing was accepted before it.
 - A replica joins a view on any message of that view, and ignores messages of lower views.
-- A promise (`PrepareOk`) covers the instances from its `undecided` on. A candidate leads once a
-  quorum has promised and it knows every decision that these replicas knew.
+- Phase 1: a promise (`PrepareOk`) covers the instances from its `undecided` on. A candidate leads
+  once a quorum has promised and it knows every decision that these replicas knew.
 - A replica accepts only so far ahead that everything it has accepted fits one promise.
-- `Propose` includes the leader's vote. With `accept_to = "all"`, each replica counts the votes.
-  With `"leader"`, the leader counts them and announces its first undecided instance.
-- Safety does not depend on time. Timers only resend messages that may have been lost.
+- Phase 2: `Propose` includes the leader's vote. A value is decided (chosen) once a quorum has
+  accepted it in one view. With `accept_to = "all"`, each replica counts the votes. With `"leader"`,
+  the leader counts them and announces its first undecided instance.
+- Safety does not depend on time. Timers only retransmit messages that may have been lost.
 
 A subclass says what a promise contains, what a new leader does with it, and which proposals a
 replica accepts.
@@ -67,7 +68,7 @@ class Consensus:
         self.leader: ReplicaId = 0
         """Leader of the current view."""
         self.is_leader = me == 0 and journal.epoch == 1
-        """Whether this replica leads and has completed the first phase."""
+        """Whether this replica leads and has completed phase 1."""
         self._promises: dict[ReplicaId, PrepareOk] | None = None  # Only candidates collect them.
         self._next: Instance = 0
         self.first_of_view: Instance = 0
@@ -97,7 +98,7 @@ class Consensus:
         self.views_started = 0
         """Views that this replica has started."""
         self.is_isolated = False
-        """Whether this leader has lost contact with a majority. It then resends nothing."""
+        """Whether this leader has lost contact with a majority. It then stops retransmitting."""
 
     # --- What a protocol defines ---
 
@@ -133,7 +134,7 @@ class Consensus:
 
     @property
     def is_candidate(self) -> bool:
-        """Whether this replica is in the first phase of its own view."""
+        """Whether this replica is in phase 1 of its own view."""
         return self._promises is not None
 
     @property
@@ -181,7 +182,7 @@ class Consensus:
     def propose(self, value: bytes, now: float) -> None:
         """Propose `value` in the next instance. Requires `can_propose`."""
         assert self.can_propose, "the window is full, or this replica does not lead"
-        assert value != NO_OP, "the empty value is the no-op"
+        assert value != NO_OP, "empty bytes are reserved for the no-op"
         self._propose(self._next, value, now)
 
     def fill_up_to(self, instance: Instance, now: float) -> None:
@@ -260,7 +261,7 @@ class Consensus:
         self._record_votes(instance, self.view, (self._me,), now)
 
     def record_resent(self, instance: Instance, now: float) -> None:
-        """Record that an open proposal was sent again, by another way."""
+        """Record that an open proposal was retransmitted by another route."""
         if (proposal := self._proposals.get(instance)) is not None:
             self._proposals[instance] = self._resend_delay.resend(proposal, now)
 
@@ -273,7 +274,7 @@ class Consensus:
     def on_accept(self, sender: ReplicaId, message: Accept, now: float) -> None:
         """Count the vote."""
         if message.view < self.view:
-            return  # A newer leader has learnt of the values that these votes could decide.
+            return  # A newer leader has learned of the values that these votes could decide.
         self._advance_view(message.view)
         self._last_votes[sender] = message.instance, now
         self._record_votes(message.instance, message.view, (sender,), now)
@@ -342,7 +343,7 @@ class Consensus:
             self._proposals.clear()
 
     def on_retransmit(self, now: float) -> None:
-        """Resend messages that may have been lost to the replicas that have not answered."""
+        """Retransmit messages that may have been lost to the replicas that have not answered."""
         self._retransmit_set = False
         if self._promises is not None:
             if self._backoff.tick():
@@ -376,14 +377,14 @@ class Consensus:
         missing = []
         for other in self._others:
             voted, voted_at = self._last_votes[other.number]
-            is_on_its_way = voted < instance and voted_at > sent_at
-            if other.number not in entry.votes and not is_on_its_way:
+            is_in_flight = voted < instance and voted_at > sent_at
+            if other.number not in entry.votes and not is_in_flight:
                 missing.append(other)
         return missing
 
     @property
     def retransmit_s(self) -> float:
-        """How long to wait for an answer before sending again."""
+        """The current retransmission timeout."""
         return self._resend_delay.next_s
 
     def _set_retransmit(self, now: float) -> None:

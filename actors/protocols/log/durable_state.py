@@ -1,4 +1,4 @@
-"""Chooses the records that a node must not forget, depending on the crash model.
+"""Chooses the records that a node writes to stable storage, depending on the crash model.
 
 The runtime writes them to the journal, and holds messages back until they are synced
 (`actors.runtime.group_commit`).

@@ -1,12 +1,13 @@
-"""Detects lost leaders, and decides which replica replaces them.
+"""The failure detector: suspects replicas by timeout, and decides who replaces a leader.
 
-- Each heartbeat lists the replicas from which its sender receives nothing. So every replica knows
-  its *links*: the replicas that it hears and that hear it.
-- A leader whose links are too few to decide says so.
-- A replica has lost its leader if it does not hear it, or if the leader says so. It reports that at
-  once.
-- It starts its own next view only if a quorum that can promise this view has lost the leader, and
-  if its own links are enough to decide.
+- A replica suspects those from which it has received nothing for `suspect_timeout_ms`, and lists
+  them in each heartbeat. So every replica knows its *links*: the replicas that it is connected to
+  in both directions.
+- A leader whose links are not a quorum reports that, like CheckQuorum in Raft.
+- A replica has lost its leader if it suspects it, or if the leader has no quorum. It reports that
+  at once.
+- It starts its own next view only if a phase 1 quorum has lost the leader, like PreVote in Raft,
+  and if its own links are a phase 2 quorum.
 
 docs/protocols/failure-detection.md shows that no broken link replaces a leader that can
 decide, and that one that cannot is replaced.
@@ -44,7 +45,7 @@ class FailureDetector:
         self._quorums = quorums
         self._heard_at = [0.0] * config.replicas
         self._silent_for: list[Collection[ReplicaId]] = [frozenset()] * config.replicas
-        """The replicas that each one does not hear, by its latest report."""
+        """The replicas that each one suspects, by its latest report."""
         self._leaderless_in: list[View] = [-1] * config.replicas
         """The view in which each replica has no leader, by its latest report; -1 if it has one."""
         self._turn: tuple[View, float] = (-1, 0.0)
@@ -75,7 +76,7 @@ class FailureDetector:
     def record_report(
         self, replica: ReplicaId, view: View, silent: Iterable[ReplicaId], *, has_leader: bool
     ) -> bool:
-        """Record whom a replica does not hear, and if it has a leader. Return whether it is new.
+        """Record whom a replica suspects, and if it has a leader. Return whether it is new.
 
         The replica may be this one.
         """
@@ -98,15 +99,15 @@ class FailureDetector:
     # --- Links ---
 
     def silent(self, now: float) -> list[ReplicaId]:
-        """Return the replicas that this one does not hear."""
+        """Return the replicas that this one suspects."""
         self._heard_at[self._me] = now
         late = now - self._suspect_s + EARLY_S
         return [replica for replica, at in enumerate(self._heard_at) if at <= late]
 
     def _links(self, now: float) -> int:
-        """Return the replicas that this one hears and that hear it, itself included."""
-        hearing = bits(r for r, silent in enumerate(self._silent_for) if self._me not in silent)
-        return hearing & ~bits(self.silent(now))
+        """Return the replicas that this one is connected to in both directions, and itself."""
+        trusting = bits(r for r, silent in enumerate(self._silent_for) if self._me not in silent)
+        return trusting & ~bits(self.silent(now))
 
     # --- Leaders ---
 
@@ -116,8 +117,8 @@ class FailureDetector:
         has_promises = not is_candidate or self._quorums.can_promise(links)
         return has_promises and self._quorums.can_decide(links)
 
-    def hears_leader(self, view: View, now: float) -> bool:
-        """Return whether this replica hears the leader of `view`, and that one can lead."""
+    def trusts_leader(self, view: View, now: float) -> bool:
+        """Return whether the leader of `view` is not suspected, and has a quorum."""
         leader = leader_of(view, self._replicas)
         return self._leaderless_in[leader] != view and leader not in self.silent(now)
 

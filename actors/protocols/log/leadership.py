@@ -1,7 +1,7 @@
 """Watches the leader, and replaces it when this replica's turn has come.
 
-The failure detector knows who hears whom. This module adds what the replica itself does: it leads,
-tries to, or has granted a lease. It reports to the others whether it has a leader.
+The failure detector knows who suspects whom. This module adds what the replica itself does: it
+leads, tries to, or has granted a lease. It reports to the others whether it has a leader.
 """
 
 from collections.abc import Sequence
@@ -37,7 +37,7 @@ class Leadership:
         stored: StoredLog,
     ) -> None:
         self.has_leader = True
-        """Whether this replica hears a leader that can decide, or is one."""
+        """Whether this replica is connected to a leader that can decide, or is one."""
         self._me = me
         self._out = out
         self._others = other_replicas(me, config.replicas)
@@ -66,7 +66,7 @@ class Leadership:
         self._failure_detector.record_message(sender, now)
 
     def on_alive(self, sender: ReplicaId, message: Alive, now: float) -> None:
-        """Record whom another replica does not hear, and whether it has a leader."""
+        """Record whom another replica suspects, and whether it has a leader."""
         if self._failure_detector.record_report(
             sender, message.view, message.silent, has_leader=message.has_leader
         ):
@@ -102,7 +102,7 @@ class Leadership:
     def check(self, now: float, *, is_heartbeat: bool = False) -> None:
         """Replace the leader if it is lost and this replica's turn has come.
 
-        The others must know at once whether it is lost, and that a new one is heard. Otherwise the
+        The others must know at once whether it is lost, and that a new one is found. Otherwise the
         next replica in the rotation may replace that one, too. A heartbeat reports in any case.
         """
         if self._recovery.in_progress:
@@ -125,13 +125,13 @@ class Leadership:
         if self._lease.is_granted(now):
             return True  # This replica may not promise another view yet.
         if self._consensus.leader != self._me:
-            return self._failure_detector.hears_leader(self._consensus.view, now)
+            return self._failure_detector.trusts_leader(self._consensus.view, now)
         return not self._consensus.owns_orphaned_view and self._failure_detector.can_lead(
             now, is_candidate=self._consensus.is_candidate
         )
 
     def inform_leaderless(self, now: float) -> None:
-        """Tell replicas that do not hear the leader of new decisions, so that they fetch them."""
+        """Announce new decisions to replicas that suspect the leader, so that they fetch them."""
         leaderless = self._failure_detector.leaderless(self._consensus.view)
         if leaderless and self._consensus.leader != self._me and not self._recovery.in_progress:
             self._send_alive([other for other in self._others if other.number in leaderless], now)

@@ -1,7 +1,7 @@
-"""Which sets of replicas may promise a view, and which may decide a value.
+"""Quorums: the sets of replicas that may promise a view (phase 1) or decide a value (phase 2).
 
-Every set that may promise shares a replica with every set that may decide. So a new leader learns
-of each value that may be decided. Sets of replicas are integers with one bit per replica.
+Every phase 1 quorum intersects every phase 2 quorum, as Flexible Paxos requires. So a new leader
+learns of each value that may be decided. Sets of replicas are integers with one bit per replica.
 """
 
 from collections.abc import Iterable, Sequence
@@ -44,10 +44,10 @@ class Majority:
 
 
 class Grid:
-    """Replicas in rows and columns, as square as possible: a row promises, a column decides.
+    """Grid quorums (Flexible Paxos): a row is a phase 1 quorum, and a column a phase 2 quorum.
 
-    Those that do not fit into the grid only execute. Three replicas make no grid that tolerates a
-    crash, so any two of them are a quorum.
+    The grid is as square as possible. Replicas that do not fit into the grid only execute. Three
+    replicas make no grid that tolerates a crash, so any two of them are a quorum.
     """
 
     def __init__(self, replicas: int) -> None:

@@ -1,10 +1,10 @@
-"""Answers reads at once, without ordering them (`reads_from`).
+"""Local reads: linearizable reads that bypass the log (`reads_from`).
 
 A read must see every write that was acknowledged before the read was sent. So a replica executes it
 as soon as it has executed all instances below a certain one, the read index:
 
-- With "any_replica", it asks the others up to where they know the log. Every decided value is known
-  to one of a quorum. These are the quorum reads of Charapko et al. (HotStorage 2019).
+- With "any_replica", it asks the others where their logs end. Every decided value is known to one
+  of a quorum. These are the quorum reads of Charapko et al. (HotStorage 2019).
 - With "leader", only the leader reads, and knows the index by itself. A lease makes sure that
   nobody else leads. At each heartbeat the leader requests it. A replica that grants it promises no
   higher view until the lease has expired.
@@ -184,7 +184,7 @@ class LocalReads:
             self._asking = []
 
     def on_query(self, sender: ReplicaId, message: ReadIndexQuery, now: float) -> None:
-        """Tell another replica up to where this one knows the log."""
+        """Send another replica the end of this one's log, for its read index."""
         self._consensus.fill_up_to(message.awaited, now)
         self._out.send(NodeId("replica", sender), ReadIndex(message.number, self._log.end))
 

@@ -1,4 +1,4 @@
-"""Lets a restarted replica rejoin that has forgotten its votes (`crash_model = "epoch"`).
+"""Recovery of a replica that has restarted without its votes (`crash_model = "epoch"`).
 
 The rules are those of EpochSS in JPaxos. docs/protocols/recovery.md explains why they are safe.
 
@@ -116,7 +116,7 @@ class Recovery:
         """Record a response.
 
         Only the first one of a view and incarnation counts. Otherwise the replica would have to
-        reach a target that moves on for ever.
+        reach a target that moves on forever.
         """
         if message.epoch != self._epoch or not self.in_progress:
             return

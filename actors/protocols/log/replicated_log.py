@@ -168,7 +168,7 @@ class ReplicatedLog(StoredLog):
 
     @property
     def is_leader(self) -> bool:
-        """Whether this replica leads and has completed the first phase."""
+        """Whether this replica leads and has completed phase 1."""
         return self._consensus.is_leader
 
     @property
@@ -265,7 +265,7 @@ class ReplicatedLog(StoredLog):
         self._leadership.suspect_leader(now)
 
     def send_log_truncated(self, replica: ReplicaId) -> None:
-        """Tell `replica` to fetch a snapshot, because the requested data was dropped.
+        """Refer `replica` to a snapshot, because the requested data was dropped.
 
         A recovering replica gives no snapshots, so it does not offer one.
         """

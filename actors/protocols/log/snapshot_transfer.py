@@ -1,12 +1,12 @@
-"""Transfers snapshots to replicas that need instances which others have dropped from their logs.
+"""Transfers snapshots to replicas that need instances which others have truncated.
 
 - The source takes a snapshot on request and sends it in chunks. The receiver requests one chunk
   after the other.
 - A missing answer may mean that the source has failed, or that the network is slow. So the receiver
-  learns how long answers take, and repeats a query after a multiple of that.
-- Repeated queries for the first chunk go to the latest replica that has offered a snapshot. The
-  first answer counts, however late.
-- After `MAX_ATTEMPTS` without an answer, the receiver gives the source up.
+  learns how long answers take, and retransmits a query after a multiple of that.
+- Retransmitted queries for the first chunk go to the latest replica that has offered a snapshot.
+  The first answer counts, however late.
+- After `MAX_ATTEMPTS` without an answer, the receiver gives up on the source.
 - The source drops a snapshot with its last chunk. A query for a dropped one gets the first chunk of
   a new one.
 - Each receiver gets a snapshot of its own. With a shared one, a receiver would have to start again
@@ -98,7 +98,7 @@ class SnapshotTransfer:
         """Request a snapshot from `source`, which offers one, unless a transfer is in progress."""
         if self._source is None:
             self._source = source
-            # The last query may still be answered. Too many copies would delay that.
+            # The last query may still be answered. Many retransmissions would delay that.
             delay, last = self._delay, self._query
             self._request_chunk(delay.resend(last, now) if self._queried else delay.send(now))
         elif not self._parts:
@@ -120,7 +120,7 @@ class SnapshotTransfer:
             return None  # A repeated chunk, or one of another snapshot.
         self._delay.record_answer(self._query, now)
         if not self._parts:
-            # The source may take an equal snapshot after an empty value. Raft's begins with the
+            # The source may take an equal snapshot after a no-op. Raft's begins with the
             # view of the last entry, which belongs to the instance in the same chunk.
             self._incoming_instance = message.instance
         self._parts.append(message.part)

@@ -1,7 +1,7 @@
-"""What one replica knows of the log without others: decisions, the executed state, the journal.
+"""The local state of a replica's log: decisions, the executed state, the journal.
 
-The log drops instances that all replicas have executed. If a replica is down or lags, it keeps at
-most `retained_log_bytes_max` of executed instances. A snapshot covers the older ones.
+The log truncates instances that all replicas have executed. If a replica is down or lags, it keeps
+at most `retained_log_bytes_max` of executed instances. A snapshot covers the older ones.
 """
 
 from collections.abc import Iterable, Iterator

@@ -1,8 +1,9 @@
-"""Multi-Paxos: each instance is decided by itself. Values are opaque bytes.
+"""Multi-Paxos: each instance is decided (chosen) independently. Values are opaque bytes.
 
-- A promise contains the values that its sender has accepted last.
-- A new leader proposes again the values accepted in the highest view, and fills gaps with the
-  no-op. Only then does it open new instances.
+- Phase 1 runs once per view (ballot), for all instances. A promise contains the values that its
+  sender has last accepted.
+- In phase 2, a new leader first proposes again the values accepted in the highest view, and fills
+  gaps with no-ops. Only then does it open new instances.
 - A replica accepts the proposals of a view in any order.
 """
 
@@ -32,20 +33,20 @@ class Paxos(Consensus):
 
     def _take_over(self, promises: Mapping[ReplicaId, PrepareOk], now: float) -> None:
         self._next = self._log.first_undecided
-        learnt = self._merge_accepted(promises)
-        for instance in range(self._log.first_undecided, max(learnt, default=-1) + 1):
-            accepted = learnt.get(instance)
+        learned = self._merge_accepted(promises)
+        for instance in range(self._log.first_undecided, max(learned, default=-1) + 1):
+            accepted = learned.get(instance)
             self._propose(instance, accepted.value if accepted else NO_OP, now)
 
     def _merge_accepted(self, promises: Mapping[ReplicaId, PrepareOk]) -> dict[Instance, Accepted]:
         own = self._log.accepted_from(self._log.first_undecided)
-        learnt: dict[Instance, Accepted] = {accepted.instance: accepted for accepted in own}
+        learned: dict[Instance, Accepted] = {accepted.instance: accepted for accepted in own}
         for promise in promises.values():
             for accepted in promise.accepted:
-                best = learnt.get(accepted.instance)
+                best = learned.get(accepted.instance)
                 if best is None or accepted.view > best.view:
-                    learnt[accepted.instance] = accepted
-        return {i: accepted for i, accepted in learnt.items() if i >= self._log.first_undecided}
+                    learned[accepted.instance] = accepted
+        return {i: accepted for i, accepted in learned.items() if i >= self._log.first_undecided}
 
     # --- Ordering ---
 

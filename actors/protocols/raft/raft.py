@@ -1,4 +1,4 @@
-"""Raft: entries are decided in order, and keep the view in which they were created.
+"""Raft: entries are committed (decided) in order, and keep the view in which they were created.
 
 The rules are those of the paper (Ongaro and Ousterhout, USENIX ATC 2014). Its terms are views here.
 
@@ -6,7 +6,7 @@ The rules are those of the paper (Ongaro and Ousterhout, USENIX ATC 2014). Its t
   entry is also one for all earlier entries.
 - A new leader has a log that contains all entries of a quorum that may be decided.
 - A leader counts only the votes for entries of its own view, which decide all earlier ones. So it
-  begins its view with an empty entry.
+  begins its view with a no-op entry.
 
 Two things differ from the paper. docs/protocols/raft.md explains them:
 
@@ -111,7 +111,7 @@ class Raft(Consensus):
         while self._early:
             message = self._early[self._early_instances[0]]
             if not self._log.follows(message.instance, message.previous_view):
-                return  # The leader sends the missing one again, or catch-up fetches it.
+                return  # The leader retransmits the missing one, or catch-up fetches it.
             del self._early[heapq.heappop(self._early_instances)]
             self._store(message.instance, message.value)
             self._matching = max(self._matching, message.instance + 1)

@@ -1,4 +1,4 @@
-"""Raft: like JPaxos, with another way to elect leaders and to decide."""
+"""The Raft replica: that of JPaxos, with Raft's leader election and log replication."""
 
 from collections.abc import Sequence
 from typing import Annotated, Literal, get_args
@@ -23,7 +23,10 @@ class RaftOptions(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
     elections: Annotated[
         Literal["helped", "published"],
-        Meta(description="helped = voters send a candidate what its log lacks"),
+        Meta(
+            description="voters send a candidate the entries that it lacks (helped), or refuse "
+            "their vote as in the paper (published)"
+        ),
     ] = "helped"
 
 

@@ -3,8 +3,8 @@
 The rules follow the paper (VLDB 2021):
 
 - The leader sends each proposal to a proxy leader.
-- The replicas form a grid. The proxy passes the proposal on to one column, collects the votes and
-  sends the decision to all replicas. A new leader needs the promises of one row.
+- Votes use grid quorums (Flexible Paxos). The proxy relays the proposal to one column, collects the
+  votes and sends the decision to all replicas. A new leader needs the promises of one row.
 - In several regions, the grid and the turns of the proxies follow the distance between hosts.
 - The leader does not answer its clients. The proxy does, as soon as it has executed the requests.
 

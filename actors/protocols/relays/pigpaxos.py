@@ -1,16 +1,16 @@
-"""PigPaxos: JPaxos whose leader talks to a few relays instead of to every replica.
+"""PigPaxos: JPaxos whose leader sends to a few relays instead of to every replica.
 
 The rules follow the PigPaxos paper (SIGMOD 2021):
 
 - The other replicas form groups, and each member takes its turn as the relay of its group. The
-  leader sends a proposal to one relay in each group. The relay passes it on to the other members,
+  leader sends a proposal to one relay in each group. The relay forwards it to the other members,
   collects the votes of the group and sends them to the leader in one message.
 - In several regions, replicas that are near each other form a group.
 - A relay answers as soon as the votes decide. It does not wait long for others, and not at all for
   members that were silent before. Late votes go to the leader one by one.
 - If a relay does not answer in time, the leader sends the proposal directly to the members of its
-  group, even if it is decided by then. It uses no replica as a relay that is slow, or that does not
-  hear it.
+  group, even if it is decided by then. It uses no replica as a relay that is slow, or that suspects
+  it.
 
 Votes go to the leader, whatever `accept_to` says. Without groups, the leader sends its proposals to
 all replicas, as in JPaxos.
@@ -68,10 +68,10 @@ class PigPaxosOptions(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 COLLECT = "collect"
 
-PATIENCE = 0.25
-"""How long a relay waits for votes, as a share of the time after which a leader sends again."""
+RELAY_WAIT_SHARE = 0.25
+"""How long a relay waits for votes, as a share of the leader's retransmission timeout."""
 
-LEADERS_PATIENCE = 3
+LEADER_WAIT_FACTOR = 3
 """How many times as long the leader waits. A relay is late by up to one tick of its timer."""
 
 SLOW = 5
@@ -241,7 +241,7 @@ class PigPaxosReplica(JPaxosReplica):
     def _set_timer(self) -> None:
         if not self._timer_set and (self._collections or self._awaited):
             self._timer_set = True
-            self._out.set_timer(COLLECT, self._now + PATIENCE * self._retransmit_s)
+            self._out.set_timer(COLLECT, self._now + RELAY_WAIT_SHARE * self._retransmit_s)
 
     def _send_late_votes(self) -> None:
         """Send the votes that a relay has, without those of silent members."""
@@ -344,8 +344,8 @@ class PigPaxosReplica(JPaxosReplica):
         instead: Sequence[NodeId],
     ) -> None:
         """Send a proposal to a relay. If it does not answer in time, `instead` get the proposal."""
-        wait_s = PATIENCE * self.ordering.retransmit_s
-        due_at = self._now + LEADERS_PATIENCE * wait_s
+        wait_s = RELAY_WAIT_SHARE * self.ordering.retransmit_s
+        due_at = self._now + LEADER_WAIT_FACTOR * wait_s
         key = proposal.view, proposal.instance, relay.number
         self._awaited[key] = Awaited(proposal, members, instead, self._now, due_at)
         numbers = [each.number for each in members]

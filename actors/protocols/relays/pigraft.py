@@ -1,7 +1,8 @@
 """PigRaft: Raft whose leader sends entries to relays, as PigPaxos does with proposals.
 
 One rule is added, because a replica of Raft votes for an entry only if it has the one before. A
-member that does not hear the last relay of its group lacks that entry. So the leader avoids it.
+member that is not connected to the last relay of its group lacks that entry. So the leader avoids
+it.
 """
 
 from collections.abc import Collection, Sequence
@@ -39,7 +40,7 @@ class PigRaftReplica(PigPaxosReplica):
     ) -> None:
         super().__init__(me, config, service, records)
         self._silent_for: list[Collection[ReplicaId]] = [()] * config.replicas
-        """The replicas that each one does not hear, by its latest report to this leader."""
+        """The replicas that each one suspects, by its latest report to this leader."""
         self._last_relays = {group[0]: me for group in self._groups if group}
         """The last relay of each group, by the first member of the group."""
 

@@ -1,12 +1,12 @@
 """The coordinator of an S-Paxos host: receives requests, disseminates them and replies.
 
-It sends each batch to every replica. Until the batch is stable, it resends it to the replica of its
-host, from which the others fetch what they lack. It closes a batch when fewer than
+It sends each batch to every replica. Until the batch is stable, it retransmits it to the replica of
+its host, from which the others fetch what they lack. It closes a batch when fewer than
 `dissemination_window` of its batches are unstable. The replica of its host executes the batch and
 returns the replies.
 
-Batches are resent ever more rarely, and not before most have become stable. Otherwise copies would
-fill a slow network, so that nothing becomes stable any more.
+Retransmissions back off, and do not start before most batches would have become stable. Otherwise
+they would saturate a slow network, so that nothing becomes stable any more.
 """
 
 from collections.abc import Sequence
@@ -144,20 +144,20 @@ class SPaxosCoordinator:
         self._stable = max(self._stable, stable)
 
     def _receivers(self, sequence: int) -> Sequence[NodeId]:  # noqa: ARG002 - for Mandator.
-        """Return who gets a copy of an unstable batch: the replica of this host.
+        """Return to whom an unstable batch is retransmitted: the replica of this host.
 
-        If it has restarted, this also tells it the origin of its coordinator.
+        If it has restarted, it also learns from this the origin of its coordinator.
         """
         return (self._replicas[self._me],)
 
     def _retransmit(self) -> None:
-        """Resend unstable batches."""
+        """Retransmit unstable batches."""
         self._retransmit_set = False
         for sequence, (payload, last) in self._unstable.items():
             if last.is_due(self._now):
                 self._out.broadcast(self._receivers(sequence), payload)
-                copy = self._resend_delay.resend(last, self._now)
-                self._unstable[sequence] = UnstableBatch(payload, copy)
+                transmission = self._resend_delay.resend(last, self._now)
+                self._unstable[sequence] = UnstableBatch(payload, transmission)
         if self._unstable:
             self._set_retransmit()
 

@@ -12,7 +12,7 @@ from actors.protocols.types import RemoteProtocolError
 class BatchExecutor(Executor):
     """An executor whose snapshots include the ids of the executed batches.
 
-    A snapshot may be taken in the middle of an instance. The ids then tell which of its batches are
+    A snapshot may be taken in the middle of an instance. The ids then show which of its batches are
     executed.
     """
 

@@ -2,12 +2,11 @@
 
 The rules follow the Mandator paper (arXiv:2209.06152). The batches of one coordinator form a lane.
 
-- A replica acknowledges a batch to the replica of its lane's host only. That replica tells the
+- A replica acknowledges a batch to the replica of its lane's host only. That replica reports to the
   leader which replicas store its batches. So a batch takes O(n) messages, not O(n^2).
 - The leader orders a cut: for each lane, the last stable batch. One decision orders all batches up
   to there, however many have piled up.
-- Heartbeats tell every replica what the others store, in case a message is lost or the leader
-  changes.
+- Heartbeats carry what each replica stores, in case a message is lost or the leader changes.
 
 A batch of a lane is announced as soon as it is stable, not with the next batch. So the last batches
 of a burst need no further ones.
@@ -61,7 +60,7 @@ class LaneDissemination(Dissemination):
         """Hosts whose batches have arrived since the last acknowledgement."""
 
     def follow(self, leader: ReplicaId) -> None:
-        """Tell a new leader which replicas store the batches of this host."""
+        """Report to a new leader which replicas store the batches of this host."""
         if leader != self._leader:
             self._leader = leader
             self._coordinator_update_due = True
@@ -177,8 +176,8 @@ def _cost(round_: Round, config: WorkloadConfig) -> None:
 class LaneCoordinator(SPaxosCoordinator):
     """The coordinator of a lane.
 
-    Replicas fetch a batch only after it is ordered. So it resends an unstable one to all that lack
-    it.
+    Replicas fetch a batch only after it is ordered. So it retransmits an unstable one to all that
+    lack it.
     """
 
     def _receivers(self, sequence: int) -> Sequence[NodeId]:

@@ -46,7 +46,7 @@ class BatchReplies(Message, frozen=True, tag=31):
 
 
 class ReplyQuery(Message, frozen=True, tag=32):
-    """To the replica of the host: clients have repeated these `requests`, which have no commands.
+    """To the replica of the host: clients have retransmitted these `requests` (without commands).
 
     The replica sends the replies to those that it has executed.
     """

@@ -1,9 +1,9 @@
-"""Checks whether clients saw the keys of a store change as if there were only one copy of it.
+"""Checks linearizability: each request must appear to take effect at one instant while it runs.
 
 The check sees requests and replies only, so it trusts no replica. It takes the time of sorting.
 
-Most workloads write every value once. Then a read tells which write it has seen, and no search is
-needed. See Gibbons and Korach, "Testing Shared Memories", SIAM Journal on Computing, 1997.
+Most workloads write every value once. Then a read identifies which write it has seen, and no search
+is needed. See Gibbons and Korach, "Testing Shared Memories", SIAM Journal on Computing, 1997.
 
 A value must be the current one from the first reply that shows it to the last request that still
 gets it. Two values of a key cannot be current at the same time. And no two requests can replace the
@@ -107,7 +107,7 @@ def _replaced_before(accesses: Accesses, sent_s: Times, replied_s: Times) -> str
         written = _largest_before(replied[read] + 1, sent[write], replied[write])
         if (is_stale := replaced > written).any():
             number = np.searchsorted(begins, sent[read][is_stale][0]) - 1
-            return f"a client read a value of key {keys[number]} that was not the current one"
+            return f"a client read a stale value of key {keys[number]}"
     return ""
 
 

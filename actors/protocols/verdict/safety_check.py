@@ -85,7 +85,7 @@ def _different_digests(replicas: Sequence[ExecutionSummary]) -> str:
         return ""
     count, one, other = min(differing, key=itemgetter(0))
     (batches, _), (other_batches, _) = one.digests[count], other.digests[count]
-    what = "gave different replies" if batches == other_batches else "executed differently"
+    what = "gave different replies" if batches == other_batches else "diverged"
     return f"hosts {one.host} and {other.host} {what} within the first {count} batches"
 
 
@@ -94,7 +94,7 @@ def _too_far_behind(replicas: Sequence[ExecutionSummary]) -> str:
     for replica in replicas:
         ahead = [other for other in replicas if other.batches > replica.batches]
         if ahead and not any(replica.batches in other.digests for other in ahead):
-            return f"host {replica.host} lags too far behind to be compared at its end"
+            return f"host {replica.host} lags too far behind for its final state to be compared"
     return ""
 
 
@@ -120,13 +120,13 @@ def _check_exactly_once(
     for replica in replicas:
         lost = np.count_nonzero(replica.executions + reads < acknowledged)
         if lost and replica.batches == most:
-            return f"{lost} clients have an acknowledged request that host {replica.host} left out"
+            return f"{lost} clients have an acknowledged request that host {replica.host} skipped"
         executions = replica.executions.astype(np.int64)
         # The array counts a client once per batch, even if the batch repeats it.
         if executions.sum() != replica.requests or (executions > replica.last).any():
             return f"host {replica.host} executed a request more than once"
         if (executions + reads < replica.last).any():
-            return f"host {replica.host} left out a request and executed a later one"
+            return f"host {replica.host} skipped a request and executed a later one"
         if (executions + reads > acknowledged.astype(np.int64) + 1).any():
             return f"host {replica.host} executed a request that its client cannot have sent"
     return ""

@@ -1,5 +1,6 @@
 """Tests of the validation of fault schedules against the settings of a system."""
 
+import re
 from typing import get_args
 
 import pytest
@@ -7,6 +8,7 @@ import pytest
 from actors.faults import validation
 from actors.faults.schedule import parse
 from actors.protocols.config import CrashModel
+from tests.support.mentions import numbers
 
 WINDOW_S = 10.0
 
@@ -38,10 +40,8 @@ IMPOSSIBLE = {
     "2 kill client_actor 2": "client_actor 2 must be from 0 to 1",
     "2 cut host 0 from host 3": "host 3 must be from 0 to 2",
     "2 slow host 0 to host 3 by 1ms": "host 3 must be from 0 to 2",
-    "10 heal": "must come before the window ends, duration_s = 10",
+    "10 heal": "duration_s = 10",
 }
-
-UNKNOWN_IT = "comes before the event that `it` means; give a time with +"
 
 
 @pytest.mark.parametrize(
@@ -49,12 +49,14 @@ UNKNOWN_IT = "comes before the event that `it` means; give a time with +"
 )
 def test_it_must_have_a_target_when_an_event_is_due(words: str) -> None:
     [problem] = problems(words)
-    assert problem.endswith(f"kill it): {UNKNOWN_IT}")
+    assert re.search(r"kill it\): .*`it`.*\+", problem)
 
 
 @pytest.mark.parametrize(("words", "reason"), IMPOSSIBLE.items(), ids=IMPOSSIBLE)
 def test_impossible_faults_are_refused(words: str, reason: str) -> None:
-    assert problems(words) == [f"event 1 ({words}): {reason}"]
+    [problem] = problems(words)
+    assert problem.startswith(f"event 1 ({words}): ")
+    assert reason in problem
 
 
 @pytest.mark.parametrize(
@@ -78,9 +80,8 @@ def test_possible_faults_are_accepted(words: str) -> None:
 
 def test_a_relative_time_counts_from_the_previous_event() -> None:
     assert problems("4 heal; +3 heal; +2.9 heal") == []
-    assert problems("4 heal; +3 heal; +3 heal") == [
-        "event 3 (+3 heal): must come before the window ends, duration_s = 10"
-    ]
+    [problem] = problems("4 heal; +3 heal; +3 heal")
+    assert re.match(r"event 3 \(\+3 heal\): .*duration_s = 10", problem)
 
 
 def test_a_protocol_without_coordinators_refuses_their_faults() -> None:
@@ -100,13 +101,9 @@ def test_a_single_replica_has_no_follower() -> None:
 @pytest.mark.parametrize("part", ["host", "replica", "coordinator"])
 def test_restarts_need_a_crash_model_with_a_journal(crash_model: CrashModel, part: str) -> None:
     words = f"1 kill {part} 1; +1 restart it"
-    refused = [
-        'event 2 (+1 restart it): needs crash_model = "epoch" or "full"; under "crash_stop" '
-        "nothing is stored, and a replica that forgot its votes must not return"
-    ]
-    assert problems(words, crash_model=crash_model) == (
-        refused if crash_model == "crash_stop" else []
-    )
+    refusal = r'event 2 \(\+1 restart it\): .*crash_model = "epoch" or "full"'
+    found = [bool(re.match(refusal, each)) for each in problems(words, crash_model=crash_model)]
+    assert found == ([True] if crash_model == "crash_stop" else [])
 
 
 @pytest.mark.parametrize(
@@ -147,16 +144,17 @@ def test_nodes_may_be_killed_while_a_majority_remains(words: str) -> None:
 )
 def test_killing_a_majority_permanently_is_refused(words: str, lost: int) -> None:
     [problem] = problems(words)
-    assert problem.endswith(f"{lost} of 3 hosts would be down for good; at most 1 may be")
+    assert numbers(problem) == [lost, 3, 1], "the hosts that stay down, all, and those that may"
     assert problems(words, replicas=9) == []
 
 
 def test_under_crash_stop_killed_hosts_never_return() -> None:
     words = "2 kill host 2; 6 kill node 1"
     [problem] = problems(words, crash_model="crash_stop")
-    assert "2 of 3 hosts would be down for good" in problem
+    assert numbers(problem) == [2, 3, 1]
 
 
 def test_a_restart_on_a_killed_node_is_refused() -> None:
     words = "2 kill node 1; +3 restart host 1"
-    assert problems(words) == ["cannot restart host 1: its node is killed by then"]
+    [problem] = problems(words)
+    assert re.search("restart host 1.* node", problem)

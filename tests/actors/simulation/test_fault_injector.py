@@ -128,5 +128,5 @@ def test_events_with_equal_times_happen_in_the_written_order() -> None:
 
 
 def test_a_restart_that_the_crash_model_forbids_is_an_error() -> None:
-    with pytest.raises(RestartError, match="must not start again"):
+    with pytest.raises(RestartError, match="crash_stop"):
         run_with_faults("0.5 kill host 1; +0.1 restart it")

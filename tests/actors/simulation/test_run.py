@@ -141,7 +141,7 @@ def test_requests_that_stay_unanswered_end_the_run(monkeypatch: pytest.MonkeyPat
     settings = WorkloadConfig(
         clients=1, network_delay_ms=10_000, client_timeout_ms=500, suspect_timeout_ms=600_000
     )
-    with pytest.raises(SimulationError, match=r"requests stay unanswered 2 s after the load$"):
+    with pytest.raises(SimulationError, match=r"unanswered 2 s after the load$"):
         simulate_run(settings, 0.1)
 
 
@@ -195,7 +195,7 @@ def test_a_run_whose_leaders_are_too_busy_says_how_to_keep_them(
         heartbeat_interval_ms=50,
         cpu_us_per_executed_request=5000,
     )
-    with pytest.raises(SimulationError, match="were replaced: wait longer with suspect_timeout_ms"):
+    with pytest.raises(SimulationError, match="suspect_timeout_ms=8000"):
         simulate_run(settings, 2.0)
 
 

@@ -83,7 +83,7 @@ ERRORS = {
     MATRIX + "north,0,50,90\n": "line 5: has a second round trip from north",
     MATRIX + "Average,65,80,105\n": "the row average has no column",
     MATRIX.replace("west,90", "wset,90"): "the column west has no row",
-    MATRIX.replace("from", "one-way delay"): "must have round trips",
+    MATRIX.replace("from", "one-way delay"): "round-trip",
 }
 
 

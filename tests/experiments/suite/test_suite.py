@@ -204,8 +204,8 @@ FILE_ERRORS = {
         "reads_from = 'leader': must be log or any_replica with protocol = spaxos"
     ),
     '[base]\nservice = "kv"\nreads_from = "leader"\nfaults = "1 suspect replica 1"': (
-        "reads_from = 'leader': must be log or any_replica with the fault suspect: "
-        "a lease prevents it"
+        "reads_from = 'leader': must be log or any_replica with the fault suspect, "
+        "which a lease blocks"
     ),
     '[base]\nreads_from = "any_replica"': (
         "reads_from = 'any_replica': must be log with service = null, which has no reads"
@@ -228,17 +228,17 @@ FILE_ERRORS = {
         "client_labels = 'role': must be labels such as role=host or role!=client, separated by ,"
     ),
     '[base]\nhost_labels = "a=b; a=c"': (
-        "host_labels = 'a=b; a=c': must be one, or one for each replica"
+        "host_labels = 'a=b; a=c': must be one selector for all hosts, or one for each replica"
     ),
     '[base]\nfaults = "2 kill coordinator 0"\n[axes]\nprotocol = ["spaxos", "jpaxos"]': (
         "faults = '2 kill coordinator 0': event 1 (2 kill coordinator 0): "
         "this protocol has no coordinator"
     ),
     '[base]\nbackend = "simulation"': (
-        "backend = 'simulation': virtual time needs a profile, or a network_delay_ms such as 0.1"
+        "backend = 'simulation': the simulator needs a profile, or a network_delay_ms such as 0.1"
     ),
     '[base]\nbackend = "simulation"\nprofile = "srds12"\ntransport = "ray"': (
-        "transport = 'ray': virtual time has no Ray calls: leave it out"
+        "transport = 'ray': the simulator has no Ray calls: leave out this setting"
     ),
     '[base]\nprotocol = "unreplicated"\nreplicas = 3': (
         "replicas = 3: must be 1 with protocol = unreplicated"
@@ -246,7 +246,7 @@ FILE_ERRORS = {
     '[base]\nbackend = "null_actor"\nprotocol = "jpaxos"': (
         "protocol = 'jpaxos': must be 'unreplicated' with backend = null_actor"
     ),
-    "[base]\ndilation = 2": "dilation = 2.0: must be 1 with hosts without limits",
+    "[base]\ndilation = 2": "dilation = 2.0: must be 1 unless the hosts have limits",
     '[axes]\nfaults = ["2  heal", "2 heal"]': (
         "faults = ['2 heal', '2 heal']: must be different values, at least one"
     ),
@@ -267,7 +267,7 @@ FILE_ERRORS = {
     "precision = 0.5": "`precision` must be at least 1%: latencies have an error of 0.9%",
     "repeats = 0": "repeats = 0: must be a whole number from 1 to 1,000",
     "[cases]\nfast = {dilation = 2}\nslow = {}": (
-        "case 'fast': dilation = 2.0: must be 1 with hosts without limits; "
+        "case 'fast': dilation = 2.0: must be 1 unless the hosts have limits; "
         "to run another case alone, add --set case=slow"
     ),
     f"repeats = 1000\n[axes]\nclients = {list(range(1, 102))}": (

@@ -14,7 +14,7 @@ from actors.protocols.clients.client_pool import (
     make_arrival_process,
 )
 from actors.protocols.clients.latency_histogram import LatencyTimeline, merge, percentile_s
-from actors.protocols.clients.retry_timeouts import COPIES_MIN
+from actors.protocols.clients.retry_timeouts import RETRIES_MIN
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.messages import Alive, Message, Reads, Redirect, Replies, Requests
 from actors.protocols.node import Send, SetTimer
@@ -263,20 +263,20 @@ def test_clients_do_not_resend_if_all_replies_are_slow(role: Role) -> None:
 
 def test_few_clients_resend_while_nobody_gets_replies() -> None:
     """Before the first replies, they cannot know how long these take."""
-    client_actor = ClientActor(clients=10 * COPIES_MIN)
+    client_actor = ClientActor(clients=10 * RETRIES_MIN)
     client_actor.start()
     resent: set[int] = set()
     for ticks in range(1, 7):
         for found in client_actor.pass_time(TIMEOUT_S / 4).values():
             resent.update(client for client, _ in found)
-        assert len(resent) == max(0, ticks - 3) * COPIES_MIN
+        assert len(resent) == max(0, ticks - 3) * RETRIES_MIN
 
 
 def test_as_many_clients_resend_as_got_replies() -> None:
-    client_actor = ClientActor("replica", clients=10 * COPIES_MIN)
+    client_actor = ClientActor("replica", clients=10 * RETRIES_MIN)
     client_actor.start()
     client_actor.pass_time(TIMEOUT_S * 0.9)
-    answered = 3 * COPIES_MIN
+    answered = 3 * RETRIES_MIN
     client_actor.reply(replica(0), *((client, 1) for client in range(answered)))
     (resent,) = client_actor.pass_time(TIMEOUT_S / 4).values()
     assert resent == [(client, 1) for client in range(answered, 2 * answered)]
@@ -495,10 +495,10 @@ def test_all_clients_switch_to_the_host_that_replied_to_the_probe() -> None:
 
 
 def test_most_clients_wait_for_the_first_reply_of_a_new_leader() -> None:
-    client_actor = ClientActor("replica", clients=3 * COPIES_MIN)
+    client_actor = ClientActor("replica", clients=3 * RETRIES_MIN)
     client_actor.start()
-    first = [(client, 1) for client in range(COPIES_MIN)]
-    others = [(client, 1) for client in range(COPIES_MIN, 3 * COPIES_MIN)]
+    first = [(client, 1) for client in range(RETRIES_MIN)]
+    others = [(client, 1) for client in range(RETRIES_MIN, 3 * RETRIES_MIN)]
     assert client_actor.pass_time(TIMEOUT_S) == {replica(1): first}
     assert client_actor.give(replica(1), Redirect(2)) == {replica(2): first}
     assert client_actor.reply(replica(2), (0, 1)) == {replica(2): [*others, (0, 2)]}
@@ -506,11 +506,11 @@ def test_most_clients_wait_for_the_first_reply_of_a_new_leader() -> None:
 
 def test_a_slow_leader_does_not_receive_all_requests_again() -> None:
     """It still has those of the clients that have not asked another host."""
-    client_actor = ClientActor("replica", clients=3 * COPIES_MIN)
+    client_actor = ClientActor("replica", clients=3 * RETRIES_MIN)
     client_actor.start()
     client_actor.pass_time(TIMEOUT_S)
     client_actor.give(replica(1), Redirect(0))
-    first = [(client, 1) for client in range(COPIES_MIN)]
+    first = [(client, 1) for client in range(RETRIES_MIN)]
     assert client_actor.reply(replica(0), (99, 1)) == {replica(1): [*first, (99, 2)]}
     assert client_actor.give(replica(1), Redirect(0)) == {replica(0): first}
     assert client_actor.reply(replica(0), (0, 1)) == {replica(0): [(99, 2), (0, 2)]}

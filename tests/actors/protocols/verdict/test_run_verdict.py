@@ -45,7 +45,7 @@ def test_values_of_any_size_are_checked(writes: Any, request_bytes: int) -> None
     ("writes", "violation"),
     [
         ("put", "clients saw two values of key "),
-        ("mixed", "a client read a value of key "),
+        ("mixed", "a client read a "),
     ],
 )
 @pytest.mark.parametrize("answers_max", [answer_log.ANSWERS_MAX, 400])

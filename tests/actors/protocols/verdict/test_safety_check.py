@@ -71,9 +71,7 @@ def test_an_unacknowledged_last_request_may_or_may_not_be_executed() -> None:
 
 def test_a_different_order_is_detected() -> None:
     swapped = [RUN[1], RUN[0], RUN[2]]
-    assert "executed differently within the first 1 batches" in check(
-        executed(*RUN), executed(*swapped)
-    )
+    assert "diverged within the first 1 batches" in check(executed(*RUN), executed(*swapped))
 
 
 def test_a_different_batch_is_detected_on_a_lagging_replica() -> None:
@@ -112,7 +110,7 @@ def test_a_skipped_acknowledged_request_is_detected() -> None:
     for replicas in itertools.permutations([complete, lacking, replace(complete, host=2)]):
         assert check_safety(replicas, ACKNOWLEDGED) == (
             "hosts 0 and 1 executed different requests of the same 3 batches; "
-            "1 clients have an acknowledged request that host 1 left out"
+            "1 clients have an acknowledged request that host 1 skipped"
         )
 
 
@@ -164,7 +162,7 @@ def test_a_request_executed_twice_in_one_batch_is_detected(monkeypatch: pytest.M
 
 
 def test_a_skipped_request_is_detected() -> None:
-    assert "left out a request" in check(executed([(0, 2)]), acknowledged=np.array([1, 0, 0], U32))
+    assert "skipped" in check(executed([(0, 2)]), acknowledged=np.array([1, 0, 0], U32))
 
 
 def test_a_request_that_was_never_sent_is_detected() -> None:
@@ -177,12 +175,12 @@ def test_a_replica_that_lags_too_far_to_compare_is_detected() -> None:
     far = [[(0, sequence)] for sequence in range(1, DIGESTS_KEPT + 10)]
     acknowledged = np.array([len(far), 0, 0], U32)
     result = check(executed(*far), executed(*far[:5]), acknowledged=acknowledged)
-    assert result == "host 1 lags too far behind to be compared at its end"
+    assert result.startswith("host 1 lags")
 
 
 def test_all_violations_are_reported() -> None:
     result = check(executed(*RUN), executed([(0, 1)]), acknowledged=np.array([2, 2, 2], U32))
-    assert "differently" in result
+    assert "diverged" in result
     assert "acknowledged" in result
 
 

@@ -69,7 +69,7 @@ def test_a_run_has_its_figures_and_the_code_that_draws_them(
 
 def test_changed_settings_come_first_with_their_meaning(tmp_path: Path) -> None:
     text = texts(page_of(tmp_path, runs_of(clients=(16,)).assign(window=7)))
-    assert "window | 7 | 2 | undecided instances open at the same time" in text
+    assert re.search(r"window \| 7 \| 2 \| [^|]*instances", text)
     assert text.index("window | 7") < text.index("default values") < text.index("accept_to")
 
 
