@@ -79,7 +79,7 @@ def test_a_link_to_the_playground_does_not_import_code() -> None:
     assert played["safety"] == "ok"
     lost = next(number for number, row in enumerate(played["messages"]) if row[2] == "Copy")
     broken = play(NAME, read_script({"lose": f"{NAME} {played['first'] + lost}"}))
-    assert "stay unanswered" in broken["safety"]
+    assert broken["safety"].startswith("3 requests ")  # One of each client.
 
 
 @pytest.mark.parametrize(

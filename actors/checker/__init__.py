@@ -1,1 +1,1 @@
-"""Tests the protocols under simulated faults, and itself with deliberate bugs."""
+"""Deterministic simulation testing of the protocols, and mutation testing of the checkers."""

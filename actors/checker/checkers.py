@@ -74,25 +74,25 @@ def agreement(history: History) -> Iterator[str]:
     )
     if settled and len(settled[0].commands) < len(settled[-1].commands):
         yield (
-            f"{settled[0]} has settled with {len(settled[0].commands)} requests, "
-            f"{settled[-1]} with {len(settled[-1].commands)}"
+            f"{settled[0]} ends with {len(settled[0].commands)} executed requests, "
+            f"but {settled[-1]} with {len(settled[-1].commands)}"
         )
 
 
 @checker
 def quorums(history: History) -> Iterator[str]:
-    """Every set of replicas that decides shares one with every set that promises."""
+    """Every phase 2 quorum intersects every phase 1 quorum."""
     everyone = (1 << history.replicas) - 1
     for replicas in range(everyone + 1):
         others = everyone - replicas
         if history.quorums.can_decide(replicas) and history.quorums.can_promise(others):
-            yield f"replicas {_members(replicas)} may decide what {_members(others)} do not know"
+            yield f"the quorums {_members(replicas)} and {_members(others)} do not intersect"
             return
 
 
 @checker
 def specification(history: History) -> Iterator[str]:
-    """Replicas promise, accept, decide and tell readers only what Paxos or Raft allows.
+    """Replicas promise, accept, learn and serve reads only as Paxos or Raft allows.
 
     Only the first wrong step counts, because others follow from it.
     """
@@ -127,11 +127,11 @@ def validity(history: History) -> Iterator[str]:
             if request_of(event.command) != event.request:
                 yield f"{event.request} is sent with the command of {_named(event.command)}"
             elif event.command != call.sent.command:
-                yield f"{event.request} is sent again with another command"
+                yield f"{event.request} is retransmitted with a different command"
         elif call is None:
-            yield f"{event.request} is replied to but was never sent"
+            yield f"{event.request} gets a reply, but was never sent"
         elif event.moment <= call.sent.moment:
-            yield f"{event.request} is replied to before it is sent"
+            yield f"{event.request} gets a reply before it is sent"
     for order in history.orders:
         for request, command, moment in zip(
             order.requests, order.commands, order.moments, strict=True
@@ -230,13 +230,13 @@ def replies(history: History) -> Iterator[str]:
         if isinstance(event, Response) and event.reply != expected.get(event.request, event.reply):
             yield (
                 f"{event.request} is answered {_shown(event.reply)} at {event.at_s:.6f} s, "
-                f"but the order gives {_shown(expected[event.request])}"
+                f"but executing the log gives {_shown(expected[event.request])}"
             )
 
 
 @checker
 def reads(history: History) -> Iterator[str]:
-    """Each read that is not ordered fits in between the requests that are.
+    """Each local read fits in between the requests of the log.
 
     It shows a state that was current at some moment between its request and its reply, and none
     that is older than what an earlier read has shown. State k is the one after k ordered requests.
@@ -290,7 +290,7 @@ def state(history: History) -> Iterator[str]:
             order.state not in (None, expected)
             and order.commands == history.distinct_orders[0].commands
         ):
-            yield f"{order} has {_shown(order.state)}, the order gives {_shown(expected)}"
+            yield f"{order} has {_shown(order.state)}, but its log gives {_shown(expected)}"
 
 
 SAFETY: tuple[Callable[[History], list[str]], ...] = (
@@ -334,14 +334,14 @@ def liveness(
 
 @checker
 def leadership(history: History, since_s: float, until_s: float) -> Iterator[str]:
-    """No replica starts a view while a quorum and the leader hear each other, as in this time."""
+    """No replica starts a view in this interval, in which the leader is connected to a quorum."""
     for step in history.steps:
         match step.record:
             case PromiseRecord(view) if since_s <= step.at_s < until_s:
                 if leader_of(view, history.replicas) == step.host:
                     yield (
                         f"replica {step.host} starts view {view} at {step.at_s:.6f} s, "
-                        "although a quorum hears the leader"
+                        "although the leader is connected to a quorum"
                     )
 
 

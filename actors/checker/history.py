@@ -86,7 +86,7 @@ _SENT_FOR_READS: dict[ReadsFrom, tuple[type[Message], ...]] = {
     "any_replica": (ReadIndex,),
     "leader": (Lease, Replies),
 }
-"""The messages that reads without order rely on."""
+"""The messages that local reads rely on."""
 _SNAPSHOT = msgspec.msgpack.Decoder(tuple[bytes, list[bytes]])
 
 
@@ -188,7 +188,7 @@ class LogStep(NamedTuple):
     """A replica promises a view, accepts a value, takes values for decided or informs a reader.
 
     A `StartRecord` means that it has forgotten its promises, and makes none until it rejoins. There
-    is a `LearnRecord` for each decision in the log of a replica, however it has learnt of it.
+    is a `LearnRecord` for each decision in the log of a replica, however it has learned of it.
     """
 
     at_s: float

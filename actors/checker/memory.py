@@ -1,4 +1,4 @@
-"""Checks that nodes do not store more and more.
+"""Checks that the memory of nodes is bounded.
 
 The log and the payloads have limits. In the shipped protocols, every other collection belongs to
 what is in progress, or has one entry per replica or client. So it is short once all requests are

@@ -1,7 +1,8 @@
 """The nemesis draws the faults of a case and injects them: single faults and attacks.
 
-An attack is a sequence of faults. Each fault follows the one before it, and may wait until the
-system reaches a certain state. So attacks reach states that independent faults rarely produce.
+An attack (an adversarial scenario) is a sequence of faults. Each fault follows the one before it,
+and may wait until the system reaches a certain state. So attacks reach states that independent
+faults rarely produce.
 
 All faults are drawn before the system runs. Skipping some does not change the others.
 """
@@ -61,7 +62,7 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks):
             "reads": self._attacks_on_reads,
             "outages": self._outages,
             "links": self._broken_links,
-            "plots-reads": self._plots_on_reads,
+            "plots-reads": self._attacks_on_stale_readers,
             "plots-restarts": lambda: self._attacks(
                 2, self._return_to_a_former_leader, self._gap_in_a_journal, self._lonely_host
             ),
@@ -107,7 +108,7 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks):
             yield from self._crashes_for_good()
 
     def _attacks_on_restarts(self) -> Iterator[Fault]:
-        plots = [
+        attacks = [
             self._reordered_batches,
             self._candidate_crashes,
             self._snapshot_breaks_off,
@@ -115,10 +116,10 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks):
             self._coordinator_returns,
         ]
         if self._any_may_crash:
-            plots += [self._disks_fill]
+            attacks += [self._disks_fill]
         else:
-            plots += [self._forgotten_promise, self._forgotten_promise, self._late_holder_crashes]
-        yield from self._attacks(1, *plots)
+            attacks += [self._forgotten_promise, self._forgotten_promise, self._late_holder_crashes]
+        yield from self._attacks(1, *attacks)
         yield from self._some(0, 1, self._suspect, self._crash_and_return)
 
     def _attacks(self, most: int, *kinds: Draw) -> Iterator[Fault]:
@@ -175,7 +176,7 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks):
                 kinds.append(self._crash_and_return)
             yield from self._some(3, 10, *kinds)
 
-    def _plots_on_reads(self) -> Iterator[Fault]:
+    def _attacks_on_stale_readers(self) -> Iterator[Fault]:
         if self._system.config.reads_from != "leader":
             yield from self._attacks(
                 2, self._cut_off_readers, self._late_read_index, self._instances_given_up
@@ -203,7 +204,7 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks):
         self.faults_s = LEADERS * LEADER_S
 
     def _separation(self) -> Iterator[Fault]:
-        """Separate all hosts. One lags, and hears the others, but nobody answers it."""
+        """Separate all hosts. One lags and receives from the others, but gets no answers."""
         lagging, at_s = self._host(), self._rng.uniform(0.5, 1.5)
         yield self._division([lagging], self._others(lagging), after_s=at_s)
         yield self._reconnection(2 * at_s)
@@ -315,5 +316,5 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks):
     def _clock(self) -> Iterator[Fault]:
         host, rate = self._host(), self._rng.choice((0.8, 0.95, 1.05, 1.25))
         ahead_s = self._rng.choice((0.0, 0.0, 1.0))
-        words = f"clock of host {host} goes at {rate:g}, {ahead_s:g} s ahead"
+        words = f"run the clock of host {host} at rate {rate:g}, {ahead_s:g} s ahead"
         yield Fault(self._time(), words, partial(self._system.set_clock, host, rate, ahead_s))

@@ -1,4 +1,4 @@
-"""What the replicated log must do under Raft's rules.
+"""The specification of the replicated log under Raft's rules, whose terms are views here.
 
 It knows the log of each replica, entry by entry. Names and messages are those of the specification
 of Paxos, which this one refines.
@@ -60,7 +60,7 @@ class RaftSpecification(ReplicatedLogSpecification):
             self._values[entry] = value
             self._previous[entry] = self._logs[replica].get(instance - 1)
         if self._values[entry] != value:
-            yield f"appends another entry to instance {instance} than the leader of view {view}"
+            yield f"appends an entry in instance {instance} that differs from that of view {view}"
         yield from self._append(replica, instance, view)
         if joined == view:  # Under a later leader, this is no vote.
             self._last_votes[replica][instance] = view
@@ -77,14 +77,14 @@ class RaftSpecification(ReplicatedLogSpecification):
             return
         self._first_of_view[view] = instance
         if self._quorums.can_decide(self._able_to_vote(view - 1)):
-            yield f"leads view {view}, although a quorum can still decide in a lower one"
+            yield f"leads view {view}, although a quorum can still commit in a lower one"
         for (other, lower), voters in self._voters.items():
             if lower < view and self._quorums.can_decide(voters | self._able_to_vote(lower)):
                 known = self._logs[leader].get(other, lower)  # Unknown ones are in a snapshot.
                 if other >= instance or (known != lower and other not in self.decided):
                     yield (
                         f"leads view {view} without the entry of instance {other} that view "
-                        f"{lower} has decided or can still decide"
+                        f"{lower} has committed or can still commit"
                     )
 
     def _append(
@@ -100,15 +100,15 @@ class RaftSpecification(ReplicatedLogSpecification):
                 if self._is_final(replica, other):
                     if is_decided:
                         continue
-                    yield f"drops instance {other}, which is decided"
+                    yield f"drops the entry of instance {other}, which is committed"
                 del log[other]
         previous, expected = log.get(instance - 1), self._previous.get((instance, view))
         # A snapshot may have replaced a decided entry.
         is_open = instance - 1 not in self.decided
         if is_open and None not in (previous, expected) and previous != expected:
             yield (
-                f"appends the entry of instance {instance} and view {view} to one of view "
-                f"{previous}, but the leader to one of view {expected}"
+                f"violates log matching: its entry of view {view} in instance {instance} follows "
+                f"one of view {previous}, but the leader's follows one of view {expected}"
             )
         log[instance] = view
 

@@ -1,9 +1,9 @@
-"""Test cases: a system, its network and its faults, all drawn from one seed.
+"""Deterministic simulation testing: a system, its network and its faults, all drawn from one seed.
 
-During the faults, messages are lost, repeated and reordered. Hosts crash, restart, pause, lose
-their links, and are suspected for no reason. Then the network recovers and hosts restart if they
-may. After that every client must get replies, all replicas must execute the same, and no checker
-may find a violation.
+During the faults, messages are lost, duplicated and reordered. Hosts crash, restart, pause, lose
+their links, and are falsely suspected. Then the network recovers and hosts restart if they may.
+After that every client must get replies, all replicas must execute the same, and no checker may
+find a violation.
 
 Skipping faults (`Case.skipped_faults`) does not change the others, so a failing case can be reduced
 fault by fault.
@@ -42,7 +42,7 @@ LEADER_TIMEOUTS = 4
 PROGRESS = 2
 """Number of replies that each client must get after the faults."""
 ANSWER_S = 0.2
-"""How long a client waits for the reply of a host before it resends its request."""
+"""How long a client waits for the reply of a host before it retransmits its request."""
 STEP_S = 0.02
 SOUND_DELAY_S = 0.001
 REQUESTS = 50
@@ -50,26 +50,26 @@ REQUESTS = 50
 SCENARIOS = {
     "all": "all scenarios below except none, in turn",
     "none": "no faults",
-    "network": "lost, repeated and reordered messages, cut and slow links",
-    "views": "frequent view changes through false suspicions and cut links",
-    "crash": "hosts crash and do not restart, at most f of them",
+    "network": "lost, duplicated and reordered messages; cut and slow links",
+    "views": "frequent view changes, caused by false suspicions and cut links",
+    "crash": "up to f hosts crash and do not restart",
     "epoch": "hosts crash and restart without their votes (crash_model epoch)",
     "full": "hosts crash and restart from their journals, sometimes all at once (crash_model full)",
-    "slow": "paused hosts, slow hosts and wrong clocks",
-    "plots": "sequences of faults that wait for certain states, such as a crash after a promise",
-    "plots-epoch": "the same, and hosts restart without their votes (crash_model epoch)",
-    "plots-full": "the same, and hosts restart from their journals (crash_model full)",
+    "slow": "paused hosts, slow hosts and clock drift",
+    "plots": "adversarial scenarios: faults that wait for a state, such as a crash after a promise",
+    "plots-epoch": "adversarial scenarios with restarts that lose all votes (crash_model epoch)",
+    "plots-full": "adversarial scenarios with restarts from the journal (crash_model full)",
     "snapshots": "a former leader installs a snapshot of later decisions",
     "forgotten": "a replica restarts without state that others expect it to have",
-    "tight": "small frames, logs and queues",
-    "isolated": "a minority of hosts stays cut off, and the others must make progress",
-    "connections": "connections break, because their host has crashed or for no reason",
-    "reads": "reads are not ordered, while leaders change and clocks differ in speed",
-    "outages": "no quorum for up to a minute, or leaders that are cut off one after the other",
-    "links": "links break that the leader does not need, so it must stay",
-    "plots-reads": "replicas that miss the latest decisions read without order",
-    "plots-restarts": "hosts restart, and then reach only some of the others",
-    "rivals": "leaders propose different values for an instance, and the next one must choose",
+    "tight": "small limits on frames, logs and queues",
+    "isolated": "a minority stays partitioned, and the majority must make progress",
+    "connections": "connections break, with or without a crash of their host",
+    "reads": "lease reads and quorum reads, under leader changes and clock drift",
+    "outages": "no quorum for up to a minute, or one leader after another is partitioned",
+    "links": "partial partitions that leave the leader a quorum, so it must not be replaced",
+    "plots-reads": "adversarial scenarios in which stale replicas serve local reads",
+    "plots-restarts": "adversarial scenarios in which restarted hosts reach only some others",
+    "rivals": "leaders propose different values in an instance, and the next must pick one",
 }
 """Kinds of faults, by name."""
 
@@ -78,7 +78,7 @@ SCENARIOS_IN_TURN = (
     "plots-epoch",  # It needs more cases than others to find a bug.
 )
 
-_PLOTS = ("plots", "plots-epoch", "plots-full")
+_ADVERSARIAL = ("plots", "plots-epoch", "plots-full")
 _DRAWN = ("network", "views", "crash", "epoch", "full", "slow", "plots")
 """Scenarios that a case of `all` draws from. Do not change them: failed seeds are kept as tests."""
 
@@ -128,7 +128,7 @@ def run_case(case: Case, log: Log | None = None, recording: Recording | None = N
 
 
 def _failure(error: Exception, protocol: str) -> str:
-    """Say what has failed, in which node and which instance, and where in the protocol's file."""
+    """Describe an error, with its node, its instance and its place in the protocol's file."""
     node = instance = None
     for frame, _ in traceback.walk_tb(error.__traceback__):  # The innermost one counts.
         names = frame.f_locals
@@ -148,7 +148,7 @@ class _Run:
         self._rng = random.Random(f"{case.seed} {case.protocol} {case.replicas} {case.scenario}")  # noqa: S311 - reproducible by design.
         self._scenario = self._rng.choice(_DRAWN) if case.scenario == "all" else case.scenario
         if case.scenario == "all" and self._scenario == "plots":
-            self._scenario = self._rng.choice(_PLOTS)
+            self._scenario = self._rng.choice(_ADVERSARIAL)
         self._config = draw_config(
             case.seed, case.protocol, case.replicas, self._scenario, self._rng
         )
@@ -199,7 +199,7 @@ class _Run:
         if not self._wait(lambda: not self._recovering):
             yield f"liveness: a replica does not rejoin: {self._unsettled()}"
         if not self._system.settle(RECOVERY_DEADLINE_S):
-            yield f"liveness: requests or replicas do not finish: {self._unsettled()}"
+            yield f"liveness: requests stay unanswered or replicas lag: {self._unsettled()}"
         elif silent := self._silent_hosts():
             yield f"liveness: hosts {silent} do not answer a client in {RECOVERY_DEADLINE_S:g} s"
         else:
@@ -305,7 +305,7 @@ class _Run:
         return {address: self._world.nodes[address] for address in addresses}
 
     def _unsettled(self) -> str:
-        """Say what the clients and the replicas wait for."""
+        """Describe what the clients and the replicas wait for."""
         calls = self._recorder.history().calls
         waiting = [str(request) for request, call in calls.items() if call.replied is None]
         more = f" and {len(waiting) - 1} more" if len(waiting) > 1 else ""
@@ -328,12 +328,13 @@ class _Run:
             found["payloads fetched"] += int(counts.get("payloads_fetched", 0))
             found["views started"] += int(counts["views_begun"])
             found["ids ordered twice"] += int(counts.get("ids_repeated", 0))
-        found["reads not ordered"] = int(self._system.reads.sum())
+        found["local reads"] = int(self._system.reads.sum())
         found["restarts"] = self._fault_generator.restarts
         found["accept_to leader"] = int(self._config.accept_to == "leader")
         finished = self._fault_scheduler.attacks_finished
-        found["attacks finished"] = int(finished)
-        found["attacks as planned"] = int(finished and self._fault_scheduler.went_as_planned)
+        found["adversarial scenarios finished"] = int(finished)
+        as_planned = finished and self._fault_scheduler.went_as_planned
+        found["adversarial scenarios as planned"] = int(as_planned)
         found["requests retried"] = int(
             sum(clients.counts()["retried"] for clients in self._system.clients)
         )

@@ -115,7 +115,7 @@ def draw_config(
             }
         case "rivals":
             changes = {
-                "accept_to": "leader",  # Otherwise replicas hear of a decision from each other.
+                "accept_to": "leader",  # Otherwise replicas learn a decision from each other.
                 "window": 5,
                 "clients": 5,
                 "requests_per_frame_max": 1,  # Otherwise leaders propose the same batches.

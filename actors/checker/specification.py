@@ -1,4 +1,4 @@
-"""What the replicated log must do: Paxos without messages, timers and failures.
+"""The specification of the replicated log: Paxos without messages, timers and failures.
 
 Every replica of every protocol takes only steps that this specification allows. It knows the
 promises and votes of all replicas. So it sees when a rule is broken, even if no replica executes
@@ -70,29 +70,29 @@ class ReplicatedLogSpecification:
                 if view < self._promised[replica] < NEVER:
                     yield f"returns from view {self._promised[replica]} to view {view}"
                 if self._promised[replica] == NEVER and view < (last := self._helped_in(replica)):
-                    yield f"rejoins in view {view}, but has helped to decide in view {last}"
+                    yield f"rejoins in view {view}, but was in a quorum of view {last}"
                 self._promised[replica] = view
             case AcceptRecord(instance, view, value):
                 yield from self._accept(replica, instance, view, value)
             case LearnRecord(instance, value):
                 if self.decided.get(instance) != value:
-                    yield f"learns a value of instance {instance} that is not decided"
+                    yield f"learns a value in instance {instance} that is not chosen"
                 else:
                     yield from self._know(replica, instance)
             case CommitRecord(undecided):
                 while self._first_undecided in self.decided:
                     self._first_undecided += 1
                 if undecided > self._first_undecided:
-                    yield f"takes instance {self._first_undecided} for decided, which it is not"
+                    yield f"treats instance {self._first_undecided} as chosen, but it is not"
                 elif undecided:
                     yield from self._know(replica, undecided - 1)
 
     def _send(self, replica: ReplicaId, message: Message, at_s: float) -> Iterator[str]:
-        """Send a promise, or a message that reads without order rely on."""
+        """Send a promise, or a message that local reads rely on."""
         match message:
             case ReadIndex(_, end):
                 if self._promised[replica] == NEVER or end < self._end_of_votes(replica):
-                    yield f"says that its log ends at instance {end}, but has voted in later ones"
+                    yield f"reports that its log ends at instance {end}, but has voted beyond it"
             case Lease(view) if replica != leader_of(view, len(self._promised)):
                 if self._promised[replica] > view:
                     yield f"grants a lease to the leader of view {view}, but has left that view"
@@ -104,7 +104,7 @@ class ReplicatedLogSpecification:
                     self._asked_from[view] = max(message.first, self._asked_from[view])
                 self._helpers[view] |= 1 << replica
                 if at_s < self._leased_until_s[replica]:
-                    yield f"helps the leader of view {view}, but has granted a lease to another one"
+                    yield f"promises view {view} while its lease to another leader is still valid"
             case Replies() if view := self._promised[replica]:
                 if not self._quorums.can_promise(self._helpers[view]):
                     yield f"answers clients in view {view}, which no quorum has promised"
@@ -130,8 +130,8 @@ class ReplicatedLogSpecification:
                 last = sent.get(instance)
                 if last is None or last.view < view or not self._is_known(replica, last):
                     yield (
-                        f"promises view {promise.view} without what it has accepted in instance "
-                        f"{instance}"
+                        f"promises view {promise.view}, but omits the value that it accepted in "
+                        f"instance {instance}"
                     )
 
     def _is_known(self, replica: ReplicaId, accepted: Accepted) -> bool:
@@ -147,15 +147,15 @@ class ReplicatedLogSpecification:
         self, replica: ReplicaId, instance: Instance, view: View, value: bytes
     ) -> Iterator[str]:
         if view < self._promised[replica]:
-            yield f"accepts in view {view}, but has promised view {self._promised[replica]}"
+            yield f"accepts a value in view {view} after promising view {self._promised[replica]}"
         proposed = self._proposed[instance]
         if view not in proposed:
             if replica != leader_of(view, len(self._promised)):
-                yield f"accepts in view {view} what its leader has not proposed"
+                yield f"accepts a value in view {view} that its leader has not proposed"
             yield from self._propose(instance, view, value)
             proposed[view] = value
         if proposed[view] != value:
-            yield f"accepts another value of instance {instance} than the leader of view {view}"
+            yield f"accepts a value in instance {instance} that view {view} has not proposed"
             return
         self._last_votes[replica][instance] = view
         self._voters[instance, view] |= 1 << replica
@@ -166,18 +166,18 @@ class ReplicatedLogSpecification:
     def _propose(self, instance: Instance, view: View, value: bytes) -> Iterator[str]:
         """Propose a value. No lower view may have decided another one, or still be able to."""
         if self._quorums.can_decide(self._able_to_vote(view - 1)):
-            yield f"proposes in view {view}, although a quorum can still decide in a lower one"
+            yield f"proposes in view {view}, although a quorum can still accept in a lower one"
         for lower, other in self._proposed[instance].items():
             if lower < view and other != value:
                 voters = self._voters[instance, lower] | self._able_to_vote(lower)
                 if self._quorums.can_decide(voters):
                     yield (
-                        f"proposes another value of instance {instance} in view {view} than the "
-                        f"one that view {lower} has decided or can still decide"
+                        f"proposes a new value in instance {instance} in view {view}, although "
+                        f"view {lower} has chosen another one, or still can"
                     )
 
     def _helped_in(self, replica: ReplicaId) -> View:
-        """Return the last view in which a replica has helped to decide."""
+        """Return the last view in which a replica was in a quorum that chose a value."""
         decided = (
             view
             for (_, view), voters in self._voters.items()

@@ -1,6 +1,6 @@
 """The lessons of the playground: questions, each with a script whose play answers it.
 
-`experiments.teaching.narrator` tells the answer from what happens in the play. So a lesson claims
+`experiments.teaching.narrator` derives the answer from what happens in the play. So a lesson claims
 nothing itself, and stays right when a reader changes its script.
 """
 
@@ -27,16 +27,16 @@ class Lesson(NamedTuple):
 _BASICS = {"protocols": "jpaxos", "accept_to": "leader", "clients": 1}
 """One protocol, and as few messages as possible."""
 
-_BIDS = (f"{10 + 0.8 * bid:.1f}ms suspect replica {1 + bid % 2}" for bid in range(9))
-"""Each reaches the other candidate before that has its promises."""
+_DUEL = (f"{10 + 0.8 * turn:.1f}ms suspect replica {1 + turn % 2}" for turn in range(9))
+"""Each `Prepare` reaches the other candidate before that one has a quorum of promises."""
 
 LESSONS = (
     Lesson(
         "1",
         "One request",
-        "Who copies your request to the other hosts?",
-        "In JPaxos a request goes to the leader, which copies it. In S-Paxos it goes to any host, "
-        "which copies it, and the leader only orders its id.",
+        "Who sends a request to the other hosts?",
+        "In JPaxos, the leader receives the request and proposes it to all others. In S-Paxos, any "
+        "host disseminates it, and the leader orders only its id.",
         {
             "accept_to": "leader",
             "hosts": 5,
@@ -49,8 +49,9 @@ LESSONS = (
     Lesson(
         "majority",
         "Why a majority?",
-        "How many hosts may crash before work stops?",
-        "A value is decided when a majority has voted for it. Hosts crash one after the other.",
+        "How many crashes can Paxos tolerate?",
+        "A value is chosen once a quorum, here a majority, has accepted it. Three of the five "
+        "hosts crash, one after the other.",
         {
             **_BASICS,
             "hosts": 5,
@@ -62,23 +63,25 @@ LESSONS = (
         "3",
         "The leader crashes",
         "What happens when the leader crashes?",
-        "Without a leader nothing is ordered. The others notice that it is silent.",
+        "Without a leader, no request is ordered. The others miss its heartbeats and suspect it, "
+        "and one of them runs phase 1 with a higher ballot.",
         {"duration_ms": 90, "faults": "0.012 kill host 0; 0.06 restart host 0"},
     ),
     Lesson(
         "survivor",
         "The request that survives",
-        "Can a crash lose a request that was accepted?",
-        "All hosts have accepted it, but only the leader would have learnt that. It crashes just "
-        "before.",
+        "Can a crash lose a value that was chosen?",
+        "All hosts have accepted the value, so it is chosen. But the leader crashes before their "
+        "votes arrive, so no host has learned that.",
         {**_BASICS, "hosts": 5, "duration_ms": 60, "faults": "0.0055 kill host 0"},
     ),
     Lesson(
         "raft",
         "Raft and Paxos",
-        "What must a new leader do before it may decide?",
-        "The last request has reached all hosts but host 1. Then the leader crashes, and host 1 "
-        "wants to lead. The Raft paper would not elect it. Here its voters send what it lacks.",
+        "What does a new leader do with old entries?",
+        "The last request reaches all hosts but host 1. Then the leader crashes, and host 1 starts "
+        "an election. As published, Raft would not elect it, because its log is out of date. Here "
+        "its voters send it the missing entry.",
         {
             **_BASICS,
             "protocols": "raft,jpaxos",
@@ -90,8 +93,9 @@ LESSONS = (
     Lesson(
         "two-leaders",
         "Two leaders, one truth",
-        "Can two leaders decide different things?",
-        "The leader is cut off from the others. It does not know, and goes on.",
+        "Can two leaders choose different values?",
+        "A partition isolates the leader. It keeps proposing, while the majority elects another "
+        "leader with a higher ballot.",
         {
             **_BASICS,
             "hosts": 5,
@@ -103,8 +107,9 @@ LESSONS = (
     Lesson(
         "late",
         "The late message",
-        "What if a message of an old leader arrives late?",
-        "The network delays the last proposals of the leader. Then the leader crashes.",
+        "What if a proposal from an old leader arrives late?",
+        "The network delays the leader's last proposals, and then the leader crashes. They arrive "
+        "after the others have promised a higher ballot.",
         {
             **_BASICS,
             "duration_ms": 90,
@@ -114,29 +119,30 @@ LESSONS = (
     Lesson(
         "candidates",
         "Two candidates",
-        "What if two hosts want to lead at the same time?",
-        "They outbid each other before either has enough promises. That is always safe, but it "
-        "could go on for ever: no protocol can rule it out (Fischer, Lynch and Paterson, 1985).",
+        "What if two hosts run phase 1 at the same time?",
+        "Each preempts the other with a higher ballot: dueling proposers. This is safe, but it can "
+        "go on forever. No deterministic protocol guarantees termination in an asynchronous system "
+        "with crashes (Fischer, Lynch and Paterson, 1985).",
         {
             **_BASICS,
             "duration_ms": 40,
-            "faults": "; ".join(("0.005 kill host 0", *_BIDS)),
+            "faults": "; ".join(("0.005 kill host 0", *_DUEL)),
         },
     ),
     Lesson(
         "2",
         "Many clients",
-        "What if the network of the leader is full?",
-        "Clients send requests as fast as they get replies. Then remove the limit of the network, "
-        "and compare again.",
+        "What if the leader's uplink is saturated?",
+        "Closed-loop clients send their next request as soon as they get a reply. Compare the "
+        "throughput, then remove the bandwidth limit and compare again.",
         {"clients": 24, "network_mbit_s": 16, "duration_ms": 160},
     ),
     Lesson(
         "4",
         "Break it yourself",
-        "Can you make two hosts disagree?",
-        "Click a host, a link or a message to break it. Then go back in time and try something "
-        "else.",
+        "Can you make two replicas disagree?",
+        "Click a host, a link or a message to inject a fault. Then go back in time and try "
+        "another one.",
         {"hosts": 5, "clients": 5, "duration_ms": 120},
     ),
 )

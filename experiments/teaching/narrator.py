@@ -1,7 +1,8 @@
-"""Tells what happens in a play: the moments that a reader should notice, in a sentence or two each.
+"""Narrates a play: the moments that a reader should notice, in a sentence or two each.
 
-Everything follows from what the play has recorded. So the story is right for every script, also
-after a reader has changed it.
+Every sentence follows from the recording, so the story stays right when a reader changes the
+script. It uses the terms of the textbooks. A view is a *ballot* in Paxos and a *term* in Raft, and
+what Paxoscope calls decided is *chosen* in Paxos and *committed* in Raft.
 """
 
 import math
@@ -18,7 +19,10 @@ Moment = tuple[float, str]
 """A time in ms, and what to notice then."""
 
 WAIT_MS = 15.0
-"""If clients wait longer than this after a fault, then not only for messages."""
+"""A gap between replies that is longer than this is an outage, not a round trip."""
+
+ATTEMPTS_NARRATED = 3
+"""How many attempts of one election are narrated. Three show that candidates duel."""
 
 
 def narrate(play: Mapping[str, Any]) -> list[Moment]:
@@ -35,13 +39,13 @@ def narrate(play: Mapping[str, Any]) -> list[Moment]:
         ],
         key=lambda event: event[:2],
     )
-    tell = (narrator.on_faults, narrator.on_states, narrator.on_refusals, narrator.on_replies)
+    on = (narrator.on_faults, narrator.on_states, narrator.on_refusals, narrator.on_replies)
     moments: list[Moment] = []
     for at, at_once in groupby(events, key=lambda event: event[0]):
         sentences = [
             sentence
             for kind, alike in groupby(at_once, key=lambda event: event[1])
-            for sentence in tell[kind](at, [event[2] for event in alike])
+            for sentence in on[kind](at, [event[2] for event in alike])
         ]
         if sentences:
             moments.append((at, " ".join(sentences)))
@@ -56,9 +60,10 @@ def narrate(play: Mapping[str, Any]) -> list[Moment]:
 class _Hosts:
     """Who runs, who reaches whom, and what that means for votes."""
 
-    def __init__(self, count: int, votes_needed: int | None) -> None:
+    def __init__(self, count: int, votes_needed: int | None, *, is_raft: bool) -> None:
         self.count = count
         self.votes_needed = votes_needed
+        self._stalled = "no entry can be committed" if is_raft else "no value can be chosen"
         self.down: set[int] = set()
         """Those that have crashed or are paused."""
         self.cut: set[frozenset[int]] = set()
@@ -76,48 +81,44 @@ class _Hosts:
         return sorted(groups, key=len, reverse=True)
 
     def can_decide(self, leader: int | None) -> bool:
-        """Return whether a leader reaches enough hosts."""
+        """Return whether a leader is connected to a quorum."""
         voting = next(iter(self.groups()), ())
         return leader in voting and len(voting) >= (self.votes_needed or 0)
 
     def outlook(self, leader: int | None) -> str:
-        """Say whether anything can be decided, and why not."""
+        """Return whether the protocol can make progress, and why, as a sentence."""
         voting, *others = self.groups() or [set()]
         if self.votes_needed is None:
-            return "Whether work goes on depends on who is left, not only on how many."
+            return "Progress depends on which hosts remain, not only on how many."
+        quorum = f"A quorum is {self.votes_needed} of {self.count} hosts"
+        left = f"{len(voting)} {'is' if len(voting) == 1 else 'are'} running"
+        if others:
+            left = f"the largest partition has {len(voting)}"
         if len(voting) < self.votes_needed:
-            can = "reach each other" if others else "can vote"
-            return (
-                f"Only {len(voting)} of {self.count} hosts {can}, and {self.votes_needed} votes "
-                "are needed: nothing new can be decided."
-            )
+            return f"{quorum}, but {left}, so {self._stalled}."
         if leader not in voting:
-            return "Nothing is decided until the others have elected a new leader."
-        return (
-            f"{len(voting)} of {self.count} hosts can vote, and {self.votes_needed} votes are "
-            "enough: work goes on."
-        )
+            return f"Until the others elect a new leader, {self._stalled}."
+        return f"{quorum} and {left}, so the protocol can make progress."
 
 
 # --- The story ----------------------------------------------------------------------------------
 
 
 class _Narrator:
-    """Follows a play from event to event, and says what matters."""
+    """Follows a play from event to event, and describes what matters."""
 
     def __init__(self, play: Mapping[str, Any]) -> None:
-        self._hosts = _Hosts(play["hosts"], play["votes_needed"])
+        self._is_raft: bool = play["is_raft"]
+        self._hosts = _Hosts(play["hosts"], play["votes_needed"], is_raft=self._is_raft)
         self._promises = [row for row in play["messages"] if row[2] == "PrepareOk"]
-        self._entries_keep_view = any(row[2] == "RequestVote" for row in play["messages"])
-        """Whether a new leader does not propose again what it has taken over, as in Raft."""
         self._taken_over: dict[int, float] = {}
         """The first instance that each new leader has found, until it is decided."""
         self._states: dict[int, ReplicaState] = {}
         self._led: set[tuple[int, int]] = set()
         """Who has led, and in which view."""
-        self._bids = 0
-        """How often hosts have tried to lead since the last leader was elected."""
-        self._bid_at = 0.0
+        self._attempts = 0
+        """How often hosts have started phase 1 since the last leader was elected."""
+        self._prepared_at = 0.0
         self._refused: set[tuple[str, str]] = set()
         self._replied_at = 0.0
         self.has_faults = False
@@ -133,7 +134,7 @@ class _Narrator:
         )
 
     def on_faults(self, _: float, faults: Sequence[Sequence[str]]) -> Iterator[str]:
-        """Tell what fails or is repaired, and what follows from it."""
+        """Describe what fails or is repaired, and what follows from it."""
         hosts, leader = self._hosts, self.leader
         down, cut, could_decide = {*hosts.down}, {*hosts.cut}, hosts.can_decide(leader)
         for event, group in groupby(faults, key=lambda fault: fault[0]):
@@ -144,9 +145,10 @@ class _Narrator:
                 yield self._cut(hit)
             elif event == "heal":
                 hosts.cut.clear()
-                yield "All links work again."
+                yield "All links are restored."
             elif event == "slow":
-                yield f"Messages of host {hit[0][0]} are delayed {alike[0][2]}."
+                delay = re.sub(r"(?<=\d)ms", " ms", alike[0][2])
+                yield f"Messages from host {hit[0][0]} are delayed {delay}."
             elif event in _FAULTS:
                 (hosts.down.update if event in _STOPPING else hosts.down.difference_update)(who)
                 title = ", the leader," if who == [leader] else ""
@@ -164,118 +166,134 @@ class _Narrator:
             hosts.cut |= {frozenset({one, each}) for each in others}
         groups = hosts.groups()
         if len(groups) > 1:
-            return f"{_named(groups[-1])} can no longer reach {_named(groups[0]).lower()}."
+            are = "are" if len(groups[-1]) > 1 else "is"
+            return f"{_named(groups[-1])} {are} partitioned from {_named(groups[0]).lower()}."
         one, *other = next(iter(links))
         return f"The link between {_named([one, *other]).lower()} is cut."
 
     def on_states(
         self, at: float, changes: Sequence[tuple[int, ReplicaState | None]]
     ) -> Iterator[str]:
-        """Tell who wants to lead, who leads, and who no longer does."""
+        """Describe who starts phase 1, who is elected, and who steps down."""
         for host, state in changes:
             before = self._states.pop(host, None)
             if state is None:
                 continue
             self._states[host] = state
-            is_bid = state.promises and not (
+            has_prepared = state.promises and not (
                 before and before.promises and before.view == state.view
             )
-            if is_bid:
-                yield from self._bid(host, at)
+            if has_prepared:
+                yield from self._prepared(host, before, at)
             if state.is_leader and (host, state.view) not in self._led:
                 self._led.add((host, state.view))
                 yield self._elected(host, before, at)
             elif before and before.is_leader and not state.is_leader and self.leader is not None:
-                yield f"{_named([host])} learns that host {self.leader} leads, and follows it."
+                yield f"Host {host} learns of the higher {self._ballot(host)} and steps down."
             elif state.is_leader and self._taken_over.get(host, math.inf) < state.first_undecided:
                 yield self._decided(self._taken_over.pop(host))
 
-    def _bid(self, host: int, at: float) -> Iterator[str]:
-        self._bids += 1
-        self._bid_at = at
-        rivals = [
-            other for other, state in self._states.items() if other != host and state.promises
-        ]
-        if self._bids == 1:
-            yield f"{_named([host])} wants to lead, and asks the others to promise to follow it."
-        elif self._bids == 2 and rivals:
-            yield (
-                f"{_named([host])} outbids {_named(rivals).lower()}, which does not have enough "
-                "promises yet."
-            )
+    def _ballot(self, host: int) -> str:
+        """Return the view of a host in the terms of its protocol, such as "ballot 7"."""
+        return f"{'term' if self._is_raft else 'ballot'} {self._states[host].view}"
+
+    def _prepared(self, host: int, before: ReplicaState | None, at: float) -> Iterator[str]:
+        """Describe that a host starts phase 1, and whom it competes with."""
+        self._attempts += 1
+        self._prepared_at = at
+        states = self._states
+        message = "RequestVote for" if self._is_raft else "Prepare with"
+        sends = f"sends {message} {self._ballot(host)}"
+        rivals = [each for each, state in states.items() if each != host and state.promises]
+        if rivals and self._attempts <= ATTEMPTS_NARRATED:
+            rival = max(rivals, key=lambda each: states[each].view)
+            order = "higher" if states[host].view > states[rival].view else "lower"
+            than = f"host {rival}'s {self._ballot(rival)}"
+            yield f"Host {host} {sends}, which is {order} than {than}."
+        elif self._attempts == 1:
+            # A restarted host may replace its own former incarnation.
+            has_followed = before and leader_of(before.view, self._hosts.count) != host
+            suspects = "suspects the leader and " if has_followed else ""
+            phase = "an election" if self._is_raft else "phase 1"
+            yield f"Host {host} {suspects}starts {phase}: it {sends}."
 
     def _elected(self, host: int, before: ReplicaState | None, at: float) -> str:
-        """Tell that a host leads, what it has learnt, and who does not know yet."""
+        """Describe that a host leads, what it has learned, and who does not know yet."""
         if before is None:
-            return f"{_named([host])} leads."
-        votes = self._hosts.votes_needed
-        sentences = [f"{_named([host])} leads"]
-        sentences[0] += f": {votes} of {self._hosts.count} hosts follow it." if votes else "."
-        if self._bids > 2:
-            sentences.append(f"That took {self._bids} attempts, until nobody outbid it.")
+            return f"Host {host} is the leader."
+        attempts, self._attempts = self._attempts, 0
+        ballot = self._ballot(host)
+        if not before.promises:  # As in an exercise that skips phase 1.
+            return f"Host {host} leads with {ballot}, without a promise from any other host."
+        sentences = [
+            f"A quorum has voted for host {host}, so it is the leader of {ballot}."
+            if self._is_raft
+            else f"A quorum has promised {ballot}, so host {host} is the leader."
+        ]
+        if attempts > 2:
+            sentences.append(f"The election took {attempts} attempts.")
         sentences.extend(self._found(host, before.first_undecided, at))
-        rivals = [each for each, state in self._states.items() if state.is_leader and each != host]
-        if rivals and votes:
-            sentences.append(
-                f"{_named(rivals)} still leads, too, but only one of them can get {votes} votes."
-            )
-        self._bids = 0
+        sentences.extend(
+            f"Host {each} still acts as the leader of {self._ballot(each)}, but can no longer get "
+            "a quorum."
+            for each, state in self._states.items()
+            if state.is_leader and state.view < self._states[host].view
+        )
         return " ".join(sentences)
 
     def _found(self, host: int, undecided: int, at: float) -> Iterator[str]:
-        """Tell what a new leader has learnt that may be decided, and what it does with it."""
+        """Describe which value a new leader must preserve, and how it does."""
         promised = [
             row[7]
             for row in self._promises
             if row[1] == f"replica-{host}"
             and None not in (row[6], row[7])
-            and self._bid_at < row[6] <= at
+            and self._prepared_at < row[6] <= at
             and row[7] >= undecided
         ]
         state = self._states[host]
         own = [each.instance for each in state.accepted if each.view < state.view]
         found = self._taken_over[host] = min(promised or own, default=math.inf)
-        request = f"the request of instance {found}, which may have been decided"
-        if promised and not self._entries_keep_view:
-            yield f"In their promises it finds {request}. So it proposes the same again."
-        if not self._entries_keep_view:
-            return
-        if not own:
-            yield "None of them has a newer log. It begins with an empty entry."
-            return
-        yield f"They have sent it {request}." if promised else f"Its log has {request}."
-        yield "Only votes for its own entries count."
-        yield "So it adds an empty one, which also decides this request."
+        if self._is_raft and own:
+            source = "Its voters have sent it" if promised else "Its log has"
+            yield f"{source} entry {found}, which may be committed."
+            yield "It may count replicas only for entries of its own term, so it appends a no-op."
+        elif self._is_raft:
+            yield "It begins its term with a no-op entry."
+        elif promised:
+            yield f"A promise reports a value in instance {found}, which may have been chosen."
+            yield "So the leader proposes that value again in phase 2."
 
     def _decided(self, instance: float) -> str:
-        """Tell that a new leader has got what it found decided."""
-        if self._entries_keep_view:
-            return f"The empty entry is decided, and with it the request of instance {instance}."
-        return f"The request of instance {instance} is decided."
+        """Describe that the value which a new leader has preserved is decided."""
+        if self._is_raft:
+            return f"The no-op is committed, and with it entry {instance}."
+        return f"A quorum has accepted the value in instance {instance}, so it is chosen."
 
     def on_refusals(self, _: float, messages: Sequence[Sequence[Any]]) -> Iterator[str]:
-        """Tell who refuses late proposals, once for each pair of hosts."""
+        """Describe who rejects late proposals, once for each pair of hosts."""
         for sender, alike in groupby(messages, key=lambda message: message[0]):
             proposals = {(sender, each[1]) for each in alike if each[2] in _PROPOSALS}
             hosts = [_numbers(receiver)[0] for _, receiver in proposals - self._refused]
             self._refused |= proposals
             if hosts:
-                leader = leader_of(self._states[hosts[0]].view, self._hosts.count)
+                rejects, they_have = ("reject", "they have") if hosts[1:] else ("rejects", "it has")
+                joined = "moved on to" if self._is_raft else "promised"
                 yield (
-                    f"{_named(hosts)} {'refuse' if len(hosts) > 1 else 'refuses'} a late proposal "
-                    f"of host {_numbers(sender)[0]}, because host {leader} leads now."
+                    f"{_named(hosts)} {rejects} a late proposal from host {_numbers(sender)[0]}, "
+                    f"because {they_have} {joined} the higher {self._ballot(min(hosts))}."
                 )
 
     def on_replies(self, at: float, _: Sequence[int]) -> Iterator[str]:
-        """Tell that clients get replies again."""
+        """Describe the end of an outage."""
         waited_ms = at - self._replied_at
         if self.has_faults and waited_ms > WAIT_MS:
-            yield f"Clients get replies again, after {waited_ms:.0f} ms without any."
+            yield f"Clients get replies again, after an outage of {waited_ms:.0f} ms."
         self._replied_at = at
 
 
 def _who_has_sent(messages: Sequence[Sequence[Any]], leader: int | None) -> str:
-    """Tell which hosts have done the work of copying requests."""
+    """Return which hosts have disseminated the requests, as a sentence."""
     sent: Counter[int] = Counter()
     for sender, receiver, _, size, *_ in messages:
         (one,), (other,) = _numbers(sender), _numbers(receiver)
@@ -286,8 +304,8 @@ def _who_has_sent(messages: Sequence[Sequence[Any]], leader: int | None) -> str:
     (most, size), total = sent.most_common(1)[0], sent.total()
     title = ", the leader," if most == leader else ""
     if size > 0.6 * total:
-        return f"Host {most}{title} has sent {size / total:.0%} of the bytes between the hosts."
-    return f"The hosts share the work: none has sent more than {size / total:.0%} of the bytes."
+        return f"Host {most}{title} has sent {size / total:.0%} of the bytes between hosts."
+    return f"The hosts share the load: none has sent more than {size / total:.0%} of the bytes."
 
 
 # --- Words --------------------------------------------------------------------------------------
@@ -296,7 +314,7 @@ _FAULTS = {
     "kill": ("crashes", "crash"),
     "restart": ("restarts", "restart"),
     "pause": ("is paused", "are paused"),
-    "resume": ("continues", "continue"),
+    "resume": ("resumes", "resume"),
 }
 """What happens to a host, and to several."""
 

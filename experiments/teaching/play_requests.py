@@ -56,7 +56,7 @@ def answer_verdict(name: str, source: str) -> str:
     """Return the verdict on an edited protocol, with the play of its first failure."""
     with redirect_stdout(_Printed()):  # Of all tests, which nobody could read.
         verdict = judge_for(FILES[name], source)
-    text = "Every test passes." if verdict.passed else verdict.reason
+    text = "All tests pass." if verdict.passed else verdict.reason
     with redirect_stdout(_Printed()) as printed:
         shown = _show_failure(verdict, FILES[name].title) if verdict.play else None
     answer = {"text": text, "line": verdict.line, "passed": verdict.passed, "play": shown}
@@ -94,7 +94,7 @@ def read_recorded_case(settings: Mapping[str, str], label: str) -> dict[str, Any
     return _recorded(
         played,
         f"Seed {case.seed} of {label} {result}",
-        f"A test of paxoscope check with the faults {case.scenario}.",
+        f"A test case of paxoscope check, in the scenario {case.scenario}.",
         1e3 * float(moments_s[-1]) if moments_s else None,
     )
 
@@ -104,12 +104,12 @@ def _recorded(
 ) -> dict[str, Any]:
     """Return a played test case as the playground shows it, from this moment on."""
     found = {} if moment_ms is None else {"time": moment_ms}
-    where = "The time line is at the failure. " if found else ""
+    where = "The timeline is at the violation. " if found else ""
     return {
         **found,
         "lesson": {
             "title": title,
-            "text": f"{about} {where}The arrow keys, like the buttons below, show each message.",
+            "text": f"{about} {where}Step through the messages with the arrow keys.",
         },
         "script": {
             "hosts": played["hosts"],

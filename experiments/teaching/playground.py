@@ -86,9 +86,9 @@ def read_script(settings: Mapping[str, str]) -> Script:
     try:
         script = msgspec.convert(dict(settings), Script, strict=False)
     except msgspec.ValidationError as error:
-        raise InputError(f"no script to play: {error}") from error
+        raise InputError(f"invalid playground settings: {error}") from error
     if script.hosts % 2 == 0 or script.leader >= script.hosts:
-        raise InputError("no script to play: hosts must be 3, 5 or 7, and leader one of them")
+        raise InputError("hosts must be 3, 5 or 7, and leader one of them")
     return script
 
 
@@ -131,7 +131,7 @@ def play(protocol: str, script: Script) -> dict[str, Any]:
         problem = (
             problem or _attempt(protocol, lambda: _recover(system, script)) or _verdict(system)
         )
-    return _told(
+    return _narrated(
         config.protocol,
         config.replicas,
         cut_out(recording, start, end),
@@ -154,7 +154,7 @@ def _elect(config: WorkloadConfig, world: HostSimulator, script: Script) -> Syst
     return system
 
 
-def _told(
+def _narrated(
     protocol: str, hosts: int, played: dict[str, Any], faults: list[Any], safety: str
 ) -> dict[str, Any]:
     """Return a play with its faults, its verdict, and its story."""
@@ -203,8 +203,8 @@ def _verdict(system: System) -> str:
         return verdict
     unanswered = sum(clients.outstanding for clients in system.clients)
     executed = ", ".join(str(each.executor.batches) for each in system.replicas.values())
-    waiting = f"{unanswered} requests stay unanswered, " if unanswered else ""
-    return f"{waiting}hosts have executed {executed} batches"
+    waiting = f"{unanswered} requests are never answered, and " if unanswered else ""
+    return f"{waiting}the replicas have executed {executed} batches"
 
 
 def _recover(system: System, script: Script) -> None:
@@ -310,7 +310,7 @@ def play_case(case: Case) -> dict[str, Any]:
         default=0.0,
     )
     ended_s = min([last_s + _WAITING_S, *(each.sent_s for each in recording.messages[-1:])])
-    return _told(
+    return _narrated(
         case.protocol,
         case.replicas,
         cut_out(recording, Position(0.0, 0, 0), Position.until(recording, ended_s)),

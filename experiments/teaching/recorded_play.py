@@ -1,10 +1,11 @@
 """Turns the recording of a simulation into a play: rows that JSON can hold, in milliseconds.
 
-- messages: sender, receiver, type, bytes, sent, left, arrived (None if lost), and the instance that
-  it is about, if any; for a promise, the first instance in which its sender has accepted a value
+- messages: sender, receiver, type, bytes, sent, left, arrived (None if lost), instance and view, if
+  it has them; the instance of a promise is the first in which its sender has accepted a value
 - first: the number of the first of these messages
-- refused: the numbers of proposals and of requests for promises whose receiver was in a higher view
-- empty: the numbers of proposals without requests
+- refused: the numbers of proposals and `Prepare`s whose receiver was in a higher view
+- empty: the numbers of proposals of a no-op
+- is_raft: whether the log follows Raft's rules, so that a play is described in Raft's terms
 - states: time, host, and its `ReplicaState`, or None once it has crashed
 - completed: time, and the number of requests answered by then
 - duration_ms: when the play ends
@@ -15,7 +16,7 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from actors.protocols.log.consensus import NO_OP
-from actors.protocols.messages import Accept, Append, Prepare, PrepareOk, Propose
+from actors.protocols.messages import Accept, Append, Prepare, PrepareOk, Propose, RequestVote
 from actors.protocols.raft.entries import value_of
 from actors.protocols.types import Instance, NodeId, ReplicaId, View
 from actors.simulation.recording import MessageRecord, Recording
@@ -72,6 +73,9 @@ def cut_out(recording: Recording, start: Position, end: Position) -> dict[str, A
         "empty": [
             number for number, record in enumerate(messages, start.messages) if _is_empty(record)
         ],
+        "is_raft": any(
+            isinstance(_proposal(each), Append | RequestVote) for each in recording.messages
+        ),
         "states": [
             *((BEFORE_MS, host, state) for host, state in before.items()),
             *(
@@ -103,6 +107,7 @@ def _row(record: MessageRecord, ms: Callable[[float], float]) -> tuple[Any, ...]
         None if left_s is None else ms(left_s),
         None if arrived_s is None else ms(arrived_s),
         _instance(message),
+        getattr(_proposal(record), "view", None),
     )
 
 
@@ -148,7 +153,7 @@ def _is_refused(record: MessageRecord, views: Views, end_s: float) -> bool:
 
 
 def _is_empty(record: MessageRecord) -> bool:
-    """Return whether a message proposes an empty value."""
+    """Return whether a message proposes a no-op."""
     message = _proposal(record)
     if isinstance(message, Append):
         return value_of(message.value) == NO_OP
@@ -156,5 +161,5 @@ def _is_empty(record: MessageRecord) -> bool:
 
 
 def _proposal(record: MessageRecord) -> object:
-    """Return the proposal that a message passes on, or else the message."""
+    """Return the proposal that a message relays, or else the message."""
     return getattr(record.message, "proposal", record.message)

@@ -1,1 +1,1 @@
-"""Attacks: sequences of faults that wait for certain states."""
+"""Adversarial scenarios, or attacks: sequences of faults that wait for certain states."""

@@ -1,4 +1,4 @@
-"""Attacks on reads that are not ordered: a replica reads, but misses what others have decided."""
+"""Attacks on local reads: a replica reads, but misses what others have decided."""
 
 from collections.abc import Iterator
 
@@ -85,7 +85,7 @@ class ReadAttacks(AttackSteps):
         yield self._reconnection(self._rng.uniform(0.05, 0.1))
 
     def _ignored_candidate(self) -> Iterator[Fault]:
-        """Make a host ask for promises that the others, who hear their leader, do not give.
+        """Make a host ask for promises that the others, who trust their leader, do not give.
 
         The replies of the leader are lost, so clients wait for the candidate. Then it learns the
         decisions.
@@ -126,7 +126,9 @@ class ReadAttacks(AttackSteps):
         yield self._division([former], [leader, *rest], when=self._is_ahead(former))
         yield self._lost_clients([former], [1])
         yield self._suspicion(leader, 1.2 * LEASE_S)
-        yield Fault(0.0, "lose no lease", self._protect_leases, self._leads(leader))
+        yield Fault(
+            0.0, "deliver all Lease messages from now on", self._protect_leases, self._leads(leader)
+        )
         yield self._division(rest, [leader], one_way=True)
         yield self._reconnection(self._rng.uniform(0.05, 0.1))
 

@@ -152,7 +152,7 @@ class RestartAttacks(AttackSteps):
         yield self._reconnection()
         yield self._division(sides[0], [*sides[1], voter])
         yield from self._restart(voter, self._short_delay(0.01))
-        yield self._wait(f"replica {voter} is back", self._is_back(voter))
+        yield self._wait(f"replica {voter} has recovered", self._is_back(voter))
         yield self._reconnection(self._rng.uniform(0.03, 0.1))
 
     def _gap_in_a_journal(self) -> Iterator[Fault]:

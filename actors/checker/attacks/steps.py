@@ -95,7 +95,7 @@ class AttackSteps:
         yield self._division(self._others(origin), [origin], one_way=True)
 
     def _clock_speed(self, host: ReplicaId, rate: float) -> Fault:
-        words = f"clock of host {host} goes at {rate:.3f}"
+        words = f"run the clock of host {host} at rate {rate:.3f}"
         return Fault(0.0, words, partial(self._system.set_clock, host, rate))
 
     def _slowness(

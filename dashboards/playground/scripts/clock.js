@@ -90,7 +90,7 @@ export class Clock {
     }
 
     // Play up to the next moment of the story, or go back to the one before.
-    tell(direction) {
+    skip(direction) {
         const times = this.moments.map(([at]) => at);
         if (!this.plays.length) {
             return;

@@ -6,8 +6,8 @@ const CHOICES = {
     protocols: { label: "Protocols", value: "jpaxos,spaxos" }, // Each PROTOCOL has its options.
     hosts: { label: "Hosts", options: [3, 5, 7], value: 3 },
     clients: { label: "Clients", options: [1, 3, 5, 12, 24, 48], value: 3 },
-    request_bytes: { label: "Request", options: [20, 1000, 4000], value: 1000 },
-    network_mbit_s: { label: "Network of a host", options: [8, 16, 32, 100, 0], value: 0 },
+    request_bytes: { label: "Request size", options: [20, 1000, 4000], value: 1000 },
+    network_mbit_s: { label: "Bandwidth per host", options: [8, 16, 32, 100, 0], value: 0 },
 };
 
 const NAMES = {

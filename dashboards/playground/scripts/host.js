@@ -66,7 +66,7 @@ export class Host {
 
     problem({ undecided }, newest, waiting) {
         if (waiting >= WAITING_BYTES) {
-            return `${bytes(waiting)} to send`;
+            return `${bytes(waiting)} queued`;
         }
         return newest - undecided > BEHIND ? `${newest - undecided} instances behind` : "";
     }
@@ -115,9 +115,9 @@ function whatIsKnown(instance, state, newest) {
 }
 
 const TITLES = {
-    decided: "decided",
-    accepted: "accepted, not known to be decided",
-    "accepted old": "accepted from an older leader, may be replaced",
-    empty: "nothing known",
+    decided: "known to be chosen (committed)",
+    accepted: "accepted, but not known to be chosen",
+    "accepted old": "accepted in a lower ballot (term), and may be replaced",
+    empty: "nothing accepted",
     lost: "the host is down",
 };

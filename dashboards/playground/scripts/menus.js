@@ -101,7 +101,7 @@ export class Menus {
         const check = () => (split.disabled = !side(true).length || !side(false).length);
         boxes.forEach((box) => (box.onchange = check));
         const labels = boxes.map((box) => element("label", {}, box, `host ${box.value}`));
-        this.open(event, [element("p", {}, "Which hosts are on one side?"), ...labels, split]);
+        this.open(event, [element("p", {}, "Which hosts are on one side of the partition?"), ...labels, split]);
     }
 
     // Offer to go to what was done, and to take each part of it back.

@@ -98,7 +98,7 @@ function count(hosts) {
     return hosts.toString(2).replaceAll("0", "").length;
 }
 
-function readMessage([from, to, kind, size, sent, left, arrived, instance], number, isRefused) {
+function readMessage([from, to, kind, size, sent, left, arrived, instance, view], number, isRefused) {
     const [sender, receiver] = [readEnd(from), readEnd(to)];
     const leaves = left ?? sent;
     const isLost = arrived === null;
@@ -111,6 +111,7 @@ function readMessage([from, to, kind, size, sent, left, arrived, instance], numb
         kind,
         size,
         instance,
+        view,
         sent,
         left: leaves,
         arrived: arrives,

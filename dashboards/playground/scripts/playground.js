@@ -22,11 +22,11 @@ const FRAME = `
         <h1></h1>
         <div class="actions">
             <button class="undo" title="Undo the last change (Ctrl+Z)">Undo</button>
-            <button class="split" title="Cut all links between two groups of hosts">Split…</button>
-            <button class="projector" title="Large and without settings. Page Down plays to the next moment.">Projector</button>
-            <button class="copy" title="The link holds the whole play">Copy link</button>
-            <button class="picture" title="A PNG file for slides">Picture</button>
-            <button class="save" disabled title="One HTML file that works offline">Save</button>
+            <button class="split" title="Partition the network into two groups of hosts">Split…</button>
+            <button class="projector" title="Full screen, without settings. Page Down plays to the next event.">Projector</button>
+            <button class="copy" title="The link reproduces this simulation">Copy link</button>
+            <button class="picture" title="Save a PNG file for slides">Picture</button>
+            <button class="save" disabled title="Save one HTML file that works offline">Save</button>
         </div>
     </div>
     <p class="text"></p>
@@ -34,15 +34,15 @@ const FRAME = `
     <div class="stages"></div>
     <div class="legend">
         <span><b></b> carries requests</span><span>• ids and votes</span>
-        <span><i class="accepted"></i> accepted</span><span><i class="decided"></i> decided</span>
+        <span><i class="accepted"></i> accepted</span><span><i class="decided"></i> chosen (committed)</span>
         <span>❙ replies</span>
     </div>
     <footer>
-        <button class="before" title="To the moment before (Page Up)" aria-label="Previous moment">«</button>
-        <button class="back" title="To the message before (left arrow)" aria-label="Back">‹</button>
+        <button class="before" title="Previous event (Page Up)" aria-label="Previous event">«</button>
+        <button class="back" title="Previous message (left arrow)" aria-label="Back">‹</button>
         <button class="toggle" title="Play or pause (space)"></button>
-        <button class="on" title="To the next message (right arrow). Delete loses it." aria-label="Forward">›</button>
-        <button class="next" title="Play to the next moment (Page Down)" aria-label="Next moment">»</button>
+        <button class="on" title="Next message (right arrow). Press Delete to lose it." aria-label="Forward">›</button>
+        <button class="next" title="Play to the next event (Page Down)" aria-label="Next event">»</button>
         <div class="timeline"></div>
         <span class="clock"></span>
     </footer>`;
@@ -205,7 +205,7 @@ export class Playground {
         const duration = Math.min(...durations);
         if (duration < Math.max(...durations)) {
             this.find(".problem").textContent =
-                `More than ${duration.toFixed(0)} ms cannot be played: too many messages.`;
+                `The simulation stops after ${duration.toFixed(0)} ms, at its limit of messages. Use fewer clients or hosts.`;
         }
         this.clock.show(this.plays, duration);
         this.showScript();
@@ -248,11 +248,11 @@ export class Playground {
     listen() {
         const { clock, root } = this;
         const actions = {
-            before: () => clock.tell(-1),
+            before: () => clock.skip(-1),
             back: () => clock.step(-1),
             toggle: () => clock.toggle(),
             on: () => clock.step(1),
-            next: () => clock.tell(1),
+            next: () => clock.skip(1),
             undo: () => this.undo(),
             split: (event) => this.menus.split(event),
             projector: () => this.project(),
@@ -287,8 +287,8 @@ export class Playground {
         const actions = {
             ArrowLeft: () => clock.step(-1),
             ArrowRight: () => clock.step(1),
-            PageUp: () => clock.tell(-1), // Remote controls for slides send these.
-            PageDown: () => clock.tell(1),
+            PageUp: () => clock.skip(-1), // Remote controls for slides send these.
+            PageDown: () => clock.skip(1),
             Delete: () => this.menus.loseCurrent(),
         };
         if (event.key === "Escape") {

@@ -6,7 +6,7 @@
 
 const DURATION_MAX_MS = 500;
 const CONSEQUENCES_MS = 150; // Clients get replies again, even if only the leader was cut off.
-const RESENT_MS = 60; // A lost message is sent again.
+const RETRANSMITTED_MS = 60; // By then a lost message is retransmitted.
 
 const EVENT = /^(\+?) ?(\d+(?:\.\d+)?)( ?ms)?(?: ?\.\.\S+)?\s+(.*)$/; // Time and words of a fault.
 
@@ -33,7 +33,7 @@ export function withMessage(script, plays, play, message, delay = null) {
     };
     const others = changedMessages(script, plays).filter(isBefore(play, message));
     return {
-        ...lasting(script, message.sent + RESENT_MS + (delay ?? 0)),
+        ...lasting(script, message.sent + RETRANSMITTED_MS + (delay ?? 0)),
         ...settingsOf([...others, changed]),
     };
 }

@@ -12,7 +12,7 @@ const NOTES = 38; // Height of two notes below a host.
 const FRAME = `
     <header>
         <h2></h2>
-        <span class="safe" title="After the play, all hosts restarted. Then their logs were compared."></span>
+        <span class="safe" title="After the simulation, all faults are repaired and the logs of all replicas are compared."></span>
         <span class="answered"><b></b> answered</span>
     </header>
     <svg></svg>

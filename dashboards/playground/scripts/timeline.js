@@ -1,4 +1,4 @@
-// The time line: a slider, with marks for replies and for what was done to hosts and messages.
+// The timeline: a slider, with marks for replies and for what was done to hosts and messages.
 
 import { button, element } from "./elements.js";
 import { START_MS } from "./play.js";

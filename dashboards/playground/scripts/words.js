@@ -1,74 +1,103 @@
-// Says in words what messages do. What a whole play means is told by the server: see `story`.
+// Describes messages in the terms of the textbooks: ballots and phases for Paxos, terms and entries for
+// Raft. The story of a whole play comes from experiments/teaching/narrator.py.
 
-const proposes = (m, play) =>
-    m.isEmpty
-        ? `${m.from} leads. It proposes an empty value to ${m.to}.`
-        : play.ordersIds
-          ? `${m.from} leads. It proposes only ids to ${m.to}: ${bytes(m.size)}${m.each}.`
-          : `${m.from} leads. It copies the requests to ${m.to}: ${bytes(m.size)}${m.each}.`;
+const value = (m, play) => (m.isEmpty ? "a no-op" : play.ordersIds ? "only batch ids" : "the requests");
 
-const relays = (m) =>
-    `${m.from} leads. It has ${m.to} pass ${m.isEmpty ? "an empty value" : "the requests"} on: ${bytes(m.size)}${m.each}.`;
+const relays = (m, play) => `${m.from} sends ${value(m, play)} to ${m.to}, to be relayed: ${m.bytes}.`;
 
-const passesOn = (m) =>
-    `${m.from} passes ${m.isEmpty ? "the leader's empty value" : "the leader's requests"} on to ${m.to}.`;
+const relayed = (m, play) => `${m.from} relays ${m.isEmpty ? "the leader's no-op" : value(m, play)} to ${m.to}.`;
 
 const SENTENCES = {
-    Requests: (m) => `Requests go to ${m.to}: ${bytes(m.size)} in one message.`,
-    Redirect: (m) => `${m.from} does not lead: it redirects the clients.`,
-    BatchPayload: (m) => `${m.from} copies requests of its clients to ${m.to}: ${bytes(m.size)}${m.each}.`,
-    BatchAck: (m) => `${m.from} ${m.are("confirms", "confirm")} to ${m.to} which requests are stored.`,
-    Propose: proposes,
-    Append: proposes,
+    Requests: (m) => `Requests go to ${m.to}: ${m.bytes}.`,
+    Redirect: (m) => `${m.from} is not the leader, so it redirects the clients.`,
+    BatchPayload: (m) => `${m.from} ${m.are("disseminates", "disseminate")} a batch of requests to ${m.to}: ${m.bytes}.`,
+    BatchAck: (m) => `${m.from} ${m.are("acknowledges", "acknowledge")} the batch to ${m.to}.`,
+    BatchStatus: (m) => `${m.from} ${m.are("reports", "report")} to ${m.to} which replicas store the batch.`,
+    Propose: (m, play) => `Phase 2a: ${m.from} proposes ${value(m, play)} in instance ${m.instance} to ${m.to}, ${m.bytes}.`,
+    Append: (m, play) => `AppendEntries: ${m.from} sends entry ${m.instance} with ${value(m, play)} to ${m.to}, ${m.bytes}.`,
     Relay: relays,
     RelayEntry: relays,
-    RelayedPropose: passesOn,
-    RelayedAppend: passesOn,
+    RelayedPropose: relayed,
+    RelayedAppend: relayed,
     Votes: (m) => `${m.from} ${m.are("sends the votes of its group", "send the votes of their groups")} to ${m.to}.`,
-    Accept: (m) => `${m.from} ${m.are("votes", "vote")} for instance ${m.instance}.`,
-    Decide: (m) => `${m.from} leads. It announces to ${m.to} what is decided.`,
+    Accept: (m, play) =>
+        play.is_raft
+            ? `${m.from} ${m.are("acknowledges", "acknowledge")} entry ${m.instance}.`
+            : `Phase 2b: ${m.from} ${m.are("has", "have")} accepted the value in instance ${m.instance}.`,
+    Decide: (m, play) =>
+        `${m.from} announces to ${m.to} which ${play.is_raft ? "entries are committed" : "values are chosen"}.`,
+    Decision: (m) => `${m.from} sends the chosen value of instance ${m.instance} to ${m.to}.`,
     Replies: (m) => `${m.from} ${m.are("has", "have")} executed the requests and ${m.are("replies", "reply")} to the clients.`,
-    Prepare: (m) => `${m.from} wants to lead and asks ${m.to} for a promise.`,
-    RequestVote: (m) => `${m.from} wants to lead and asks ${m.to} for a vote.`,
-    PrepareOk: (m) =>
-        `${m.from} ${m.are("promises", "promise")} to follow ${m.to}` +
-        (m.instance === null ? "." : `, and ${m.are("sends", "send")} the value that was accepted in instance ${m.instance}.`),
-    CatchUpQuery: (m) => `${m.from} ${m.are("lags", "lag")} behind and ${m.are("asks", "ask")} ${m.to} for decisions.`,
+    Prepare: (m) => `Phase 1a: ${m.from} sends Prepare with ballot ${m.view} to ${m.to}.`,
+    RequestVote: (m) => `${m.from} sends RequestVote for term ${m.view} to ${m.to}.`,
+    PrepareOk: (m, play) =>
+        play.is_raft
+            ? `${m.from} ${m.are("votes", "vote")} for ${m.to} in term ${m.view}` +
+              (m.instance === null ? "." : `, and ${m.are("sends", "send")} it the log from entry ${m.instance} on.`)
+            : `Phase 1b: ${m.from} ${m.are("promises", "promise")} ballot ${m.view} to ${m.to}` +
+              (m.instance === null ? "." : `, and ${m.are("reports", "report")} a value accepted in instance ${m.instance}.`),
+    CatchUpQuery: (m) => `${m.from} ${m.are("lags", "lag")} behind and ${m.are("asks", "ask")} ${m.to} for missed decisions.`,
     CatchUpResponse: (m) => `${m.from} ${m.are("sends", "send")} missed decisions to ${m.to}.`,
-    Alive: (m) => `${m.from} tells ${m.to} that it is up.`,
+    Alive: (m) => `${m.from} sends a heartbeat to ${m.to}.`,
 };
 
-// Answers of several hosts share a sentence. Other sentences have one sender.
-const ANSWERS = new Set(["BatchAck", "Accept", "Votes", "PrepareOk", "Replies", "CatchUpQuery", "CatchUpResponse"]);
+// These messages of several hosts share a sentence. Other sentences have one sender.
+const SHARED = new Set([
+    ...["BatchPayload", "BatchAck", "BatchStatus", "Accept", "Votes", "PrepareOk"],
+    ...["Replies", "CatchUpQuery", "CatchUpResponse"],
+]);
 
 // Describe the messages that left their hosts last. Messages of the same kind share a sentence.
 export function describeLatest(play, time) {
-    const alike = ({ kind, instance, sender, isLost, isRefused }) =>
-        [kind, instance, ANSWERS.has(kind) || sender.host, isLost, isRefused].join();
+    const alike = ({ kind, instance, view, size, sender }) =>
+        [kind, instance, view, SHARED.has(kind) || sender.host, kind === "BatchPayload" && bytes(size)].join();
     const groups = Map.groupBy(play.latest(time), alike);
     return [...groups.values()].map((each) => describe(each, play)).join(" ");
 }
 
 // Describe messages of the same kind, sent at the same time.
 export function describe(messages, play) {
-    const [{ kind, instance, size, isEmpty }] = messages;
+    const [{ kind, instance, view, size, isEmpty }] = messages;
     const [senders, receivers] = ["sender", "receiver"].map((end) => ends(messages.map((each) => each[end])));
+    const isFromAll = senders.length === play.hosts.length;
     const words = {
         instance,
-        size,
+        view,
         isEmpty,
-        from: named(senders),
-        to: named(receivers),
-        each: receivers.length > 1 ? " each" : "",
-        are: (one, many) => (senders.length > 1 ? many : one),
+        from: isFromAll ? "every host" : named(senders),
+        to: addressed(messages, senders, receivers, play.hosts.length),
+        bytes: `${bytes(size)}${receivers.length > 1 ? " each" : ""}`,
+        are: (one, many) => (senders.length > 1 && !isFromAll ? many : one),
     };
     const sentence = SENTENCES[kind]?.(words, play) ?? `${words.from} ${words.are("sends", "send")} ${kind} to ${words.to}.`;
-    return sentence[0].toUpperCase() + sentence.slice(1) + fate(messages);
+    const lost = fate(messages, "isLost", "is lost", "are lost");
+    const refused = fate(messages, "isRefused", "will be rejected", "will be rejected");
+    return sentence[0].toUpperCase() + sentence.slice(1) + lost + refused;
 }
 
-function fate([{ isLost, isRefused }, ...others]) {
-    const [it, is] = others.length ? ["They", "are"] : ["It", "is"];
-    return isLost ? ` ${it} ${is} lost.` : isRefused ? ` ${it} will be refused.` : "";
+// Return the receivers of messages in words. A broadcast goes to "all others".
+function addressed(messages, senders, receivers, hosts) {
+    const links = new Set(messages.map(({ sender, receiver }) => `${sender.host} ${receiver.host}`));
+    const reachesAll = (count) => links.size === senders.length * (count - 1);
+    if ([...senders, ...receivers].includes(null)) {
+        return named(receivers);
+    } else if (reachesAll(hosts)) {
+        return "all others";
+    }
+    return senders.join() === receivers.join() && reachesAll(senders.length) ? "each other" : named(receivers);
+}
+
+// Return a sentence about those of the messages that have a fate, such as "isLost".
+function fate(messages, key, one, many) {
+    const some = messages.filter((each) => each[key]);
+    const verb = some.length > 1 ? many : one;
+    if (some.length === messages.length) {
+        return ` ${some.length > 1 ? "They" : "It"} ${verb}.`;
+    }
+    const [from, to] = ["sender", "receiver"].map((end) => ends(some.map((each) => each[end])));
+    const hasOneSender = messages.every((each) => each.sender.host === messages[0].sender.host);
+    const hosts = `${hasOneSender ? "" : `from ${named(from)} `}to ${named(to)}`;
+    return some.length ? ` ${some.length > 1 ? `${some.length} messages` : "The message"} ${hosts} ${verb}.` : "";
 }
 
 function ends(all) {

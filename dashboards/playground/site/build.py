@@ -96,7 +96,7 @@ def _editable(file: Exercise) -> dict[str, Any]:
         **player.looks([file.name])[0],
         "label": "Your code",
         "title": "A first protocol" if is_first else file.title,
-        "task": f"{file.title}. Change it, and play it again." if is_first else file.task,
+        "task": f"{file.title}. Change the code, then play it." if is_first else file.task,
         "hints": file.hints,
         "hosts": file.hosts[0],
         "head": "".join(lines[: head_lines + 1]),

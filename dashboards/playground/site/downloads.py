@@ -68,5 +68,5 @@ def _read(address: str, name: str, subfolder: str = "") -> bytes:
     except OSError as error:
         raise InputError(
             f"{place}: cannot read {name}: {error.strerror or error}; "
-            f"to use a copy, set {FOLDER} to a folder with such files"
+            f"to use local files, set {FOLDER} to the folder that holds them"
         ) from error

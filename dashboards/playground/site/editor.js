@@ -10,10 +10,10 @@ const FORM = `
     <p class="task"></p>
     <div class="hints"></div>
     <div class="choices">
-        <button class="check" title="Look for a test that it fails">Check it</button>
-        <button class="play" title="Watch what it does (Ctrl+Enter)">Play it</button>
-        <button class="reset" title="Return to the code at the start">Reset</button>
-        <button class="download" title="For paxoscope run, on your own machine">Download</button>
+        <button class="check" title="Test your code with simulated faults">Check it</button>
+        <button class="play" title="Watch your code run (Ctrl+Enter)">Play it</button>
+        <button class="reset" title="Restore the original code">Reset</button>
+        <button class="download" title="Save the file, to use it with paxoscope run or paxoscope grade">Download</button>
         <select class="earlier" aria-label="Earlier versions"></select>
     </div>
     <p class="verdict" role="status"></p>

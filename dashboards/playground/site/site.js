@@ -11,12 +11,12 @@ import { Python } from "./python.js";
 const REQUESTS = "experiments.teaching.play_requests:";
 const SLOW_MS = 3000; // A call that needs longer can be stopped.
 const EDITED = { clients: 2, duration_ms: 60 }; // The first script of edited protocols.
-const ABOUT_EDITED = "This is your code. Click a host, a link or a message to break it.";
+const ABOUT_EDITED = "This is your code. Click a host, a link or a message to inject a fault.";
 
 const find = (id) => document.getElementById(id);
 const setup = JSON.parse(find("setup").textContent);
 const python = new Python(setup.python, (share) => {
-    find("status").textContent = `You can change the plays in a moment: ${Math.floor(100 * share)}%`;
+    find("status").textContent = `Loading Python: ${Math.floor(100 * share)}%`;
 });
 let playground;
 let edited = {}; // The file that was played or checked last, with the answer to its first script.
@@ -167,7 +167,7 @@ find("lessons").onclick = () => {
         open();
     }
 };
-find("stop").onclick = () => python.stop("It was stopped, because it needed too long.");
+find("stop").onclick = () => python.stop("The simulation was stopped. Does your code have an infinite loop?");
 
 // --- Start --------------------------------------------------------------------------------------
 
@@ -182,7 +182,7 @@ if (!linked) {
 }
 // Start Python now, and warm it up, so that the first change need not wait for it.
 call("answer_plays", String(new URLSearchParams(setup.lessons[0].script))).catch(({ message }) => {
-    find("status").textContent = `Only the lessons can be played. Python does not start: ${message}`;
+    find("status").textContent = `Python does not start, so only the unchanged lessons can be played: ${message}`;
 });
 if (linked) {
     edit(...linked);

@@ -12,7 +12,7 @@ class Exercise(NamedTuple):
     name: str
     """The name of its file, and of the protocol in it."""
     hints: tuple[str, ...]
-    """From vague to plain."""
+    """From a nudge to nearly the solution."""
     scenarios: tuple[str, ...]
     """Kinds of faults in the test cases, which take turns. See `paxoscope check`."""
     hosts: tuple[int, ...] = (3, 5)
@@ -46,7 +46,7 @@ TUTORIAL = Exercise(
     "primary_backup",
     (
         "A message may be lost, and a host may crash. Who would notice, and when?",
-        "See the next exercises. They repair one thing at a time.",
+        "The exercises deal with these faults one at a time.",
     ),
     ("none", "none", "network", "crash"),
 )
@@ -58,16 +58,16 @@ EXERCISES = (
         (
             "What does the leader do with a batch that a backup does not?",
             "A backup gets its batches in `on_message`, in the case `Store`.",
-            "Call `self.execute` there, as the leader does, before the backup confirms the batch.",
+            "Call `self.execute` there, as the leader does, before the backup sends `Stored`.",
         ),
         ("none",),
     ),
     Exercise(
         "lost_message",
         (
-            "The leader knows which backups have not confirmed a batch.",
-            "`on_timer` is called every 50 milliseconds. `self.batches` has what is not confirmed.",
-            "There, broadcast `Copy(number, batch)` to `self.missing[number]` for each of them.",
+            "The leader knows which backups have not acknowledged a batch.",
+            "`on_timer` is called every 50 ms. `self.batches` holds the unacknowledged batches.",
+            "In `on_timer`, broadcast each `Copy(number, batch)` to `self.missing[number]`.",
         ),
         ("network",),
     ),
@@ -75,7 +75,7 @@ EXERCISES = (
         "small_quorum",
         (
             "Write down all quorums of three replicas. Which two have no replica in common?",
-            "Two groups meet for sure if each has more than half of all replicas.",
+            "Two sets are sure to intersect if each has more than half of all replicas.",
             "`len(self.others)` does not count this replica itself.",
         ),
         ("crash", "views"),
@@ -84,11 +84,11 @@ EXERCISES = (
     Exercise(
         "hasty_leader",
         (
-            "Who knows what the old leader has achieved, now that it is silent?",
-            "`start_view` only sends `Prepare(view)` to all. `on_promise` gets each answer.",
-            "Collect the answers in `self.promises`. If `self.is_quorum(len(self.promises))`, call "
-            "`self.lead(self.choose(self.promises.values()))`. Ignore answers for an old view, and "
-            "those that arrive when this replica leads (`self.ordering.is_leader`).",
+            "The old leader is gone. Who knows which of its batches may have been chosen?",
+            "`start_view` only sends `Prepare(view)` to all. `on_promise` gets each promise.",
+            "Collect the promises in `self.promises`. If `self.is_quorum(len(self.promises))`, "
+            "call `self.lead(self.choose(self.promises.values()))`. Ignore promises for a lower "
+            "view, and those that arrive once this replica leads (`self.ordering.is_leader`).",
         ),
         ("views", "crash", "rivals"),
         methods=("start_view",),
@@ -96,9 +96,9 @@ EXERCISES = (
     Exercise(
         "wrong_choice",
         (
-            "If a batch was decided, what did all later leaders propose for its number?",
-            "The answers contain the view of each batch. Here it is not used.",
-            "For each number, choose the batch with the highest view.",
+            "If a batch was chosen, what did all later leaders propose in its instance?",
+            "A promise reports the view in which each batch was accepted. The code ignores it.",
+            "For each instance, pick the batch that was accepted in the highest view.",
         ),
         ("rivals", "rivals", "views"),
         methods=("choose",),
@@ -107,8 +107,8 @@ EXERCISES = (
         "late_message",
         (
             "How does this replica notice that a message comes from an old leader?",
-            "Compare `view` with `self.view`, which is the highest view that it has joined.",
-            "Do not vote if the leader's view is the lower one.",
+            "Compare `view` with `self.view`, which is the highest view that it has promised.",
+            "Do not vote if the view of the proposal is the lower one.",
         ),
         ("views", "network"),
         methods=("on_propose",),
@@ -117,7 +117,7 @@ EXERCISES = (
         "early_answer",
         (
             "When does the leader learn of the vote, and when is it on disk?",
-            "Messages wait for everything that was written before them, not for what comes after.",
+            "A message is held back until earlier writes are on disk, but not for later ones.",
             "Call `self.send` last.",
         ),
         ("full",),
@@ -127,7 +127,7 @@ EXERCISES = (
         "busy_leader",
         (
             "Who else has the batch, as soon as one backup has it?",
-            "Stand in a line: each host passes a batch on to the next one.",
+            "Use chain replication: each host forwards a batch to the next one.",
             "Send `Copy` to `NodeId('replica', self.me + 1)`, unless this is the last host.",
         ),
         ("none",),

@@ -1,6 +1,6 @@
 """The log of JPaxos, of which an exercise replaces a part. See `exercises.paxos`.
 
-It lets an exercise do anything, because the checkers tell what is wrong.
+It lets an exercise do anything, because the checkers report what is wrong.
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping
@@ -42,7 +42,7 @@ class GuidedPaxos(Paxos):
         self._replica.start_view(self.next_own_view)
 
     def request_promises(self, view: View, now: float) -> None:
-        """Ask all replicas to follow this one."""
+        """Start phase 1: send `Prepare` to all replicas."""
         self._advance_view(view)
         self._promises = {}
         self._out.broadcast(self._others, self._prepare())

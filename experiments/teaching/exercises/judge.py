@@ -51,7 +51,9 @@ def judge(source: str, name: str = "") -> Verdict:
     """
     exercise = find_exercise(source, name)
     if exercise is None:
-        return failure(None, "this is the file of no exercise")
+        return failure(
+            None, "this file matches no exercise: name it after the exercise that it solves"
+        )
     return judge_for(exercise, source)
 
 
@@ -106,10 +108,10 @@ def _overload(recording: Recording) -> str:
         if each.sender.role == each.receiver.role == "replica":
             sent[each.sender.number] += each.size
             hosts |= {each.sender.number, each.receiver.number}
-    copies = sum(sent.values()) / (len(hosts) - 1) if hosts else 0.0
+    once = sum(sent.values()) / (len(hosts) - 1) if hosts else 0.0
     for host, size in sent.most_common(1):
-        if size > LOAD_MAX * copies:
-            return f"replica {host} sends every batch {size / copies:.0f} times"
+        if size > LOAD_MAX * once:
+            return f"replica {host} sends every batch {size / once:.0f} times"
     return ""
 
 
@@ -119,36 +121,28 @@ _KINDS = ("error", "specification", "durability", "agreement: position", "livene
 """Checkers whose results explain the most, in order. The empty one stands for all others."""
 
 _WORDS = (
-    (r"error: .*\bMemoryError\b.*", "it needs too much memory"),
+    (r"error: .*\bMemoryError\b.*", "the code needs too much memory"),
     (r"error: .*?(\w+Error\b.*) \(.*", r"\1"),
     (
-        r"specification: at .*, (replica \d+) learns a value of instance (\d+) that is not decided",
-        r"\1 executes batch \2 before a majority has stored it",
+        r"specification: at .*, (replica \d+) (?:learns|treats) .*instance (\d+).* chosen.*",
+        r"\1 executes instance \2 before a quorum has accepted its batch",
     ),
     (
-        r"specification: at .*, (replica \d+) takes instance (\d+) for decided, which it is not",
-        r"\1 executes batch \2 before a majority has stored it",
-    ),
-    (
-        r"specification: at .*, (replica \d+) proposes another value of instance (\d+) .*",
-        r"\1 proposes another batch \2, although an older leader's may be decided",
+        r"specification: at .*, (replica \d+) proposes a new value in instance (\d+) .*",
+        r"\1 proposes a new batch in instance \2, although an earlier one may be chosen",
     ),
     (
         r"specification: at .*, (replica \d+) proposes in view (\d+), although .*",
-        r"\1 leads view \2 before a majority has promised to follow",
-    ),
-    (
-        r"specification: at .*, (replica \d+) accepts in view (\d+), but has promised view (\d+)",
-        r"\1 accepts a batch of view \2 after it has promised to follow the leader of view \3",
+        r"\1 proposes in view \2 before a quorum has promised that view (phase 1)",
     ),
     (
         r"durability: (request .*), acknowledged at .* that (replica \d+) has executed",
-        r"\2 does not have \1, although the client has its reply",
+        r"\2 has not executed \1, although the client has its reply",
     ),
     (r"liveness: .*", "clients wait for replies forever, although all faults have ended"),
     (r"[\w ]+: (?:at [\d.]+ s, )?(.*)", r"\1"),
 )
-"""What checkers say, and how to say it to a student. The first pattern that fits counts."""
+"""The violations of checkers, and their explanations for students. The first match counts."""
 
 
 def _explain(exercise: Exercise, case: Case, outcome: Outcome, *, cases: int) -> Verdict:

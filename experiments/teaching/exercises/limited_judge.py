@@ -81,7 +81,7 @@ def judge_files(files: Sequence[Path], limits: Limits) -> Iterator[tuple[Path, V
 def _lost(path: Path, limits: Limits) -> Verdict:
     """Return the verdict on a file whose process has died, or was too slow."""
     exercise = find_exercise(path.read_text(encoding="utf-8", errors="replace"), path.stem)
-    return failure(exercise, f"it has crashed, or takes more than {limits.seconds} s")
+    return failure(exercise, f"the code crashed Python, or ran for more than {limits.seconds} s")
 
 
 def _receive(connection: Connection) -> Verdict | None:
@@ -104,9 +104,9 @@ def _judge_within(path: Path, limits: Limits) -> Verdict:
     try:
         source = path.read_text(encoding="utf-8")
     except OSError as error:
-        return failure(None, f"it cannot be read: {error.strerror}")
+        return failure(None, f"the file cannot be read: {error.strerror}")
     except UnicodeError:
-        return failure(None, "this is no text in UTF-8")
+        return failure(None, "the file is not UTF-8 text")
     signal.signal(signal.SIGXCPU, _end)
     soft_s = int(time.process_time()) + limits.seconds
     resource.setrlimit(resource.RLIMIT_CPU, (soft_s, soft_s + GRACE_S))
@@ -116,11 +116,11 @@ def _judge_within(path: Path, limits: Limits) -> Verdict:
     try:
         return judge(source, path.stem)
     except _TimeIsUp as error:
-        reason = f"it takes more than {limits.seconds} s, probably in a loop without an end"
+        reason = f"the code runs for more than {limits.seconds} s, probably in an infinite loop"
         return failure(exercise, reason, line=line_of(error, exercise))
     except MemoryError as error:
         reserve.close()
-        reason = f"it needs more than {limits.memory_mb} MB"
+        reason = f"the code needs more than {limits.memory_mb} MB of memory"
         return failure(exercise, reason, line=line_of(error, exercise))
 
 

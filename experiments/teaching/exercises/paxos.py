@@ -1,7 +1,8 @@
 """JPaxos, of which an exercise replaces a part.
 
-A replica calls the methods that an exercise defines, and otherwise does what JPaxos does. A view
-has one leader: that of view 7 among 3 replicas is replica 1. Batches are numbered from 0.
+A replica calls the methods that an exercise defines, and otherwise does what JPaxos does. A view is
+a ballot of Paxos, and has one leader: that of view 7 among 3 replicas is replica 1. The `number` of
+a batch is its instance, from 0.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -29,13 +30,13 @@ CRASH_MODELS: tuple[CrashModel, ...] = ("crash_stop", "full")
 
 
 class Prepare(NamedTuple):
-    """A replica tries to lead `view`."""
+    """Phase 1a: a replica asks for promises, to lead `view`."""
 
     view: int
 
 
 class Accepted(NamedTuple):
-    """A replica has accepted what the leader of `view` has proposed."""
+    """Phase 2b: a replica has accepted the proposal of `view` in instance `number`."""
 
     view: int
     number: int
@@ -46,8 +47,8 @@ class Paxos(JPaxosReplica):
 
     An exercise may define any method of the first part, and these:
 
-    - `start_view(view)`: try to lead `view`, because the leader is silent
-    - `on_promise(sender, view, accepted)`: handle the answer to a `Prepare`
+    - `start_view(view)`: try to lead `view`, because this replica suspects the leader
+    - `on_promise(sender, view, accepted)`: handle a promise, which answers a `Prepare`
     - `on_propose(leader, view, number, batch)`: handle a proposal, which may be late
     """
 
@@ -74,7 +75,7 @@ class Paxos(JPaxosReplica):
         self._guided = self.ordering.follow(self, {name for each in own for name in vars(each)})
 
     def is_quorum(self, replicas: int) -> bool:
-        """Return whether so many replicas may decide, or let a new leader begin."""
+        """Return whether that many replicas are a quorum, in phase 1 and in phase 2."""
         return Majority(len(self.others) + 1).can_decide((1 << replicas) - 1)
 
     def choose(self, promises: Iterable[Batches]) -> dict[int, bytes]:
@@ -82,7 +83,7 @@ class Paxos(JPaxosReplica):
         return merge(self._guided, promises)
 
     def vote(self, leader: NodeId, view: int, number: int, batch: bytes) -> None:
-        """Accept a batch, and tell the leader of `view`. This replica follows it from now on."""
+        """Join `view`, accept a batch, and send the vote to the leader."""
         proposal = messages.Propose(view, number, batch, 0)
         self._guided.vote(leader, proposal)
 
@@ -94,7 +95,7 @@ class Paxos(JPaxosReplica):
         return self.ordering.view
 
     def join(self, view: View) -> None:
-        """Follow the leader of a higher view from now on. Restarts do not change this."""
+        """Promise a higher view. The promise survives restarts."""
         self._guided.observe_view(view)
 
     def accept(self, view: View, number: int, batch: bytes) -> None:
@@ -110,5 +111,5 @@ class Paxos(JPaxosReplica):
         self._guided.request_promises(message.view, self._now)
 
     def lead(self, batches: Mapping[int, bytes]) -> None:
-        """Lead the current view. First propose `batches` again, with nothing in their gaps."""
+        """Lead the current view. First propose `batches` again, with no-ops in their gaps."""
         self._guided.lead(batches, self._now)

@@ -52,7 +52,7 @@ class Submission(NamedTuple):
                 word = name.rpartition(".")[2]
                 names = (n for n in ast.walk(ast.parse(source)) if isinstance(n, ast.Name))
                 line = next((each.lineno for each in names if each.id == word), None)
-                reason = f"all replicas share the same {word}, but hosts share no memory"
+                reason = f"all replicas share the variable {word}, but real hosts share no memory"
                 raise Mistake(f"{reason}: create it in __init__, as self.{word}", line)
 
 
@@ -62,7 +62,7 @@ def load(exercise: Exercise, source: str) -> Submission:
         tree = ast.parse(source)
     except (SyntaxError, ValueError, RecursionError, MemoryError) as error:
         line = getattr(error, "lineno", None)
-        raise Mistake(f"this is no Python: {getattr(error, 'msg', error)}", line) from error
+        raise Mistake(f"syntax error: {getattr(error, 'msg', error)}", line) from error
     for node in ast.walk(tree):
         if refused := next(_refused(node), None):
             raise Mistake(f"a replica may not use {refused}", getattr(node, "lineno", None))
@@ -95,12 +95,12 @@ def _check_methods(tree: ast.Module, methods: Collection[str]) -> None:
     """Raise Mistake if a file defines none of these, or leaves the work to Paxoscope's own."""
     defined = {node.name for node in ast.walk(tree) if isinstance(node, ast.FunctionDef)}
     if defined.isdisjoint(methods):
-        raise Mistake(f"the method {next(iter(methods))} is missing, which is the one to write")
+        raise Mistake(f"the method {next(iter(methods))} is missing: your task is to write it")
     for node in ast.walk(tree):
         match node:
             case ast.Attribute(owner, name) if name in methods:
                 if ast.unparse(owner) != "self" or name not in defined:
-                    raise Mistake(f"write {name} without the one of the base class", node.lineno)
+                    raise Mistake(f"write {name} yourself, without the base class", node.lineno)
 
 
 def line_of(error: BaseException, exercise: Exercise | None) -> int | None:

@@ -1,6 +1,7 @@
 """Checkers accept correct histories and report each kind of error."""
 
 import itertools
+import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
@@ -25,6 +26,7 @@ from actors.protocols.request_batch import ByteStringArray
 from actors.protocols.types import BatchId
 from actors.services import kv
 from tests.actors.services import store
+from tests.support.mentions import mentions
 
 REPLICAS = 3
 
@@ -379,14 +381,14 @@ def test_checkers_report(name: str) -> None:
 
 
 def test_a_violation_names_the_request_or_the_instance_and_replicas() -> None:
-    assert check_all(with_wrong_decision(correct_history())) == [
-        "specification: at 2.000000 s, replica 1 learns a value of instance 0 that is not decided"
-    ]
+    (learned,) = check_all(with_wrong_decision(correct_history()))
+    assert learned.startswith("specification: at 2.000000 s")
+    assert mentions(learned) == {"replica 1", "instance 0"}
     (wrong,) = check_all(with_reply(correct_history(), REQUEST_1_3, bytes(30)))
-    assert wrong == (
-        f"replies: request 3 of client 1 is answered 0x{bytes(24).hex()}... (30 bytes) "
-        "at 11.000000 s, but the order gives 0x0074776f"
-    )
+    assert wrong.startswith("replies: ")
+    assert mentions(wrong) == {"request 3", "client 1"}
+    for fact in (f"0x{bytes(24).hex()}... (30 bytes)", "at 11.000000 s", "0x0074776f"):
+        assert fact in wrong
 
 
 def test_liveness_names_the_clients_without_progress_after_the_faults() -> None:
@@ -409,9 +411,8 @@ class Disjoint(Majority):
 
 
 def test_quorums_that_share_no_replica_are_named() -> None:
-    assert check_all(replace(correct_history(), quorums=Disjoint(REPLICAS))) == [
-        "quorums: replicas [0, 1] may decide what [2] do not know"
-    ]
+    (violation,) = check_all(replace(correct_history(), quorums=Disjoint(REPLICAS)))
+    assert re.match(r"quorums: .*\[0, 1\].*\[2\]", violation)
 
 
 def test_a_needless_change_of_leader_is_named() -> None:
@@ -420,9 +421,9 @@ def test_a_needless_change_of_leader_is_named() -> None:
         *(LogStep(5.0, 1, PromiseRecord(4)), LogStep(9.0, 2, PromiseRecord(5))),
     ]
     history = replace(correct_history(), steps=steps)
-    assert leadership(history, 2.0, 9.0) == [
-        "leadership: replica 1 starts view 4 at 5.000000 s, although a quorum hears the leader"
-    ]
+    (violation,) = leadership(history, 2.0, 9.0)
+    assert re.match(r"leadership: .*at 5\.000000 s", violation)
+    assert mentions(violation) == {"replica 1", "view 4"}
 
 
 # --- Reads that are not ordered -----------------------------------------------------------------

@@ -151,7 +151,8 @@ def test_attacks_finish_and_some_go_as_planned(protocol: str, scenario: str) -> 
     found: Counter[str] = Counter()
     for seed in range(SEEDS):
         found += run_case(Case(seed, protocol, 5, scenario)).coverage
-        if found["attacks finished"] >= 3 and found["attacks as planned"]:
+        finished = found["adversarial scenarios finished"]
+        if finished >= 3 and found["adversarial scenarios as planned"]:
             return
     raise AssertionError(found)
 

@@ -14,6 +14,7 @@ from actors.protocols.log.quorums import Majority
 from actors.protocols.messages import Message, ReadIndex
 from actors.protocols.raft.entries import encode_entry
 from actors.protocols.types import Instance, ReplicaId, View
+from tests.actors.checker.test_specification import facts
 
 Step = tuple[ReplicaId, AnyRecord | Message]
 
@@ -39,7 +40,7 @@ def broken(steps: Sequence[Step], replicas: int = 3) -> str:
 
 def test_an_entry_and_all_before_it_are_decided_by_a_quorum() -> None:
     first, second = append(0, 1, view=0), append(0, 1, view=0, instance=1)
-    assert "takes instance 0 for decided" in broken([*first[:1], (0, CommitRecord(1))])
+    assert facts(broken([*first[:1], (0, CommitRecord(1))])) == {"treats", "instance 0"}
     assert not broken([*first, *second, (0, CommitRecord(2))])
 
 
@@ -47,24 +48,24 @@ def test_the_votes_for_an_entry_of_an_earlier_view_decide_nothing() -> None:
     steps = [*append(0, 1, view=0)[:1], *join(1, 2, view=2), *append(0, view=0, instance=1)]
     assert not broken(steps)
     steps = [*append(0, view=0), *join(0, 1, view=3), *append(1, view=0)]
-    assert "takes instance 0 for decided" in broken([*steps, (0, CommitRecord(1))])
+    assert facts(broken([*steps, (0, CommitRecord(1))])) == {"treats", "instance 0"}
     own = append(0, 1, view=3, instance=1)
     assert not broken([*steps, *own, (0, CommitRecord(2))])
 
 
 def test_a_leader_has_each_entry_that_may_be_decided() -> None:
     steps = [*append(0, 2, view=0), *join(1, 2, view=1), *append(1, view=1)]
-    assert "leads view 1 without the entry of instance 0" in broken(steps)
+    assert facts(broken(steps)) == {"leads", "view 1", "instance 0", "view 0"}
 
 
 def test_a_replica_leads_only_after_a_quorum_has_joined_its_view() -> None:
-    assert "leads view 1, although" in broken([*join(1, view=1), *append(1, view=1)])
+    assert facts(broken([*join(1, view=1), *append(1, view=1)])) == {"leads", "view 1"}
 
 
 def test_only_the_leader_creates_entries_and_one_for_each_instance() -> None:
-    assert "has not created" in broken(append(1, view=0))
+    assert facts(broken(append(1, view=0))) == {"appends", "view 0"}
     steps = [*append(0, view=0, value=b"a"), *append(1, view=0, value=b"b")]
-    assert "another entry to instance 0 than the leader" in broken(steps)
+    assert facts(broken(steps)) == {"appends", "instance 0", "view 0"}
 
 
 def test_a_replica_appends_an_entry_to_the_one_that_the_leader_has_before_it() -> None:
@@ -74,15 +75,13 @@ def test_a_replica_appends_an_entry_to_the_one_that_the_leader_has_before_it() -
         *append(1, view=1),
         *append(1, view=1, instance=1),
     ]
-    assert "to one of view 0, but the leader to one" in broken(
-        [*steps, *append(4, view=1, instance=1)], 5
-    )
+    assert "log matching" in broken([*steps, *append(4, view=1, instance=1)], 5)
     assert not broken([*steps, *append(4, view=1), *append(4, view=1, instance=1)], 5)
 
 
 def test_only_decided_entries_are_learnt() -> None:
     steps = [*append(0, 1, view=0, value=b"a"), (0, LearnRecord(0, encode_entry(3, b"b")))]
-    assert broken(steps) == "learns a value of instance 0 that is not decided"
+    assert facts(broken(steps)) == {"learns", "instance 0"}
 
 
 def test_a_replica_may_store_decisions_out_of_order() -> None:
@@ -94,7 +93,7 @@ def test_a_replica_may_store_decisions_out_of_order() -> None:
 
 def test_a_replica_names_all_decided_entries_to_readers() -> None:
     steps = append(0, 1, view=0)
-    assert "has voted in later ones" in broken([*steps, (1, ReadIndex(1, 0))])
+    assert facts(broken([*steps, (1, ReadIndex(1, 0))])) == {"reports", "instance 0"}
     assert not broken([*steps[:1], (0, ReadIndex(1, 0))])
 
 

@@ -23,7 +23,7 @@ pytestmark = pytest.mark.slow
 
 SEEDS = 5
 COVERED = (
-    *("views started", "attacks finished", "restarts"),
+    *("views started", "adversarial scenarios finished", "restarts"),
     *("snapshots installed", "payloads fetched"),
 )
 

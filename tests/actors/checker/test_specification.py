@@ -24,6 +24,7 @@ from actors.protocols.messages import (
     Replies,
 )
 from actors.protocols.types import Instance, ReplicaId, View
+from tests.support.mentions import mentions
 
 Step = tuple[ReplicaId, AnyRecord | Message]
 
@@ -42,6 +43,11 @@ def broken(steps: Sequence[Step], replicas: int = 3, quorums: Quorums | None = N
     found = [log.broken_by(*step) for step in steps]
     assert not any(found[:-1]), found
     return found[-1]
+
+
+def facts(violation: str) -> set[str]:
+    """Return the step that a violation names, which is its first word, its views and instances."""
+    return {violation.split(maxsplit=1)[0], *mentions(violation)}
 
 
 def test_a_new_leader_may_repeat_a_value_that_may_be_decided() -> None:
@@ -70,23 +76,23 @@ def test_a_new_leader_must_not_replace_a_value_that_may_be_decided() -> None:
         *promise(1, 2, view=1),
         *accept(1, view=1, value=b"b"),
     ]
-    assert "than the one that view 0 has decided or can still decide" in broken(steps)
+    assert facts(broken(steps)) == {"proposes", "instance 0", "view 0", "view 1"}
 
 
 def test_a_leader_proposes_only_after_a_quorum_has_joined_its_view() -> None:
     steps = [*promise(1, view=1), *accept(1, view=1, value=b"b")]
-    assert broken(steps) == "proposes in view 1, although a quorum can still decide in a lower one"
+    assert facts(broken(steps)) == {"proposes", "view 1"}
 
 
 def test_a_replica_does_not_vote_below_its_promise() -> None:
     steps = [*accept(0, view=0, value=b"a"), *promise(2, view=2), *accept(2, view=0, value=b"a")]
-    assert broken(steps) == "accepts in view 0, but has promised view 2"
+    assert facts(broken(steps)) == {"accepts", "view 0", "view 2"}
 
 
 def test_only_the_leader_proposes_and_only_one_value_in_a_view() -> None:
-    assert "its leader has not proposed" in broken(accept(1, view=0, value=b"a"))
+    assert facts(broken(accept(1, view=0, value=b"a"))) == {"accepts", "view 0"}
     steps = [*accept(0, view=0, value=b"a"), *accept(1, view=0, value=b"b")]
-    assert "another value of instance 0 than the leader of view 0" in broken(steps)
+    assert facts(broken(steps)) == {"accepts", "instance 0", "view 0"}
 
 
 @pytest.mark.parametrize("record", [CommitRecord(1), LearnRecord(0, b"a")])
@@ -109,26 +115,27 @@ def test_the_specification_uses_the_quorums_of_the_protocol() -> None:
 
 
 def test_views_only_grow() -> None:
-    assert broken([*promise(1, view=2), *promise(1, view=1)]) == "returns from view 2 to view 1"
+    problem = broken([*promise(1, view=2), *promise(1, view=1)])
+    assert facts(problem) == {"returns", "view 2", "view 1"}
 
 
 def test_a_replica_that_rejoins_has_not_helped_to_decide_in_a_later_view() -> None:
     steps = [*promise(1, 2, view=1), *accept(1, 2, view=1, value=b"a"), (2, StartRecord(2))]
     problem = broken([*steps, *promise(2, view=0)])
-    assert problem == "rejoins in view 0, but has helped to decide in view 1"
+    assert facts(problem) == {"rejoins", "view 0", "view 1"}
     assert not broken([*steps, *promise(2, view=1)])
 
 
 def test_a_replica_joins_the_view_of_the_decisions_that_it_learns() -> None:
     steps = [*promise(1, 2, view=1), *accept(1, 2, view=1, value=b"a")]
     problem = broken([*steps, (0, LearnRecord(0, b"a"))])
-    assert problem == "learns a decision of view 1, but stays in view 0"
+    assert facts(problem) == {"learns", "view 1", "view 0"}
     assert not broken([*steps, *promise(0, view=1), (0, LearnRecord(0, b"a"))])
 
 
 def test_a_replica_that_takes_over_decisions_has_joined_their_view() -> None:
     steps = [*promise(1, 2, view=1), *accept(1, 2, view=1, value=b"a")]
-    assert "learns a decision of view 1" in broken([*steps, (0, CommitRecord(1))])
+    assert facts(broken([*steps, (0, CommitRecord(1))])) == {"learns", "view 1", "view 0"}
     assert not broken([*steps, *promise(0, view=1), (0, CommitRecord(1))])
 
 
@@ -144,9 +151,8 @@ def promise_ok(*accepted: Accepted, undecided: Instance = 0) -> Step:
 def test_a_promise_contains_everything_that_the_replica_has_accepted() -> None:
     complete = Accepted(0, 0, b"a"), Accepted(1, 0, b"b")
     assert not broken([*VOTES, promise_ok(*complete)])
-    assert broken([*VOTES, promise_ok(complete[1])]) == (
-        "promises view 2 without what it has accepted in instance 0"
-    )
+    problem = broken([*VOTES, promise_ok(complete[1])])
+    assert facts(problem) == {"promises", "view 2", "instance 0"}
     assert broken([*VOTES, promise_ok(complete[0], Accepted(1, 0, b"a"))])
 
 
@@ -176,26 +182,24 @@ def test_a_promise_may_contain_what_the_replica_has_proposed_but_not_stored_yet(
 def test_a_replica_names_all_instances_in_which_it_has_voted_to_readers() -> None:
     votes = accept(0, 1, view=0, value=b"a", instance=3)
     assert not broken([*votes, (1, ReadIndex(1, 4))])
-    assert "has voted in later ones" in broken([*votes, (1, ReadIndex(1, 3))])
+    assert facts(broken([*votes, (1, ReadIndex(1, 3))])) == {"reports", "instance 3"}
     assert broken([(2, StartRecord(2)), (2, ReadIndex(1, 0))])
 
 
 def test_a_replica_grants_a_lease_only_to_the_leader_of_its_view() -> None:
     problem = broken([*promise(1, view=1), (1, Lease(0, 0.0))])
-    assert problem == "grants a lease to the leader of view 0, but has left that view"
+    assert facts(problem) == {"grants", "view 0"}
 
 
 @pytest.mark.parametrize("message", [Prepare(1, 0), PrepareOk(1, 0, [], [])])
 def test_a_replica_helps_nobody_else_during_a_lease(message: Message) -> None:
     log = ReplicatedLogSpecification(3, Majority(3), lease_s=1.0)
     assert not log.broken_by(1, Lease(0, 0.0), 5.0)
-    assert "has granted a lease to another one" in log.broken_by(1, message, 5.7)
+    assert "lease" in log.broken_by(1, message, 5.7)
     assert not log.broken_by(1, message, 5.9)
 
 
 def test_only_a_leader_with_a_quorum_answers_clients() -> None:
     steps: list[Step] = [*promise(1, view=1), (1, Prepare(1, 0))]
-    assert broken([*steps, (1, Replies(b""))]) == (
-        "answers clients in view 1, which no quorum has promised"
-    )
+    assert facts(broken([*steps, (1, Replies(b""))])) == {"answers", "view 1"}
     assert not broken([*steps, (2, PrepareOk(1, 0, [], [])), (1, Replies(b""))])

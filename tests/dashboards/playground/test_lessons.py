@@ -8,6 +8,7 @@ import pytest
 from actors.simulation.recording import ReplicaState
 from dashboards.playground.lessons import LESSONS
 from experiments.teaching.playground import play, read_script
+from tests.support.mentions import mentions, numbers
 
 Play = Mapping[str, Any]
 
@@ -35,10 +36,13 @@ def fault_ms(a_play: Play, verb: str) -> list[float]:
     return [at for at, event, *_ in a_play["faults"] if event == verb]
 
 
-def told_ms(a_play: Play, words: str) -> float:
-    """Return when the story says this, once."""
-    (at,) = [at for at, text in a_play["story"] if words in text]
-    return float(at)
+def story(a_play: Play, at_ms: float) -> str:
+    """Return what the story says at this time."""
+    return str(dict(a_play["story"])[at_ms])
+
+
+def elected_ms(a_play: Play, host: int) -> float:
+    return float(min(at for at, *_ in a_play["states"] if host in leaders(a_play, at)))
 
 
 @pytest.mark.parametrize("each", LESSONS, ids=lambda each: each.name)
@@ -56,7 +60,7 @@ def test_work_goes_on_after_two_of_five_crashes_and_stops_after_the_third() -> N
     (waiting,) = states(a_play, restart - 1)[0].accepted
     assert (waiting.votes.bit_count(), a_play["votes_needed"]) == (2, 3)
     assert replies(a_play, restart, 1e9) > 0
-    assert told_ms(a_play, "Only 2 of 5 hosts can vote, and 3 votes are needed") == third
+    assert numbers(story(a_play, third)) == [2, 3, 5, 2], "host 2; a quorum is 3 of 5; 2 remain"
 
 
 def test_a_leader_that_is_cut_off_proposes_in_vain_while_another_decides() -> None:
@@ -68,24 +72,34 @@ def test_a_leader_that_is_cut_off_proposes_in_vain_while_another_decides() -> No
     assert [each.votes for each in after[0].accepted] == [0b1] * len(after[0].accepted) != []
     assert after[1].first_undecided > after[0].first_undecided + 3
     assert leaders(a_play, heal + 10) == {1}
-    assert told_ms(a_play, "Host 0 still leads, too") < heal < told_ms(a_play, "Host 0 learns")
+    both = mentions(story(a_play, elected_ms(a_play, 1)))
+    assert both >= {"host 0", "ballot 0", "host 1", "ballot 1"}
+    stepped_down, _ = a_play["story"][-1]
+    assert heal < stepped_down
+    assert mentions(story(a_play, stepped_down)) == {"host 0", "ballot 1"}
 
 
 def test_late_proposals_of_the_old_leader_are_refused_after_the_election() -> None:
     a_play = lesson("late")
-    elected = told_ms(a_play, "Host 1 leads")
+    elected = elected_ms(a_play, 1)
     refused = [a_play["messages"][number - a_play["first"]] for number in a_play["refused"]]
     assert {message[1] for message in refused} == {"replica-1", "replica-2"}
-    for sender, receiver, kind, _, sent, _, arrived, instance in refused:
-        assert (sender, kind) == ("replica-0", "Propose")
-        assert sent < elected < arrived == told_ms(a_play, "refuse a late proposal of host 0")
+    for sender, receiver, kind, _, sent, _, arrived, instance, view in refused:
+        assert (sender, kind, view) == ("replica-0", "Propose", 0)
+        assert sent < elected < arrived
+        assert mentions(story(a_play, arrived)) == {"host 0", "host 1", "host 2", "ballot 1"}
         known = states(a_play, arrived)[int(receiver[-1])]
         assert instance < known.first_undecided, "something else was decided there"
 
 
-def test_two_candidates_outbid_each_other_until_one_waits() -> None:
+def test_two_candidates_preempt_each_other_until_one_waits() -> None:
     a_play = lesson("candidates")
-    first, elected = told_ms(a_play, "wants to lead"), told_ms(a_play, "9 attempts")
+    first, second, third, *_ = fault_ms(a_play, "suspect")
+    elected = elected_ms(a_play, 1)
+    assert mentions(story(a_play, first)) == {"host 1", "phase 1", "ballot 1"}
+    assert numbers(story(a_play, second)) == [2, 2, 1, 1], "host 2 and its ballot, then host 1"
+    assert numbers(story(a_play, third)) == [1, 4, 2, 2]
+    assert numbers(story(a_play, elected)) == [13, 1, 9], "the ballot, its leader, the attempts"
     views = [state.view for at, _, state in a_play["states"] if state and first < at < elected]
     assert len(set(views)) >= 8
     assert not any(leaders(a_play, at) for at, *_ in a_play["states"] if first < at < elected)
@@ -100,30 +114,34 @@ def test_a_request_survives_that_a_majority_accepted_and_nobody_knew_to_be_decid
     instance = before[0].first_undecided
     accepted = [each.accepted[0].instance for each in before.values() if each.accepted]
     assert accepted == [instance] * 5, "all have accepted it, none knows that it is decided"
-    elected = told_ms(a_play, f"In their promises it finds the request of instance {instance}")
+    elected = elected_ms(a_play, 1)
+    assert mentions(story(a_play, elected)) >= {f"instance {instance}", "phase 2"}
     assert states(a_play, elected)[1].accepted[0].instance == instance
     assert states(a_play, elected + 5)[1].first_undecided > instance
 
 
 @pytest.mark.parametrize(
-    ("protocol", "decided"),
-    [("raft", "The empty entry is decided"), ("jpaxos", "The request of instance 2 is decided")],
+    ("protocol", "found", "decided"),
+    [("raft", "entry 2", "committed"), ("jpaxos", "instance 2", "chosen")],
 )
 def test_a_new_leader_of_raft_counts_votes_only_for_its_own_entry(
-    protocol: str, decided: str
+    protocol: str, found: str, decided: str
 ) -> None:
     a_play = lesson("raft", protocol)
     (crash,) = fault_ms(a_play, "kill")
     before = states(a_play, crash - 0.1)
     ends = {host: state.accepted[-1].instance for host, state in before.items()}
     assert ends == {0: 2, 1: 1, 2: 2, 3: 2, 4: 2}, "host 1 has missed the last request"
-    elected = told_ms(a_play, "the request of instance 2, which may have been decided")
+    elected = elected_ms(a_play, 1)
+    assert found in mentions(story(a_play, elected))
     leader, is_raft = states(a_play, elected)[1], protocol == "raft"
     assert leader.is_leader
     in_own_view = {each.instance: each.view == leader.view for each in leader.accepted}
     assert in_own_view == ({2: False, 3: True} if is_raft else {2: True})
     end = leader.accepted[-1].instance + 1
-    assert states(a_play, told_ms(a_play, decided))[1].first_undecided == end
+    at, told = next(moment for moment in a_play["story"] if moment[0] > elected)
+    assert states(a_play, at)[1].first_undecided == end
+    assert (mentions(told), decided in told, "no-op" in told) == ({found}, True, is_raft)
     assert len(a_play["empty"]) == (4 if is_raft else 0), "one for each other host"
 
 

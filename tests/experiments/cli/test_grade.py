@@ -1,6 +1,7 @@
 """`paxoscope exercises` writes files, and `grade` judges them, whatever some of them do."""
 
 import json
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -25,7 +26,8 @@ def test_a_loop_that_sends_messages_forever_is_explained(tmp_path: Path) -> None
     (tmp_path / "lost_message.py").write_text(text)
     options = ["--memory", "50", "--seconds", "10"]
     shown = CliRunner().invoke(app, ["grade", str(tmp_path / "lost_message.py"), *options])
-    assert "Line 44: it needs more than 50 MB." in " ".join(shown.output.split())
+    line = text[: text.index(loop)].count("\n") + 1
+    assert all(fact in " ".join(shown.output.split()) for fact in (f"Line {line}: ", "50 MB"))
 
 
 @pytest.mark.slow
@@ -55,10 +57,11 @@ def test_files_that_never_end_or_take_too_much_fail_alone(tmp_path: Path) -> Non
     rows = {Path(row["file"]).stem: row for row in json.loads(table.read_text())}
     assert [*rows] == [*files]
     assert rows["right"]["passed"]
-    assert rows["endless"]["reason"].startswith("Line 19: it takes more than 3 s")
-    assert rows["greedy"]["reason"] == "Line 19: it needs too much memory."
-    assert rows["stubborn"]["reason"] == "It has crashed, or takes more than 3 s."
-    assert rows["unreadable"]["reason"] == "This is no text in UTF-8."
+    line = right.partition(RULE)[0].count("\n") + 1
+    assert re.match(rf"Line {line}: .* 3 s", rows["endless"]["reason"])
+    assert re.match(rf"Line {line}: .* memory", rows["greedy"]["reason"])
+    assert re.search("crashed.* 3 s", rows["stubborn"]["reason"])
+    assert "UTF-8" in rows["unreadable"]["reason"]
 
 
 def test_verdicts_do_not_depend_on_the_order_of_sets(tmp_path: Path) -> None:
@@ -100,5 +103,7 @@ def test_a_student_gets_a_hint_and_a_link_to_the_failure(
     CliRunner().invoke(app, ["exercises", "."])
     shown = CliRunner().invoke(app, ["grade", "busy_leader.py", "--hint", "2"])
     assert shown.exit_code == 1
-    assert "hint 2: Stand in a line" in shown.output
+    exercise = find_exercise("", "busy_leader")
+    assert exercise is not None
+    assert f"hint 2: {exercise.hints[1]}" in " ".join(shown.output.split())
     assert "8050/playground?protocol=busy_leader&replicas=5&faults=none&seed=0" in shown.output

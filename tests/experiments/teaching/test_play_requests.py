@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from experiments.teaching.play_requests import FILES, PRINTED_MAX, answer_edited, answer_verdict
+from tests.support.mentions import numbers
 
 
 def played(name: str, **script: object) -> dict[str, Any]:
@@ -30,11 +31,15 @@ def test_the_picture_shows_that_forgetful_backups_fall_behind() -> None:
 
 def test_no_majority_is_promised_to_a_protocol_without_votes() -> None:
     """The leader of the tutorial waits for all backups, so that one crash stops it."""
-    story = " ".join(
-        text for _, text in played("primary_backup", faults="0.01 kill host 1")["story"]
-    )
-    assert "Host 1 crashes. Whether work goes on depends on who is left" in story
-    assert "votes" not in story
+    story = dict(played("primary_backup", faults="0.01 kill host 1")["story"])
+    assert numbers(story[10]) == [1]
+    assert "quorum" not in story[10]
+
+
+def test_no_quorum_is_claimed_for_a_leader_that_skips_phase_1() -> None:
+    story = dict(played("hasty_leader", faults="0.01 suspect replica 1")["story"])
+    assert "without a promise" in story[10]
+    assert "quorum" not in story[10]
 
 
 @pytest.mark.parametrize("name", ["forgetful_backup", "lost_message", "late_message"])

@@ -1,10 +1,10 @@
-"""Make the leader's network last.
+"""Offload the leader.
 
 The leader sends each batch to all backups. With five hosts it sends everything four times, while
-the networks of the backups are idle. So the leader's network limits how many clients can be served.
+the uplinks of the backups are idle. So the leader's uplink saturates first, and limits throughput.
 
-Let no host send a batch more than once. All hosts must still execute it, the leader last. In this
-exercise no message is lost and no host crashes.
+Change the protocol so that no host sends a batch more than once. All hosts must still execute it,
+the leader last. In this exercise no message is lost and no host crashes.
 """
 
 from typing import Any
@@ -37,7 +37,7 @@ class Replica(FixedLeaderReplica):
         self.missing: dict[int, int] = {}  # How many backups have not received each of them.
 
     def replicate(self, number: int, batch: bytes) -> None:
-        """Copy a new batch to all backups. Only the leader does."""
+        """Send a new batch to all backups. Only the leader calls this."""
         self.batches[number] = batch
         self.missing[number] = len(self.others)
         self.out.broadcast(self.others, Copy(number, batch))

@@ -1,10 +1,10 @@
 """Acknowledged before it was stored.
 
-Now hosts crash and restart. A restarted replica knows only what is on its disk. This one tells the
-leader that it has accepted a batch, and then writes it to disk. If it crashes in between, the
-leader counts a vote that no longer exists.
+Now hosts crash and recover. A restarted replica knows only what is in stable storage, on its disk.
+This one sends `Accepted` to the leader (phase 2b), and only then writes its vote to disk. If it
+crashes in between, the leader counts a vote that no longer exists.
 
-Let every vote survive a crash.
+Make every vote durable before the leader can count it.
 """
 
 from actors.protocols.registry import Protocol

@@ -1,9 +1,10 @@
 """The backup forgets.
 
-The leader copies each batch of requests to all backups, and replies once all of them have it. But
-the backups do nothing with their copies. If the leader breaks, everything is lost.
+In primary-backup replication, the leader sends each batch of requests to all backups, and replies
+once all of them have acknowledged it. But these backups discard the batches. If the leader crashes,
+the state is lost.
 
-Let the backups execute the requests, too.
+Make the backups execute the requests, too.
 """
 
 from typing import Any
@@ -36,7 +37,7 @@ class Replica(FixedLeaderReplica):
         self.missing: dict[int, int] = {}  # How many backups have not received each of them.
 
     def replicate(self, number: int, batch: bytes) -> None:
-        """Copy a new batch to all backups. Only the leader does."""
+        """Send a new batch to all backups. Only the leader calls this."""
         self.batches[number] = batch
         self.missing[number] = len(self.others)
         self.out.broadcast(self.others, Store(number, batch))

@@ -1,10 +1,11 @@
-"""A new leader that does not ask.
+"""A leader that skips phase 1.
 
-The leader is silent, and this replica takes over at once. But a majority may have accepted batches
-of the old leader that this replica does not know. It gives their numbers to other batches.
+This replica suspects the leader, and starts to propose at once in a higher view (a ballot, in
+Paxos). But a quorum may have accepted batches that this replica has never seen. They are chosen,
+and it proposes other batches in their instances.
 
-First ask all replicas what they have accepted: send them `Prepare(view)`. Each answers with a
-promise. Lead once a majority has answered, and begin with the batches that they have accepted.
+Run phase 1 first: send `Prepare(view)` to all replicas. Each answers with a promise that lists what
+it has accepted. Lead once a quorum has promised, and propose those batches again.
 """
 
 from actors.protocols.registry import Protocol
@@ -13,24 +14,24 @@ from experiments.teaching.exercises.paxos import CRASH_MODELS, Batches, Paxos, P
 
 
 class Replica(Paxos):
-    """A replica that replaces a silent leader.
+    """A replica that replaces a suspected leader.
 
-    `self.send_all(message)` sends to all replicas, this one included. `self.is_quorum(number)` says
-    whether so many are a majority. `self.choose(answers)` returns the batches to begin with, for
-    `self.lead(batches)`.
+    `self.send_all(message)` sends to all replicas, this one included. `self.is_quorum(count)`
+    returns whether that many replicas are a quorum. `self.choose(promises)` returns the batches to
+    propose again, for `self.lead(batches)`.
     """
 
     def start_view(self, view: int) -> None:
-        """Try to lead `view`, because the leader is silent."""
-        self.promises = {}  # Who has answered, and with what.
+        """Try to lead `view`, because this replica suspects the leader."""
+        self.promises = {}  # The accepted batches of each replica that has promised.
         self.join(view)
         self.lead({})
 
     def on_promise(self, sender: NodeId, view: int, accepted: Batches) -> None:
-        """Handle an answer: `sender` follows `view`, and has accepted these batches before.
+        """Handle a promise (phase 1b): `sender` has promised `view`, and accepted these batches.
 
-        Some answers are late. Then this replica leads already (`self.ordering.is_leader`), or it
-        has joined a higher view than that of the answer.
+        A promise may arrive late: after this replica has become leader (`self.ordering.is_leader`),
+        or after it has joined a higher view.
         """
 
 

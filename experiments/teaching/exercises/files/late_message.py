@@ -1,10 +1,10 @@
 """The late message.
 
-A leader was silent, and the others have elected a new one. Now an old message arrives: the old
-leader proposes a batch. This replica accepts it, although the new leader relies on its promise to
-ignore older ones.
+The replicas have suspected their leader and elected a new one. Now a delayed proposal from the old
+leader arrives. This replica accepts it, although it has promised in phase 1 to ignore all lower
+views (ballots), and the new leader relies on that promise.
 
-Accept only what the leader of the highest view proposes.
+Keep the promise: accept no proposal from a lower view.
 """
 
 from actors.protocols.registry import Protocol
@@ -16,7 +16,7 @@ class Replica(Paxos):
     """A replica that votes for the batches of a leader."""
 
     def on_propose(self, leader: NodeId, view: int, number: int, batch: bytes) -> None:
-        """Handle a proposal of the leader of `view`. This replica follows that of `self.view`."""
+        """Handle a proposal in `view` (phase 2a). This replica has promised `self.view`."""
         self.vote(leader, view, number, batch)
 
 

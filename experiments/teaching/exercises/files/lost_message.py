@@ -1,9 +1,10 @@
 """A lost message.
 
-The leader sends each batch to its backups once. Networks lose messages, and then it waits forever.
+The leader sends each batch to its backups once. If the network loses one message, the leader waits
+forever.
 
-Send a batch again to those backups that have not confirmed it, until all of them have. Messages may
-also arrive twice, or late.
+Retransmit each batch to the backups that have not acknowledged it, until all of them have. Messages
+may also be duplicated or delayed.
 """
 
 from typing import Any
@@ -32,8 +33,8 @@ class Replica(FixedLeaderReplica):
 
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
-        self.batches: dict[int, bytes] = {}  # Those that some backups have not confirmed.
-        self.missing: dict[int, set[NodeId]] = {}  # The backups that have not confirmed them.
+        self.batches: dict[int, bytes] = {}  # Those that some backups have not acknowledged.
+        self.missing: dict[int, set[NodeId]] = {}  # The backups that have not acknowledged them.
 
     def start(self, now: float) -> None:
         """Start the timer."""
@@ -44,7 +45,7 @@ class Replica(FixedLeaderReplica):
         self.out.set_timer("repeat", now + 0.05)
 
     def replicate(self, number: int, batch: bytes) -> None:
-        """Copy a new batch to all backups. Only the leader does."""
+        """Send a new batch to all backups. Only the leader calls this."""
         self.batches[number] = batch
         self.missing[number] = set(self.others)
         self.out.broadcast(self.others, Copy(number, batch))
@@ -60,7 +61,7 @@ class Replica(FixedLeaderReplica):
                 if not self.missing[number]:
                     self.execute(number, self.batches.pop(number))
             case Copied():
-                pass  # All backups have confirmed it before.
+                pass  # All backups have already acknowledged it.
             case _:
                 super().on_message(sender, message, now)
 

@@ -1,10 +1,10 @@
-"""Quorums that do not meet.
+"""Quorums that do not intersect.
 
-From here on, replicas elect their leader by Paxos. A batch counts once a quorum of replicas has
-accepted it. A new leader asks a quorum what they have accepted. So any two quorums must have a
-replica in common. Otherwise a new leader may not learn of a batch, and its clients lose it.
+From here on, the replicas run Multi-Paxos. A batch is chosen once a quorum has accepted it in phase
+2. In phase 1, a new leader asks a quorum what they have accepted. So any two quorums must
+intersect. Otherwise a new leader may miss a chosen batch, and acknowledged requests are lost.
 
-Return whether so many replicas are a quorum. The number of all replicas is odd.
+Make `is_quorum` return whether that many replicas are a quorum. The number of replicas is odd.
 """
 
 from actors.protocols.registry import Protocol
@@ -15,7 +15,7 @@ class Replica(Paxos):
     """A replica that knows when it has enough votes."""
 
     def is_quorum(self, replicas: int) -> bool:
-        """Return whether so many replicas are enough. There are `len(self.others) + 1` of them."""
+        """Return whether that many replicas are a quorum, out of `len(self.others) + 1`."""
         return replicas >= len(self.others) / 2
 
 

@@ -1,10 +1,10 @@
-"""Two batches, one number.
+"""Two batches, one instance.
 
-A new leader has asked a majority what they have accepted. Two replicas may name different batches
-for the same number, from leaders of different views. One of them may be decided, and clients may
-have their replies. The new leader must propose that one again.
+A new leader has the promises of a quorum. Two of them may report different batches for the same
+instance, accepted in different views (ballots). One of these may be chosen, and its clients may
+have their replies. The leader must propose that one again in phase 2.
 
-Choose the right batch for each number.
+Pick the right batch for each instance. In the code, `number` is the instance.
 """
 
 from collections.abc import Iterable
@@ -14,13 +14,13 @@ from experiments.teaching.exercises.paxos import CRASH_MODELS, Batches, Paxos
 
 
 class Replica(Paxos):
-    """A replica that learns from the answers to its `Prepare`."""
+    """A replica that learns from the promises of phase 1."""
 
     def choose(self, promises: Iterable[Batches]) -> dict[int, bytes]:
-        """Return the batch to propose again for each number.
+        """Return the batch to propose again in each instance.
 
-        There is one answer from each replica of a majority. It has the last batch that the replica
-        has accepted for each number, with the view of the leader that proposed it.
+        There is one promise from each replica of a quorum. For each instance, it holds the last
+        batch that the replica has accepted, and the view in which it did.
         """
         chosen: dict[int, bytes] = {}
         for accepted in promises:

@@ -3,6 +3,7 @@
 import re
 from pathlib import Path
 
+import pytest
 from playwright.sync_api import Page, expect
 
 from tests.dashboards.app.browsing import Site
@@ -111,7 +112,7 @@ def test_hosts_are_split_into_two_groups(site: Site) -> None:
     page = open_page(site, lesson="4", t="10")
     page.get_by_role("button", name="Split…").press("Enter")
     page.get_by_role("button", name="Split", exact=True).press("Enter")
-    story = "Hosts 0 and 1 can no longer reach hosts 2, 3 and 4"
+    story = re.compile("0 and 1 .*partition.* 2, 3 and 4")
     expect(page.locator(".story").first).to_contain_text(story)
     expect(page.locator(".stage").first.locator(".cut")).to_have_count(6)
 
@@ -120,7 +121,7 @@ def test_a_minority_waits_for_votes_and_the_page_says_why(site: Site) -> None:
     page = site.open("/playground", lesson="majority", t="60")
     leader = page.get_by_role("button", name="host 0, leader")
     expect(leader).to_contain_text("2 of 5 votes, 3 needed")
-    expect(page.locator(".story")).to_contain_text("nothing new can be decided")
+    expect(page.locator(".story")).to_contain_text(re.compile("quorum .*3 of 5.* 2 "))
 
 
 def test_a_host_that_lags_shows_the_same_instances_as_the_others(site: Site) -> None:
@@ -139,7 +140,7 @@ def test_the_story_goes_on_by_the_keys_of_a_remote_control(site: Site) -> None:
     expect(page.locator(".story")).to_contain_text("Host 4 crashes")
     expect(page.get_by_role("button", name="Play")).to_be_visible()
     page.keyboard.press("PageUp")
-    expect(page.locator(".story")).to_have_text("Host 0 leads.")
+    expect(page.locator(".story")).to_have_text(re.compile(r"^Host 0\D*leader\D*$"))
 
 
 def test_the_projector_shows_only_the_hosts_and_their_story(site: Site) -> None:
@@ -186,10 +187,29 @@ def test_arrow_keys_go_from_message_to_message(site: Site) -> None:
     page.keyboard.press("Tab")
     page.locator(".on").focus()
     page.keyboard.press("ArrowRight")
-    copies = "Host 1 leads. It copies the requests to hosts 0, 2, 3 and 4: 1.0 kB each."
-    expect(sentence).to_have_text(copies)
+    expect(sentence).to_have_text(re.compile(r"Phase 2a: host 1 .* all others.* 1\.0 kB each"))
     page.keyboard.press("ArrowLeft")
-    expect(sentence).to_have_text("Requests go to host 1: 1.0 kB in one message.")
+    expect(sentence).to_have_text(re.compile(r"^Requests .*host 1\b.* 1\.0 kB"))
+
+
+def test_messages_from_all_hosts_to_all_others_list_no_hosts(site: Site) -> None:
+    page = site.open("/playground", lesson="4", protocols="spaxos", t="0")
+    wait_for_whole_play(page)
+    page.locator(".on").focus()
+    said = []
+    for _ in range(4):
+        page.keyboard.press("ArrowRight")
+        said.append(page.locator(".says").inner_text())
+    assert re.search(r"Every host acknowledges\D*all others", " ".join(said))
+
+
+@pytest.mark.parametrize(
+    ("protocol", "facts"),
+    [("jpaxos", "host 1 .*Prepare.* ballot 1 "), ("raft", "Host 1 .*RequestVote.* term 1 ")],
+)
+def test_an_election_names_its_ballot_or_term(site: Site, protocol: str, facts: str) -> None:
+    page = site.open("/playground", lesson="raft", protocols=protocol, t="30.5")
+    expect(page.locator(".says")).to_have_text(re.compile(f"{facts}.*host 0 is lost"))
 
 
 def test_the_queue_of_a_host_is_not_wider_than_the_host(site: Site) -> None:

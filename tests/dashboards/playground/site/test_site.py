@@ -15,6 +15,7 @@ from typing import Any
 import pytest
 from playwright.sync_api import Browser, BrowserContext, Page, expect
 
+from dashboards.playground.lessons import LESSONS
 from dashboards.playground.site import build, downloads
 from experiments.teaching.play_requests import FILES
 from tests.experiments.teaching.exercises.solutions import solution
@@ -109,14 +110,14 @@ def test_an_edited_protocol_is_played_checked_and_linked(page: Page) -> None:
     wait_for_python(page)
     open_editor(page, "forgetful_backup")
     page.click("#editor .check")
-    expect(page.locator("#editor .verdict")).to_contain_text("does not have request")
+    expect(page.locator("#editor .verdict")).to_contain_text("request 1 of client 0")
     expect(page.locator("#playground h1")).to_contain_text("fails")
     source = page.input_value("#editor textarea")
     page.reload()
-    expect(page.locator("#editor .verdict")).to_contain_text("does not have request")
+    expect(page.locator("#editor .verdict")).to_contain_text("request 1 of client 0")
     write(page, source.replace("case Store", "case Store("))
     page.click("#editor .play")
-    expect(page.locator("#editor .verdict")).to_contain_text("this is no Python")
+    expect(page.locator("#editor .verdict")).to_contain_text("syntax error")
     write(page, f'{source}print("Mine.")\n')
     page.click("#editor .play")
     expect(page.locator("#playground h1")).to_have_text("The backup forgets")
@@ -132,7 +133,7 @@ def test_a_solved_exercise_leads_to_the_next_one_and_is_kept(page: Page) -> None
     right = solution(FILES["forgetful_backup"])
     write(page, right)
     page.click("#editor .check")
-    expect(page.locator("#editor .verdict")).to_have_text("Every test passes.")
+    expect(page.locator("#editor .verdict.passed")).to_be_visible()
     page.get_by_role("button", name="Next exercise").click()
     expect(page.locator("#playground h1")).to_have_text("A lost message")
     page.select_option("#editor .file", "forgetful_backup")
@@ -268,7 +269,7 @@ def test_a_play_does_not_replace_the_lesson_to_which_the_reader_has_returned(pag
     wait_for_python(page)
     page.select_option("[name=hosts]", "3")  # Its answer comes after that of the editor.
     expect(page.locator(".host")).to_have_count(6)
-    expect(page.locator("#playground h1")).to_contain_text("Who copies your request")
+    expect(page.locator("#playground h1")).to_have_text(LESSONS[0].title)
 
 
 # --- Phones -------------------------------------------------------------------------------------

@@ -22,8 +22,8 @@ _GAPS = {
     "hasty_leader": [
         ("self.lead({})", "self.send_all(Prepare(view))"),
         (
-            'than that of the answer.\n        """',
-            '''than that of the answer.
+            'a higher view.\n        """',
+            '''a higher view.
         """
         if view == self.view and not self.ordering.is_leader:
             self.promises[sender] = accepted

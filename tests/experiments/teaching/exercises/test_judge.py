@@ -1,5 +1,6 @@
 """The judge finds what is wrong with the file of each exercise, and accepts its solution."""
 
+import re
 import subprocess
 import sys
 
@@ -10,18 +11,19 @@ from experiments.checking.case_options import read_case
 from experiments.teaching.exercises.catalogue import EXERCISES, Exercise, find_exercise
 from experiments.teaching.exercises.judge import CASES, Verdict, judge
 from tests.experiments.teaching.exercises.solutions import solution
+from tests.support.mentions import mentions
 
 PROMISED = {
-    "forgetful_backup": "does not have request 1 of client 0, although the client has its reply",
-    "lost_message": "Clients wait for replies forever",
-    "small_quorum": "before a majority has stored it",
-    "hasty_leader": "before a majority has promised to follow",
-    "wrong_choice": "although an older leader's may be decided",
-    "late_message": "after it has promised to follow the leader of view",
-    "early_answer": "before a majority has stored it",
-    "busy_leader": "Replica 0 sends every batch 4 times",
+    "forgetful_backup": r"request 1 of client 0\b.* reply",
+    "lost_message": "wait.* forever",
+    "small_quorum": r"executes instance \d+ .*quorum",
+    "hasty_leader": r"view \d+ .*phase 1",
+    "wrong_choice": r"proposes .*instance \d+.* chosen",
+    "late_message": r"accepts .*view 0 .*view 3",
+    "early_answer": r"executes instance \d+ .*quorum",
+    "busy_leader": "Replica 0 .* 4 times",
 }
-"""What each file does wrong, as its text says."""
+"""What each file does wrong, as a pattern of the facts in its verdict."""
 
 each_exercise = pytest.mark.parametrize("exercise", EXERCISES, ids=lambda each: each.name)
 
@@ -30,7 +32,7 @@ each_exercise = pytest.mark.parametrize("exercise", EXERCISES, ids=lambda each: 
 def test_a_file_with_a_gap_fails_as_its_text_says(exercise: Exercise) -> None:
     verdict = judge(exercise.source)
     assert (verdict.exercise, verdict.passed) == (exercise.name, False)
-    assert PROMISED[exercise.name] in verdict.reason
+    assert re.search(PROMISED[exercise.name], verdict.reason)
 
 
 @each_exercise
@@ -51,9 +53,7 @@ def test_the_same_file_gets_the_same_verdict() -> None:
 
 def test_two_groups_that_never_decide_are_no_solution_either() -> None:
     text = find("small_quorum").source.replace("len(self.others) / 2", "len(self.others) + 1")
-    assert judge(text).reason == (
-        "Clients wait for replies forever, although all faults have ended."
-    )
+    assert re.search(PROMISED["lost_message"], judge(text).reason)
 
 
 def test_the_judge_needs_only_packages_that_browsers_have() -> None:
@@ -65,7 +65,7 @@ def test_the_judge_needs_only_packages_that_browsers_have() -> None:
         "print(judge_as_json('', 'small_quorum'))"
     )
     shown = subprocess.run([sys.executable, "-c", code], capture_output=True, check=True, text=True)
-    assert '"The method is_quorum is missing' in shown.stdout
+    assert "is_quorum" in shown.stdout
 
 
 @pytest.mark.parametrize(
@@ -86,20 +86,20 @@ RULE = "return replicas >= len(self.others) / 2"
 @pytest.mark.parametrize(
     ("rule", "reason"),
     [
-        ("return (", "Line 19: this is no Python: '(' was never closed."),
-        ("return {}[replicas]", "Line 19: KeyError: "),
-        ("return replicas > self.half", "Line 19: AttributeError: 'Replica' object has no attribu"),
-        ("import os", "Line 19: a replica may not use os."),
-        ("return eval('True')", "Line 19: a replica may not use eval."),
-        ("return super().is_quorum(replicas)", "Line 19: write is_quorum without the one of the "),
+        ("return (", "'(' was never closed"),
+        ("return {}[replicas]", "KeyError"),
+        ("return replicas > self.half", "AttributeError: 'Replica' object has no attribute 'half'"),
+        ("import os", " os"),
+        ("return eval('True')", " eval"),
+        ("return super().is_quorum(replicas)", "base class"),
     ],
 )
 def test_a_mistake_is_explained_with_its_line(rule: str, reason: str) -> None:
     text = find("small_quorum").source
-    assert text.splitlines()[18].strip() == RULE
+    line = text.partition(RULE)[0].count("\n") + 1
     verdict = judge(text.replace(RULE, rule))
-    assert verdict.reason.startswith(reason)
-    assert verdict.line == 19
+    assert (verdict.line, mentions(verdict.reason)) == (line, {f"line {line}"})
+    assert reason in verdict.reason
 
 
 def test_replicas_that_share_memory_are_found() -> None:
@@ -107,8 +107,9 @@ def test_replicas_that_share_memory_are_found() -> None:
     cheat = text.replace("class Replica(", "SEEN = []\n\n\nclass Replica(").replace(
         "case Stored(number):", "case Stored(number):\n                SEEN.append(number)"
     )
-    reason = "all replicas share the same SEEN, but hosts share no memory: create it in __init__"
-    assert reason in judge(cheat).reason
+    verdict = judge(cheat)
+    assert not verdict.passed
+    assert "self.SEEN" in verdict.reason
 
 
 def test_a_file_is_for_the_exercise_that_it_names() -> None:
@@ -116,7 +117,9 @@ def test_a_file_is_for_the_exercise_that_it_names() -> None:
     assert find_exercise(text, "homework_3") is find("late_message")
     assert find_exercise("", "anna_late_message_2") is find("late_message")
     assert find_exercise(text, "small_quorum") is find("small_quorum")
-    assert judge("print('hello')").reason == "This is the file of no exercise."
+    unknown = judge("print('hello')")
+    assert (unknown.exercise, unknown.passed) == ("", False)
+    assert "no exercise" in unknown.reason
 
 
 def find(name: str) -> Exercise:
