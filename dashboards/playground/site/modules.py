@@ -39,7 +39,10 @@ def needed() -> dict[str, Path]:
         if path is not None:
             found[name] = path
             waiting += [name.rpartition(".")[0], *_imports(path)]
-    return found
+    # Code in released links imports the exercises through the package that they were in.
+    former = _path("experiments.analysis")
+    assert former is not None
+    return found | {"experiments.analysis": former}
 
 
 def _modules(package: str) -> Iterator[str]:

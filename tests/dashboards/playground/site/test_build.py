@@ -64,6 +64,7 @@ def test_the_modules_of_a_site_need_no_others(tmp_path: Path) -> None:
     code = (
         "import sys\n"
         "sys.modules['psutil'] = None\n"
+        "import experiments.analysis.exercises.paxos\n"  # As the code in released links does.
         "from experiments.teaching.play_requests import answer_plays\n"
         "assert 'safety' in answer_plays('protocols=spaxos')\n"
         "ours = [each for each in sys.modules if each.split('.')[0] in ('actors', 'experiments')]\n"
