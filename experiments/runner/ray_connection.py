@@ -1,14 +1,18 @@
-"""The connection to Ray: to a running cluster, or to a local Ray that is started here."""
+"""The connection to Ray: to a running cluster, or to a local Ray that is started here.
+
+A connection leaves the process as it found it: the environment, Ray's settings and log level, and a
+connection that the user's program has made itself.
+"""
 
 import errno
 import logging
 import os
 import re
-import secrets
 import shutil
 import signal
 import socket
 import tempfile
+import threading
 import warnings
 from collections.abc import Callable, Collection
 from contextlib import ExitStack, suppress
@@ -17,22 +21,13 @@ from typing import Any, Self
 import grpc  # type: ignore[import-untyped] # No type information is published for it.
 import psutil
 import ray
-import ray._private.worker as ray_worker
-from ray._private import ray_constants, services
-from ray._private import utils as ray_utils
-from ray._private.grpc_utils import init_grpc_channel
-from ray._private.node import Node
-from ray._raylet import (  # type: ignore[attr-defined] # Compiled; its stub lacks them.
-    AuthenticationTokenLoader,
-    Config,
-)
 from ray.exceptions import AuthenticationError
-from ray.job_config import JobConfig
 
 from actors import operating_system
 from actors.protocols.types import format_error
 from experiments.errors import ConnectionFailed, InputError, RunFailed
 from experiments.results import environment
+from experiments.runner import ray_internals
 from experiments.runner.signals import signals_deferred
 
 CONNECT_TIMEOUT_S = 5.0
@@ -59,22 +54,28 @@ class RayConnection:
     """Connects to the Ray cluster at `address`, or to a new local Ray, while it is entered.
 
     Entering raises RunFailed if nothing answers, and InputError if the address is wrong or Ray
-    denies access. If this process is connected already, that connection is used and left open.
+    denies access. If this process is connected already, that connection is used and left open. Then
+    `address` must be None or that of the same cluster.
     """
 
     def __init__(self, address: str | None = None) -> None:
         self._address = address
         self._is_open = False
-        self._folder = ExitStack()
+        self._undo = ExitStack()
 
     def __enter__(self) -> Self:
         if ray.is_initialized():
+            _check_same_cluster(self._address)
             return self
         try:
-            if self._address is None:
-                _start_local_ray(self._folder)
-            else:
-                _connect(self._address)
+            with ray_internals.restoring_environment(self._undo), warnings.catch_warnings():
+                # Ray warns of its own future defaults, which users of this command cannot change.
+                warnings.filterwarnings("ignore", category=FutureWarning, module="ray")
+                options = _quiet_options(self._undo)
+                if self._address is None:
+                    _start_local_ray(options, self._undo)
+                else:
+                    _connect(self._address, options)
             self._is_open = True
         except (ValueError, AuthenticationError) as error:  # InputError is a ValueError.
             raise InputError(self._cannot_connect(error)) from error
@@ -108,70 +109,84 @@ class RayConnection:
 
     def _shut_down(self) -> None:
         # A signal in the middle of it could leave processes of Ray behind for a minute.
-        with signals_deferred(), self._folder:
+        with signals_deferred(), self._undo:
             ray.shutdown()
 
 
-def _quiet_options() -> dict[str, Any]:
+def check_own_ray(address: str | None, needed: int) -> None:
+    """Raise InputError if the program is connected to another Ray, or one with too few CPUs."""
+    if not ray.is_initialized():
+        return
+    _check_same_cluster(address)
+    if (cpus := ray.cluster_resources().get("CPU", 0)) < needed:
+        raise InputError(
+            f"a run needs {needed} CPUs, one for each host and client actor, but the Ray that this "
+            f"program is connected to has {cpus:g}; call ray.shutdown() first, so that Paxoscope "
+            f"starts its own Ray, or use ray.init(num_cpus={needed})"
+        )
+
+
+def _check_same_cluster(address: str | None) -> None:
+    """Raise InputError unless an address means the Ray that this process is connected to."""
+    wanted = os.environ.get("RAY_ADDRESS", address) if address == "auto" else address
+    if wanted is None or wanted == "auto":
+        return
+    current = ray.get_runtime_context().gcs_address
+    (host, port), (current_host, current_port) = parse_address(wanted), parse_address(current)
+    if port != current_port or _machine(host) != _machine(current_host):
+        raise InputError(
+            f"cannot connect to {wanted}: this program is connected to the Ray at {current}; call "
+            "ray.shutdown() first, or leave out the address to use that Ray"
+        )
+
+
+def _machine(host: str) -> str:
+    """Return the IP address of a host, and the same text for all addresses of this machine."""
+    with suppress(OSError):
+        host = socket.gethostbyname(host)
+    own = {each.address for interface in psutil.net_if_addrs().values() for each in interface}
+    return "localhost" if host in own else host
+
+
+def _quiet_options(undo: ExitStack) -> dict[str, Any]:
     """Return options of `ray.init`, without any output of Ray."""
     os.environ.setdefault("RAY_USAGE_STATS_ENABLED", "0")
-    # Ray warns of its own future defaults, which users of this command cannot change.
-    os.environ.setdefault("RAY_ACCEL_ENV_VAR_OVERRIDE_ON_ZERO", "0")
-    warnings.filterwarnings("ignore", category=FutureWarning, module="ray")
-    # Ray prints a line when an actor dies, and has no public setting against that.
-    ray_worker._worker_logs_enabled = False
-    # Under `uv run` Ray would upload the current folder and run the code in it.
-    ray_constants.RAY_ENABLE_UV_RUN_RUNTIME_ENV = False
-    # Ray would handle SIGTERM itself, and end this process in the middle of the start.
-    ray_utils.set_sigterm_handler = lambda _: None
+    os.environ.setdefault("RAY_ACCEL_ENV_VAR_OVERRIDE_ON_ZERO", "0")  # Otherwise Ray warns.
+    log = logging.getLogger("ray")
+    undo.callback(log.setLevel, log.level)
+    log.setLevel(logging.ERROR)  # Even before `ray.init`, it lists other clusters.
+    ray_internals.quiet_driver(undo)
     return {
         "log_to_driver": False,
         "logging_level": logging.ERROR,
-        # Actors and tasks run the code of this process. By default Ray searches the current folder
-        # first, where anything may lie. It leaves that out only for jobs of Ray clients.
-        "job_config": JobConfig(_client_job=True, _py_driver_sys_path=[str(environment.ROOT)]),
+        "job_config": ray_internals.job_config(str(environment.ROOT)),
     }
 
 
-def _connect(address: str) -> None:
+def _connect(address: str, options: dict[str, Any]) -> None:
     """Connect to a cluster."""
-    options = _quiet_options()
     if address == "auto":
-        logging.getLogger("ray").setLevel(logging.ERROR)  # It lists other clusters.
-        address = str(services.get_ray_address_from_environment(address, None))
-    _check_reachable(address)
+        address = ray_internals.find_cluster() or address
+    if address != "auto":
+        _check_reachable(address)
     if "://" in address:  # Actors of a Ray client run what is installed on the cluster.
         del options["job_config"]
+    on_termination = signal.getsignal(signal.SIGTERM)
     ray.init(address=address, **options)
-    # Ray has installed a handler below Python's, which aborts.
-    signal.signal(signal.SIGTERM, signal.getsignal(signal.SIGTERM))
+    if threading.current_thread() is threading.main_thread():
+        # Ray has installed a handler below Python's, which aborts.
+        signal.signal(signal.SIGTERM, on_termination)
 
 
-def _start_local_ray(folder: ExitStack) -> None:
+def _start_local_ray(options: dict[str, Any], undo: ExitStack) -> None:
     """Start a local Ray, twice if needed: on a busy machine the first start may time out.
 
-    The second one is in a `folder` of its own: that for temporary files may have too long a path,
+    The second one is in a folder of its own: that for temporary files may have too long a path,
     be full, or not be writable.
     """
-    options = _quiet_options()
     # By default the workers of Ray have a low priority. Here their speed is measured.
     os.environ.setdefault("RAY_worker_niceness", "0")
-    # Listen on the loopback interface only: anyone who reaches Ray can run code. Ray reads this
-    # setting when it is imported, here and in each process that it starts.
-    ray_constants.ENABLE_RAY_CLUSTER = False
-    os.environ[ray_constants.ENABLE_RAY_CLUSTERS_ENV_VAR] = "0"
-    # These serve dashboards, autoscaling and Ray's own log output. Nothing here uses them, and they
-    # would take CPU from what is measured. Ray has no setting to leave them out.
-    for process in ("start_api_server", "start_monitor", "start_log_monitor"):
-        setattr(Node, process, lambda *_, **__: None)
-    # Ray waits for the agent of the dashboard, which starts faster without optional packages.
-    ray_utils.get_dashboard_dependency_error = lambda: ImportError("there is no dashboard")
-    ray_utils.set_kill_on_parent_death_linux = _end_with_parent
-    tokens = AuthenticationTokenLoader.instance()
-    if not tokens.has_token(ignore_auth_mode=True):
-        # Ray would write one into the home directory, which a container may not have.
-        os.environ["RAY_AUTH_TOKEN"] = secrets.token_hex(32)
-        tokens.reset_cache()
+    ray_internals.lean_local_ray(undo)
     before = psutil.Process().children(recursive=True)
     for is_last_try in (False, True):
         with signals_deferred():  # As above.
@@ -183,7 +198,7 @@ def _start_local_ray(folder: ExitStack) -> None:
                 if is_last_try:
                     raise
         # Everyone may write to the folder that Ray gets, so it is inside of the private one.
-        options["_temp_dir"] = f"{folder.enter_context(_private_folder())}/ray"
+        options["_temp_dir"] = f"{undo.enter_context(_private_folder())}/ray"
 
 
 def _kill_children(spared: Collection[psutil.Process]) -> None:
@@ -212,18 +227,6 @@ def _has_space(folder: str) -> bool:
     return shutil.disk_usage(folder).free >= FOLDER_BYTES_MIN
 
 
-_kill_on_parent_death: Callable[[], None] = ray_utils.set_kill_on_parent_death_linux
-
-
-def _end_with_parent() -> None:
-    """Let this process of Ray end with its parent, but not by signals to the parent's group.
-
-    `timeout` and a closed terminal send such signals. This command needs Ray to clean up.
-    """
-    os.setpgrp()
-    _kill_on_parent_death()
-
-
 def _check_reachable(address: str) -> None:
     """Raise ConnectionError if nothing listens there: Ray itself would try for minutes.
 
@@ -234,15 +237,15 @@ def _check_reachable(address: str) -> None:
         socket.create_connection(parse_address(address), CONNECT_TIMEOUT_S).close()
     except OSError as error:
         raise ConnectionError(f"nothing answers there: {format_error(error)}") from error
-    _set_auth_mode("disabled")
-    status = _probe(address)
+    if (open_channel := ray_internals.channel_opener()) is None:
+        return
+    status = _probe(open_channel, address, "disabled")
     if status == grpc.StatusCode.UNAUTHENTICATED:
-        _set_auth_mode("token")
-        if not AuthenticationTokenLoader.instance().has_token(ignore_auth_mode=True):
-            raise InputError(f"wants a token; {TOKEN_HINT}")
-        status = _probe(address)
+        if ray_internals.has_token() is False:
+            raise InputError(f"it requires a token; {TOKEN_HINT}")
+        status = _probe(open_channel, address, "token")
         if status == grpc.StatusCode.UNAUTHENTICATED:
-            raise InputError(f"does not accept our token; {TOKEN_HINT}")
+            raise InputError(f"it rejects this token; {TOKEN_HINT}")
     if status in (grpc.StatusCode.UNIMPLEMENTED, grpc.StatusCode.DEADLINE_EXCEEDED):
         raise InputError("another program than Ray answers there")
 
@@ -259,15 +262,15 @@ def parse_address(address: str) -> tuple[str, int]:
 def _set_auth_mode(mode: str) -> None:
     """Let Ray send its token or not ("token" or "disabled"), whatever RAY_AUTH_MODE was."""
     os.environ["RAY_AUTH_MODE"] = mode
-    Config.initialize("")  # Ray has read it when it was imported.
+    ray_internals.reload_authentication()
 
 
-def _probe(address: str) -> grpc.StatusCode:
+def _probe(open_channel: Callable[[str], Any], address: str, auth_mode: str) -> grpc.StatusCode:
     """Send an empty request that every Ray answers; return the status of the reply."""
+    _set_auth_mode(auth_mode)
     is_client = address.startswith("ray://")
     method = "RayletDriver/ClusterInfo" if is_client else "NodeInfoGcsService/CheckAlive"
-    options = [("grpc.enable_http_proxy", 0)]  # As Ray does.
-    with init_grpc_channel(address.removeprefix("ray://"), options) as channel:
+    with open_channel(address.removeprefix("ray://")) as channel:
         call = channel.unary_unary(f"/ray.rpc.{method}")
         try:
             call(b"", timeout=CONNECT_TIMEOUT_S, wait_for_ready=True)

@@ -143,8 +143,8 @@ def guarded() -> Iterator[Head]:
     ("mode", "token", "reason"),
     [
         ("disabled", RIGHT, ""),
-        (None, None, "wants a token; "),
-        ("token", WRONG, "does not accept our token; "),
+        (None, None, "it requires a token; "),
+        ("token", WRONG, "it rejects this token; "),
     ],
     ids=["right", "none", "wrong"],
 )

@@ -157,6 +157,8 @@ def test_ctrl_c_leaves_no_processes_and_loses_no_finished_run(
 
 def test_an_existing_connection_is_used_and_left_open(live: RayBackend) -> None:
     before = ray.get_runtime_context().get_job_id()
-    with RayConnection("nowhere:1"):
-        assert ray.get_runtime_context().get_job_id() == before
+    address = ray.get_runtime_context().gcs_address
+    for same in (None, address, address.replace("127.0.0.1", "localhost")):
+        with RayConnection(same):
+            assert ray.get_runtime_context().get_job_id() == before
     assert ray.is_initialized()

@@ -1,0 +1,141 @@
+"""All private parts of Ray that a connection uses, and how its changes to the process are undone.
+
+A later version of Ray may lack any of them. So each is looked up by its name when it is needed, and
+the connection goes on without those that are missing. Each function that changes something adds the
+way back to `undo`.
+"""
+
+import os
+import pkgutil
+import secrets
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import ExitStack, contextmanager, suppress
+from functools import partial
+from typing import Any
+
+from ray.job_config import JobConfig
+
+_CONSTANTS = "ray._private.ray_constants"
+_NODE = "ray._private.node:Node"
+_UTILS = "ray._private.utils"
+
+_MISSING = (ImportError, AttributeError, TypeError)
+"""What Python raises if a module, a name or a parameter is gone."""
+
+
+def quiet_driver(undo: ExitStack) -> None:
+    """Keep Ray from printing, from uploading the current folder and from handling SIGTERM."""
+    # Ray prints a line when an actor dies, and has no public setting against that.
+    _replace(undo, "ray._private.worker", "_worker_logs_enabled", False)
+    # Under `uv run` Ray would upload the current folder and run the code in it.
+    _replace(undo, _CONSTANTS, "RAY_ENABLE_UV_RUN_RUNTIME_ENV", False)
+    # Its handler would end this process in the middle of the start.
+    _replace(undo, _UTILS, "set_sigterm_handler", _do_nothing)
+
+
+def lean_local_ray(undo: ExitStack) -> None:
+    """Make a local Ray listen on the loopback interface only, and start only what a run needs."""
+    # Anyone who reaches Ray can run code. Ray reads this variable when it is imported, here and in
+    # each process that it starts.
+    os.environ["RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER"] = "0"
+    _replace(undo, _CONSTANTS, "ENABLE_RAY_CLUSTER", False)
+    # These serve dashboards, autoscaling and Ray's own log output. Nothing here uses them, and they
+    # would take CPU from what is measured. Ray has no setting to leave them out.
+    for process in ("start_api_server", "start_monitor", "start_log_monitor"):
+        _replace(undo, _NODE, process, _do_nothing)
+    # Ray waits for the agent of the dashboard, which starts faster without optional packages.
+    _replace(undo, _UTILS, "get_dashboard_dependency_error", lambda: ImportError("no dashboard"))
+    with suppress(*_MISSING):
+        original = _find(f"{_UTILS}:set_kill_on_parent_death_linux")
+        _replace(undo, _UTILS, original.__name__, partial(_end_with_parent, original))
+    if has_token() is False:
+        # Ray would write one into the home directory, which a container may not have.
+        os.environ["RAY_AUTH_TOKEN"] = secrets.token_hex(32)
+        reload_authentication()
+
+
+def _end_with_parent(original: Callable[[], None]) -> None:
+    """Let this process of Ray end with its parent, but not by signals to the parent's group.
+
+    `timeout` and a closed terminal send such signals. This command needs Ray to clean up.
+    """
+    os.setpgrp()
+    original()
+
+
+def job_config(code_folder: str) -> JobConfig:
+    """Return the configuration of a job whose actors and tasks import the code in a folder."""
+    # By default Ray searches the current folder first, where anything may lie. It leaves that out
+    # only for jobs of Ray clients.
+    with suppress(*_MISSING):
+        return JobConfig(_client_job=True, _py_driver_sys_path=[code_folder])
+    return JobConfig()
+
+
+def find_cluster() -> str | None:
+    """Return the address that "auto" stands for, or None if only `ray.init` can tell."""
+    with suppress(*_MISSING):
+        return str(_find("ray._private.services:get_ray_address_from_environment")("auto", None))
+    return None
+
+
+def channel_opener() -> Callable[[str], Any] | None:
+    """Return the function that opens a gRPC channel with Ray's token and certificates, if any."""
+    with suppress(*_MISSING):
+        options = [("grpc.enable_http_proxy", 0)]  # As Ray does.
+        return partial(_find("ray._private.grpc_utils:init_grpc_channel"), options=options)
+    return None
+
+
+def has_token() -> bool | None:
+    """Return whether Ray finds an authentication token, or None if that is unknown."""
+    with suppress(*_MISSING):
+        return bool(_tokens().has_token(ignore_auth_mode=True))
+    return None
+
+
+def reload_authentication() -> None:
+    """Make Ray read RAY_AUTH_MODE and the token again, which it otherwise does only once."""
+    with suppress(*_MISSING):
+        _find("ray._raylet:Config").initialize("")
+    with suppress(*_MISSING):
+        _tokens().reset_cache()
+
+
+@contextmanager
+def restoring_environment(undo: ExitStack) -> Iterator[None]:
+    """Let `undo` restore the environment variables that are changed in this block, also by Ray."""
+    before = dict(os.environ)
+    try:
+        yield
+    finally:
+        changed = {name for name, _ in before.items() ^ os.environ.items()}
+        undo.callback(_restore, {name: before.get(name) for name in changed})
+
+
+def _restore(variables: Mapping[str, str | None]) -> None:
+    for name, value in variables.items():
+        if value is None:
+            os.environ.pop(name, None)
+        else:
+            os.environ[name] = value
+    reload_authentication()
+
+
+def _replace(undo: ExitStack, owner_name: str, name: str, value: object) -> None:
+    with suppress(*_MISSING):
+        owner = _find(owner_name)
+        undo.callback(setattr, owner, name, getattr(owner, name))
+        setattr(owner, name, value)
+
+
+def _tokens() -> Any:
+    return _find("ray._raylet:AuthenticationTokenLoader").instance()
+
+
+def _find(name: str) -> Any:
+    return pkgutil.resolve_name(name if ":" in name else f"{name}:")
+
+
+def _do_nothing(*_: object, **__: object) -> None:
+    pass
