@@ -8,13 +8,18 @@ from typing import Any
 import msgspec
 
 from actors.protocols.messages import SHARED_MESSAGES, Message
-from actors.protocols.types import LocalProtocolError, RemoteProtocolError
+from actors.protocols.types import LocalProtocolError, NodeId, RemoteProtocolError
 
 ARRAY_OF_ONE = 0x91
 """The first byte of the body of a frame with a single message."""
 
 _encoder = msgspec.msgpack.Encoder()
 _parts = msgspec.msgpack.Decoder(list[msgspec.Raw])
+
+# Pyodide ships msgspec 0.20, which on Python 3.14 gives decoded named tuples the hash 0. The
+# messages of a user's protocol may contain addresses, and these are keys of dictionaries.
+if hash(msgspec.msgpack.decode(_encoder.encode(("replica", 0)), type=NodeId)) == 0:
+    NodeId.__hash__ = lambda self: hash((*self,))  # type: ignore[method-assign] # See above.
 
 
 def encode(message: Message) -> bytes:
