@@ -31,6 +31,17 @@ class InputError(OneLine, ValueError):
     exit_code = EXIT_USAGE
 
 
+class ArgumentError(InputError):
+    """An invalid argument of a function. The command line shows it as the option of that name."""
+
+    def __init__(self, name: str, value: object, reason: str) -> None:
+        super().__init__(name, value, reason)
+        self.name, self.value, self.reason = name, value, reason
+
+    def __str__(self) -> str:
+        return f"{self.name} = {self.value!r}: {self.reason}"
+
+
 class ConnectionFailed(OneLine, Exception):  # noqa: N818 # The world's state, not an error of the program.
     """Nothing answers at an address, or not any more; the message says where and why."""
 

@@ -112,7 +112,7 @@ def test_the_example_runs_on_ray_without_a_computed_capacity(
     """Here it is part of Paxoscope, because the nodes of a cluster lack the current folder."""
     import ray  # Takes seconds.
 
-    for package in ("actors", "experiments", "dashboards"):
+    for package in ("actors", "experiments", "dashboards", "paxoscope"):
         shutil.copytree(ROOT / package, tmp_path / package)
     (tmp_path / f"actors/protocols/{NAME}.py").write_text(example())
     settings = (f"protocol={NAME}", "clients=10", "duration_s=0.5", "case=100 Mbit/s hosts")

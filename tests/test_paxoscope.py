@@ -3,22 +3,25 @@
 It finds its packages beside others of the same names, or names the others.
 """
 
+import inspect
 import os
+import re
 import subprocess
 import sys
 import sysconfig
 from pathlib import Path
-from typing import Any
+from typing import Any, get_type_hints
 
 import numpy as np
 import pytest
 
 import paxoscope
-from actors.checker.scenarios import Case
-from experiments.cli.check import Findings, replay_command
+import paxoscope.protocol
+from experiments import errors
 from experiments.errors import EXIT_INTERRUPTED, EXIT_USAGE
 from tests.dashboards.report.test_suite_report import write_results
-from tests.dashboards.result_set import runs_of
+from tests.dashboards.result_set import failed, runs_of
+from tests.test_extending import example
 
 COMMAND = f"{sysconfig.get_path('scripts')}/paxoscope"
 
@@ -98,6 +101,92 @@ def test_the_tables_of_a_result_folder_are_read_by_its_name(tmp_path: Path) -> N
         paxoscope.measurements(tmp_path, "runs")  # type: ignore[arg-type]
 
 
+# --- Names and types ----------------------------------------------------------------------------
+
+
+def test_all_public_names_exist_and_the_types_of_functions_are_known_at_run_time() -> None:
+    assert {*paxoscope.__all__} <= {*dir(paxoscope)}
+    for name in paxoscope.__all__:
+        if inspect.isfunction(found := getattr(paxoscope, name)):
+            assert "return" in get_type_hints(found)
+    assert get_type_hints(paxoscope.run)["return"] is paxoscope.Results
+    assert not hasattr(paxoscope, "lode")
+
+
+def test_every_error_that_a_program_may_catch_is_exported() -> None:
+    exported = [getattr(paxoscope, name) for name in paxoscope.__all__]
+    kinds = errors.OneLine.__subclasses__()
+    for kind in kinds:
+        kinds += kind.__subclasses__()
+    assert [kind for kind in kinds if kind not in exported] == []
+
+
+@pytest.mark.parametrize(
+    ("statement", "unwanted"),
+    [
+        ("import paxoscope", "numpy rich typer pandas plotly ray"),
+        ("import paxoscope.protocol", "rich typer pandas plotly ray"),
+        ("from paxoscope import check, runs", "typer plotly ray"),
+        ("from paxoscope import run", "typer ray"),
+    ],
+)
+def test_an_import_loads_no_slow_package_that_it_does_not_need(
+    tmp_path: Path, statement: str, unwanted: str
+) -> None:
+    loaded = run(tmp_path, f"import sys; {statement}; print(*sys.modules)").stdout.split()
+    assert "paxoscope" in loaded
+    assert not {*loaded} & {*unwanted.split()}
+
+
+def test_the_manual_describes_every_public_name() -> None:
+    page = (Path(__file__).parents[1] / "docs" / "python.md").read_text()
+    names = [*paxoscope.__all__, *paxoscope.protocol.__all__]
+    assert [name for name in names if not re.search(rf"[`.]{name}\b", page)] == []
+
+
+# --- Stored results -----------------------------------------------------------------------------
+
+
+def test_results_keep_their_folder_when_the_working_directory_changes(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for place in ("here", "there"):
+        (tmp_path / place / "out").mkdir(parents=True)
+        write_results(tmp_path / place / "out", runs_of(clients=(10,), repeats=1))
+    monkeypatch.chdir(tmp_path / "here")
+    results = paxoscope.load("out")
+    monkeypatch.chdir(tmp_path / "there")
+    results.report()
+    assert [*tmp_path.rglob("report.html")] == [tmp_path / "here" / "out" / "report.html"]
+
+
+@pytest.mark.parametrize("wrong", [{"outcome": "no quorum"}, {"safety": "two values"}])
+def test_results_with_a_failed_or_unsafe_run_are_false(
+    tmp_path: Path, wrong: dict[str, str]
+) -> None:
+    runs = runs_of(clients=(10,), repeats=1)
+    assert paxoscope.Results(tmp_path, runs)
+    assert not paxoscope.Results(tmp_path, runs, is_complete=False)
+    results = paxoscope.Results(tmp_path, failed(runs, 0, **wrong))
+    assert not results
+    assert results.failures["run_id"].item() == runs["run_id"][0]
+    assert "1 failed" in repr(results)
+
+
+def test_a_comparison_is_false_if_the_second_results_are_worse(tmp_path: Path) -> None:
+    runs = runs_of(("jpaxos",), clients=(10,))
+    write_results(tmp_path, runs)
+    slower = paxoscope.Results(tmp_path, runs.assign(throughput_rps=runs["throughput_rps"] / 2))
+    assert paxoscope.compare(slower, tmp_path)
+    assert paxoscope.compare(tmp_path, slower, threshold=60)
+    compared = paxoscope.compare(tmp_path, slower)
+    assert not compared
+    assert compared.regressions["throughput_rps_change"].item() == pytest.approx(-0.5)
+    assert "worse: protocol=jpaxos" in repr(compared)
+    with pytest.raises(paxoscope.ArgumentError, match=r"^threshold = -1: "):
+        paxoscope.compare(tmp_path, slower, threshold=-1)
+
+
 # --- Running suites -----------------------------------------------------------------------------
 
 SUITE = """
@@ -123,7 +212,8 @@ def suite(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def test_the_results_are_those_of_the_call_and_finished_runs_are_not_repeated(suite: Path) -> None:
-    both = paxoscope.run(suite, clients=np.array([5, 10]), case="near")
+    both = paxoscope.run(suite, clients=np.linspace(5, 10, 2), case="near")
+    assert both
     assert sorted(both.runs["clients"]) == [5, 5, 10, 10]
     one = paxoscope.run(suite, clients=range(10, 11), case="near", protocol="S-Paxos")
     assert one.runs["run_id"].item() in {*both.runs["run_id"]}
@@ -149,6 +239,7 @@ def test_cases_that_the_settings_make_impossible_are_left_out(
     [
         ({"clients": None}, "clients = None: must be a text, a number, or a list of these"),
         ({"clients": [0]}, "small.toml: clients = 0: must be a whole number from 1 to"),
+        ({"clients": 1.5}, "clients = 1.5: must be a whole number"),
         ({"client": 5}, "'client': no such setting; did you mean clients"),
         ({"backend": "ray", "replicas": 4}, "replicas = 4: must be odd"),
         ({"parallel": -1}, "parallel = -1: must be a whole number from 1"),
@@ -211,24 +302,27 @@ def test_an_own_protocol_is_tested_by_its_file(
     assert str(found) == "1 case, no failure"
 
 
-def test_failures_come_with_the_command_that_replays_them() -> None:
-    case = Case(7, "spaxos", 3, "network")
-    found = Findings(20, failures={case: ["agreement: two values", "liveness: no reply"]})
-    assert str(found).splitlines() == [
-        "20 cases, 1 failure",
-        "spaxos n = 3 faults network seed 7: agreement: two values",
-        f"  replay: {replay_command(case)}",
-    ]
+def test_a_check_with_failures_is_false_and_prints_its_summary(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
+) -> None:
+    """The protocol of the first tutorial does not retransmit."""
+    monkeypatch.chdir(tmp_path)
+    Path("lossy.py").write_text(example(), encoding="utf-8")
+    assert paxoscope.check("lossy.py", seeds=1, replicas=5, faults="none")
+    found = paxoscope.check("lossy.py", seeds=1, replicas=5, faults="network")
+    assert not found
+    assert [*found.failures] == [paxoscope.Case(1, "lossy", 5, "network")]
+    assert capfd.readouterr().err == f"{found!r}\n"
 
 
 @pytest.mark.parametrize(
     ("options", "reason"),
     [
-        ({"replicas": [4]}, "^replicas 4: must be odd"),
-        ({"faults": "rain"}, "^faults rain: must be one of"),
-        ({"seeds": [-1]}, "^seeds: -1: must be from 0 to"),
-        ({"seeds": "1..9"}, "^seeds: '1': must be a whole number, or several in a list"),
-        ({"seeds": []}, "^seeds: must be at least one"),
+        ({"replicas": [4]}, "^replicas = 4: .*odd"),
+        ({"faults": "rain"}, "^faults = 'rain': .*network"),
+        ({"seeds": [-1]}, "^seeds = -1: .*from 0 to"),
+        ({"seeds": "1..9"}, r"^seeds = '1\.\.9': .*whole number"),
+        ({"seeds": []}, r"^seeds = \[\]: .*at least one"),
     ],
 )
 def test_invalid_options_of_a_check_are_refused(options: dict[str, Any], reason: str) -> None:

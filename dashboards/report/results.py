@@ -31,20 +31,31 @@ _MEASURES = ("throughput_rps", "latency_ms_p50", "latency_ms_p99", "cpu_us_per_r
 
 
 class Results:
-    """Some or all runs of a result folder. At the end of a notebook's cell, it shows what they say.
+    """Some or all runs of a result folder. A notebook displays their main finding and figure.
 
-    Its methods raise ValueError, which says what would be right, if a table cannot be read.
+    Results are false if a run failed, violated safety or is missing, so `assert results` tests
+    them. The methods raise ResultsError if a table cannot be read.
     """
 
-    def __init__(self, folder: Path, runs: pd.DataFrame) -> None:
-        self.folder = folder
-        """Where the results are stored."""
+    def __init__(self, folder: Path, runs: pd.DataFrame, *, is_complete: bool = True) -> None:
+        self.folder = folder.absolute()
+        """The result folder. It stays the same if the working directory changes."""
         self.runs = runs
         """One row per run. docs/results.md describes the columns."""
+        self.is_complete = is_complete
+        """Whether no run of the suite is missing, as after its protocol was edited meanwhile."""
+
+    def __bool__(self) -> bool:
+        return self.is_complete and self.failures.empty
+
+    @property
+    def failures(self) -> pd.DataFrame:
+        """The runs that failed or violated safety. `outcome` and `safety` give the reasons."""
+        return self.runs[~statistics.is_valid(self.runs)]
 
     @cached_property
     def points(self) -> pd.DataFrame:
-        """One row per point: medians of its valid runs, and where their 95% intervals end.
+        """One row per point: medians of its valid runs, and the ends of their 95% intervals.
 
         The columns that differ and the main measures come first. `throughput_rps` is a median, and
         `throughput_rps_low` and `throughput_rps_high` are the ends of its interval.
@@ -59,7 +70,7 @@ class Results:
 
     @cached_property
     def findings(self) -> Findings:
-        """What the runs say: `sentence`, its `reason`, its `conditions`, and further `facts`."""
+        """The main finding: its `sentence`, its `reason`, its `conditions`, and further `facts`."""
         return findings.find(self.runs, self.points, self.folder)
 
     @cached_property
@@ -106,7 +117,10 @@ class Results:
         """Return the findings, the warnings, and where the results are."""
         words = [f"{each.rule.severity}: {each.words}. {each.rule.advice}" for each in self._rules]
         number = f"{len(self.runs):,} run{'' if len(self.runs) == 1 else 's'}"
-        return "\n".join([repr(self.findings), *words, f"{number} in {self.folder}"])
+        total = [f"{number} in {self.folder}"]
+        total += [f"{len(self.failures):,} failed"] if len(self.failures) else []
+        total += [] if self.is_complete else ["some are missing"]
+        return "\n".join([repr(self.findings), *words, "; ".join(total)])
 
     def _ipython_display_(self) -> None:
         from IPython.display import display  # noqa: PLC0415 # Only notebooks have it.

@@ -8,10 +8,12 @@ from msgspec import Meta
 
 from actors.checker.scenarios import REQUESTS, SCENARIOS, Case
 from actors.protocols.registry import PROTOCOLS, replicated_protocols
-from experiments.errors import InputError
+from experiments.errors import ArgumentError, InputError
 
 SEED_MAX = (1 << 63) - 1
 """Maximum of the setting `seed`."""
+
+REPLICAS_MAX = 15
 
 
 def parse_without(text: str) -> frozenset[int]:
@@ -19,7 +21,7 @@ def parse_without(text: str) -> frozenset[int]:
     try:
         return frozenset(int(number) for number in text.split(",") if number)
     except ValueError as error:
-        raise InputError(f"--without {text}: must be numbers of faults, such as 0,3") from error
+        raise ArgumentError("without", text, "must be numbers of faults, such as 0,3") from error
 
 
 def check_protocols(protocols: Iterable[str]) -> None:
@@ -28,10 +30,10 @@ def check_protocols(protocols: Iterable[str]) -> None:
         try:
             protocol = PROTOCOLS.find(name)
         except LookupError as error:
-            raise InputError(f"--protocol {name}: {error}") from error
+            raise ArgumentError("protocol", name, str(error)) from error
         if not protocol.is_replicated:
             names = ", ".join(replicated_protocols())
-            raise InputError(f"--protocol {name}: has only one host; use one of {names}")
+            raise ArgumentError("protocol", name, f"is not replicated; use one of {names}")
 
 
 def playable() -> list[str]:
@@ -49,11 +51,16 @@ def check_playable(protocol: str) -> None:
 def check_names(protocols: Iterable[str], replicas: Iterable[int], scenario: str) -> None:
     """Raise InputError for an unknown protocol or scenario, or an invalid number of replicas."""
     check_protocols(protocols)
-    for number in replicas:
-        if not 3 <= number <= 15 or number % 2 == 0:
-            raise InputError(f"--replicas {number}: must be odd, from 3 to 15")
+    check_replicas(replicas, REPLICAS_MAX)
     if scenario not in SCENARIOS:
-        raise InputError(f"--faults {scenario}: must be one of {', '.join(SCENARIOS)}")
+        raise ArgumentError("faults", scenario, f"must be one of {', '.join(SCENARIOS)}")
+
+
+def check_replicas(replicas: Iterable[int], most: int) -> None:
+    """Raise InputError for a number of replicas that is even, below 3 or above `most`."""
+    for number in replicas:
+        if not 3 <= number <= most or number % 2 == 0:
+            raise ArgumentError("replicas", number, f"must be odd, from 3 to {most}")
 
 
 # --- Links ---------------------------------------------------------------------------------------

@@ -11,16 +11,12 @@ the leader's vote is part of its proposal. So the two are compared by this rule:
 Messages between a coordinator and the replica of its host are not counted.
 """
 
-import json
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple, get_args
 
 import msgspec
 import pandas as pd
-from rich import box
-from rich.table import Column, Table
-from rich.text import Text
 
 from actors.host_limits.profiles import PROFILES
 from actors.protocols.config import AcceptTo, WorkloadConfig
@@ -30,15 +26,14 @@ from actors.simulation.network import Network
 from actors.simulation.run import describe_failure
 from actors.simulation.system import System
 from actors.simulation.trace import Event
-from experiments.checking.case_options import check_protocols
-from experiments.errors import EXIT_FAILED, InputError, RunFailed
+from experiments.checking.case_options import check_protocols, check_replicas
+from experiments.errors import RunFailed
 from experiments.results.atomic_files import replace_file
 from experiments.results.statistics import in_window
 from experiments.results.store import arrow, encode
 from experiments.results.tables import RunResult
 from experiments.runner.simulated_backend import run_parallel
 from experiments.suite.run_config import RunConfig
-from experiments.terminal import Terminal
 
 REPLICAS = (3, 5, 7, 9)
 REPLICAS_MAX = 201
@@ -73,38 +68,32 @@ class MessageCount(NamedTuple):
     network_messages: int
     """The messages that crossed the network."""
 
-
-def run(protocols: Sequence[str], replicas: Sequence[int], json_file: Path | None) -> int:
-    """Print the messages of a request, alone and under load, and return the exit code."""
-    check_protocols(protocols)
-    for number in replicas:
-        if not 3 <= number <= REPLICAS_MAX or number % 2 == 0:
-            raise InputError(f"--replicas {number}: must be odd, from 3 to {REPLICAS_MAX}")
-    console = Terminal()
-    try:
-        counts = count_all(protocols, replicas)
-    except Exception as error:  # A protocol of the user's may raise anything.
-        raise RunFailed(describe_failure(error)) from error
-    if json_file is not None:
-        json_file.write_text(f"{json.dumps([row._asdict() for row in counts], indent=1)}\n")
-    console.print(_counts_table(counts))
-    with console.status("under load, in virtual time"):
-        loaded = under_load(protocols)
-    console.print(_load_table(loaded))
-    return 0 if all(row.formula in (None, row.messages) for row in counts) else EXIT_FAILED
+    @property
+    def formula_text(self) -> str:
+        """The formula as it is printed, or "none"."""
+        formula = PROTOCOLS.find(self.protocol).formulas.get(self.accept_to)
+        return formula.text if formula else "none"
 
 
 # --- One request at a time ----------------------------------------------------------------------
 
 
-def count_all(protocols: Iterable[str], replicas: Iterable[int]) -> list[MessageCount]:
-    """Count the messages of protocols, for each `accept_to` that they have formulas for, or all."""
-    return [
-        count(protocol, accept_to, number)
-        for protocol in protocols
-        for accept_to in PROTOCOLS.find(protocol).formulas or get_args(AcceptTo)
-        for number in dict.fromkeys(replicas)
-    ]
+def count_all(protocols: Sequence[str], replicas: Sequence[int]) -> list[MessageCount]:
+    """Count the messages of protocols, for each `accept_to` that they have formulas for, or all.
+
+    Raise InputError for invalid input, and RunFailed if a protocol fails.
+    """
+    check_protocols(protocols)
+    check_replicas(replicas, REPLICAS_MAX)
+    try:
+        return [
+            count(protocol, accept_to, number)
+            for protocol in protocols
+            for accept_to in PROTOCOLS.find(protocol).formulas or get_args(AcceptTo)
+            for number in dict.fromkeys(replicas)
+        ]
+    except Exception as error:  # A protocol of the user's may raise anything.
+        raise RunFailed(describe_failure(error)) from error
 
 
 def count(protocol: str, accept_to: AcceptTo, replicas: int) -> MessageCount:
@@ -171,7 +160,7 @@ def write(folder: Path) -> None:
     """Write `counts.parquet`: a row for each `MessageCount`, with the formula as `formula_text`."""
     folder.mkdir(parents=True, exist_ok=True)
     rows = [row for row in count_all(replicated_protocols(), REPLICAS) if row.formula is not None]
-    counts = pd.DataFrame(rows).assign(formula_text=[_formula_text(row) for row in rows])
+    counts = pd.DataFrame(rows).assign(formula_text=[row.formula_text for row in rows])
     replace_file(folder / "counts.parquet", encode(arrow(counts)))
 
 
@@ -238,58 +227,3 @@ def _cost_per_request(config: RunConfig, run: RunResult) -> dict[str, str | floa
         "host_messages": (sent + received)[is_host].max(),
         "host_bytes": network_bytes[is_host].max(),
     }
-
-
-# --- Tables -------------------------------------------------------------------------------------
-
-
-def _counts_table(counts: Iterable[MessageCount]) -> Table:
-    table = _table(
-        "Messages per request: one at a time, nothing batched",
-        ("protocol", "accept_to"),
-        ("n", "formula", "", "messages", "network", ""),
-    )
-    for row in counts:
-        expected, verdict = "", Text()
-        if row.formula is not None:
-            expected = str(row.formula)
-            is_right = row.messages == row.formula
-            verdict = Text("ok", "green") if is_right else Text("differs", "bold red")
-        counted = str(row.messages), str(row.network_messages)
-        numbers = str(row.replicas), _formula_text(row), expected, *counted
-        table.add_row(row.protocol, row.accept_to, *numbers, verdict)
-    return table
-
-
-def _formula_text(row: MessageCount) -> str:
-    formula = PROTOCOLS.find(row.protocol).formulas.get(row.accept_to)
-    return formula.text if formula else "none"
-
-
-def _load_table(loaded: pd.DataFrame) -> Table:
-    table = _table(
-        f"Per request under load: n = 3, {PROFILE}; all hosts, and the busiest one",
-        ("protocol",),
-        (
-            *("clients", "req/s", "messages", "frames", "bytes"),
-            *("busiest\nhost:\nmessages", "busiest\nhost:\nbytes"),
-        ),
-    )
-    protocols = loaded["protocol"].nunique()
-    for number, row in enumerate(loaded.to_dict("records"), start=1):
-        table.add_row(
-            row["protocol"],
-            f"{row['clients']:,}",
-            f"{row['throughput_rps']:,.0f}",
-            *(f"{row[key]:#.3g}".rstrip(".") for key in loaded.columns[3:]),
-            end_section=protocols > 1 and number % protocols == 0,
-        )
-    return table
-
-
-def _table(title: str, texts: Iterable[str], numbers: Iterable[str]) -> Table:
-    """Return a table with columns for texts, then for numbers, that fits 80 characters."""
-    right = (Column(header, justify="right") for header in numbers)
-    table = Table(*texts, *right, title=title, title_justify="left", box=box.SIMPLE_HEAD)
-    table.padding, table.show_edge, table.pad_edge = (0, 1, 0, 0), False, False
-    return table

@@ -1,100 +1,45 @@
-"""The command line: runs suites, compares results and writes reports.
+"""Declares all commands, with their options and their help.
 
-Each command imports its own modules, because pandas, Plotly and Ray take seconds to import.
-
-Exit codes: 0 success, 1 a run failed, was unsafe or got worse, or a cluster did not answer,
-2 invalid input, 130 Ctrl-C, 143 SIGTERM.
+A command here only reads its options. It calls a typed function of another package, directly or
+through the module of `experiments.cli` that prints its results. It imports these when it runs,
+because pandas, Plotly and Ray take seconds to import.
 """
 # ruff: noqa: PLC0415, PLR0917 # See above. Users name the options of a command.
 
-import sys
 from pathlib import Path
-from typing import Annotated, Any, Literal, NoReturn
+from typing import Annotated, Literal
 
 import typer
-from typer.core import TyperGroup
 
-from experiments import __version__, errors
-from experiments.cli import publish, teach
-from experiments.runner.signals import signals_as_exceptions
-from experiments.terminal import Terminal
-from experiments.testbed import commands as testbed
-
-
-class _Group(TyperGroup):
-    """Shows its help if no command is given."""
-
-    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        return super().parse_args(ctx, args or ["--help"])
-
-
-class _ErrorFormattingGroup(_Group):
-    """Prints each error as one line, without a box or a stack trace."""
-
-    def main(self, *args: Any, **kwargs: Any) -> NoReturn:
-        try:
-            sys.exit(super().main(*args, **(kwargs | {"standalone_mode": False})))
-        except errors.InputError as error:
-            _exit_with_error(error)
-        except OSError as error:  # Of a file, such as one that the user has named.
-            where = f"{error.filename}: " if error.filename else ""
-            _exit_with_error(f"{where}{error.strerror or error}")
-        except typer.TyperException as error:
-            _exit_with_error(f"{error.format_message()}{_how_to_set(error)}")
-
-    def invoke(self, ctx: Any) -> Any:
-        try:
-            with signals_as_exceptions():
-                return super().invoke(ctx)
-        except errors.WorkerLost as loss:
-            _exit_with_error(f"broken off: {loss}", loss.exit_code)
-        except errors.RunFailed as failure:
-            _exit_with_error(f"nothing can be run: {failure}", failure.exit_code)
-        except errors.ConnectionFailed as loss:
-            _exit_with_error(loss, loss.exit_code)
-        except errors.Terminated as end:
-            _exit_with_error("; ".join(["terminated", *end.args]), end.exit_code)
-        except KeyboardInterrupt as end:
-            _exit_with_error("; ".join(["interrupted", *end.args]), errors.EXIT_INTERRUPTED)
-
-
-def _exit_with_error(line: object, code: int = errors.EXIT_USAGE) -> NoReturn:
-    # Unlike typer, this respects NO_COLOR.
-    console = Terminal(stderr=True, highlight=False, soft_wrap=True)
-    console.print(f"paxoscope: {line}", style="red")
-    sys.exit(code)
-
-
-def _how_to_set(error: typer.TyperException) -> str:
-    """Return a hint if something unknown may be a setting, as in `run demo --clients 5`."""
-    options = {option.name for option in getattr(getattr(error, "cmd", None), "params", ())}
-    is_unknown = error.format_message().startswith(("No such option", "Got unexpected extra"))
-    is_setting = is_unknown and "overrides" in options
-    return "; to change a setting, write --set KEY=VALUE" if is_setting else ""
-
+from experiments import __version__
+from experiments.cli import options
+from experiments.cli.groups import Group, RootGroup, exit_with_error
+from experiments.errors import InputError
+from experiments.testbed.cgroups import CORES_MAX
+from experiments.testbed.network import RATE_MBIT_S_MAX
 
 # The headings of the commands in the help.
 _RUN = "Run suites"
 _READ = "Read results"
-_CHECK = "Understand and check protocols"
+_PAPER = "Write a paper"
+_CHECK = "Explore and check protocols"
+_TEACH = "Teach"
 _REPRODUCE = "Reproduce the S-Paxos paper"
 _CLUSTER = "Use Ray clusters"
 
 app = typer.Typer(
-    cls=_ErrorFormattingGroup,
-    help="Compare protocols that replicate a service. Start with `paxoscope run demo`.",
+    cls=RootGroup,
+    help="Measure and check consensus protocols for state machine replication. "
+    "Start with `paxoscope run demo`.",
     pretty_exceptions_enable=False,
     add_completion=False,
 )
-app.add_typer(teach.app)
-app.add_typer(publish.app)
-app.add_typer(testbed.app, name="testbed", cls=_Group, rich_help_panel=_CLUSTER)
 
 
 def main() -> None:
     """Run the command line; ends the process."""
     if not __debug__:  # Assertions guard invariants: without them a wrong run might look right.
-        _exit_with_error("needs Python's assertions: run it without -O and PYTHONOPTIMIZE")
+        exit_with_error("needs Python's assertions: run it without -O and PYTHONOPTIMIZE")
     app(prog_name="paxoscope")
 
 
@@ -114,80 +59,6 @@ def _options(
     pass
 
 
-# --- Options of several commands --------------------------------------------------------------
-
-_Suite = Annotated[
-    str, typer.Argument(help="Name of a suite of `paxoscope list`, or path of a TOML file.")
-]
-_Results = Annotated[
-    Path | None,
-    typer.Option("--out", metavar="DIR", help="Folder for the results. Default: results/<suite>."),
-]
-_Overrides = Annotated[
-    list[str] | None,
-    typer.Option(
-        "--set",
-        metavar="KEY=VALUE",
-        help="Change a setting. A list runs each of its values: 'clients=[10, 100]'. Repeatable.",
-    ),
-]
-_Address = Annotated[
-    str | None,
-    typer.Option(metavar="HOST:6379", help="Ray cluster to use. Default: this machine."),
-]
-_Parallel = Annotated[
-    int | None,
-    typer.Option(
-        metavar="N", min=1, help="Most simulated runs at the same time. Default: one per core."
-    ),
-]
-
-
-def _percent(text: str) -> float:
-    """Return the precision of a suite in which it is written like this."""
-    from experiments.suite import parse
-
-    try:
-        return parse({"name": "any", "precision": text}).precision
-    except errors.InputError as error:
-        raise typer.BadParameter(str(error)) from error
-
-
-def _precision(description: str) -> Any:
-    """Return an option for a precision, which is written as in a suite."""
-    return typer.Option(metavar="PERCENT", parser=_percent, help=description)
-
-
-def _names_of(labels: list[str] | None) -> list[str] | None:
-    """Return the names of protocols, which may be written as in figures."""
-    if not labels:
-        return labels
-    from actors.protocols.registry import PROTOCOLS
-
-    return [PROTOCOLS.name_of(label) for label in labels]
-
-
-_Protocols = Annotated[
-    list[str] | None,
-    typer.Option("--protocol", callback=_names_of, help="Only this protocol. Repeatable."),
-]
-_JsonFile = Annotated[
-    Path | None,
-    typer.Option("--json", metavar="FILE", dir_okay=False, help="Also write the table as JSON."),
-]
-_Job = Annotated[
-    str, typer.Argument(metavar="ID", help="Job ID, as printed by `paxoscope submit`.")
-]
-_Head = Annotated[
-    str,
-    typer.Option(
-        metavar="http://HEAD:8265",
-        envvar="RAY_API_SERVER_ADDRESS",
-        help="Dashboard of the Ray cluster.",
-    ),
-]
-
-
 # --- Running suites -----------------------------------------------------------------------------
 
 
@@ -196,113 +67,114 @@ def list_all() -> None:
     """List suites, protocols and services."""
     from experiments.cli import listing
 
-    listing.show(Terminal())
+    listing.show()
 
 
 @app.command(rich_help_panel=_RUN)
 def run(
-    suite: _Suite,
-    out: _Results = None,
-    overrides: _Overrides = None,
-    address: _Address = None,
-    parallel: _Parallel = None,
+    suite: options.SuiteName,
+    out: options.Out = None,
+    settings: options.Settings = None,
+    address: options.Address = None,
+    parallel: options.Parallel = None,
     precision: Annotated[
         float | None,
-        _precision("Repeat each point until its 95% intervals are within so many percent."),
+        options.precision("Repeat each point until its 95% confidence intervals are this narrow."),
     ] = None,
     peak: Annotated[
         bool | None,
         typer.Option(
-            help="Find the peak of each protocol: choose the clients, windows and batches that "
-            "the suite does not set.",
+            help="Find the peak throughput of each protocol. Choose the clients, windows and "
+            "batch sizes that the suite does not set.",
             show_default=False,
         ),
     ] = None,
     report: Annotated[bool, typer.Option(help="Write an HTML report of the results.")] = True,
 ) -> int:
-    """Run a suite and write its results. Skip finished runs."""
-    from experiments.cli import run as commands
+    """Run a suite and store its results. Finished runs are skipped."""
+    from experiments.cli import run as command
 
-    if precision is not None:
-        overrides = [*(overrides or []), f"precision={precision}"]
-    if peak is not None:
-        overrides = [*(overrides or []), f"peak={peak}"]
-    return commands.run(
-        suite, overrides or [], out=out, address=address, parallel=parallel, report=report
-    )
+    overrides = options.overrides(settings, precision=precision, peak=peak)
+    return command.run(suite, overrides, out=out, address=address, parallel=parallel, report=report)
 
 
 @app.command(rich_help_panel=_RUN)
 def tune(
-    suite: _Suite,
+    suite: options.SuiteName,
     p99_ms: Annotated[
-        float, typer.Option(metavar="MS", min=0.001, help="Highest accepted 99th percentile.")
+        float, typer.Option(metavar="MS", min=0.001, help="Limit on the 99th percentile latency.")
     ],
     trials: Annotated[
         int, typer.Option(metavar="N", min=1, help="Points to try for each protocol and case.")
     ] = 40,
-    out: _Results = None,
-    overrides: _Overrides = None,
-    address: _Address = None,
+    out: options.Out = None,
+    settings: options.Settings = None,
+    address: options.Address = None,
 ) -> int:
-    """Find the settings with the highest throughput in a suite."""
-    from experiments.cli import tune as commands
+    """Find the settings with the highest throughput under a latency limit."""
+    from experiments.cli import tune as command
 
-    return commands.run(
-        suite, overrides or [], p99_ms=p99_ms, trials=trials, out=out, address=address
-    )
+    overrides = options.overrides(settings)
+    return command.run(suite, overrides, p99_ms=p99_ms, trials=trials, out=out, address=address)
 
 
 @app.command(rich_help_panel=_RUN)
 def bench(
-    protocol: _Protocols = None,
+    protocol: options.Protocols = None,
     clients: Annotated[
-        list[int] | None, typer.Option(help="Only this number of clients. Repeatable.")
+        list[int] | None,
+        typer.Option(metavar="N", help="Number of closed-loop clients. Repeatable."),
     ] = None,
-    replicas: Annotated[int | None, typer.Option(help="Number of replicas. Default: 3.")] = None,
+    replicas: Annotated[
+        int | None, typer.Option(metavar="N", help="Number of replicas. Default: 3.")
+    ] = None,
     seconds: Annotated[
-        float | None, typer.Option(help="Length of the measured window. Default: 3.")
+        float | None,
+        typer.Option(metavar="S", help="Length of the measurement window. Default: 3."),
     ] = None,
-    overrides: _Overrides = None,
-    json_file: _JsonFile = None,
-    address: _Address = None,
+    settings: options.Settings = None,
+    json_file: options.JsonFile = None,
+    address: options.Address = None,
 ) -> int:
-    """Measure the speed of the protocols on this machine."""
-    from experiments.cli import bench as benchmark
+    """Measure throughput, latency and memory of the protocols on this machine."""
+    from experiments.cli import bench as command
 
-    given = {"protocol": protocol, "clients": clients, "replicas": replicas, "duration_s": seconds}
-    return benchmark.run(given, overrides or [], address=address, json_file=json_file)
+    chosen = options.overrides(
+        None, protocol=protocol, clients=clients, replicas=replicas, duration_s=seconds
+    )
+    overrides = {**chosen, **options.overrides(settings)}
+    return command.run(overrides, address=address, json_file=json_file)
 
 
 # --- Reading results ----------------------------------------------------------------------------
 
 
 @app.command("report", rich_help_panel=_READ)
-def write_report(
-    folder: Annotated[Path, typer.Argument(metavar="DIR", help="Result folder.")],
-) -> None:
+def write_report(folder: options.ResultFolder) -> None:
     """Write the HTML report of a result folder."""
-    from experiments.cli import run as commands
+    from experiments.cli import run as command
 
-    commands.write_report(folder)
+    command.write_report(folder)
 
 
 @app.command(rich_help_panel=_READ)
 def compare(
-    folder_a: Annotated[Path, typer.Argument(metavar="A", help="Result folder, before.")],
-    folder_b: Annotated[Path, typer.Argument(metavar="B", help="Result folder, after.")],
+    folder_a: Annotated[Path, typer.Argument(metavar="A", help="Result folder of the baseline.")],
+    folder_b: Annotated[
+        Path, typer.Argument(metavar="B", help="Result folder to compare with it.")
+    ],
     threshold: Annotated[
         float,
         typer.Option(
             metavar="PERCENT",
-            help="Accepted loss of throughput, and accepted rise of the 99th percentile.",
+            help="Accepted loss of throughput, and accepted rise of the 99th percentile latency.",
         ),
     ] = 5.0,
 ) -> int:
     """Compare two result folders. Exit with 1 if B is worse."""
-    from experiments.cli import compare as differences
+    from experiments.cli import compare as command
 
-    return differences.run(folder_a, folder_b, threshold)
+    return command.run(folder_a, folder_b, threshold)
 
 
 @app.command(rich_help_panel=_READ)
@@ -311,16 +183,70 @@ def dashboard(
         Path, typer.Argument(metavar="DIR", help="Folder that contains the result folders.")
     ] = Path("results"),
     host: Annotated[
-        str, typer.Option(help="Address to serve at. Use 0.0.0.0 to let other machines connect.")
+        str,
+        typer.Option(
+            metavar="IP", help="Address to listen on. 0.0.0.0 lets other machines connect."
+        ),
     ] = "127.0.0.1",
-    port: Annotated[int, typer.Option(help="Port to serve at.", min=0, max=65535)] = 8050,
+    port: options.Port = 8050,
 ) -> None:
     """Explore results in a browser."""
     from dashboards.app import server
 
     if not folder.is_dir():
-        raise errors.InputError(f"{folder}: no such folder; `paxoscope run demo` creates results")
+        raise InputError(f"{folder}: no such folder; `paxoscope run demo` creates results")
     server.serve(folder, host, port)
+
+
+# --- Writing a paper ----------------------------------------------------------------------------
+
+
+@app.command(rich_help_panel=_PAPER)
+def figure(
+    folder: options.ResultFolder,
+    name: Annotated[
+        str, typer.Argument(metavar="NAME", help="Figure, such as throughput_by_clients.")
+    ],
+    width: options.Width = None,
+    out: Annotated[
+        Path | None,
+        typer.Option(metavar="FILE", help="PDF, SVG or PNG file to write. Default: NAME.pdf."),
+    ] = None,
+) -> None:
+    """Draw one figure at the column width of a paper."""
+    from experiments.cli import publish
+
+    publish.figure(folder, name, width, out)
+
+
+@app.command(rich_help_panel=_PAPER)
+def paper(
+    folder: options.ResultFolder,
+    width: options.Width = None,
+    out: Annotated[
+        Path | None, typer.Option(metavar="DIR", help="Folder to write. Default: DIR/paper.")
+    ] = None,
+) -> None:
+    """Write figures, a table, methods and references, in LaTeX and Markdown."""
+    from experiments.cli import publish
+
+    publish.paper(folder, width, out)
+
+
+@app.command(rich_help_panel=_PAPER)
+def bundle(
+    folder: Annotated[
+        Path, typer.Argument(metavar="DIR", help="Result folder, or the folder of a reproduction.")
+    ],
+    out: Annotated[
+        Path | None,
+        typer.Option(metavar="FILE.tar.gz", help="Archive to write. Default: DIR.tar.gz."),
+    ] = None,
+) -> None:
+    """Pack results and code into one archive, for artifact evaluation."""
+    from experiments.cli import publish
+
+    publish.bundle(folder, out)
 
 
 # --- Protocols ----------------------------------------------------------------------------------
@@ -330,28 +256,25 @@ def dashboard(
 def playground(
     protocol: Annotated[
         list[str] | None,
-        typer.Option(
-            callback=_names_of, help="Show this protocol, also one of your own. Repeatable."
-        ),
+        options.protocols("Show this protocol, which may be your own. Repeatable."),
     ] = None,
-    port: Annotated[int, typer.Option(help="Port to serve at.", min=0, max=65535)] = 8050,
+    port: options.Port = 8050,
 ) -> None:
-    """Watch the protocols message by message, and break them."""
-    from dashboards.app import server
-    from experiments.checking import case_options
+    """Step through the protocols message by message, and inject faults."""
+    from experiments.cli import teach
 
-    case_options.check_protocols(protocol or ())
-    query = f"?lesson=4&protocols={','.join(protocol)}" if protocol else ""
-    server.serve(Path("results"), "127.0.0.1", port, page=f"playground{query}")
+    teach.playground(protocol or [], port)
 
 
 @app.command(rich_help_panel=_CHECK)
 def check(
     context: typer.Context,
-    protocol: _Protocols = None,
+    protocol: options.Protocols = None,
     replicas: Annotated[
         list[int] | None,
-        typer.Option(help="Number of replicas. Default: 3, 5 and 7 in turn. Repeatable."),
+        typer.Option(
+            metavar="N", help="Number of replicas. Default: 3, 5 and 7 in turn. Repeatable."
+        ),
     ] = None,
     seeds: Annotated[str, typer.Option(metavar="A..B", help="Random seeds to test.")] = "1..500",
     faults: Annotated[
@@ -360,76 +283,124 @@ def check(
             metavar="SCENARIO",
             help="Faults to inject: none, network, views, crash, epoch, full, slow, plots, "
             "plots-epoch, plots-full, plots-reads, plots-restarts, outages, links, snapshots, "
-            "forgotten, tight, isolated, connections, reads, rivals, or all in turn.",
+            "forgotten, tight, isolated, connections, reads, rivals, or all in turn. "
+            "The plots are adversarial scenarios.",
         ),
     ] = "all",
     seed: Annotated[
-        int | None, typer.Option(help="Replay one seed, with one --protocol.", min=0)
+        int | None, typer.Option(metavar="N", help="Replay one seed of one --protocol.", min=0)
     ] = None,
     trace: Annotated[
         bool,
-        typer.Option("--trace", help="With --seed: print every event, with as few faults as fail."),
+        typer.Option(
+            "--trace", help="With --seed: minimize a failing case, and print every event."
+        ),
     ] = False,
     requests: Annotated[
-        int, typer.Option(help="With --seed: number of requests.", min=1, max=1000)
+        int, typer.Option(metavar="N", help="With --seed: number of requests.", min=1, max=1000)
     ] = 50,
     without: Annotated[
-        str, typer.Option(metavar="N,N", help="With --seed: numbers of the faults to leave out.")
+        str, typer.Option(metavar="N,N", help="With --seed: numbers of the faults to skip.")
     ] = "",
     mutants: Annotated[
-        bool, typer.Option("--mutants", help="Test the checkers instead: find each deliberate bug.")
+        bool,
+        typer.Option(
+            "--mutants", help="Test the checker itself: it must find each deliberate bug."
+        ),
     ] = False,
-    address: _Address = None,
+    address: options.Address = None,
 ) -> int:
-    """Test the protocols under simulated faults."""
+    """Check safety and liveness by deterministic simulation testing."""
     from actors.checker.scenarios import Case
-    from actors.protocols.registry import replicated_protocols
-    from experiments.checking import case_options
-    from experiments.cli import check as checking
+    from experiments.checking.case_options import parse_without
+    from experiments.checking.seeds import scenario_of
+    from experiments.cli import check as command
 
     sources = {name: context.get_parameter_source(name) for name in context.params}
     given = {name for name, source in sources.items() if source and source.name == "COMMANDLINE"}
     if mutants:
-        _reject_options(given - {"mutants", "address"}, "cannot be combined with --mutants")
-        return checking.test_mutants(address)
-    protocols = protocol or replicated_protocols()
-    sizes = replicas or ([] if seed is None else [3])
-    case_options.check_names(protocols, sizes, faults)
+        options.refuse(given - {"mutants", "address"}, "cannot be combined with --mutants")
+        return command.test_mutants(address)
     if seed is None:
-        _reject_options(given & {"trace", "without", "requests"}, "needs --seed")
-        return checking.run_seeds(protocols, sizes, checking.parse_seeds(seeds), faults, address)
-    _reject_options(given & {"seeds", "address"}, "cannot be combined with --seed")
-    if len(protocols) != 1 or len(sizes) != 1:
-        raise errors.InputError(
-            "--seed replays one case: give one --protocol, and at most one --replicas"
-        )
-    left_out, scenario = case_options.parse_without(without), checking.scenario_of(seed, faults)
-    case = Case(seed, protocols[0], sizes[0], scenario, requests, left_out)
-    return checking.replay(case, trace=trace)
-
-
-def _reject_options(options: set[str], reason: str) -> None:
-    """Raise InputError with the reason if there are any options."""
-    if options:
-        raise errors.InputError(f"--{min(options)} {reason}")
+        options.refuse(given & {"trace", "without", "requests"}, "needs --seed")
+        numbers = command.parse_seeds(seeds)
+        return command.run_seeds(protocol or [], replicas or [], numbers, faults, address)
+    options.refuse(given & {"seeds", "address"}, "cannot be combined with --seed")
+    sizes = replicas or [3]
+    if not protocol or len(protocol) != 1 or len(sizes) != 1:
+        raise InputError("--seed replays one case: give one --protocol, and at most one --replicas")
+    scenario, skipped = scenario_of(seed, faults), parse_without(without)
+    case = Case(seed, protocol[0], sizes[0], scenario, requests, skipped)
+    return command.replay(case, trace=trace)
 
 
 @app.command(rich_help_panel=_CHECK)
 def messages(
-    protocol: _Protocols = None,
+    protocol: options.Protocols = None,
     replicas: Annotated[
         list[int] | None,
-        typer.Option(help="Number of replicas. Default: 3, 5, 7 and 9. Repeatable."),
+        typer.Option(metavar="N", help="Number of replicas. Default: 3, 5, 7 and 9. Repeatable."),
     ] = None,
-    json_file: _JsonFile = None,
+    json_file: options.JsonFile = None,
 ) -> int:
-    """Count the messages per request, and check the formulas."""
-    from actors.protocols.registry import replicated_protocols
-    from experiments.checking import message_counts as counting
+    """Count the messages per request, and compare them with the formulas."""
+    from experiments.cli import messages as command
 
-    return counting.run(
-        protocol or replicated_protocols(), replicas or counting.REPLICAS, json_file
-    )
+    return command.run(protocol or [], replicas or [], json_file)
+
+
+# --- Teaching -----------------------------------------------------------------------------------
+
+
+@app.command(rich_help_panel=_TEACH)
+def exercises(
+    folder: Annotated[Path, typer.Argument(metavar="DIR", help="Folder for the files.")],
+) -> None:
+    """Write the exercises: small protocols for students to complete."""
+    from experiments.cli import grade as command
+
+    command.write_exercises(folder)
+
+
+@app.command(rich_help_panel=_TEACH)
+def grade(
+    files: Annotated[list[Path], typer.Argument(metavar="FILE...", help="Solutions of exercises.")],
+    hint: Annotated[
+        int | None,
+        typer.Option(
+            metavar="N", help="With one file: show a hint. 3 reveals the most.", min=1, max=3
+        ),
+    ] = None,
+    seconds: Annotated[
+        int, typer.Option(metavar="S", help="CPU time limit for each file.", min=1, max=3600)
+    ] = 30,
+    memory_mb: Annotated[
+        int, typer.Option("--memory", metavar="MB", help="Memory limit for each file.", min=50)
+    ] = 500,
+    json_file: options.JsonFile = None,
+) -> int:
+    """Grade solutions of the exercises. Exit with 1 if one fails."""
+    from experiments.cli import grade as command
+    from experiments.teaching.exercises.limited_judge import Limits
+
+    return command.grade(files, Limits(seconds, memory_mb), json_file, hint)
+
+
+@app.command(rich_help_panel=_TEACH)
+def site(
+    folder: Annotated[Path, typer.Argument(metavar="DIR", help="Folder to write.")],
+    results: Annotated[
+        list[Path] | None,
+        typer.Option(metavar="DIR", help="Include the report of this result folder. Repeatable."),
+    ] = None,
+    offline: Annotated[
+        bool, typer.Option("--offline", help="Include Pyodide, the Python for browsers (10 MB).")
+    ] = False,
+) -> None:
+    """Write the playground and the exercises as a static web site."""
+    from experiments.cli import teach
+
+    teach.site(folder, results or [], offline=offline)
 
 
 # --- The S-Paxos paper --------------------------------------------------------------------------
@@ -439,35 +410,39 @@ def messages(
 def reproduce(
     evaluation: Annotated[
         Literal["spaxos", "family"],
-        typer.Argument(help="The S-Paxos paper, or all protocols that relieve the leader."),
+        typer.Argument(help="The S-Paxos paper, or all protocols that offload the leader."),
     ] = "spaxos",
     figure: Annotated[
-        list[str] | None, typer.Option(metavar="ID", help="Only this figure. Repeatable.")
+        list[str] | None, typer.Option(metavar="ID", help="Reproduce only this figure. Repeatable.")
     ] = None,
     claim: Annotated[
         list[str] | None,
-        typer.Option(metavar="ID", help="Only the runs that this claim needs. Repeatable."),
+        typer.Option(metavar="ID", help="Run only what this claim needs. Repeatable."),
     ] = None,
     quick: Annotated[
-        bool, typer.Option("--quick", help="Fewer and shorter runs: a few minutes.")
+        bool, typer.Option("--quick", help="Use fewer and shorter runs, which take a few minutes.")
     ] = False,
     out: Annotated[
         Path | None,
-        typer.Option(metavar="DIR", help="Folder for the results. Default: results/reproduction."),
+        typer.Option(metavar="DIR", help="Result folder. Default: results/reproduction."),
     ] = None,
     backend: Annotated[
         Literal["ray", "simulation"] | None,
-        typer.Option(help="Run all suites on Ray, or in virtual time. Default: as they say."),
+        typer.Option(help="Backend for all suites. Default: that of each suite."),
     ] = None,
     precision: Annotated[
-        float | None, _precision("Save time where results stay within so many percent.")
+        float | None,
+        options.precision("End runs early once their results are within this precision."),
     ] = None,
-    address: _Address = None,
+    address: options.Address = None,
 ) -> int:
     """Repeat the evaluation of S-Paxos, and check its claims."""
+    from experiments.cli import reproduce as command
     from experiments.reproduction import reproduce as reproduction
+    from experiments.terminal import Terminal
 
-    return reproduction.run(
+    console = Terminal()
+    ended = reproduction.reproduce(
         evaluation,
         figure or [],
         claim or [],
@@ -476,7 +451,9 @@ def reproduce(
         backend=backend,
         address=address,
         precision=precision,
+        console=console,
     )
+    return command.show(ended, console)
 
 
 # --- Ray clusters -------------------------------------------------------------------------------
@@ -484,10 +461,10 @@ def reproduce(
 
 @app.command(rich_help_panel=_CLUSTER)
 def submit(
-    suite: _Suite,
-    address: _Head,
-    out: _Results = None,
-    overrides: _Overrides = None,
+    suite: options.SuiteName,
+    address: options.Head,
+    out: options.Out = None,
+    settings: options.Settings = None,
     follow: Annotated[
         bool, typer.Option("--follow", help="Print the log of the job, then fetch the results.")
     ] = False,
@@ -499,44 +476,124 @@ def submit(
         ),
     ] = "auto",
     remote_dir: Annotated[
-        str, typer.Option(metavar="DIR", help="Folder for the results on the head of the cluster.")
+        str, typer.Option(metavar="DIR", help="Result folder on the head node.")
     ] = "~/paxoscope",
-    parallel: _Parallel = None,
+    parallel: options.Parallel = None,
 ) -> int:
-    """Run a suite as a job on a Ray cluster. Skip finished runs."""
-    from experiments.jobs import submit as remote
+    """Run a suite as a job on a Ray cluster. Finished runs are skipped."""
+    from experiments.cli.run import write_report
+    from experiments.jobs import submit as jobs
 
-    return remote.submit(
+    return jobs.submit(
         suite,
-        overrides or [],
+        options.overrides(settings),
         address=address,
         out=out,
         follows=follow,
         dependencies=dependencies,
         remote_dir=remote_dir,
         parallel=parallel,
+        on_results=write_report,
     )
 
 
 @app.command(rich_help_panel=_CLUSTER)
-def attach(job: _Job, address: _Head, out: _Results = None) -> int:
+def attach(job: options.Job, address: options.Head, out: options.Out = None) -> int:
     """Follow a job until it ends, then fetch its results."""
-    from experiments.jobs import fetch as remote
+    from experiments.cli.run import write_report
+    from experiments.jobs import fetch as jobs
 
-    return remote.attach(job, address, out)
-
-
-@app.command(rich_help_panel=_CLUSTER)
-def fetch(job: _Job, address: _Head, out: _Results = None) -> None:
-    """Fetch the finished runs of a job, also while it runs."""
-    from experiments.jobs import fetch as remote
-
-    remote.fetch(job, address, out)
+    return jobs.attach(job, address, out, write_report)
 
 
 @app.command(rich_help_panel=_CLUSTER)
-def stop(job: _Job, address: _Head) -> None:
+def fetch(job: options.Job, address: options.Head, out: options.Out = None) -> None:
+    """Fetch the finished runs of a job, even while it is running."""
+    from experiments.cli.run import write_report
+    from experiments.jobs import fetch as jobs
+
+    jobs.fetch(job, address, out, write_report)
+
+
+@app.command(rich_help_panel=_CLUSTER)
+def stop(job: options.Job, address: options.Head) -> None:
     """Stop a job. Its finished runs can still be fetched."""
-    from experiments.jobs import fetch as remote
+    from experiments.jobs import fetch as jobs
 
-    remote.stop(job, address)
+    jobs.stop(job, address)
+
+
+# --- Test beds ----------------------------------------------------------------------------------
+
+testbed = typer.Typer(help="Emulate a Ray cluster of several hosts on this machine.")
+app.add_typer(testbed, name="testbed", cls=Group, rich_help_panel=_CLUSTER)
+
+_Hosts = Annotated[
+    int, typer.Option(metavar="N", help="Number of hosts, beside the head.", min=1, max=100)
+]
+_Rate = Annotated[
+    float,
+    typer.Option(
+        "--rate-mbit-s",
+        metavar="MBIT",
+        help="Bandwidth of a host in each direction. 0 means no limit.",
+        min=0,
+        max=RATE_MBIT_S_MAX,
+    ),
+]
+_Cores = Annotated[
+    float,
+    typer.Option(
+        metavar="N",
+        help="CPU quota of a host, if this machine has cgroups. 0 means no limit.",
+        min=0,
+        max=CORES_MAX,
+    ),
+]
+
+
+@testbed.command("up")
+def start_testbed(hosts: _Hosts = 3, rate: _Rate = 100.0, cores: _Cores = 1.0) -> None:
+    """Start a test bed with a Ray cluster. This needs root."""
+    from experiments.cli import testbed as commands
+
+    commands.up(hosts, rate, cores)
+
+
+@testbed.command("run", context_settings={"allow_interspersed_args": False})
+def run_on_testbed(
+    command: Annotated[list[str], typer.Argument(metavar="COMMAND", help="Command to run.")],
+    on: Annotated[
+        int | None,
+        typer.Option(metavar="N", help="Number of the test bed. Default: a temporary one."),
+    ] = None,
+    hosts: _Hosts = 3,
+    rate: _Rate = 100.0,
+    cores: _Cores = 1.0,
+) -> int:
+    """Run a command on a test bed. It reaches Ray with `--address auto`."""
+    from experiments.cli import testbed as commands
+
+    return commands.run(command, on, hosts, rate, cores)
+
+
+@testbed.command("list")
+def list_testbeds() -> None:
+    """List the test beds, including incomplete ones."""
+    from experiments.cli import testbed as commands
+
+    commands.show()
+
+
+@testbed.command("down")
+def remove_testbeds(
+    numbers: Annotated[
+        list[int] | None,
+        typer.Argument(metavar="N", help="Numbers of the test beds. Default: the only one."),
+    ] = None,
+    everything: Annotated[bool, typer.Option("--all", help="Remove all test beds.")] = False,
+) -> None:
+    """Remove test beds, including incomplete ones."""
+    from experiments.cli import testbed as commands
+
+    commands.down(numbers or [], everything=everything)

@@ -5,76 +5,43 @@ It writes nothing but a JSON file with the numbers, on request.
 
 import math
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from pathlib import Path
-from tempfile import TemporaryDirectory
-from typing import Any
 
 import msgspec
 import numpy as np
-import pandas as pd
 from rich import box
 from rich.table import Column, Table
 
 from experiments.errors import EXIT_FAILED, InputError
-from experiments.results import store
-from experiments.results.store import ResultsWriter, Row
-from experiments.runner.progress_display import ProgressDisplay, points_table
-from experiments.runner.ray_backend import RayBackend
-from experiments.runner.sweep import is_valid, run_all
-from experiments.suite import load_suite, repeats
+from experiments.results.store import Row
+from experiments.runner.benchmark import ROLES, benchmark
+from experiments.runner.progress_display import points_table
+from experiments.runner.sweep import is_valid
+from experiments.suite import load_suite
+from experiments.suite.overrides import Overrides
 from experiments.terminal import Terminal
 
-MEMORY_BASELINE_S = 10.0
-"""Memory is compared with what it was after this time, or after a shorter run's warm-up."""
 
-ROLES = ("replica", "coordinator", "client_actor")
-
-
-def run(
-    settings: Mapping[str, Any],
-    overrides: Sequence[str],
-    *,
-    address: str | None,
-    json_file: Path | None,
-) -> int:
-    """Run the benchmark and print it; return the exit code. Ignore `settings` that are None."""
-    chosen = [f"{key}={value}" for key, value in settings.items() if value is not None]
-    suite = load_suite("bench", [*chosen, *overrides])
+def run(overrides: Overrides, *, address: str | None, json_file: Path | None) -> int:
+    """Run the benchmark and print it; return the exit code."""
+    suite = load_suite("bench", overrides)
     if json_file is not None:
         json_file.parent.mkdir(parents=True, exist_ok=True)
         written = json_file if json_file.exists() else json_file.parent
         if not os.access(written, os.W_OK):  # Fails before the runs, which take minutes.
             raise InputError(f"{json_file}: cannot be written")
-    runs = [run for point in suite.points() for run in repeats(suite, point)]
     console = Terminal()
     rows: list[Row] = []
-    with TemporaryDirectory() as folder, ResultsWriter(Path(folder), suite) as results:
-        try:
-            with RayBackend(address) as backend, ProgressDisplay(console, suite, runs) as display:
-                run_all(suite, runs, backend=backend, results=results, observers=[display])
-        finally:
-            for run_id, row in results.rows().items():
-                rows.append(row | _memory(row, store.counters(results.folder, [run_id])))
-            if json_file is not None and rows:
-                content = msgspec.json.encode(rows, enc_hook=np.generic.item)  # nan becomes null.
-                json_file.write_bytes(msgspec.json.format(content, indent=1) + b"\n")
+    try:
+        benchmark(suite, address=address, console=console, into=rows)
+    finally:
+        if json_file is not None and rows:
+            content = msgspec.json.encode(rows, enc_hook=np.generic.item)  # nan becomes null.
+            json_file.write_bytes(msgspec.json.format(content, indent=1) + b"\n")
     console.print(points_table(suite, {row["run_id"]: row for row in rows}, console.width))
     console.print(_memory_table(rows))
     return 0 if all(map(is_valid, rows)) else EXIT_FAILED
-
-
-def _memory(row: Row, counters: pd.DataFrame) -> dict[str, float]:
-    """Return the MB of each role's largest actor, if any, after `settled_s` and at the end."""
-    load_s = row["warmup_s"] + row["duration_s"] + row["cooldown_s"]
-    settled_s = MEMORY_BASELINE_S if load_s > MEMORY_BASELINE_S else row["warmup_s"]
-    settled = counters[counters["time_s"] >= settled_s].sort_values("time_s")
-    by_actor = settled.reindex(columns=["role", "actor", "rss_bytes"]).groupby(["role", "actor"])
-    largest = by_actor["rss_bytes"].agg(["first", "last"]).groupby("role").max() / 1e6
-    memory = {"settled_s": settled_s}
-    for role, (first, last) in largest.reindex(ROLES).iterrows():
-        memory |= {f"rss_mb_{role}_settled": first, f"rss_mb_{role}": last}
-    return memory
 
 
 def _memory_table(rows: Sequence[Row]) -> Table:

@@ -12,9 +12,10 @@ from rich.table import Table
 from rich.text import Text
 
 from experiments.analysis import comparison
+from experiments.analysis.regressions import Comparison
 from experiments.analysis.result_checks import at_percentile, check_comparable, check_results
 from experiments.cli.run import warnings_table
-from experiments.errors import EXIT_FAILED, InputError
+from experiments.errors import EXIT_FAILED
 from experiments.results import store
 from experiments.runner.progress_display import format_measure
 from experiments.suite.run_config import format_value
@@ -29,9 +30,9 @@ _MEASURES = {
 }
 _STYLES = {"lost": "bold red", "worse": "bold red", "unclear": "yellow", "better": "green"}
 _MEANINGS = {
-    "lost": "all runs in B failed, but not in A",
-    "unclear": "the change may be chance: run more repeats",
-    "not measured": "no valid run in A, or no reply",
+    "lost": "A has valid runs of the point, but all runs of B failed",
+    "unclear": "the change is not significant. Run more repeats",
+    "not measured": "A has no valid run of the point, or no request completed",
 }
 _Point = Mapping[Hashable, Any]
 """A row of `experiments.analysis.comparison.compare`."""
@@ -39,22 +40,18 @@ _Point = Mapping[Hashable, Any]
 
 def run(folder_a: Path, folder_b: Path, threshold_percent: float) -> int:
     """Compare two result folders and print the result; return 1 if B is worse, else 0."""
-    if not (math.isfinite(threshold_percent) and threshold_percent >= 0):
-        raise InputError(f"--threshold {threshold_percent}: must be a number from 0")
     runs_a, runs_b = store.runs(folder_a), store.runs(folder_b)
-    points = comparison.compare(runs_a, runs_b, threshold_percent / 100)
-    if reason := comparison.why_not_comparable(points, runs_a, runs_b):
-        raise InputError(f"A and B have no point in common{reason}")
+    compared = Comparison.of(runs_a, runs_b, threshold_percent)
     console = Terminal(width=_WIDTH)
     for part in (
         _header({"A": (folder_a, runs_a), "B": (folder_b, runs_b)}),
-        _changes_table(comparison.changes(runs_a, runs_b)),
-        *_points(points.to_dict("records")),
+        _changes_table(compared.changes),
+        *_points(compared.points.to_dict("records")),
         *_warnings({"A": runs_a, "B": runs_b}),
-        _totals(points, threshold_percent),
+        _totals(compared),
     ):
         console.print(part)
-    return EXIT_FAILED if points["verdict"].isin(comparison.REGRESSIONS).any() else 0
+    return 0 if compared else EXIT_FAILED
 
 
 def _header(sides: Mapping[str, tuple[Path, pd.DataFrame]]) -> RenderableType:
@@ -135,13 +132,10 @@ def _warnings(sides: Mapping[str, pd.DataFrame]) -> Iterator[RenderableType]:
             yield Padding(warnings_table(f"Warnings about {name}", warnings), (1, 0, 0, 0))
 
 
-def _totals(points: pd.DataFrame, threshold_percent: float) -> RenderableType:
-    counts = points["verdict"].value_counts()
-    found = [f"{counts[each]} {each}" for each in comparison.VERDICTS if each in counts]
-    total = f"\n{len(points)} points: {', '.join(found)} (threshold {threshold_percent:g}%)."
-    meanings = [f"{each}: {meaning}." for each, meaning in _MEANINGS.items() if each in counts]
-    is_bad = any(each in counts for each in comparison.REGRESSIONS)
-    return Text.assemble((total, "bold red" if is_bad else "bold"), *(f"\n{m}" for m in meanings))
+def _totals(compared: Comparison) -> RenderableType:
+    verdicts = {*compared.points["verdict"]}
+    meanings = [f"\n{each}: {meaning}." for each, meaning in _MEANINGS.items() if each in verdicts]
+    return Text.assemble((f"\n{compared.summary}", "bold" if compared else "bold red"), *meanings)
 
 
 def _percent(share: float) -> str:

@@ -9,7 +9,7 @@ from rich.progress import BarColumn, MofNCompleteColumn, Progress, TimeRemaining
 from rich.table import Table
 from rich.text import Text
 
-from experiments.cli.check import playground_address, playground_command
+from experiments.checking.replaying import playground_address, playground_command
 from experiments.errors import EXIT_FAILED, InputError
 from experiments.results.atomic_files import make_folder, replace_file
 from experiments.teaching.exercises.catalogue import EXERCISES, find_exercise
@@ -67,7 +67,7 @@ def _table(verdicts: Mapping[Path, Verdict]) -> Table:
     """Return the verdicts. The exercises have a column if not all files are named after theirs."""
     are_named = all(path.stem == verdict.exercise for path, verdict in verdicts.items())
     table = Table("file", *([] if are_named else ["exercise"]), "result", box=None)
-    table.add_column("why", overflow="fold")
+    table.add_column("reason", overflow="fold")
     folder = os.path.commonpath([path.resolve().parent for path in verdicts])
     for path, verdict in verdicts.items():
         exercise = [] if are_named else [verdict.exercise or "?"]
@@ -84,4 +84,4 @@ def _help(path: Path, verdict: Verdict, hint: int | None, console: Terminal) -> 
     if verdict.play and path.resolve() == Path(f"{verdict.exercise}.py").resolve():
         link = playground_address(verdict.play)
         command = playground_command(verdict.exercise)
-        console.print(f"watch it while `{command}` runs: {link}", soft_wrap=True)
+        console.print(f"To watch it, start `{command}` and open {link}", soft_wrap=True)

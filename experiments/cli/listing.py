@@ -1,4 +1,4 @@
-"""Lists the suites, protocols and services that can be run."""
+"""`paxoscope list`: print the suites, protocols and services that can be run."""
 
 from typing import Any
 
@@ -13,9 +13,9 @@ from experiments.suite import expand, load_suite, shipped_suites
 from experiments.terminal import Terminal
 
 
-def show(console: Terminal) -> None:
+def show() -> None:
     """Print each by name, with a description in one line."""
-    suites = {}
+    console, suites = Terminal(), {}
     for name in shipped_suites():
         runs = expand(suite := load_suite(name))
         # The time of a search is known only after its first guess, which takes too long here.

@@ -1,4 +1,4 @@
-"""`paxoscope attach`, `fetch` and `stop`: follow a job, fetch its results, or stop it.
+"""Follows a job, fetches its results, or stops it.
 
 Ray serves the log directory of the head over HTTP, and a job links its result folder there. So its
 progress and results can be read while it runs and after it has ended.
@@ -7,13 +7,13 @@ progress and results can be read while it runs and after it has ended.
 import shlex
 import tempfile
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
 import msgspec
 from ray.job_submission import JobDetails
 
-from experiments.cli.run import write_report
 from experiments.errors import EXIT_FAILED, InputError
 from experiments.jobs.job_client import POLL_S, RayJobClient, exit_code
 from experiments.results.journal import JOURNAL_FILE
@@ -35,8 +35,11 @@ from experiments.terminal import Terminal, visible
 SUITE_KEY = "paxoscope_suite"
 """The key of the suite in the metadata of a job."""
 
+OnResults = Callable[[Path], None]
+"""Receives the result folder after a download, if the folder has any runs."""
 
-def attach(job_id: str, address: str, out: Path | None) -> int:
+
+def attach(job_id: str, address: str, out: Path | None, on_results: OnResults | None = None) -> int:
     """Follow a job until it ends, fetch its results, and return its exit code.
 
     Ctrl-C and a lost connection end this function, not the job.
@@ -53,7 +56,7 @@ def attach(job_id: str, address: str, out: Path | None) -> int:
         if job.driver_exit_code is None and code:  # It failed before it could write a log.
             Terminal(stderr=True, highlight=False, soft_wrap=True).print(job.message)
         try:
-            has_results = _download(job, client, folder)
+            has_results = _download(job, client, folder, on_results)
         except FolderInUse:  # Probably by another `attach`.
             where = f"{folder}, where another command is writing"
             print(f"results: {where}. If it does not fetch them:")
@@ -62,13 +65,15 @@ def attach(job_id: str, address: str, out: Path | None) -> int:
     return code if code or has_results else EXIT_FAILED
 
 
-def fetch(job_id: str, address: str, out: Path | None) -> None:
-    """Download the finished runs of a job that are missing here, and write the report."""
+def fetch(job_id: str, address: str, out: Path | None, on_results: OnResults | None = None) -> None:
+    """Download the finished runs of a job that are missing here."""
     client = RayJobClient(address)
-    _download(client.job(job_id), client, out)
+    _download(client.job(job_id), client, out, on_results)
 
 
-def _download(job: JobDetails, client: RayJobClient, out: Path | None) -> bool:
+def _download(
+    job: JobDetails, client: RayJobClient, out: Path | None, on_results: OnResults | None
+) -> bool:
     """Do what `fetch` does, and return whether the job has finished any run."""
     suite = _suite(job, client)
     # First: its rows may join the table meanwhile.
@@ -94,8 +99,8 @@ def _download(job: JobDetails, client: RayJobClient, out: Path | None) -> bool:
                 count, size = count + 1, size + sum(map(len, files.values()))
         has_rows = bool(results.outcomes())
     print(visible(f"results: {folder} ({count} runs fetched, {size / 1e6:.1f} MB)"))
-    if has_rows:
-        write_report(folder)
+    if has_rows and on_results:
+        on_results(folder)
     return True
 
 

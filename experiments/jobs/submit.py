@@ -17,7 +17,7 @@ import pandas as pd
 from actors.operating_system import PRINT_PATH_OF_OUTPUT
 from experiments.errors import InputError
 from experiments.jobs.dependencies import Dependencies, pip_requirements
-from experiments.jobs.fetch import SUITE_KEY, attach, hints_for
+from experiments.jobs.fetch import SUITE_KEY, OnResults, attach, hints_for
 from experiments.jobs.job_client import RayJobClient
 from experiments.results import environment
 from experiments.results.store import (
@@ -33,6 +33,7 @@ from experiments.runner.progress_display import warn_of_other_version
 from experiments.runner.signals import with_hint
 from experiments.runner.sweep import pending_runs, rows_of, stored_ids
 from experiments.suite import Suite, expand, load_suite
+from experiments.suite.overrides import Overrides
 from experiments.terminal import Terminal, visible
 
 METADATA_BYTES_MAX = 100_000
@@ -43,7 +44,7 @@ _PREVIOUS_RESULTS = "previous_results"
 
 def submit(
     path_or_name: str,
-    overrides: list[str],
+    overrides: Overrides | list[str],
     *,
     address: str,
     out: Path | None,
@@ -51,6 +52,7 @@ def submit(
     dependencies: Dependencies,
     remote_dir: str,
     parallel: int | None = None,
+    on_results: OnResults | None = None,
 ) -> int:
     """Submit the missing runs of a suite, follow the job if requested, and return the exit code."""
     if not remote_dir.startswith(("/", "~/")):  # Ray removes the working directory of a job.
@@ -78,7 +80,7 @@ def submit(
         entrypoint = _entrypoint(job_id, remote_dir, parallel)
         client.submit(job_id, entrypoint, runtime_env, _metadata(suite))
     print(hints)
-    return attach(job_id, address, folder) if follows else 0
+    return attach(job_id, address, folder, on_results) if follows else 0
 
 
 def _check_ray_version(client: RayJobClient) -> None:

@@ -1,4 +1,4 @@
-"""`paxoscope reproduce`: run the evaluation, judge the claims and write the report.
+"""Runs the evaluation of a paper, and judges its claims.
 
 Each suite has its own folder of results. Repeat the command to run only what is missing.
 """
@@ -7,42 +7,40 @@ import json
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
+from typing import NamedTuple
 
 import pandas as pd
 from msgspec.structs import replace
-from rich import box
-from rich.table import Table
 from rich.text import Text
 
 from experiments.checking import message_counts
-from experiments.errors import EXIT_FAILED, InputError
+from experiments.errors import ArgumentError, InputError
 from experiments.reproduction import figures
 from experiments.reproduction.claims import CLAIMS, points_of, scorecard
 from experiments.results import store
 from experiments.results.atomic_files import link_out, replace_file
 from experiments.results.reproduction_files import COMMANDS, MESSAGES, OPTIONS_FILE, SCORECARD
 from experiments.results.store import RUNS_FILE, ResultsWriter
-from experiments.runner.backends import run_with_progress, this_command
-from experiments.runner.peak_search import at_peaks
 from experiments.runner.progress_display import warn_of_other_version
-from experiments.runner.sweep import is_valid, pending_runs, plan_of, rows_of
+from experiments.runner.suite_run import run_suite, this_command
+from experiments.runner.sweep import pending_runs
 from experiments.runner.time_estimate import expected_s, format_duration
-from experiments.suite import RunSpec, Suite, expand, load_suite
-from experiments.terminal import Terminal, visible
-
-MIN_WIDTH_FOR_REASONS = 120
-"""Width of a terminal, in columns, from which the reasons are shown."""
-
-_STYLES = {
-    "reproduced": "green",
-    "trend": "yellow",
-    "not reproduced": "red",
-    "fitted": "dim",
-    "not measured": "dim",
-}
+from experiments.suite import RunSpec, Suite, load_suite
+from experiments.suite.overrides import from_texts
+from experiments.terminal import Terminal
 
 
-def run(
+class Reproduction(NamedTuple):
+    """An evaluation whose runs have ended."""
+
+    folder: Path
+    scores: list[Mapping[str, str]]
+    """The rows of the scorecard for the claims that were asked for."""
+    has_succeeded: bool
+    """Whether no run is missing, failed or violated safety."""
+
+
+def reproduce(
     evaluation: str,
     figure_ids: Sequence[str],
     claim_ids: Sequence[str],
@@ -51,14 +49,14 @@ def run(
     quick: bool,
     backend: str | None,
     address: str | None,
-    precision: float | None = None,
-) -> int:
-    """Run the suites of the given figures and claims, or of an evaluation; return the exit code.
+    precision: float | None,
+    console: Terminal,
+) -> Reproduction:
+    """Run the suites of the given figures and claims, or of an evaluation, and judge the claims.
 
     With a precision, runs end when their results no longer change. Points never take more runs than
     without, and only one if nothing in them is random, or if no claim is judged by them.
     """
-    console = Terminal()
     wanted = _figures(figure_ids, claim_ids) or figures.EVALUATIONS[evaluation].figures
     kind: dict[str, object] = {"quick": quick, "backend": backend}
     name = "reproduction"
@@ -71,21 +69,26 @@ def run(
     folder = out or Path("results") / (f"{name}-quick" if quick else name)
     _lock_options(folder, kind)
     chosen = {"backend": backend, "precision": precision}
-    overrides = [f"{key}={value}" for key, value in chosen.items() if value]
+    overrides = {key: value for key, value in chosen.items() if value}
     every = {
-        folder / name: load_suite(name, [*(of_quick if quick else ()), *overrides])
+        folder / name: load_suite(name, {**from_texts(of_quick if quick else ()), **overrides})
         for name, of_quick in figures.SUITES.items()
     }
     if precision:
         every = {path: _with_few_repeats(each) for path, each in every.items()}
     suites = {folder / name: every[folder / name] for name in figures.suites_of(wanted)}
-    missing: list[RunSpec] = []
+    pending: dict[Path, list[RunSpec]] = {}
     for path, suite in suites.items():
         with ResultsWriter(path, suite) as results:
-            missing += pending_runs(suite, results)
+            pending[path] = pending_runs(suite, results)
+    missing = [run for of_suite in pending.values() for run in of_suite]
     left = format_duration(expected_s(missing))
     console.print(f"{len(wanted)} figures, {len(missing)} runs, about {left}")
-    are_valid = [_run(suite, path, address, console) for path, suite in suites.items()]
+    has_succeeded = True
+    for path, suite in suites.items():
+        shown_on = console if pending[path] else Terminal(quiet=True)
+        shown_on.print(Text.assemble((suite.name, "bold"), f": {suite.description}"))
+        has_succeeded &= run_suite(suite, path, shown_on, address=address).has_succeeded
     runs = {path.name: store.runs(path) for path in suites}
     if runs and not missing:
         warn_of_other_version(console, pd.concat(runs.values()))
@@ -95,14 +98,7 @@ def run(
     scores = scorecard({name: points_of(of_suite) for name, of_suite in judged_by.items()})
     _write_all(folder, scores, wanted)
     asked = {claim.claim_id for claim in CLAIMS if runs.keys() >= {*claim.suites}}
-    shown = [score for score in scores if score["id"] in asked]
-    console.print(_scorecard_table(shown, has_room=console.width >= MIN_WIDTH_FOR_REASONS))
-    # Plotly is slow to import, and not needed until here.
-    from dashboards.report import reproduction_report  # noqa: PLC0415
-
-    measured = reproduction_report.available_figures(folder)
-    print(visible(f"report: {reproduction_report.write(folder, measured)}"))
-    return 0 if all(are_valid) else EXIT_FAILED
+    return Reproduction(folder, [each for each in scores if each["id"] in asked], has_succeeded)
 
 
 def _figures(figure_ids: Sequence[str], claim_ids: Sequence[str]) -> list[str]:
@@ -114,7 +110,7 @@ def _figures(figure_ids: Sequence[str], claim_ids: Sequence[str]) -> list[str]:
     ):
         for each in given:
             if each not in known:
-                raise InputError(f"--{what} {each}: no such {what}; there are {', '.join(known)}")
+                raise ArgumentError(what, each, f"no such {what}; there are {', '.join(known)}")
     # Claims without a suite are shown by figures without one.
     judged_by = {suites[claim_id] for claim_id in claim_ids}
     judged = [
@@ -146,20 +142,6 @@ def _lock_options(folder: Path, kind: dict[str, object]) -> None:
         raise InputError(f"{folder}: {reason}")
 
 
-def _run(suite: Suite, folder: Path, address: str | None, console: Terminal) -> bool:
-    """Run the missing runs of a suite; return whether all of its runs are valid."""
-    with ResultsWriter(folder, suite) as results:
-        if runs := pending_runs(suite, results):
-            console.print(Text.assemble((suite.name, "bold"), f": {suite.description}"))
-            run_with_progress(suite, runs, results, console, address=address)
-        suite = at_peaks(suite, results)
-        runs = expand(suite)
-        rows = rows_of(runs, results)
-        if suite.precision and not plan_of(suite, results).expected:
-            return all(map(is_valid, rows.values()))
-    return all(is_valid(rows.get(run.run_id)) for run in runs)
-
-
 def _is_finished(folder: Path, suite: Suite) -> bool:
     """Return whether a folder has all results of a suite."""
     if (folder / RUNS_FILE).is_file():
@@ -189,15 +171,3 @@ def _earlier_scores(folder: Path) -> dict[str, object]:
         return {row["id"]: row for row in json.loads((folder / SCORECARD).read_bytes())}
     except (OSError, ValueError, TypeError, KeyError):
         return {}
-
-
-def _scorecard_table(scores: Sequence[Mapping[str, str]], *, has_room: bool) -> Table:
-    caption = None if has_room else "The report gives the reasons."
-    table = Table(title="Scorecard", title_justify="left", box=box.SIMPLE_HEAD, caption=caption)
-    columns = ["claim", "paper", "ours", "verdict", *(["reason"] if has_room else [])]
-    for column in columns:
-        table.add_column(column, overflow="fold")
-    for score in scores:
-        style = _STYLES[score["verdict"]]
-        table.add_row(*(Text(score[each], style if each == "verdict" else "") for each in columns))
-    return table

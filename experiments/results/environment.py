@@ -21,7 +21,7 @@ COMMIT_FILE = "COMMIT"
 
 _PACKAGES = ("ray", "numpy", "pandas", "pyarrow", "msgspec", "uvloop")
 """Packages that affect the speed of a run."""
-_CODE = ("actors", "experiments", "dashboards")
+_CODE = ("actors", "experiments", "dashboards", "paxoscope")
 ROOT = Path(__file__).parents[2]
 """The folder of the packages of this code."""
 
@@ -51,7 +51,6 @@ def copy_code(folder: Path) -> None:
     for name in _CODE:
         ignored = shutil.ignore_patterns("__pycache__")
         shutil.copytree(ROOT / name, folder / name, ignore=ignored)
-    shutil.copy(ROOT / "paxoscope.py", folder)
     (folder / COMMIT_FILE).write_text(commit(), encoding="utf-8")
 
 

@@ -62,13 +62,13 @@ class Metric(NamedTuple):
 
 
 METRICS = {
-    "paxoscope_throughput_rps": Metric("requests answered per second, lately"),
+    "paxoscope_throughput_rps": Metric("recent throughput in requests per second"),
     "paxoscope_latency_seconds_bucket": Metric(
-        "requests answered within so many seconds, since the clients began", ("le",)
+        "requests completed within this latency, since the clients started", ("le",)
     ),
-    "paxoscope_latency_seconds_count": Metric("requests answered since the clients began"),
+    "paxoscope_latency_seconds_count": Metric("requests completed since the clients started"),
     "paxoscope_latency_seconds_sum": Metric("sum of their latencies, within 1%"),
-    "paxoscope_cpu_cores": Metric("cores that a host kept busy lately", ("host",)),
+    "paxoscope_cpu_cores": Metric("recent CPU usage of a host, in cores", ("host",)),
     "paxoscope_network_bytes_per_second": Metric(
         "bytes that a host sent (out) or received (in) per second, lately", ("host", "direction")
     ),

@@ -121,11 +121,13 @@ class ProgressDisplay(SweepProgress):
 
 
 def warn_of_other_version(console: Terminal, runs: pd.DataFrame) -> None:
-    """Say so if these runs, which were not repeated, do not show what this code does."""
+    """Warn if these runs, which were not repeated, were measured with other code."""
     if environment.is_other_version(runs):
-        words = "These results are of another version of Paxoscope"
-        advice = "To measure with this one, choose a new folder for its results"
-        console.print(Text(f"{words}. {advice}.", "yellow"), soft_wrap=True)
+        warning = (
+            "These results were measured with another version of Paxoscope, and are not repeated. "
+            "To measure with this version, choose a new result folder."
+        )
+        console.print(Text(warning, "yellow"), soft_wrap=True)
 
 
 def points_table(suite: Suite, rows: Mapping[str, Row], width: int = 80) -> Table:

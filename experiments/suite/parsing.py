@@ -8,23 +8,22 @@ Settings are the fields of `RunConfig`. All runs are checked before the first on
 
 import codecs
 import math
-import re
 import shlex
-import tomllib
 from collections.abc import Collection, Mapping, Sequence
-from contextlib import suppress
+from itertools import islice
 from pathlib import Path
 from types import MappingProxyType
 from typing import Annotated, Any
 
 import msgspec
 from msgspec import Meta
-from msgspec.inspect import StrType
+from msgspec.structs import replace
 
-from actors.plugins.spelling import did_you_mean, find_name, parse_number, plain
+from actors.plugins.spelling import did_you_mean, find_name, parse_number
 from experiments.errors import InputError
 from experiments.suite.cases import Cases, override
 from experiments.suite.definition import AUTO, Suite
+from experiments.suite.overrides import Overrides, as_list, from_texts
 from experiments.suite.run_config import (
     KINDS,
     check_setting,
@@ -32,6 +31,7 @@ from experiments.suite.run_config import (
     one_of,
     setting_unit,
 )
+from experiments.suite.toml_text import read_toml
 
 RUNS_MAX = 100_000
 
@@ -42,17 +42,39 @@ def shipped_suites() -> dict[str, Path]:
     return {path.stem: path for path in sorted(paths, key=lambda path: path.stem)}
 
 
-def load_suite(path_or_name: str, overrides: Sequence[str] = ()) -> Suite:
+def load_suite(path_or_name: str, overrides: Overrides | Sequence[str] = ()) -> Suite:
     """Read a shipped suite by its name, or any suite by its path, and apply the overrides.
 
-    An override is `key=value` with a TOML value or plain text; a list is swept. Raises InputError.
+    They may also be texts `key=value`. Raise InputError.
     """
+    suite, conflicts_by_case = _load(path_or_name, overrides)
+    if conflicts_by_case:
+        raise _conflict_error(suite, conflicts_by_case)
+    return suite
+
+
+def load_possible(path_or_name: str, overrides: Overrides) -> tuple[Suite, list[str]]:
+    """Return a suite without the cases that the overrides make impossible, and the reasons.
+
+    Raise InputError as `load_suite` does if no case is left, or if the file itself is wrong.
+    """
+    suite, conflicts_by_case = _load(path_or_name, overrides)
+    if not conflicts_by_case:
+        return suite, []
+    load_suite(path_or_name)
+    possible = {name: case for name, case in suite.cases.items() if name not in conflicts_by_case}
+    if not possible:
+        raise _conflict_error(suite, conflicts_by_case)
+    return replace(suite, cases=possible), [*conflicts_by_case.values()]
+
+
+def _load(path_or_name: str, overrides: Overrides | Sequence[str]) -> tuple[Suite, dict[str, str]]:
+    """Return a suite, and the first conflict between settings in each case that has one."""
     shipped = shipped_suites()
     path = shipped.get(path_or_name, Path(path_or_name))
     try:
-        document = _read_toml(_decode(path.read_bytes()))
-        suite = parse({"name": path.stem, **document}, overrides)
-        _check_conflicts(suite)
+        suite = parse({"name": path.stem, **read_toml(_decode(path.read_bytes()))}, overrides)
+        return suite, {case: f"{path_or_name}: {why}" for case, why in _conflicts(suite).items()}
     except FileNotFoundError as error:
         hint = f"{did_you_mean(path_or_name, shipped)}; `paxoscope list` shows the shipped suites"
         raise InputError(f"{path_or_name}: no such suite or file{hint}") from error
@@ -61,7 +83,6 @@ def load_suite(path_or_name: str, overrides: Sequence[str] = ()) -> Suite:
     except (ValueError, RecursionError) as error:
         hint = "; text needs quotes" if str(error).startswith("Invalid value") else ""
         raise InputError(f"{path_or_name}: not valid TOML: {error}{hint}") from error
-    return suite
 
 
 def _decode(content: bytes) -> str:
@@ -74,31 +95,16 @@ def _decode(content: bytes) -> str:
         raise InputError(f"line {line} is not in UTF-8; save the file as UTF-8") from error
 
 
-def _read_toml(text: str) -> dict[str, Any]:
-    """Parse TOML, also with the quotes, spaces and line ends of other programs."""
-    try:
-        return tomllib.loads(text)
-    except tomllib.TOMLDecodeError as error:
-        typed = plain(_MARKDOWN_FENCE.sub("", text.replace("\r", "\n")))
-        with suppress(tomllib.TOMLDecodeError):
-            return tomllib.loads(typed)
-        raise error from None
-
-
-_MARKDOWN_FENCE = re.compile(r"^\s*```.*$", re.MULTILINE)
-
-
-def parse(document: dict[str, Any], overrides: Sequence[str] = ()) -> Suite:
+def parse(document: dict[str, Any], overrides: Overrides | Sequence[str] = ()) -> Suite:
     """Return the suite with settings that are valid one by one; raises InputError."""
     parts = _read_parts(document)
     settings, cases = parts.pop("base") | parts.pop("axes"), parts.pop("cases")
-    overridden, choices = set(), []
-    for key, value in map(_parse_override, overrides):
+    given = overrides if isinstance(overrides, Mapping) else from_texts(overrides)
+    overridden = set()
+    for key, value in given.items():
         if key in parts:
             parts[key] = _part({key: value}, key)
-        elif key == "case":
-            choices.append(_as_list(value))
-        else:
+        elif key != "case":
             settings[key] = value
             overridden.add(key)
     # A setting that is `AUTO` is not set, wherever the suite has it.
@@ -115,8 +121,8 @@ def parse(document: dict[str, Any], overrides: Sequence[str] = ()) -> Suite:
             raise InputError(f"{key} = {values}: must be different values, at least one")
     base = {key: check_setting(key, value) for key, value in settings.items() if key not in axes}
     names, cases = override(cases, {key: (base | axes)[key] for key in overridden})
-    for labels in choices:
-        cases = _select_cases(cases, labels, names)
+    if "case" in given:
+        cases = _select_cases(cases, as_list(given["case"]), names)
     cases = {
         name: {key: check_setting(key, value) for key, value in case.items()}
         for name, case in cases.items()
@@ -135,17 +141,22 @@ def _without(keys: Collection[str], settings: Mapping[str, Any]) -> dict[str, An
     return {key: value for key, value in settings.items() if key not in keys}
 
 
-def _check_conflicts(suite: Suite) -> None:
-    """Raise InputError for the first point with conflicting settings."""
-    found = [(config, next(conflicts(config), None)) for config in suite.points()]
-    valid = {config.case for config, _ in found} - {config.case for config, each in found if each}
-    for config, conflict in found:
-        if conflict is not None:
-            key, right = conflict
+def _conflicts(suite: Suite) -> dict[str, str]:
+    found: dict[str, str] = {}
+    for config in suite.points():
+        for key, right in islice(conflicts(config), 1):
             case = f"case {config.case!r}: " if config.case else ""
-            another = shlex.quote(f"case={min(valid)}") if valid else ""
-            hint = f"; to run another case alone, add --set {another}" if valid else ""
-            raise InputError(f"{case}{key} = {getattr(config, key)!r}: {right}{hint}")
+            found.setdefault(config.case, f"{case}{key} = {getattr(config, key)!r}: {right}")
+    return found
+
+
+def _conflict_error(suite: Suite, conflicts_by_case: Mapping[str, str]) -> InputError:
+    """Return the error for the first conflict. It names a case without any, if there is one."""
+    first = next(iter(conflicts_by_case.values()))
+    if valid := suite.cases.keys() - conflicts_by_case.keys():
+        another = shlex.quote(f"case={min(valid)}")
+        return InputError(f"{first}; to run another case alone, add --set {another}")
+    return InputError(first)
 
 
 _PARTS: Mapping[str, tuple[Any, Any, str]] = MappingProxyType(
@@ -206,34 +217,3 @@ def _select_cases(cases: Cases, labels: Sequence[str], names: Mapping[str, str])
         if now not in cases:
             raise InputError(f"case = {name!r}: {one_of(name, cases)}")
     return {name: case for name, case in cases.items() if name in chosen}
-
-
-def _parse_override(text: str) -> tuple[str, Any]:
-    key, equals, value = (part.strip() for part in text.partition("="))
-    if not equals:
-        raise InputError(f"--set {text!r}: must be key=value")
-    return key, _parse_value(value, isinstance(KINDS.get(key, StrType()), StrType))
-
-
-def _parse_value(text: str, is_text: bool) -> Any:
-    """Read a value as TOML or without quotes, also in a list such as [jpaxos, spaxos]."""
-    try:
-        value = _read_toml(f"value = {text}")["value"]
-    except (ValueError, RecursionError):
-        value = None
-    # In a setting with text, 100 and true are words.
-    if is_text and not all(isinstance(each, str) for each in _as_list(value)):
-        value = None
-    if isinstance(value, str | int | float | list):
-        return value
-    if text.startswith("[") and text.endswith("]") and "[" not in text[1:]:
-        return [_parse_value(item.strip(), is_text) for item in _COMMA.split(text[1:-1])]
-    return text
-
-
-_COMMA = re.compile(r",(?!\d{3}\b)")
-"""Separates items, but not thousands."""
-
-
-def _as_list(value: Any) -> list[Any]:
-    return value if isinstance(value, list) else [value]

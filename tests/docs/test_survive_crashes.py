@@ -10,8 +10,8 @@ from typer.testing import CliRunner
 from actors.checker.scenarios import Case, run_case
 from actors.protocols.registry import PROTOCOLS
 from experiments.checking import message_counts
+from experiments.checking.seeds import scenario_of
 from experiments.cli.app import app
-from experiments.cli.check import scenario_of
 from tests.docs.test_docs import ROOT, blocks, rows, section
 
 PAGE = (ROOT / "docs" / "tutorials" / "survive_crashes.md").read_text()

@@ -9,10 +9,10 @@ from contextlib import suppress
 from importlib.util import find_spec
 from pathlib import Path
 
-_ENTRY = "experiments.teaching.play_requests"
+_ENTRIES = ("experiments.teaching.play_requests", "paxoscope.protocol")
 _FOUND_BY_NAME = ("actors.protocols", "actors.services", "experiments.teaching.exercises.files")
 """Packages whose modules are imported by their names, not by a statement."""
-_OURS = ("actors", "experiments")
+_OURS = ("actors", "experiments", "paxoscope")
 
 
 def archive() -> bytes:
@@ -32,7 +32,7 @@ def archive() -> bytes:
 def needed() -> dict[str, Path]:
     """Return the files of the modules by name, with their packages."""
     found: dict[str, Path] = {}
-    waiting = [_ENTRY, *(name for package in _FOUND_BY_NAME for name in _modules(package))]
+    waiting = [*_ENTRIES, *(name for package in _FOUND_BY_NAME for name in _modules(package))]
     while waiting:
         name = waiting.pop()
         path = None if name in found else _path(name)
@@ -64,10 +64,15 @@ def _path(name: str) -> Path | None:
 
 def _imports(path: Path) -> Iterator[str]:
     """Yield what a module imports. A name may be that of a module, or of something in it."""
-    for node in ast.walk(ast.parse(path.read_bytes())):
-        match node:
+    nodes: list[ast.AST] = [ast.parse(path.read_bytes())]
+    while nodes:
+        match node := nodes.pop():
+            case ast.If(ast.Name("TYPE_CHECKING"), _, at_run_time):
+                nodes += at_run_time
             case ast.Import(names):
                 yield from (each.name for each in names)
             case ast.ImportFrom(str(module), names):
                 yield module
                 yield from (f"{module}.{each.name}" for each in names)
+            case _:
+                nodes += ast.iter_child_nodes(node)

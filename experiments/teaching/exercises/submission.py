@@ -10,6 +10,7 @@ from collections.abc import Collection, Iterator, MutableMapping, MutableSequenc
 from types import ModuleType
 from typing import Any, NamedTuple
 
+from actors.plugins.old_imports import new_name
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import format_error
 from experiments.teaching.exercises.catalogue import Exercise
@@ -21,7 +22,7 @@ _LIBRARY = {
 _PROTOCOLS = {
     *("actors.protocols.messages", "actors.protocols.node", "actors.protocols.types"),
     *("actors.protocols.log.replica", "actors.protocols.registry"),
-    "experiments.teaching.exercises.paxos",
+    *("experiments.teaching.exercises.paxos", "paxoscope.protocol"),
 }
 _REFUSED = {
     *("PROTOCOLS", "__import__", "breakpoint", "compile", "delattr", "eval", "exec", "exit"),
@@ -82,7 +83,7 @@ def _refused(node: ast.AST) -> Iterator[str]:
         case ast.Import(names):
             yield from (each.name for each in names if each.name not in _LIBRARY)
         case ast.ImportFrom(module, names):
-            if module not in _LIBRARY | _PROTOCOLS:
+            if (new_name(module or "") or module) not in _LIBRARY | _PROTOCOLS:
                 yield module or "relative imports"
             yield from (each.name for each in names if each.name in _REFUSED or each.name == "*")
         case ast.Name(name) if name in _REFUSED:

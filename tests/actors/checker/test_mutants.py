@@ -13,7 +13,7 @@ from actors.checker.mutants import MUTANTS
 from actors.checker.scenarios import Case, run_case
 from actors.protocols.log.log import Entry
 from actors.protocols.log.quorums import Quorums
-from experiments.cli import check
+from experiments.checking.seeds import cases as cases_of_seeds
 
 pytestmark = pytest.mark.slow
 
@@ -98,7 +98,7 @@ def test_the_default_check_finds_a_mutant(name: str, protocol: str) -> None:
     """To save time, only those of its cases run that have a scenario of the mutant."""
     mutant = _named(name)
     seeds = signature(paxoscope.check).parameters["seeds"].default
-    default = check.cases([protocol], (), seeds, "all")
+    default = cases_of_seeds([protocol], (), seeds, "all")
     likely = (case for case in default if case.scenario in mutant.scenarios)
     with mutant.patched():
         failed = next((case for case in likely if run_case(case).problems), None)

@@ -1,5 +1,6 @@
 """A new user's installation works: without our pinned versions, and without a checkout."""
 
+import os
 import re
 import shutil
 import subprocess
@@ -24,7 +25,10 @@ DEMO = "results/demo"
 
 def execute(*command: str | Path, folder: Path) -> str:
     """Return the output of a command that succeeds."""
-    done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+    alone = os.environ | {"PYTHONPATH": ""}  # It may lead to the checkout.
+    done = subprocess.run(
+        command, cwd=folder, env=alone, capture_output=True, text=True, check=False
+    )
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout.strip()
 
@@ -33,9 +37,9 @@ def execute(*command: str | Path, folder: Path) -> str:
 def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a git repository with this code in its only commit."""
     clone = tmp_path_factory.mktemp("clone")
-    for package in ("actors", "dashboards", "experiments"):
+    for package in ("actors", "dashboards", "experiments", "paxoscope"):
         shutil.copytree(ROOT / package, clone / package)
-    for file in ("paxoscope.py", "pyproject.toml", "README.md", "LICENSE"):
+    for file in ("pyproject.toml", "README.md", "LICENSE"):
         shutil.copy(ROOT / file, clone)
     execute("git", "init", "--quiet", folder=clone)
     execute("git", "add", ".", folder=clone)
@@ -92,6 +96,60 @@ def test_a_wheel_runs_the_demo_and_shows_every_page(home: Path, page: Page) -> N
                 expect(page.locator(TRACES).first).to_be_visible()
     finally:
         dashboard.kill()
+
+
+SCRIPT = """
+from pathlib import Path
+
+import numpy as np
+
+import paxoscope
+
+
+def peak_rps(results: paxoscope.Results) -> float:
+    return float(results.points["throughput_rps"].max())
+
+
+try:
+    results = paxoscope.run("demo", clients=np.logspace(0, 2, 3), backend="simulation", peak=True)
+except (paxoscope.InputError, paxoscope.RunFailed) as error:
+    raise SystemExit(error.exit_code) from error
+report: Path = results.report()
+sentence: str = results.findings.sentence
+compared: paxoscope.Comparison = paxoscope.compare("results/before", results)
+seeds: list[int] = [case.seed for case in paxoscope.check("chain.py", seeds=range(9)).failures]
+"""
+MISTAKES = (
+    "paxoscope.run('demo', parallel='all')",
+    "paxoscope.run('demo', clients=None)",
+    "paxoscope.lode('results/demo')",
+    "results.findings.sentence + 1",
+    "paxoscope.check().cases.upper()",
+    "paxoscope.protocol.NodeId('leader', 0)",
+)
+
+
+def test_mypy_accepts_programs_that_use_the_wheel_and_finds_their_mistakes(home: Path) -> None:
+    """The protocols of the tutorials are among these programs."""
+    folder = home / "typed"
+    folder.mkdir()
+    right = f"import paxoscope.protocol\n{SCRIPT}"
+    (folder / "script.py").write_text(right + "\n".join(MISTAKES))
+    for name in ("add_a_protocol", "survive_crashes"):
+        page = (ROOT / "docs" / "tutorials" / f"{name}.md").read_text()
+        (folder / f"{name}.py").write_text(page.split("```python\n")[1].partition("```")[0])
+    python = f"--python-executable={home}/new/bin/python"
+    checked = subprocess.run(
+        [sys.executable, "-m", "mypy", "--strict", python, "."],
+        cwd=folder,
+        env=os.environ | {"PYTHONPATH": ""},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    first = len(right.splitlines()) + 1
+    wrong = {f"script.py:{first + number}" for number in range(len(MISTAKES))}
+    assert {*re.findall(r"^(\S+): error", checked.stdout, re.MULTILINE)} == wrong, checked.stdout
 
 
 def test_runs_of_an_installation_from_git_name_its_commit(home: Path, clone: Path) -> None:

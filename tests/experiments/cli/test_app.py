@@ -8,10 +8,13 @@ import sys
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from types import ModuleType
+from typing import Any
 
 import pytest
+import typer
 from typer.testing import CliRunner, Result
 
+from experiments import __version__
 from experiments.cli import run
 from experiments.cli.app import app
 from experiments.errors import ConnectionFailed, RunFailed
@@ -131,7 +134,7 @@ def test_a_finished_sweep_starts_no_backend(bench: Bench) -> None:
 def test_results_of_another_version_are_named_since_they_are_not_measured_again(
     bench: Bench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    note = "These results are of another version of Paxoscope."
+    note = "another version"
     assert note not in bench.run().stdout
     assert note not in bench.run().stdout
     monkeypatch.setattr(environment, "commit", lambda: "later")
@@ -190,7 +193,7 @@ def test_a_backend_that_cannot_start_is_reported_in_one_line(
 
     monkeypatch.setattr(FakeBackend, "__enter__", refuse)
     result = bench.run()
-    assert result.stderr == "paxoscope: nothing can be run: no cluster at head:6379\n"
+    assert re.fullmatch("paxoscope: .*no cluster at head:6379\n", result.stderr)
     assert result.exit_code == 1
 
 
@@ -373,7 +376,8 @@ def test_a_sweep_of_very_many_points_prints_no_table_of_them(
     monkeypatch.setattr(run, "POINTS_MAX", 3)
     result = bench.run()
     assert result.exit_code == 0
-    assert result.stdout.splitlines()[5].startswith("Too many points for a table here: see ")
+    assert "─" not in result.stdout
+    assert "dashboard" in result.stdout.splitlines()[5]
     assert "few-repeats" in result.stdout
 
 
@@ -469,9 +473,18 @@ def test_help_names_the_commands(arguments: list[str], commands: list[str]) -> N
     assert all(re.search(rf"^\W+{command} ", shown.stdout, re.MULTILINE) for command in commands)
 
 
+def test_the_help_shows_no_type_after_a_flag() -> None:
+    root: Any = typer.main.get_command(app)
+    beds = [["testbed", name] for name in root.commands["testbed"].commands]
+    for words in [[], *([name] for name in root.commands), *beds]:
+        shown = _invoke(*words, "--help").stdout
+        assert "--help" in shown
+        assert "<bool>" not in shown, words
+
+
 def test_the_version_is_shown() -> None:
     shown = _invoke("--version")
-    assert (shown.exit_code, shown.stdout) == (0, "paxoscope 0.1.0\n")
+    assert (shown.exit_code, shown.stdout) == (0, f"paxoscope {__version__}\n")
 
 
 @pytest.mark.parametrize("argument", ["--help", "list"])

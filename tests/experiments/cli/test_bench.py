@@ -34,7 +34,7 @@ class Bench:
 @pytest.fixture
 def bench(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Bench:
     bench = Bench(tmp_path)
-    monkeypatch.setattr("experiments.cli.bench.RayBackend", bench.make_backend)
+    monkeypatch.setattr("experiments.runner.benchmark.RayBackend", bench.make_backend)
     return bench
 
 
@@ -78,7 +78,7 @@ def test_existing_rows_survive_a_bench_that_cannot_start(
     monkeypatch.setattr(FakeBackend, "__enter__", refuse)
     bench.file.write_text("precious")
     result = bench.run()
-    assert result.stderr == "paxoscope: nothing can be run: no cluster at head:6379\n"
+    assert result.stderr.endswith(": no cluster at head:6379\n")
     assert (result.stdout, result.exit_code) == ("", 1)
     assert bench.file.read_text() == "precious"
     bench.file.unlink()

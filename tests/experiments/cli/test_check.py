@@ -8,39 +8,12 @@ from typing import Any
 import pytest
 from typer.testing import CliRunner
 
-from actors.checker.scenarios import SCENARIOS, SCENARIOS_IN_TURN, Case
-from experiments.checking import case_options
+from actors.checker.scenarios import SCENARIOS, Case
+from experiments.checking import case_options, mutation_testing, workers
+from experiments.checking.seeds import CheckResult
 from experiments.cli import check
 from experiments.cli.app import app
 from experiments.errors import InputError, WorkerLost
-
-
-def test_each_seed_is_checked_with_every_protocol_and_size() -> None:
-    found = list(check.cases(["jpaxos", "spaxos"], [3, 5], range(1, 3), "views"))
-    assert [(case.seed, case.protocol, case.replicas) for case in found[:5]] == [
-        (1, "jpaxos", 3),
-        (1, "jpaxos", 5),
-        (1, "spaxos", 3),
-        (1, "spaxos", 5),
-        (2, "jpaxos", 3),
-    ]
-    assert {case.scenario for case in found} == {"views"}
-
-
-def test_all_scenarios_take_turns() -> None:
-    """If drawn at random, only a fifth of the cases had crashes and restarts."""
-    number = len(SCENARIOS_IN_TURN)
-    turns = [case.scenario for case in check.cases(["spaxos"], [5], range(2 * number), "all")]
-    assert set(turns[:number]) == set(SCENARIOS) - {"all", "none"}
-    assert turns[:number] == turns[number:]
-
-
-def test_sizes_take_turns_too() -> None:
-    """Each seed has two, and each scenario gets seven replicas now and then."""
-    found = list(check.cases(["jpaxos"], [], range(8 * len(SCENARIOS_IN_TURN)), "all"))
-    assert len(found) == 16 * len(SCENARIOS_IN_TURN)
-    assert {case.scenario for case in found if case.replicas == 7} == set(SCENARIOS_IN_TURN)
-    assert {case.replicas for case in found} == {3, 5, 7}
 
 
 @pytest.mark.parametrize("text", ["", "x", "3..1", "-1..4", "1..", "1..2..3", f"1..{1 << 63}"])
@@ -50,9 +23,11 @@ def test_invalid_seeds_are_refused_in_one_line(text: str) -> None:
 
 
 def test_a_protocol_without_replication_is_refused() -> None:
-    known = "has only one host; use one of compartmentalized, jpaxos, .*, sraft$"
-    with pytest.raises(InputError, match=f"^--protocol unreplicated: {known}"):
-        case_options.check_names(["jpaxos", "unreplicated"], [3], "all")
+    result = CliRunner().invoke(
+        app, ["check", "--protocol", "jpaxos", "--protocol", "unreplicated"]
+    )
+    assert result.exit_code == 2
+    assert re.fullmatch("paxoscope: --protocol unreplicated: .* jpaxos, .*sraft\n", result.stderr)
 
 
 def test_the_help_lists_all_scenarios() -> None:
@@ -66,20 +41,12 @@ def test_a_range_of_seeds_includes_both_ends() -> None:
     assert check.parse_seeds(f"0..{case_options.SEED_MAX}")[-1] == case_options.SEED_MAX
 
 
-def test_the_command_of_a_case_contains_all_its_settings() -> None:
-    case = Case(7, "spaxos", 5, "full", 12, frozenset({3, 1}))
-    assert check.replay_command(case) == (
-        "paxoscope check --protocol spaxos --replicas 5 --faults full --seed 7 "
-        "--requests 12 --without 1,3 --trace"
-    )
-
-
 def test_a_failure_is_shown_with_the_command_that_replays_it(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     failures = {Case(9, "spaxos", 3, "all"): ["integrity: executed twice"]}
     monkeypatch.setattr(
-        check, "_each", lambda *_: iter([check.Findings(20, Counter(restarts=3), failures)])
+        workers, "results_of", lambda *_: iter([CheckResult(20, Counter(restarts=3), failures)])
     )
     assert check.run_seeds(["spaxos"], [3], range(20), "all", None) == 1
     shown = capsys.readouterr().out
@@ -96,7 +63,9 @@ def test_failures_of_the_same_kind_are_shown_once(
     """A protocol that ignores lost messages fails in nearly every case."""
     stuck = {Case(seed, "jpaxos", 3, "crash"): [f"liveness: stuck {seed}"] for seed in range(30)}
     failures = {**stuck, Case(40, "jpaxos", 5, "full"): ["agreement: replicas differ"]}
-    monkeypatch.setattr(check, "_each", lambda *_: iter([check.Findings(40, Counter(), failures)]))
+    monkeypatch.setattr(
+        workers, "results_of", lambda *_: iter([CheckResult(40, Counter(), failures)])
+    )
     assert check.run_seeds(["jpaxos"], [3], range(40), "all", None) == 1
     shown = " ".join(capsys.readouterr().out.split())
     assert [shown.count(each) for each in ("liveness: ", "agreement: ", "replay: ")] == [1, 1, 2]
@@ -133,24 +102,20 @@ class LossyPool:
 def test_results_so_far_are_shown_if_a_task_is_lost_repeatedly(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    from experiments.cli.app import app
-
-    monkeypatch.setattr(check, "worker_pool", LossyPool)
+    monkeypatch.setattr(workers, "worker_pool", LossyPool)
     arguments = ["check", "--protocol", "jpaxos", "--replicas", "3", "--seeds", "1..60"]
     result = CliRunner().invoke(app, arguments)
     assert result.exit_code == 1
-    assert result.stderr == f"paxoscope: broken off: lost {check.TRIES} times\n"
+    assert result.stderr.endswith(f": lost {workers.TRIES} times\n")
     assert "20 cases in " in result.stdout
-    assert "no failure in 20 of 60" in result.stdout
+    assert "20 of 60 cases, no failure" in result.stdout
 
 
 def test_mutants_tested_so_far_are_shown_if_a_task_is_lost_repeatedly(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    from experiments.cli.app import app
-
-    monkeypatch.setattr(check, "worker_pool", LossyPool)
-    monkeypatch.setattr(check, "_hunt", lambda name: (name, None))
+    monkeypatch.setattr(workers, "worker_pool", LossyPool)
+    monkeypatch.setattr(mutation_testing, "_hunt", lambda number: (number, None))
     result = CliRunner().invoke(app, ["check", "--mutants"])
     assert (result.exit_code, result.stderr.count("\n")) == (1, 1)
     assert check.MUTANTS[0].name in result.stdout
@@ -159,8 +124,6 @@ def test_mutants_tested_so_far_are_shown_if_a_task_is_lost_repeatedly(
 
 
 def test_a_seed_is_replayed_with_its_faults() -> None:
-    from experiments.cli.app import app
-
     result = CliRunner().invoke(
         app, ["check", "--protocol", "spaxos", "--faults", "views", "--seed", "4"]
     )
@@ -191,8 +154,6 @@ def test_a_seed_is_replayed_with_its_faults() -> None:
     ],
 )
 def test_an_invalid_combination_of_options_is_refused(options: str, line: str) -> None:
-    from experiments.cli.app import app
-
     result = CliRunner().invoke(app, ["check", *options.split()])
     assert (result.exit_code, result.stderr.strip()) == (2, f"paxoscope: {line}")
 
@@ -201,18 +162,17 @@ def test_the_full_range_of_seeds_can_be_checked(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """The range is too long for `len`."""
-    monkeypatch.setattr(check, "_each", lambda *_: iter([check.Findings(20)]))
+    monkeypatch.setattr(workers, "results_of", lambda *_: iter([CheckResult(20)]))
     seeds = check.parse_seeds(f"0..{case_options.SEED_MAX}")
     assert check.run_seeds(["jpaxos"], [3], seeds, "all", None) == 0
-    assert "no failure in 20 of 9,223,372,036,854,775,808" in capsys.readouterr().out
+    assert "20 of 9,223,372,036,854,775,808 cases" in capsys.readouterr().out
 
 
 def test_a_surviving_mutant_is_reported(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    name = check.MUTANTS[0].name
     monkeypatch.setattr(check, "MUTANTS", check.MUTANTS[:1])
-    monkeypatch.setattr(check, "_each", lambda *_: iter([(name, None)]))
+    monkeypatch.setattr(workers, "results_of", lambda *_: iter([(0, None)]))
     assert check.test_mutants(None) == 1
     shown = capsys.readouterr().out
     assert "nothing" in shown

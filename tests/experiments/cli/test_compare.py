@@ -76,7 +76,8 @@ def test_a_drop_that_may_be_chance_is_reported_without_failing(tmp_path: Path) -
     scattered = runs_of(("jpaxos",), clients=(1,)).assign(throughput_rps=[100.0, 150.0, 50.0])
     result = compared(tmp_path, scattered, slower(scattered, 0.8))
     assert result.exit_code == 0
-    assert "unclear: the change may be chance" in result.stdout
+    assert "1 unclear" in result.stdout
+    assert result.stdout.splitlines()[-1].startswith("unclear: "), "the verdict is explained"
 
 
 def test_it_fails_if_the_99th_percentile_rises(tmp_path: Path) -> None:

@@ -245,7 +245,7 @@ def test_an_address_without_ray_is_reported_in_one_line(
         unused.bind(("127.0.0.1", 0))
         address = f"127.0.0.1:{unused.getsockname()[1]}"
         ended = CliRunner().invoke(app, [*arguments, address])
-    reason = f"nothing can be run: cannot connect to {address}: nothing answers there"
+    reason = f"no run can start: cannot connect to {address}: nothing answers there"
     assert ended.stderr.startswith(f"paxoscope: {reason}: ConnectionRefusedError")
     assert (ended.exit_code, len(ended.stderr.splitlines())) == (1, 1)
     ended = CliRunner().invoke(app, [*arguments, "127.0.0.1:99999"])

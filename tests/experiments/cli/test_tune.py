@@ -7,10 +7,10 @@ import pytest
 from msgspec.structs import replace
 from typer.testing import CliRunner, Result
 
-from experiments.cli import tune
 from experiments.cli.app import app
 from experiments.results import store
 from experiments.results.tables import RunResult
+from experiments.runner import tuning as search
 from experiments.runner.sweep import Backend
 from experiments.suite import RunSpec, expand, load_suite
 from experiments.suite.run_config import RunConfig
@@ -66,7 +66,7 @@ class Tuning:
 @pytest.fixture
 def tuning(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Tuning:
     tuning = Tuning(tmp_path)
-    monkeypatch.setattr("experiments.cli.tune.backends_for", tuning.backends_for)
+    monkeypatch.setattr("experiments.runner.tuning.backends_for", tuning.backends_for)
     return tuning
 
 
@@ -113,11 +113,11 @@ def test_many_cores_do_not_make_the_search_blind(
     tuning: Tuning, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """All trials at once would be a random choice."""
-    monkeypatch.setattr("experiments.cli.tune.available_cores", lambda: 64)
+    monkeypatch.setattr("experiments.runner.tuning.available_cores", lambda: 64)
     asked: list[int] = []
-    measure = tune._measure
+    measure = search._measure
     monkeypatch.setattr(
-        "experiments.cli.tune._measure",
+        "experiments.runner.tuning._measure",
         lambda suite, choices, *others: (
             asked.append(len(choices)) or measure(suite, choices, *others)
         ),
@@ -131,7 +131,7 @@ def test_many_cores_do_not_make_the_search_blind(
 def test_it_fails_if_no_settings_are_fast_enough(tuning: Tuning) -> None:
     result = tuning.run("--p99-ms", "0.001", "--trials", "2")
     assert result.exit_code == 1
-    assert result.output.count("none is fast enough") == 2
+    assert "clients =" not in result.output.partition("0.001 ms")[2]
 
 
 def test_settings_without_any_replies_cause_no_error(
@@ -153,10 +153,10 @@ def test_a_suite_with_several_backends_is_refused(tuning: Tuning) -> None:
         "--p99-ms", "10", "--set", "backend=[ray, simulation]", "--set", "network_delay_ms=1"
     )
     assert result.exit_code == 2
-    assert "backend: must be one value, not a list" in result.output
+    assert ": backend: " in result.stderr
 
 
 def test_a_suite_without_settings_to_choose_from_is_refused(tuning: Tuning) -> None:
     result = tuning.run("--p99-ms", "10", "--set", "clients=10", "--set", "window=1")
     assert result.exit_code == 2
-    assert "has no settings to choose from; add some: --set 'window=[1, 10, 50]'" in result.output
+    assert "--set 'window=[1, 10, 50]'" in result.output

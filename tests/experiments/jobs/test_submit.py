@@ -195,7 +195,7 @@ def test_the_package_holds_the_code_the_suite_and_finished_runs(tmp_path: Path) 
     submit._build_job_package(package, suite, home, {missing.run_id})
     assert list(store.runs(package / "previous_results")["run_id"]) == [finished.run_id]
     names = {path.name for path in package.iterdir()}
-    code = {"actors", "experiments", "dashboards", "paxoscope.py", "COMMIT"}
+    code = {"actors", "experiments", "dashboards", "paxoscope", "COMMIT"}
     assert names == {*code, "previous_results"}
     assert {path.name for path in (package / "previous_results").iterdir()} == {
         "suite.toml",
@@ -255,7 +255,7 @@ def test_finished_results_of_another_version_are_named(
         run_all(suite, expand(suite), backend=backend, results=results)
     assert _invoke("submit", "tiny.toml").stdout == "tiny: all runs are finished\n"
     monkeypatch.setattr(environment, "commit", lambda: "later")
-    assert "These results are of another version of" in _invoke("submit", "tiny.toml").stdout
+    assert "another version" in _invoke("submit", "tiny.toml").stdout
 
 
 def test_ctrl_c_while_submitting_prints_how_to_find_the_job(
@@ -282,7 +282,7 @@ def test_the_finished_runs_of_a_job_are_copied_with_their_tables(
     client: FakeClient, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Runs that are finished here are kept. The job may be writing a run at the moment."""
-    monkeypatch.setattr(fetch, "write_report", lambda _: None)
+    monkeypatch.setattr("experiments.cli.run.write_report", lambda _: None)
     client.folder, home, suite = tmp_path / "head", tmp_path / "home", Suite(name="s")
     client.metadata["paxoscope_suite"] = suite.to_toml()
     with ResultsWriter(home, suite) as here, ResultsWriter(client.folder, suite) as there:

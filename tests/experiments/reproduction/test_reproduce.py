@@ -122,7 +122,7 @@ def test_finished_runs_are_not_repeated(reproduced: Stage, monkeypatch: pytest.M
     monkeypatch.setattr(environment, "commit", lambda: "later")
     result = reproduced.run(*options)
     assert result.exit_code == 0
-    assert "These results are of another version of Paxoscope." in result.stdout
+    assert "another version" in result.stdout
     assert len(reproduced.ran) == ran
 
 

@@ -8,14 +8,12 @@ from msgspec.structs import replace
 
 from experiments.errors import RunFailed
 from experiments.results import statistics, store
-from experiments.results.store import ResultsWriter
 from experiments.results.tables import RunResult
 from experiments.runner import backends
-from experiments.runner.backends import run_with_progress
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.progress_display import points_table
-from experiments.runner.sweep import pending_runs, plan_of, rows_of
-from experiments.suite import RunSpec, Suite, expand
+from experiments.runner.suite_run import run_suite
+from experiments.suite import RunSpec, Suite
 from experiments.suite.run_config import RunConfig
 from experiments.terminal import Terminal
 from tests.support.fake_backend import FakeBackend, measured
@@ -77,11 +75,9 @@ class Sweeps:
 
         self.monkeypatch.setattr(backends, "backends_for", backends_for)
         console = Terminal(file=self.screen, width=200)
-        with ResultsWriter(self.folder, suite) as results:
-            if runs := pending_runs(suite, results):
-                run_with_progress(suite, runs, results, console, address=None)
-            assert not plan_of(suite, results).expected
-            console.print(points_table(suite, rows_of(expand(suite), results)))
+        ended = run_suite(suite, self.folder, console)
+        assert ended.is_complete
+        console.print(points_table(suite, ended.rows))
         return [config.protocol for config in backend.ran]
 
 

@@ -75,8 +75,12 @@ def test_up_prints_the_commands_to_use_and_to_remove_the_test_bed(there: FakeTes
     ("options", "can_limit_cpu", "shown"),
     [
         ((), True, "hosts = 3, rate = 100 Mbit/s, cores = 1"),
-        (("--rate-mbit-s", "0", "--cores", "0"), True, "hosts = 3, rate = any, cores = any"),
-        ((), False, "cores = any, for lack of control groups that limit them"),
+        (
+            ("--rate-mbit-s", "0", "--cores", "0"),
+            True,
+            "hosts = 3, rate = unlimited, cores = unlimited",
+        ),
+        ((), False, "no cgroups for CPU quotas"),
     ],
 )
 def test_up_prints_the_limits_of_the_hosts(
@@ -94,7 +98,7 @@ def test_a_test_bed_that_fails_to_start_is_removed(there: FakeTestbeds) -> None:
     there.fails = True
     for command in (["up"], ["run", "true"]):
         result = _invoke(*command)
-        assert result.stderr == "paxoscope: nothing can be run: Ray does not start\n"
+        assert result.stderr == "paxoscope: no run can start: Ray does not start\n"
         assert (result.exit_code, _numbers(there)) == (1, [])
 
 
@@ -145,7 +149,7 @@ def test_down_removes_the_given_test_bed_the_only_one_or_all(
 @pytest.mark.parametrize(
     ("arguments", "line"),
     [
-        (["down"], "which one of 1, 2? Name it, or say --all"),
+        (["down"], "test beds 1, 2 "),
         (["down", "3"], "there is no test bed 3; up: 1, 2"),
         (["run", "--on", "3", "true"], "there is no test bed 3; up: 1, 2"),
         (["up", "--hosts", "0"], "Invalid value for '--hosts'"),

@@ -7,9 +7,8 @@ crashes in between, the leader counts a vote that no longer exists.
 Make every vote durable before the leader can count it.
 """
 
-from actors.protocols.registry import Protocol
-from actors.protocols.types import NodeId
 from experiments.teaching.exercises.paxos import CRASH_MODELS, Accepted, Paxos
+from paxoscope.protocol import NodeId, Protocol
 
 
 class Replica(Paxos):

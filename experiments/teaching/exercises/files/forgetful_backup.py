@@ -9,10 +9,7 @@ Make the backups execute the requests, too.
 
 from typing import Any
 
-from actors.protocols.log.replica import FixedLeaderReplica
-from actors.protocols.messages import Message
-from actors.protocols.registry import Protocol
-from actors.protocols.types import NodeId
+from paxoscope.protocol import FixedLeaderReplica, Message, NodeId, Protocol
 
 
 class Store(Message, frozen=True, tag=90):

@@ -8,9 +8,8 @@ Run phase 1 first: send `Prepare(view)` to all replicas. Each answers with a pro
 it has accepted. Lead once a quorum has promised, and propose those batches again.
 """
 
-from actors.protocols.registry import Protocol
-from actors.protocols.types import NodeId
 from experiments.teaching.exercises.paxos import CRASH_MODELS, Batches, Paxos, Prepare
+from paxoscope.protocol import NodeId, Protocol
 
 
 class Replica(Paxos):

@@ -7,9 +7,8 @@ views (ballots), and the new leader relies on that promise.
 Keep the promise: accept no proposal from a lower view.
 """
 
-from actors.protocols.registry import Protocol
-from actors.protocols.types import NodeId
 from experiments.teaching.exercises.paxos import CRASH_MODELS, Paxos
+from paxoscope.protocol import NodeId, Protocol
 
 
 class Replica(Paxos):

@@ -7,8 +7,8 @@ intersect. Otherwise a new leader may miss a chosen batch, and acknowledged requ
 Make `is_quorum` return whether that many replicas are a quorum. The number of replicas is odd.
 """
 
-from actors.protocols.registry import Protocol
 from experiments.teaching.exercises.paxos import CRASH_MODELS, Paxos
+from paxoscope.protocol import Protocol
 
 
 class Replica(Paxos):

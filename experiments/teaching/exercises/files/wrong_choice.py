@@ -9,8 +9,8 @@ Pick the right batch for each instance. In the code, `number` is the instance.
 
 from collections.abc import Iterable
 
-from actors.protocols.registry import Protocol
 from experiments.teaching.exercises.paxos import CRASH_MODELS, Batches, Paxos
+from paxoscope.protocol import Protocol
 
 
 class Replica(Paxos):

@@ -67,7 +67,9 @@ def test_the_modules_of_a_site_need_no_others(tmp_path: Path) -> None:
         "import experiments.analysis.exercises.paxos\n"  # As the code in released links does.
         "from experiments.teaching.play_requests import answer_plays\n"
         "assert 'safety' in answer_plays('protocols=spaxos')\n"
-        "ours = [each for each in sys.modules if each.split('.')[0] in ('actors', 'experiments')]\n"
+        "import paxoscope.protocol\n"
+        "tops = ('actors', 'experiments', 'paxoscope')\n"
+        "ours = [each for each in sys.modules if each.split('.')[0] in tops]\n"
         "print(*{sys.modules[each].__file__ for each in ours}, sep='\\n')"
     )
     command = [sys.executable, "-c", code]

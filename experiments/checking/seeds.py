@@ -1,0 +1,120 @@
+"""Deterministic simulation testing: runs the cases of many seeds, and collects their failures."""
+
+import itertools
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+
+from actors.checker.scenarios import SCENARIOS_IN_TURN, Case, run_case, sizes_in_turn
+from actors.protocols.registry import replicated_protocols
+from experiments.checking import workers
+from experiments.checking.case_options import SEED_MAX, check_names
+from experiments.checking.replaying import describe, replay_command
+from experiments.errors import ArgumentError
+from experiments.terminal import Terminal
+
+CASES_PER_TASK = 20
+FAILURES_MAX = 20
+
+
+@dataclass(repr=False)
+class CheckResult:
+    """The result of several cases. It is false if one of them failed."""
+
+    cases: int = 0
+    """How many cases have run."""
+    coverage: Counter[str] = field(default_factory=Counter)
+    """How often the cases reached each kind of event, such as a restart."""
+    failures: dict[Case, list[str]] = field(default_factory=dict)
+    """The violations of each case that failed."""
+    planned: int = 0
+    """How many cases were asked for. Fewer run if the check stops early."""
+
+    def __bool__(self) -> bool:
+        return not self.failures
+
+    def __repr__(self) -> str:
+        """Return how many cases failed, and for each its violation and how to replay it."""
+        lines = [self.summary]
+        for case, problems in self.failures.items():
+            lines += [f"{describe(case)}: {problems[0]}", f"  replay: {replay_command(case)}"]
+        return "\n".join(lines)
+
+    @property
+    def summary(self) -> str:
+        """How many cases have run, and how many of them failed."""
+        failed, planned = len(self.failures), max(self.planned, self.cases)
+        ran = f"{self.cases:,} of " if self.cases < planned else ""
+        cases = f"{ran}{planned:,} case{'' if planned == 1 else 's'}"
+        return f"{cases}, {failed or 'no'} failure{'s' if failed > 1 else ''}"
+
+
+def check_seeds(
+    protocols: Sequence[str],
+    replicas: Sequence[int],
+    seeds: Sequence[int],
+    scenario: str,
+    *,
+    address: str | None,
+    console: Terminal,
+    into: CheckResult,
+) -> None:
+    """Run `cases`, by default of all shipped protocols, until `FAILURES_MAX` have failed.
+
+    They run on this machine, or on the Ray cluster at `address`. The results are added to `into` as
+    they arrive, so an interruption loses none. Raise InputError for invalid input, RunFailed if the
+    cluster is unavailable, and WorkerLost if the same task is lost repeatedly.
+    """
+    protocols = protocols or replicated_protocols()
+    check_names(protocols, replicas, scenario)
+    into.planned = len(protocols) * (len(replicas) or 2) * _count(seeds)
+    wanted = cases(protocols, replicas, seeds, scenario)
+    bundles = iter(lambda: list(itertools.islice(wanted, CASES_PER_TASK)), [])
+    with workers.progress_bar(console, "cases") as progress:
+        task = progress.add_task("cases", total=into.planned, failed=0)
+        for found in workers.results_of(run_cases, bundles, address):
+            into.cases += found.cases
+            into.coverage.update(found.coverage)
+            into.failures |= found.failures
+            progress.update(task, completed=into.cases, failed=len(into.failures))
+            if len(into.failures) >= FAILURES_MAX:
+                break
+
+
+def _count(seeds: Sequence[int]) -> int:
+    """Return the number of seeds. Raise ArgumentError if there is none, or an invalid one."""
+    if not seeds:
+        raise ArgumentError("seeds", seeds, "must be at least one seed, such as range(200)")
+    # The range of all seeds is too long for a loop, and for `len`.
+    for seed in (seeds[0], seeds[-1]) if isinstance(seeds, range) else seeds:
+        if not 0 <= seed <= SEED_MAX:
+            raise ArgumentError("seeds", seed, f"must be from 0 to {SEED_MAX}")
+    return seeds.index(seeds[-1]) + 1 if isinstance(seeds, range) else len(seeds)
+
+
+def cases(
+    protocols: Sequence[str], replicas: Sequence[int], seeds: Iterable[int], scenario: str
+) -> Iterator[Case]:
+    """Yield the cases to run, alternating between protocols, sizes and, for "all", scenarios.
+
+    Without `replicas`, each seed has two sizes.
+    """
+    for seed in seeds:
+        for protocol, number in itertools.product(protocols, replicas or sizes_in_turn(seed)):
+            yield Case(seed, protocol, number, scenario_of(seed, scenario))
+
+
+def scenario_of(seed: int, scenario: str) -> str:
+    """Return the scenario of a seed. For "all", seeds take turns."""
+    return SCENARIOS_IN_TURN[seed % len(SCENARIOS_IN_TURN)] if scenario == "all" else scenario
+
+
+def run_cases(bundle: Sequence[Case]) -> CheckResult:
+    """Run several cases."""
+    result = CheckResult(len(bundle))
+    for case in bundle:
+        outcome = run_case(case)
+        result.coverage.update(outcome.coverage)
+        if outcome.problems:
+            result.failures[case] = outcome.problems
+    return result

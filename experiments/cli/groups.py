@@ -1,0 +1,77 @@
+"""What all commands share: how help is shown, and how errors become one line and an exit code.
+
+Exit codes: 0 success, 1 a run failed, was unsafe or got worse, or a cluster did not answer,
+2 invalid input, 130 Ctrl-C, 143 SIGTERM.
+"""
+
+import sys
+from typing import Any, NoReturn
+
+import typer
+from typer.core import TyperGroup
+
+from experiments import errors
+from experiments.runner.signals import signals_as_exceptions
+from experiments.terminal import Terminal
+
+
+class Group(TyperGroup):
+    """A group of commands."""
+
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Show the help if no command is given, and show no type such as `<bool>` after flags."""
+        for command in (self, *self.commands.values()):
+            for parameter in command.get_params(ctx):
+                if getattr(parameter, "is_flag", False):
+                    parameter.metavar = ""
+        return super().parse_args(ctx, args or ["--help"])
+
+
+class RootGroup(Group):
+    """The group of all commands. It prints each error as one line, without a stack trace."""
+
+    def main(self, *args: Any, **kwargs: Any) -> NoReturn:
+        """Run the command line, and report invalid input."""
+        try:
+            sys.exit(super().main(*args, **(kwargs | {"standalone_mode": False})))
+        except errors.ArgumentError as error:
+            exit_with_error(f"--{error.name} {error.value}: {error.reason}")
+        except errors.InputError as error:
+            exit_with_error(error)
+        except OSError as error:  # Of a file, such as one that the user has named.
+            where = f"{error.filename}: " if error.filename else ""
+            exit_with_error(f"{where}{error.strerror or error}")
+        except typer.TyperException as error:
+            exit_with_error(f"{error.format_message()}{_how_to_set(error)}")
+
+    def invoke(self, ctx: Any) -> Any:
+        """Run a command, and report why it ended early."""
+        try:
+            with signals_as_exceptions():
+                return super().invoke(ctx)
+        except errors.WorkerLost as loss:
+            exit_with_error(f"aborted: {loss}", loss.exit_code)
+        except errors.RunFailed as failure:
+            exit_with_error(f"no run can start: {failure}", failure.exit_code)
+        except errors.ConnectionFailed as loss:
+            exit_with_error(loss, loss.exit_code)
+        except errors.Terminated as end:
+            exit_with_error("; ".join(["terminated", *end.args]), end.exit_code)
+        except KeyboardInterrupt as end:
+            exit_with_error("; ".join(["interrupted", *end.args]), errors.EXIT_INTERRUPTED)
+
+
+def exit_with_error(line: object, code: int = errors.EXIT_USAGE) -> NoReturn:
+    """Print a line to standard error, and end the process."""
+    # Unlike typer, this respects NO_COLOR.
+    console = Terminal(stderr=True, highlight=False, soft_wrap=True)
+    console.print(f"paxoscope: {line}", style="red")
+    sys.exit(code)
+
+
+def _how_to_set(error: typer.TyperException) -> str:
+    """Return a hint if something unknown may be a setting, as in `run demo --clients 5`."""
+    options = {option.name for option in getattr(getattr(error, "cmd", None), "params", ())}
+    is_unknown = error.format_message().startswith(("No such option", "Got unexpected extra"))
+    is_setting = is_unknown and "settings" in options
+    return "; to change a setting, write --set KEY=VALUE" if is_setting else ""

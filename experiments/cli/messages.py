@@ -1,0 +1,76 @@
+"""`paxoscope messages`: print the messages per request, alone and under load."""
+
+import json
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+
+import pandas as pd
+from rich import box
+from rich.table import Column, Table
+from rich.text import Text
+
+from actors.protocols.registry import replicated_protocols
+from experiments.checking import message_counts
+from experiments.checking.message_counts import PROFILE, REPLICAS, MessageCount
+from experiments.errors import EXIT_FAILED
+from experiments.terminal import Terminal
+
+
+def run(protocols: Sequence[str], replicas: Sequence[int], json_file: Path | None) -> int:
+    """Print both tables. Return the exit code, which is 1 if a count differs from its formula."""
+    protocols, console = protocols or replicated_protocols(), Terminal()
+    counts = message_counts.count_all(protocols, replicas or REPLICAS)
+    if json_file is not None:
+        json_file.write_text(f"{json.dumps([row._asdict() for row in counts], indent=1)}\n")
+    console.print(_counts_table(counts))
+    with console.status("Simulating the protocols under load"):
+        loaded = message_counts.under_load(protocols)
+    console.print(_load_table(loaded))
+    return 0 if all(row.formula in (None, row.messages) for row in counts) else EXIT_FAILED
+
+
+def _counts_table(counts: Iterable[MessageCount]) -> Table:
+    table = _table(
+        "Messages per request: one request at a time, without batching",
+        ("protocol", "accept_to"),
+        ("n", "formula", "", "messages", "network", ""),
+    )
+    for row in counts:
+        expected, verdict = "", Text()
+        if row.formula is not None:
+            expected = str(row.formula)
+            is_right = row.messages == row.formula
+            verdict = Text("ok", "green") if is_right else Text("differs", "bold red")
+        counted = str(row.messages), str(row.network_messages)
+        numbers = str(row.replicas), row.formula_text, expected, *counted
+        table.add_row(row.protocol, row.accept_to, *numbers, verdict)
+    return table
+
+
+def _load_table(loaded: pd.DataFrame) -> Table:
+    table = _table(
+        f"Per request under load: n = 3, {PROFILE}; all hosts, and the busiest one",
+        ("protocol",),
+        (
+            *("clients", "req/s", "messages", "frames", "bytes"),
+            *("busiest\nhost:\nmessages", "busiest\nhost:\nbytes"),
+        ),
+    )
+    protocols = loaded["protocol"].nunique()
+    for number, row in enumerate(loaded.to_dict("records"), start=1):
+        table.add_row(
+            row["protocol"],
+            f"{row['clients']:,}",
+            f"{row['throughput_rps']:,.0f}",
+            *(f"{row[key]:#.3g}".rstrip(".") for key in loaded.columns[3:]),
+            end_section=protocols > 1 and number % protocols == 0,
+        )
+    return table
+
+
+def _table(title: str, texts: Iterable[str], numbers: Iterable[str]) -> Table:
+    """Return a table with columns for texts, then for numbers, that fits 80 characters."""
+    right = (Column(header, justify="right") for header in numbers)
+    table = Table(*texts, *right, title=title, title_justify="left", box=box.SIMPLE_HEAD)
+    table.padding, table.show_edge, table.pad_edge = (0, 1, 0, 0), False, False
+    return table

@@ -1,0 +1,84 @@
+"""Overrides of the settings of a suite, and how command lines and programs write them."""
+
+import math
+import re
+from collections.abc import Iterable, Mapping
+from os import PathLike, fspath
+from typing import Any, SupportsFloat
+
+from msgspec.inspect import FloatType, StrType
+
+from experiments.errors import ArgumentError, InputError
+from experiments.suite.run_config import KINDS, Value
+from experiments.suite.toml_text import read_toml
+
+Overrides = Mapping[str, Value | list[Value]]
+"""The new value of each setting, or a list of values to sweep. `case` selects cases."""
+
+_One = str | PathLike[str] | SupportsFloat
+Setting = _One | Iterable[_One]
+"""A value as a program gives it: a text, a path or a number, or several of them to sweep."""
+
+
+def from_python(settings: Mapping[str, Setting]) -> Overrides:
+    """Return the overrides that keyword arguments mean. Raise ArgumentError for other types."""
+    return {key: _plain(key, value) for key, value in settings.items()}
+
+
+def _plain(key: str, given: Any) -> Value | list[Value]:
+    value = given.tolist() if hasattr(given, "tolist") else given  # Of numpy and pandas.
+    if isinstance(value, Iterable) and not isinstance(value, str | bytes | Mapping):
+        return [_plain_value(key, each) for each in value]
+    return _plain_value(key, value)
+
+
+def _plain_value(key: str, given: Any) -> Value:
+    value = given.tolist() if hasattr(given, "tolist") else given
+    if isinstance(value, PathLike):
+        value = fspath(value)
+    if not isinstance(value, str | int | float):
+        raise ArgumentError(key, given, "must be a text, a number, or a list of these")
+    if isinstance(KINDS.get(key), StrType):
+        return str(value)
+    if isinstance(value, float) and not isinstance(KINDS.get(key), FloatType):
+        # numpy.logspace and numpy.geomspace give whole numbers as floats, with rounding errors.
+        is_whole = math.isfinite(value) and math.isclose(value, round(value), rel_tol=1e-12)
+        return round(value) if is_whole else value
+    return value
+
+
+def from_texts(texts: Iterable[str]) -> Overrides:
+    """Parse `key=value` with a TOML value or plain text, as `--set` takes it. Raise InputError."""
+    return dict(map(_parse_override, texts))
+
+
+def _parse_override(text: str) -> tuple[str, Any]:
+    key, equals, value = (part.strip() for part in text.partition("="))
+    if not equals:
+        raise InputError(f"--set {text!r}: must be key=value")
+    return key, _parse_value(value, isinstance(KINDS.get(key, StrType()), StrType))
+
+
+def _parse_value(text: str, is_text: bool) -> Any:
+    """Read a value as TOML or without quotes, also in a list such as [jpaxos, spaxos]."""
+    try:
+        value = read_toml(f"value = {text}")["value"]
+    except (ValueError, RecursionError):
+        value = None
+    # In a setting with text, 100 and true are words.
+    if is_text and not all(isinstance(each, str) for each in as_list(value)):
+        value = None
+    if isinstance(value, str | int | float | list):
+        return value
+    if text.startswith("[") and text.endswith("]") and "[" not in text[1:]:
+        return [_parse_value(item.strip(), is_text) for item in _COMMA.split(text[1:-1])]
+    return text
+
+
+_COMMA = re.compile(r",(?!\d{3}\b)")
+"""Separates items, but not thousands."""
+
+
+def as_list(value: Any) -> list[Any]:
+    """Return the values of an override, which may have only one."""
+    return value if isinstance(value, list) else [value]

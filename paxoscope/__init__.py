@@ -1,0 +1,64 @@
+"""The Python API of Paxoscope: run suites, check protocols, and read and compare results.
+
+`paxoscope.protocol` has what a protocol or a service of your own needs. See docs/python.md.
+"""
+# ruff: noqa: I001 # The first import decides where the others are found.
+
+from typing import TYPE_CHECKING
+
+from paxoscope import _own_packages as _own_packages
+from paxoscope import _uncaught as _uncaught
+from experiments import __version__
+from experiments.errors import (
+    ArgumentError,
+    ConnectionFailed,
+    InputError,
+    Interrupted,
+    RunFailed,
+    Terminated,
+    WorkerLost,
+)
+
+if TYPE_CHECKING:
+    from actors.checker.scenarios import Case
+    from dashboards.findings import Fact, Findings
+    from dashboards.report.results import Results
+    from experiments.__main__ import main
+    from experiments.analysis.regressions import Comparison
+    from experiments.checking.seeds import CheckResult
+    from experiments.results.store import FolderInUse
+    from experiments.results.table_files import ResultsError
+    from experiments.suite.overrides import Setting
+    from paxoscope._checks import check
+    from paxoscope._suites import compare, load, run
+    from paxoscope._tables import measurements, runs
+else:
+    from paxoscope._on_demand import __dir__ as __dir__
+    from paxoscope._on_demand import __getattr__ as __getattr__
+
+__all__ = [
+    "ArgumentError",
+    "Case",
+    "CheckResult",
+    "Comparison",
+    "ConnectionFailed",
+    "Fact",
+    "Findings",
+    "FolderInUse",
+    "InputError",
+    "Interrupted",
+    "Results",
+    "ResultsError",
+    "RunFailed",
+    "Setting",
+    "Terminated",
+    "WorkerLost",
+    "__version__",
+    "check",
+    "compare",
+    "load",
+    "main",
+    "measurements",
+    "run",
+    "runs",
+]

@@ -1,0 +1,48 @@
+"""Checks protocols by deterministic simulation testing."""
+
+from collections.abc import Iterable, Sequence
+from numbers import Integral
+from os import PathLike, fspath
+
+from actors.protocols.registry import PROTOCOLS
+from experiments.checking.seeds import CheckResult, check_seeds
+from experiments.errors import ArgumentError
+from experiments.runner.signals import signals_as_exceptions, with_hint
+from experiments.terminal import Terminal
+
+
+def check(
+    *protocols: str | PathLike[str],
+    seeds: int | Iterable[int] = range(1, 501),
+    replicas: int | Iterable[int] = (),
+    faults: str = "all",
+    address: str | None = None,
+) -> CheckResult:
+    """Test protocols by deterministic simulation. The result is false if a case fails.
+
+    Each of `protocols` is a name, or the file of a protocol of your own; by default all that ship.
+    `replicas` are 3, 5 and 7 in turn, unless given. `faults` is one of the scenarios that
+    `paxoscope check --help` lists. `address` is that of a Ray cluster, by default this machine.
+
+    The check stops after 20 failures. Raise InputError for invalid input. After Ctrl-C, the message
+    of Interrupted has the results so far.
+    """
+    names = [PROTOCOLS.name_of(fspath(each)) for each in protocols]
+    sizes, numbers = _whole_numbers("replicas", replicas), _whole_numbers("seeds", seeds)
+    result, console = CheckResult(), Terminal(stderr=True, highlight=False)
+    with signals_as_exceptions(), with_hint(lambda: repr(result)):
+        check_seeds(names, sizes, numbers, faults, address=address, console=console, into=result)
+    if not result:  # Outside of pytest, `assert` does not show its value.
+        console.print_progress(repr(result))
+    return result
+
+
+def _whole_numbers(name: str, given: int | Iterable[int]) -> Sequence[int]:
+    """Return one number, or several, as a sequence. Raise ArgumentError for anything else."""
+    if isinstance(given, range):
+        return given
+    found = [*given] if isinstance(given, Iterable) and not isinstance(given, str) else [given]
+    for each in found:
+        if not isinstance(each, Integral):
+            raise ArgumentError(name, each, "must be a whole number, or a list of them")
+    return [int(each) for each in found]

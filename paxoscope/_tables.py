@@ -1,0 +1,34 @@
+"""Reads the tables of a result folder."""
+
+from collections.abc import Iterable
+from os import PathLike
+from pathlib import Path
+from typing import Literal
+
+import pandas as pd
+
+from experiments.errors import InputError
+from experiments.results import store
+
+
+def runs(folder: str | PathLike[str]) -> pd.DataFrame:
+    """Return the table of runs of a result folder, one row for each run.
+
+    Raise ResultsError if the folder has no results that can be read.
+    """
+    return store.runs(Path(folder))
+
+
+def measurements(
+    folder: str | PathLike[str],
+    table: Literal["timeline", "latency", "service", "counters", "events"],
+    run_ids: Iterable[str] | None = None,
+) -> pd.DataFrame:
+    """Return a time series of all runs of a result folder, or of those with `run_ids`.
+
+    Raise ResultsError if it cannot be read.
+    """
+    if table not in store.TABLES:
+        raise InputError(f"no table {table!r}: there are {', '.join(store.TABLES)}")
+    found: pd.DataFrame = getattr(store, table)(Path(folder), run_ids)
+    return found

@@ -1,0 +1,31 @@
+"""Ends a program with one line if it does not catch an error of Paxoscope."""
+
+import sys
+from traceback import walk_tb
+from types import TracebackType
+
+from experiments import errors
+
+_show_other = sys.excepthook
+
+
+def _show_uncaught(
+    kind: type[BaseException], error: BaseException, stack: TracebackType | None
+) -> None:
+    """End a program that does not catch an error of Paxoscope with one line and its exit code."""
+    if not isinstance(error, errors.OneLine):
+        _show_other(kind, error, stack)
+        return
+    from experiments.terminal import visible  # noqa: PLC0415 # Takes a tenth of a second.
+
+    places = [
+        f"{frame.f_code.co_filename}:{line}: "
+        for frame, line in walk_tb(stack)
+        if frame.f_globals.get("__name__") == "__main__"
+    ]
+    print(visible(f"{''.join(places[-1:])}{str(error) or kind.__name__}"), file=sys.stderr)
+    if not hasattr(sys, "ps1"):  # Python's prompt stays open.
+        raise SystemExit(error.exit_code)
+
+
+sys.excepthook = _show_uncaught

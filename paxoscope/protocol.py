@@ -1,0 +1,73 @@
+"""All that a protocol or a service of your own imports. See docs/python.md and docs/tutorials.
+
+It needs neither pandas nor Ray, so it also works in a browser.
+"""
+
+from actors.protocols.config import WorkloadConfig
+from actors.protocols.execution.service import (
+    CheckedWorkload,
+    ClassifiedWorkload,
+    ReadableService,
+    ReadableWorkload,
+    Service,
+    Workload,
+)
+from actors.protocols.jpaxos.replica import JPaxosReplica
+from actors.protocols.jpaxos.routes import PassedPropose, RoutedPropose
+from actors.protocols.log.quorums import Grid, Majority, Quorums
+from actors.protocols.log.replica import FixedLeaderReplica, LogReplica
+from actors.protocols.messages import Accept, Message, Propose
+from actors.protocols.node import EffectBuffer, Node
+from actors.protocols.presentation import Paper
+from actors.protocols.registry import Formula, Protocol, Records, Round, parse_options
+from actors.protocols.request_batch import ByteStringArray
+from actors.protocols.spaxos.replica import SPaxosReplica
+from actors.protocols.types import (
+    Instance,
+    LocalProtocolError,
+    NodeId,
+    RemoteProtocolError,
+    ReplicaId,
+    View,
+)
+from actors.services.null import NullWorkload
+from actors.services.registry import ServiceDefinition
+
+__all__ = [
+    "Accept",
+    "ByteStringArray",
+    "CheckedWorkload",
+    "ClassifiedWorkload",
+    "EffectBuffer",
+    "FixedLeaderReplica",
+    "Formula",
+    "Grid",
+    "Instance",
+    "JPaxosReplica",
+    "LocalProtocolError",
+    "LogReplica",
+    "Majority",
+    "Message",
+    "Node",
+    "NodeId",
+    "NullWorkload",
+    "Paper",
+    "PassedPropose",
+    "Propose",
+    "Protocol",
+    "Quorums",
+    "ReadableService",
+    "ReadableWorkload",
+    "Records",
+    "RemoteProtocolError",
+    "ReplicaId",
+    "Round",
+    "RoutedPropose",
+    "SPaxosReplica",
+    "Service",
+    "ServiceDefinition",
+    "View",
+    "Workload",
+    "WorkloadConfig",
+    "parse_options",
+]
