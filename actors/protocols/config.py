@@ -22,7 +22,8 @@ Milliseconds = float
 
 CLIENTS_MAX = 1 << 22
 CLIENT_ACTORS_MAX = 256
-WINDOW_MAX = 1024
+WINDOW_MAX = 65_536
+"""Without batching, the window must hold all requests of a round trip."""
 DILATION_MAX = 1000
 REQUEST_BYTES_MAX = 1 << 20
 SCANNED_KEYS_MAX = 100

@@ -352,7 +352,8 @@ def window_max(config: RunConfig) -> int:
 def value_bytes_max(config: RunConfig) -> int:
     """Return the size of the largest value that a leader may propose."""
     # One request larger than a batch makes a batch of its own; kv may send its payload twice.
-    return max(config.batch_bytes_max, 2 * config.value_bytes_max + ENVELOPE_BYTES)
+    batch_bytes = config.batch_bytes_max * PROTOCOLS.find(config.protocol).batches_requests
+    return max(batch_bytes, 2 * config.value_bytes_max + ENVELOPE_BYTES)
 
 
 def _size_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:

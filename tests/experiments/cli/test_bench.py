@@ -119,7 +119,7 @@ def test_a_folder_instead_of_a_file_is_refused_before_anything_runs(
         (["--seconds", "0"], "duration_s = 0.0: must be a number from 0.1 to 86,400"),
         (["--clients", "0"], "clients = 0: must be a whole number from 1 to 4,194,304"),
         (["--replicas", "4"], "replicas = 4: must be odd (1, 3, 5, 7, ...)"),
-        (["--set", "window=0"], "window = 0: must be a whole number from 1 to 1,024"),
+        (["--set", "window=0"], "window = 0: must be a whole number from 1 to 65,536"),
     ],
 )
 def test_an_invalid_option_is_refused(bench: Bench, options: list[str], line: str) -> None:

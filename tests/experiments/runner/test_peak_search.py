@@ -181,3 +181,11 @@ def test_a_setting_that_should_not_matter_does_not_move_the_ratio(
 @pytest.mark.parametrize("task", [(1, "jpaxos"), (3, "multipaxos"), (4, "pigpaxos"), (6, "raft")])
 def test_drawn_hosts_reach_their_capacity(task: tuple[int, str]) -> None:
     assert benchmark.search(task).share >= benchmark.REACHED_SHARE
+
+
+def test_without_batching_the_window_covers_the_requests_of_a_round_trip() -> None:
+    """With 3 hosts, the leader sends 6,200 requests/s twice, and a round trip takes 0.2 s."""
+    hosts = {"profile": "ethernet-100mbit", "network_delay_ms": 100, "request_bytes": 1000}
+    base = {"backend": "simulation", "protocol": "multipaxos", **hosts}
+    (first,) = PeakPlan(parse({"name": "far", "peak": True, "base": base}), {}).expected
+    assert first.config.window > 6200 * 0.2
