@@ -13,6 +13,7 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.style import setting_labels, theme
+from dashboards.style.markup import figure_text, shorten
 from experiments.results.limits import limit_name
 from experiments.results.peaks import as_asked, without_lower_loads
 from experiments.results.statistics import POINT
@@ -144,11 +145,21 @@ def measured_line(curve: Curve, x: str, y: str) -> dict[str, Any]:
     }
 
 
-def ring_around(x: float | None, y: float | None, colour: str) -> go.Scatter:
-    """Return a ring that marks a point or, without one, the ring's entry in the legend."""
-    marker = {"color": colour, "symbol": "circle-open", "size": 18, "line": {"width": 2}}
+def halo(x: float | None, y: float | None, colour: str) -> go.Scatter:
+    """Return a pale disc that marks a point. Add it before the data, so that it covers none."""
+    marker = {"color": colour, "opacity": 0.3, "size": 18}
     look = {"mode": "markers", "marker": marker, "hoverinfo": "skip", "cliponaxis": False}
     return go.Scatter(x=[x], y=[y], **look)
+
+
+ring_around = halo  # Its name in release 0.1.0.
+
+
+def legend_entry(name: str, **look: Mapping[str, Any]) -> go.Scatter:
+    """Return an entry of the legend that explains a `line` or a `marker`, by default in grey."""
+    mode = "+".join(f"{part}s" for part in look)
+    grey = {part: {"color": theme.MUTED, **style} for part, style in look.items()}
+    return go.Scatter(x=[None], y=[None], name=name, mode=mode, hoverinfo="skip", **grey)
 
 
 def marker_attributes(points: pd.DataFrame, texts: Sequence[str]) -> dict[str, Any]:
@@ -187,7 +198,7 @@ def _size(row: Mapping[Hashable, Any]) -> dict[str, str]:
         return {} if row["kv_trace"] else {"Record size": size}
     mbit_s = row["throughput_rps"] * row["request_bytes"] * 8e-6  # Without protocol overhead.
     bandwidth = f"{theme.format_significant(mbit_s)} Mbit/s"
-    return {"Request size": size, "Bandwidth of requests": bandwidth}
+    return {"Request size": size, "Goodput": bandwidth}
 
 
 def size_name(points: pd.DataFrame) -> str:
@@ -202,7 +213,7 @@ def cpu_per_request(row: Mapping[Hashable, Any]) -> str:
     """Return the CPU time per request on all hosts, given the row of a run or point."""
     if row["throughput_rps"] > 0 and math.isnan(row["cpu_us_per_request"]):
         return theme.NOT_MODELLED
-    return theme.measured(row, "cpu_us_per_request", "µs/req")
+    return theme.measured(row, "cpu_us_per_request", "µs/request")
 
 
 def _capacity(row: Mapping[Hashable, Any]) -> dict[str, str]:
@@ -233,12 +244,13 @@ def _numbered(texts: Iterable[str]) -> list[str]:
 
 
 _ROOM_FOR_LABELS = 1.15
+_GROUP_NAME_MAX = 36
 
 
 def group_names(names: "pd.Series[str]") -> "pd.Series[str]":
     """Return names that users chose as names of groups, as HTML. Each has its own group."""
     own = names.unique()
-    shown = _numbered(setting_labels.format_html("case", name) for name in own)
+    shown = _numbered(figure_text(shorten(name, _GROUP_NAME_MAX)) or "none" for name in own)
     return names.map(dict(zip(own, shown, strict=True)))
 
 

@@ -1,9 +1,9 @@
 """Plots the figures at the top of the first page and of reports: throughput and host usage."""
 
-import math
 from collections.abc import Mapping
 from typing import Any
 
+import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
@@ -13,17 +13,18 @@ from dashboards.style import theme
 from experiments.results.statistics import interval
 
 _HEIGHT_PIXELS = 330
-_PLOT_PIXELS = 200
-"""Approximate height of the highest point above the axis."""
+_FRAME_PIXELS = 120
+"""Approximate height of the title and of the horizontal axis."""
 _LINE_PIXELS = 19
 """Height of a line of text beside the end of a line."""
 _CHARACTER_PIXELS = 9
 """Approximate width of a character in the bold label of a line."""
+_ROOM_FOR_NUMBERS = 1.35
 
 
 @theme.plot(
-    "Requests answered per second",
-    "Each line is a protocol. It becomes flat when a resource is saturated.",
+    "Throughput",
+    "Each line is a protocol. It flattens when a resource is saturated.",
 )
 def throughput(comparison: Comparison) -> go.Figure:
     """Plot the throughput of each protocol, with its name at the end of the line."""
@@ -37,11 +38,10 @@ def throughput(comparison: Comparison) -> go.Figure:
     longest = max(len(theme.protocol_name(curve.protocol)) for curve in comparison.curves)
     figure = theme.figure(
         throughput.title,
-        height=_HEIGHT_PIXELS,
         showlegend=False,
         margin={"l": 56, "r": max(130, _CHARACTER_PIXELS * longest + 36), "b": 48},
         xaxis=axis,
-        yaxis=theme.linear_axis(""),
+        yaxis=theme.linear_axis("Throughput (requests/s)"),
     )
     _label_ends(figure, comparison)
     for curve in comparison.curves:
@@ -52,21 +52,28 @@ def throughput(comparison: Comparison) -> go.Figure:
 
 
 def _label_ends(figure: go.Figure, comparison: Comparison) -> None:
-    """Add the name and throughput of each protocol beside its line, without overlaps."""
+    """Add the name and throughput of each protocol beside its line, and set the height for them."""
     along = comparison.along
-    top = max(curve.rows["throughput_rps"].max() for curve in comparison.curves)
-    free_from = -math.inf  # In pixels above the axis.
-    for curve in sorted(comparison.curves, key=lambda curve: curve.rows["throughput_rps"].iloc[-1]):
-        end = float(curve.rows["throughput_rps"].iloc[-1])
-        at = _PLOT_PIXELS * end / top
-        shift = max(0.0, free_from - at)
-        reached = theme.measured_in_lines(compared_point(curve, along), "throughput_rps")
+    curves = sorted(comparison.curves, key=lambda curve: curve.rows["throughput_rps"].iloc[-1])
+    ends = np.array([curve.rows["throughput_rps"].iloc[-1] for curve in curves])
+    texts = [
+        theme.measured_in_lines(compared_point(each, along), "throughput_rps") for each in curves
+    ]
+    label = _LINE_PIXELS * (2 + max(text.count("<br>") for text in texts))
+    pixels = max(_HEIGHT_PIXELS - _FRAME_PIXELS, label * len(curves))
+    # With an automatic range, Plotly would change the scale to make room for the labels.
+    top = 1.1 * max(curve.rows["throughput_rps_high"].max() for curve in curves)
+    figure.update_layout(height=pixels + _FRAME_PIXELS, yaxis_range=[0, top])
+    wanted, steps = pixels * ends / top, label * np.arange(len(curves))
+    # Each label moves up until it is clear of the one below, as far as those above have room.
+    places = steps + np.minimum(np.maximum.accumulate(wanted - steps), pixels - steps[-1])
+    for curve, end, reached, shift in zip(curves, ends, texts, places - wanted, strict=True):
         words = f"up to {reached}" if along in LOADS else reached
-        free_from = at + shift + _LINE_PIXELS * (2 + words.count("<br>"))
         # Text in the colours of protocols would be hard to read on dark paper.
         dot = f'<span style="color: {theme.colour(curve.protocol)}">\N{BLACK CIRCLE}</span>'
         figure.add_annotation(
             text=f"{dot} <b>{theme.label(curve.protocol)}</b><br>{words}",
+            name=theme.SCREEN_ONLY,
             font={"size": 14},
             x=1.02,
             xref="paper",
@@ -79,8 +86,8 @@ def _label_ends(figure: go.Figure, comparison: Comparison) -> None:
 
 
 @theme.plot(
-    "How busy each host is",
-    "Equal bars mean that the work is spread over the hosts.",
+    "Load on each host",
+    "Equal bars mean that the load is balanced across the hosts.",
 )
 def host_usage(load: HostLoad) -> go.Figure:
     """Plot the usage of the leader's host and of the others in the compared runs."""
@@ -94,14 +101,23 @@ def host_usage(load: HostLoad) -> go.Figure:
         theme.measured_in_lines(row, "used", load.unit) if load.unit else _share(row)
         for row in rows
     ]
+    resource = f"{load.resource[:1].upper()}{load.resource[1:]} ({load.unit or '% of capacity'})"
     widest = max(0.0 if load.unit else 100.0, hosts["used"].max())
     figure = theme.figure(
-        f"{host_usage.title}: {load.resource}",
+        host_usage.title,
         height=_HEIGHT_PIXELS,
         showlegend=False,
-        margin={"l": 10, "r": 90, "b": 20},
-        xaxis={"visible": False, "range": [0, widest]},
+        margin={"l": 10, "r": 10, "b": 48},
+        xaxis={
+            "title": {"text": resource},
+            "range": [0, _ROOM_FOR_NUMBERS * widest],
+            "showticklabels": False,
+            "showgrid": False,
+            "showline": False,
+            "ticks": "",
+        },
         yaxis={
+            **theme.categories(pd.Series(names)),
             "autorange": "reversed",
             "showgrid": False,
             "showline": False,
@@ -115,6 +131,7 @@ def host_usage(load: HostLoad) -> go.Figure:
         orientation="h",
         text=texts,
         textposition="outside",
+        constraintext="none",
         cliponaxis=False,
         marker={"color": [theme.colour(each) for each in hosts["protocol"]]},
         hoverinfo="skip",

@@ -8,7 +8,7 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.findings.bottleneck import capacities
-from dashboards.plots.curves import marker_attributes, split_into_curves, varies
+from dashboards.plots.curves import legend_entry, marker_attributes, split_into_curves, varies
 from dashboards.style import setting_labels, theme
 from experiments.results.statistics import medians, usage_by_run
 
@@ -64,29 +64,34 @@ def _usage_by_role(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
 
 
 @theme.plot(
-    "CPU and network of each host",
-    "Each protocol with its largest number of clients. Hatched bars show the leader's host. Equal "
-    "bars mean that the work is spread evenly. "
-    f"{theme.ERROR_BARS}",
+    "CPU and network usage of each host",
+    "Each protocol is shown with its largest number of clients. Hatched bars belong to the "
+    f"leader's host. Equal bars mean that the load is balanced. {theme.ERROR_BARS}",
+    caption="Resource usage of each host. Hatched bars belong to the leader's host. "
+    "{unmodelled_cpu}",
 )
 def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame) -> go.Figure:
-    """Plot `usage_under_most_clients`, with one panel per resource."""
+    """Plot `usage_under_most_clients`, with a panel for each resource that was measured."""
     rows = usage_under_most_clients(runs, counters)
     by_name = runs.to_dict("index")
     settings = {name: setting_labels.hover_lines(run) for name, run in by_name.items()}
     rows["hover"] = [
         _usage_hover_text(row, settings[row["run"]]) for row in rows.to_dict("records")
     ]
+    panels = {key: title for key, title in PANELS.items() if rows[key].notna().any()}
     figure = theme.panels(
-        usage_of_hosts.title, rows=1, cols=len(PANELS), shared_yaxes="all", horizontal_spacing=0.03
+        usage_of_hosts.title, rows=1, cols=len(panels), shared_yaxes="all", horizontal_spacing=0.03
     )
     limits = pd.DataFrame(map(capacities, by_name.values()))
-    for column, (measure, title) in enumerate(PANELS.items(), start=1):
+    for column, (measure, title) in enumerate(panels.items(), start=1):
         for bars in _usage_bars(rows, measure):
             figure.add_trace(bars, row=1, col=column)
-        figure.update_xaxes(theme.linear_axis(title, theme.PLAIN_TICKS), row=1, col=column)
-        most, busiest_host = limits[measure].max(), rows.groupby("label")[measure].sum().max()
-        if not varies(limits[measure]) and busiest_host >= NEAR_SHARE * most:
+        most, used = limits[measure].max(), rows.groupby("label")[f"{measure}_high"].sum().max()
+        has_limit = not varies(limits[measure]) and used >= NEAR_SHARE * most
+        end = 1.05 * max(used, most if has_limit else 0) or 1
+        axis = theme.linear_axis(title, theme.PLAIN_TICKS)
+        figure.update_xaxes(axis, range=[0, end], col=column)
+        if has_limit:
             label = {"text": f"limit: {most:g}", "font": {"size": 11}}
             figure.add_vline(
                 most,
@@ -94,9 +99,10 @@ def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame) -> go.Figure:
                 annotation={**label, "xanchor": "right", "yanchor": "bottom"},
                 col=column,
             )
-        if rows[measure].isna().all():
-            theme.add_placeholder_text(figure, theme.NOT_MODELLED, 1, column)
-    theme.deduplicate_legend(figure)
+    if varies(rows["role"]):  # The names of the bars have the protocols.
+        for role, tint in _TINTS.items():
+            swatch = {"symbol": "square", "size": 12, "opacity": tint}
+            figure.add_trace(legend_entry(role, marker=swatch))
     axis = {**theme.categories(rows["label"]), "autorange": "reversed"}
     figure.update_yaxes(axis, showgrid=False, ticks="")
     height = _FRAME_PIXELS + _BAR_PIXELS * rows["label"].nunique()
@@ -104,8 +110,7 @@ def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame) -> go.Figure:
 
 
 def _usage_bars(rows: pd.DataFrame, measure: str) -> Iterator[go.Bar]:
-    # Replicas come first, because the bottom of a stack is easiest to compare. Leaders come last,
-    # so that the legend shows the plain colour.
+    # Replicas come first, because the bottom of a stack is easiest to compare.
     for role, leads, protocol in product(_TINTS, (False, True), rows["protocol"].unique()):
         same = (rows["role"] == role) & (rows["leads"] == leads) & (rows["protocol"] == protocol)
         bars, name = rows[same], f"{theme.label(protocol)} {role}"
@@ -118,7 +123,7 @@ def _usage_bars(rows: pd.DataFrame, measure: str) -> Iterator[go.Bar]:
                 orientation="h",
                 width=0.8,
                 name=name,
-                legendgroup=name,
+                showlegend=False,
                 marker={"color": theme.with_opacity(protocol, _TINTS[role]), "pattern": pattern},
                 **marker_attributes(bars.set_index("run"), bars["hover"].tolist()),
             )

@@ -1,4 +1,4 @@
-"""Plots latency by clients, throughput or region, without load, after faults, and in one run."""
+"""Plots latency by clients, throughput or region, without load, and after faults."""
 
 import math
 from collections.abc import Sequence
@@ -16,20 +16,17 @@ from dashboards.plots.curves import (
     group_names,
     grouped_bars,
     groups_layout,
+    halo,
+    legend_entry,
     measure_axis,
     measured_line,
-    ring_around,
     split_into_curves,
 )
-from dashboards.style import theme
-from experiments.results.statistics import (
-    distribution,
-    in_window,
-    is_valid,
-    measured_window,
-    region_names,
+from dashboards.plots.distribution import (  # Released programs import it from here.
+    latency_distribution as latency_distribution,  # noqa: PLC0414
 )
-from experiments.results.window_latency import waiting_at
+from dashboards.style import theme
+from experiments.results.statistics import is_valid, region_names
 
 # --- Against clients ----------------------------------------------------------------------------
 
@@ -40,9 +37,10 @@ _PLACES = ((1, 1), (1, 2), (2, 1), (2, 2))
 
 @theme.plot(
     "Latency percentiles against clients",
-    "All panels have the same axes. A line that is much higher in the p99.9 panel than in the p50 "
-    "panel has a long tail. Beyond saturation, more clients only increase the latency. "
+    "All panels have the same axes. A protocol has a long tail if its line is much higher at "
+    "p99.9 than at p50. Beyond saturation, more clients only increase the latency. "
     f"{theme.ERROR_BARS}",
+    caption="Latency percentiles against the number of clients.",
 )
 def latency_by_clients(points: pd.DataFrame) -> go.Figure:
     """Plot the latency against the clients, with one panel per percentile."""
@@ -78,10 +76,11 @@ _KNEE_MEASURE = PERCENTILES[_KNEE_PERCENTILE]
 
 @theme.plot(
     "Latency against throughput",
-    "Both axes are results, so this is the fairest comparison. Lower and further right is better. "
-    "Each line runs from few clients to many (solid: median, dashed: tail). A ring marks the knee "
-    "of the median, where throughput divided by latency is highest. Beyond it, latency grows "
-    f"faster than throughput. {theme.ERROR_BARS}",
+    "Lower and further right is better. Each line runs from few clients to many. A pale disc "
+    "marks the knee of the median, where throughput divided by latency is highest. Beyond it, "
+    f"latency grows faster than throughput. {theme.ERROR_BARS}",
+    caption="Median (solid) and 99th percentile (dashed) of the latency against throughput, with "
+    "a point for each number of clients.",
 )
 def latency_by_throughput(points: pd.DataFrame, percentile: str = "p99") -> go.Figure:
     """Plot the median latency and another `percentile` against throughput.
@@ -95,17 +94,25 @@ def latency_by_throughput(points: pd.DataFrame, percentile: str = "p99") -> go.F
         xaxis=theme.linear_axis("Throughput (requests/s)"),
         yaxis=theme.log_axis("Latency (ms)", latencies, theme.PLAIN_TICKS),
     )
-    rings = []
+    knees, lines, entries = [], [], []
     for series in split_into_curves(points):
         rates, medians = (series.rows[key].tolist() for key in ("throughput_rps", _KNEE_MEASURE))
         at_knee = knee(rates, medians)
-        figure.add_traces([_latency_line(series, each, at_knee) for each in shown])
+        # The legend has an entry for each curve and for each percentile, not for each pair.
+        look = {
+            "line": theme.line(series.protocol),
+            "marker": theme.marker(series.protocol, series.rank),
+        }
+        lines += [_latency_line(series, each, at_knee) for each in shown]
+        entries.append(legend_entry(series.name, **look).update(legendgroup=series.name))
         if at_knee is not None:
-            group = {"legendgroup": series.name, "showlegend": False}
-            ring = ring_around(rates[at_knee], medians[at_knee], theme.colour(series.protocol))
-            rings.append(ring.update(name=f"{series.name}, knee", **group))
-    in_legend = [ring_around(None, None, theme.MUTED).update(name="knee")] if rings else []
-    return figure.add_traces([*rings, *in_legend])
+            disc = halo(rates[at_knee], medians[at_knee], theme.colour(series.protocol))
+            knees.append(
+                disc.update(name=f"{series.name}, knee", legendgroup=series.name, showlegend=False)
+            )
+    entries += [legend_entry(each, line={"dash": _dash(each)}) for each in shown]
+    entries += [halo(None, None, theme.MUTED).update(name="knee")] if knees else []
+    return figure.add_traces([*knees, *lines, *entries])
 
 
 def knee(throughput_rps: Sequence[float], latency_ms: Sequence[float]) -> int | None:
@@ -127,9 +134,12 @@ def _latency_line(series: Curve, percentile: str, at_knee: int | None) -> dict[s
     drawn = measured_line(series, "throughput_rps", LATENCIES[percentile])
     if at_knee is not None:
         drawn["hovertext"][at_knee] += f"<br><b>Knee of the {_KNEE_PERCENTILE} line</b>"
-    dash = "solid" if percentile == _KNEE_PERCENTILE else "dash"
-    name = f"{series.name}, {percentile}"
-    return drawn | {"name": name, "line": theme.line(series.protocol, dash)}
+    line = theme.line(series.protocol, _dash(percentile))
+    return drawn | {"name": f"{series.name}, {percentile}", "line": line, "showlegend": False}
+
+
+def _dash(percentile: str) -> str:
+    return "solid" if percentile == _KNEE_PERCENTILE else "dash"
 
 
 # --- Without load -------------------------------------------------------------------------------
@@ -141,10 +151,11 @@ _VOTES = {"all": "votes to all", "leader": "votes to the leader"}
 
 @theme.plot(
     "Latency without load",
-    "Clients at every host send so few requests that none waits for another. The latency consists "
-    "of message delays and the work of each step. The percentage compares a protocol with JPaxos, "
-    "for the same number of replicas n and the same receivers of votes (phase 2b). "
-    f"{theme.ERROR_BARS}",
+    "The load is so low that no request queues, so the latency consists of message delays and "
+    "processing time. A percentage compares a protocol with JPaxos, for the same number of "
+    f"replicas n and the same receivers of phase 2b messages. {theme.ERROR_BARS}",
+    caption="Mean latency without load, by the number of replicas and the receivers of phase 2b "
+    "messages. Percentages are relative to JPaxos.",
 )
 def latency_without_load(points: pd.DataFrame) -> go.Figure:
     """Plot the mean latency by n and `accept_to`. Each protocol has one point per combination."""
@@ -160,7 +171,7 @@ def latency_without_load(points: pd.DataFrame) -> go.Figure:
         **groups_layout(drawn),
         yaxis=measure_axis(drawn, _UNLOADED_MEASURE, "Mean latency (ms)", theme.PLAIN_TICKS),
     )
-    figure.update_layout(legend_title={"text": "Percent: over JPaxos", "font": {"size": 13}})
+    figure.update_layout(legend_title={"text": "% relative to JPaxos", "font": {"size": 13}})
     return figure.add_traces(list(grouped_bars(drawn, _UNLOADED_MEASURE, numbers)))
 
 
@@ -200,11 +211,12 @@ def has_trials(points: pd.DataFrame) -> bool:
 
 
 @theme.plot(
-    "How long a fault stops the clients",
-    "Each step is a trial with a fault at another random time. A line shows the share of trials "
-    "that took at most the given time. Left: from the fault until another replica leads. Right: "
-    "the longest time that a client waited for a reply. A silent crash breaks no connection, so "
-    "only a timeout reveals it. Trials that failed keep a line below 100%.",
+    "Distribution of the failover time",
+    "Each step is a trial with a fault at a random time. A line shows the share of trials that "
+    "took at most the given time. Left: from the fault until another replica leads. Right: the "
+    "longest time that a client waited for a reply. A silent crash breaks no connection, so only "
+    "a timeout detects it. A line ends below 100% if trials failed.",
+    caption="Cumulative distribution of the failover time, over {trials} per line. {faults}",
 )
 def waits_after_faults(trials: pd.DataFrame) -> go.Figure:
     """Plot the distributions of the time without a leader and of the longest wait over runs.
@@ -265,8 +277,10 @@ def has_map(points: pd.DataFrame) -> bool:
 
 @theme.plot(
     "Latency by region",
-    "How long clients in each region wait for a reply. Bars show the median, and marks the "
-    f"99th percentile. {theme.ERROR_BARS}",
+    "Bars show the median latency of the clients in each region, and dots the 99th percentile. "
+    f"{theme.ERROR_BARS}",
+    caption="Median (bars) and 99th percentile (dots) of the latency of the clients in each "
+    "region.",
 )
 def latency_by_region(regions: pd.DataFrame) -> go.Figure:
     """Plot the latency by region. `regions` is the result of `statistics.latency_by_region`."""
@@ -292,7 +306,6 @@ def latency_by_region(regions: pd.DataFrame) -> go.Figure:
                 "name": name,
                 "legendgroup": name,
                 "offsetgroup": name,
-                "showlegend": row == 1 and trace["type"] == "bar",
                 "marker": {"color": theme.colour(str(protocol))},
                 "hovertext": [
                     f"{name}, {percentile}: {theme.measured(point, measure, 'ms')}"
@@ -302,141 +315,57 @@ def latency_by_region(regions: pd.DataFrame) -> go.Figure:
                 "customdata": rows["run"],
             }
             figure.add_trace({**drawn, **trace}, row, 1)
+    figure.add_trace(legend_entry("p99", marker={"size": 6}))
+    theme.deduplicate_legend(figure)
     figure.update_xaxes(theme.categories(regions["place"]))
     figure.update_yaxes(theme.linear_axis("Latency (ms)", theme.PLAIN_TICKS))
     height = 120 + 260 * len(sizes)
     return figure.update_layout(height=height, barmode="group", scattermode="group")
 
 
-_NEAR_DEGREES = 15
-"""Labels of regions with a smaller distance are on different sides of their marks."""
+TIE_SHARE = 0.1
+"""A protocol ties with the fastest if it takes less than this share longer, as in the findings."""
 
-_EQUALLY_FAST = 1.02
-"""A map names all protocols that take less than so many times as long as the fastest."""
+
+def with_most_hosts(table: pd.DataFrame) -> pd.DataFrame:
+    """Return the runs, or the rows of regions, with the most hosts."""
+    most: pd.DataFrame = table[table["replicas"] == table["replicas"].max()]
+    return most
 
 
 @theme.plot(
-    "Fastest protocol around the world",
-    "The protocol with the lowest median latency in each region, with its interval over repeats. "
-    "Filled regions have a host.",
+    "Fastest protocol by region",
+    "Each label names the protocol with the lowest median latency in a region. Protocols tie, and "
+    f"the mark is grey, if they differ by less than {TIE_SHARE:.0%} or their intervals overlap. "
+    "Filled marks are regions with a host.",
+    caption="The protocol with the lowest median latency for the clients of each region. Protocols "
+    f"tie if they differ by less than {TIE_SHARE:.0%} or their intervals overlap. Filled circles "
+    "mark regions with a host. {numbers}",
 )
 def latency_map(regions: pd.DataFrame) -> go.Figure:
     """Plot a map for the most hosts. `regions` is as for `latency_by_region`."""
-    rows = regions[regions["replicas"] == regions["replicas"].max()]
-    rows = rows.sort_values("latency_ms_p50")
-    lowest = rows.groupby("region")["latency_ms_p50"].transform("min")
-    names = rows[rows["latency_ms_p50"] <= _EQUALLY_FAST * lowest].groupby("region")["protocol"]
-    fastest = names.agg(lambda each: " or ".join(map(theme.label, sorted(each))))
-    rows = rows.drop_duplicates("region").assign(fastest=lambda each: each["region"].map(fastest))
-    places = [world_map.PLACES[region] for region in rows["region"]]
-    has_northern_neighbour = [
-        any(0 < y - latitude < _NEAR_DEGREES > abs(x - longitude) for y, x in places)
-        for latitude, longitude in places
-    ]
-    figure = theme.figure(
-        latency_map.title,
-        showlegend=False,
-        margin={"l": 0, "r": 0, "b": 0},
-        xaxis={"visible": False, "range": [-135, 160]},
-        yaxis={"visible": False, "range": [-40, 72]},
-    )
-    figure.add_trace(world_map.land())
-    colours = [theme.colour(protocol) for protocol in rows["protocol"]]
-    return figure.add_scatter(
-        x=[longitude for _, longitude in places],
-        y=[latitude for latitude, _ in places],
-        mode="markers+text",
+    labels, colours, points = {}, [], []
+    by_speed = with_most_hosts(regions).sort_values("latency_ms_p50")
+    for region, rows in by_speed.groupby("region"):
+        first = rows.to_dict("records")[0]
+        is_near = rows["latency_ms_p50"] < (1 + TIE_SHARE) * first["latency_ms_p50"]
+        overlaps = rows["latency_ms_p50_low"] <= first["latency_ms_p50_high"]
+        tied = sorted({first["protocol"], *rows.loc[is_near | overlaps, "protocol"]})
+        names = f"{'tie: ' if len(tied) > 1 else ''}{', '.join(map(theme.label, tied))}"
+        labels[str(region)] = f"{names}<br>{theme.measured(first, 'latency_ms_p50', 'ms')}"
+        colours.append(theme.MUTED if len(tied) > 1 else theme.colour(first["protocol"]))
+        points.append(first)
+    return world_map.labelled(latency_map.title, labels).add_scatter(
+        x=[world_map.PLACES[region][1] for region in labels],
+        y=[world_map.PLACES[region][0] for region in labels],
+        mode="markers",
         marker={
             "color": colours,
             "size": 12,
-            "symbol": ["circle" if each else "circle-open" for each in rows["has_host"]],
+            "symbol": ["circle" if each["has_host"] else "circle-open" for each in points],
             "line": {"color": colours, "width": 2},
         },
-        text=[
-            f"<b>{point['fastest']}</b><br>{theme.measured_in_lines(point, 'latency_ms_p50', 'ms')}"
-            for point in rows.to_dict("records")
-        ],
-        textposition=["bottom center" if each else "top center" for each in has_northern_neighbour],
-        textfont={"size": 14},
-        hovertext=rows["region"].map(world_map.place_name),
+        hovertext=[*map(world_map.place_name, labels)],
         hoverinfo="text",
-        customdata=rows["run"],
-    )
-
-
-# --- Distribution in one run --------------------------------------------------------------------
-
-
-FEW_REQUESTS = 10
-"""Minimum number of requests above a percentile for it to be meaningful."""
-
-_LABELLED_SHARES = (0.5, 0.9, 0.99, 0.999, 0.9999)
-_RAREST = 10 * 1 / (1 - _LABELLED_SHARES[-1])
-"""Largest x of a point, beyond the end of the axis. The last request would be at infinity."""
-
-
-@theme.plot(
-    "Distribution of latency",
-    "Left: the latency that the given share of requests did not exceed. The line is dotted if "
-    "fewer than 10 requests took longer, because such values depend on chance. Right: the number "
-    "of requests by latency. Both show the measured window.",
-)
-def latency_distribution(
-    run: "pd.Series[Any]", latency: pd.DataFrame, timeline: pd.DataFrame
-) -> go.Figure:
-    """Plot the latencies of one run. The tables contain only that run."""
-    span = measured_window(run.to_dict())
-    answered = latency[latency["bin"].isin(in_window(timeline, *span)["bin"])]
-    found = distribution(pd.concat([answered, waiting_at(latency, sum(span))]))
-    figure = theme.panels(latency_distribution.title, rows=1, cols=2, horizontal_spacing=0.1)
-    line = theme.line(run["protocol"])
-    figure.add_traces(_percentile_curve(found, line), rows=1, cols=1)
-    figure.add_trace(_histogram(found, line), 1, 2)
-    figure.update_xaxes(
-        title={"text": "Share of requests (%)"},
-        type="log",
-        tickvals=[1 / (1 - mark) for mark in _LABELLED_SHARES],
-        ticktext=[f"{100 * mark:g}" for mark in _LABELLED_SHARES],
-        range=[0, np.log10(1.2 / (1 - _LABELLED_SHARES[-1]))],
-        col=1,
-    )
-    latency_axis = theme.padded_log_axis("Latency (ms)", found["latency_ms"], theme.PLAIN_TICKS)
-    figure.update_yaxes(latency_axis, col=1)
-    figure.update_xaxes(latency_axis, col=2)
-    figure.update_yaxes(theme.linear_axis("Requests (count)"), col=2)
-    return figure.update_layout(showlegend=False)
-
-
-def _percentile_curve(found: pd.DataFrame, line: dict[str, Any]) -> list[go.Scatter]:
-    """Return the latency by share of requests, dotted if fewer than `FEW_REQUESTS` took longer."""
-    # The line starts at share 0 with the lowest latency.
-    found = pd.concat([found.head(1).assign(share=0.0, count=0), found], ignore_index=True)
-    rarity = 1 / np.maximum(1 - found["share"], 1 / _RAREST)
-    beyond = found["count"].sum() - found["count"].cumsum()
-    # The dotted part begins at the last point of the solid part.
-    is_few = beyond < FEW_REQUESTS
-    parts = {"solid": ~is_few.shift(fill_value=False), "dot": is_few | is_few.shift(-1)}
-    hover = "%{text}% took at most %{y:.3~f} ms<extra></extra>"
-    return [
-        go.Scatter(
-            x=rarity[part],
-            y=found["latency_ms"][part],
-            text=[f"{100 * share:.6g}" for share in found["share"][part]],
-            mode="lines",
-            line={**line, "dash": dash, "shape": "vh"},
-            hovertemplate=hover,
-        )
-        for dash, part in parts.items()
-    ]
-
-
-def _histogram(found: pd.DataFrame, line: dict[str, Any]) -> go.Scatter:
-    return go.Scatter(
-        x=found["latency_ms"],
-        y=found["count"],
-        # If all requests had the same latency, there is only one point and no line.
-        mode="lines" if len(found) > 1 else "markers",
-        fill="tozeroy",
-        line={**line, "shape": "hvh"},
-        hovertemplate="%{y:,} took about %{x:.3~f} ms<extra></extra>",
+        customdata=[each["run"] for each in points],
     )

@@ -44,11 +44,13 @@ def has_both_backends(points: pd.DataFrame) -> bool:
 
 
 @theme.plot(
-    "Limit, virtual time and Ray",
-    "Three bars per protocol: the computed capacity of the hosts, the throughput in virtual time, "
-    "and that of real processes on Ray. Percentages are relative to the computed limit. A bar is "
-    "missing if no live run kept up with the model. Such runs are invalid, and are listed with "
-    f"their lag. {theme.ERROR_BARS}",
+    "Computed limit, virtual time and Ray",
+    "Each protocol has three bars: the computed limit of the hosts, the throughput in virtual "
+    "time, and that of real processes on Ray. Percentages are relative to the limit. A bar is "
+    "missing if every run on Ray lagged behind the model, which makes it invalid. "
+    f"{theme.ERROR_BARS}",
+    caption="Computed capacity of the hosts, and the highest throughput in the simulator and on "
+    "Ray.",
 )
 def capacity_and_throughput(points: pd.DataFrame) -> go.Figure:
     """Plot capacity, simulation and live throughput by protocol and number of replicas."""
@@ -140,10 +142,12 @@ def throughput_by_split(points: pd.DataFrame) -> pd.DataFrame:
 
 @theme.plot(
     "Effect of the assumed share of execution",
-    "The CPU time of a request at the leader is fitted. The share of execution in it is assumed. "
-    "The band shows the throughput of S-Paxos for all tested shares. Dotted lines are single "
-    "shares, and the solid line is the share in the profile. JPaxos hardly depends on it, because "
-    "its leader does both parts.",
+    "The CPU time of a request at the leader is fitted, and the share of execution in it is "
+    "assumed. The band shows the throughput of S-Paxos for all tested shares. Dotted lines are "
+    "single shares, and the solid line is that of the host profile. JPaxos hardly depends on it, "
+    "because its leader does both parts.",
+    caption="Throughput against the number of replicas, for several assumed shares of execution "
+    "in the CPU time of a request.",
 )
 def calibration(points: pd.DataFrame) -> go.Figure:
     """Plot throughput against replicas: JPaxos as lines, S-Paxos as a band over all shares."""

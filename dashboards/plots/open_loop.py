@@ -6,7 +6,13 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.curves import Curve, hover_text, measured_line, split_into_curves
+from dashboards.plots.curves import (
+    Curve,
+    hover_text,
+    legend_entry,
+    measured_line,
+    split_into_curves,
+)
 from dashboards.style import theme
 from experiments.results.offered_load import sustained_load
 
@@ -15,7 +21,7 @@ def open_loop_points(points: pd.DataFrame) -> pd.DataFrame:
     """Return the points with open-loop clients, ordered by offered load.
 
     `points` is the result of `statistics.aggregate_repeats`. The new column `kept_up` says whether
-    the system answered the offered load. If not, its latency depends on the length of the run.
+    the system sustained the offered load. If not, its latency depends on the length of the run.
     """
     arriving = points[points["arrival_rate_rps"] > 0].sort_values("arrival_rate_rps")
     observed = {f"latency_ms_{q}": arriving[f"observed_ms_{q}"] for q in ("p50", "p99")}
@@ -40,10 +46,11 @@ LOAD_PANELS = {
 
 @theme.plot(
     "Latency at the same offered load",
-    "Left and middle: the latency since a request arrived. Right: the service time since it was "
-    "sent, which is all that closed-loop clients would measure. Hollow points are overloaded: the "
-    "system did not keep up with the offered requests. They have no steady latency, and what they "
-    f"show grows with the length of the run. {theme.ERROR_BARS}",
+    "Left and middle: the latency from the arrival of a request. Right: the service time from "
+    "when it was sent, which is all that closed-loop clients measure. At hollow points the system "
+    f"is overloaded, so the latency grows with the length of the run. {theme.ERROR_BARS}",
+    caption="Latency against offered load: the median and the 99th percentile from the arrival of "
+    "a request, and the 99th percentile from when it was sent (service time).",
 )
 def latency_at_equal_load(points: pd.DataFrame) -> go.Figure:
     """Plot the latency and service time of open-loop points against the offered load."""
@@ -62,9 +69,8 @@ def latency_at_equal_load(points: pd.DataFrame) -> go.Figure:
             figure.add_trace(_load_line(curve, measure), row=1, col=column)
     figure.update_traces(showlegend=True, col=1)
     if not offered["kept_up"].all():
-        hollow = {"color": theme.MUTED, "size": 9, "symbol": "circle-open", "line": {"width": 2}}
-        entry = go.Scatter(x=[None], y=[None], mode="markers", name="overloaded", marker=hollow)
-        figure.add_trace(entry, row=1, col=1)
+        hollow = {"size": 9, "symbol": "circle-open", "line": {"width": 2}}
+        figure.add_trace(legend_entry("overloaded", marker=hollow), row=1, col=1)
     figure.update_xaxes(theme.linear_axis("Offered load (requests/s)"))
     figure.update_yaxes(
         theme.log_axis("Latency (ms)", offered[list(LOAD_PANELS)], theme.PLAIN_TICKS)
@@ -93,7 +99,7 @@ def _load_hover_text(row: Mapping[Hashable, Any]) -> str:
     share = min(1.0, row["throughput_rps"] / row["arrival_rate_rps"])
     facts = {
         "Offered": theme.format_si(row["arrival_rate_rps"], "requests/s"),
-        "Answered": f"{share:.0%}",
+        "Served": f"{share:.0%}",
         "Service time p99": f"{theme.format_significant(row['service_ms_p99'])} ms",
         "In flight": f"{row['in_flight']:,.0f} requests",
     }

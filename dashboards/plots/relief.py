@@ -1,4 +1,4 @@
-"""Plots how much it helps if other hosts relieve the leader, and what it costs."""
+"""Plots the throughput that offloading the leader gains, and the latency that it costs."""
 
 import math
 from collections.abc import Iterable, Mapping, Sequence
@@ -15,6 +15,7 @@ from dashboards.plots.curves import (
     heat_map_cells,
     hover_text,
     measure_axis,
+    size_name,
     varying_settings,
 )
 from dashboards.style import theme
@@ -33,7 +34,7 @@ _WAYS = {"relays": 0, "proxies": 1, "shared dissemination": 2}
 """The order of the values of `offloading`: by how much of the leader's work they move."""
 
 HELPS_FROM = 1.1
-"""A leader is relieved if it answers at least so many times as many requests."""
+"""Offloading helps if it multiplies the throughput by at least this factor."""
 
 GAIN, OF_PEAK = "gain", "is_gain_over_peak"
 
@@ -48,20 +49,21 @@ _HOSTS = "{} hosts".format
 
 
 def has_relief(points: pd.DataFrame) -> bool:
-    """Return whether a leader is compared with relieved ones, under a high and under a low load."""
-    varying = {*varying_settings(as_asked(points), ("clients", *SETTINGS))}
+    """Return whether protocols with and without offloading are compared, at high and low load."""
+    keys = points.columns.intersection(["clients", *SETTINGS, "folder"])
+    varying = {*varying_settings(as_asked(points), keys)}
     if not {"clients", "request_bytes", "replicas"} <= varying <= _VARIED:
         return False
     return any(points["protocol"] == unrelieved(points)) and not gains(points).empty
 
 
 def unrelieved(points: pd.DataFrame) -> str:
-    """Return the protocol without relief, or an empty text."""
+    """Return the protocol without offloading, or an empty text."""
     return next((each for each in UNRELIEVED if any(points["protocol"] == each)), "")
 
 
 def gains(points: pd.DataFrame) -> pd.DataFrame:
-    """Return the points with relief and the most clients, in order.
+    """Return the points with offloading and the most clients, in order.
 
     The column `GAIN` is their throughput divided by that of the protocol without, and `OF_PEAK`
     says whether that one was at its peak.
@@ -97,7 +99,7 @@ def network_name(mbit_s: float) -> str:
 
 
 def way(protocol: str) -> str:
-    """Return how a protocol relieves its leader, as plain text."""
+    """Return how a protocol offloads its leader, as plain text."""
     return presentations.find(protocol).offloading or theme.protocol_name(protocol)
 
 
@@ -111,11 +113,13 @@ def in_order(protocols: Iterable[str]) -> list[str]:
 
 
 @theme.plot(
-    "Gain in throughput from offloading the leader",
-    "Each cell compares two peaks on equal hosts: with offloading, and with a leader that sends "
-    "all requests to all followers. Offloading helps if the number is bold. A number is a lower "
-    "bound (\N{GREATER-THAN OR EQUAL TO}) if the first peak was not reached, and stands in "
-    "parentheses if the second was not. The bars show the cost: the latency at low load.",
+    "Throughput gain from offloading the leader",
+    "Each cell divides the peak throughput with offloading by that of a leader that sends every "
+    "request to all followers, on equal hosts. A bold number means that offloading helps. A "
+    "number is a lower bound (\u2265) if the first peak was not reached, and is in parentheses if "
+    "the second was not. The bars show the cost: the latency at low load.",
+    caption="Throughput relative to {baseline} {high_load} (cells), and median latency with "
+    "{low_load} (bars).",
 )
 def relief(points: pd.DataFrame) -> go.Figure:
     """Plot the gains as heat maps by protocol and network, and the latency without load."""
@@ -136,7 +140,7 @@ def relief(points: pd.DataFrame) -> go.Figure:
                 for protocol in protocols
                 for network in networks
             ),
-            "Latency if the load is low",
+            "Latency at low load",
         ],
         horizontal_spacing=0.02,
         vertical_spacing=0.12,
@@ -145,7 +149,7 @@ def relief(points: pd.DataFrame) -> go.Figure:
         for column, network in enumerate(networks, 1):
             cells = found[(found["protocol"] == protocol) & (found[_NETWORK] == network)]
             figure.add_trace(_gain_map(protocol, cells), row, column)
-        figure.update_yaxes(title_text="Request size<br>(bytes)", row=row, col=1)
+        figure.update_yaxes(title_text=f"{size_name(found)}<br>(bytes)", row=row, col=1)
     # The values grow by factors, so the axes use categories.
     axis = {"type": "category", "showgrid": False, "showline": False, "ticks": ""}
     figure.update_xaxes(axis).update_yaxes(axis)
@@ -208,6 +212,4 @@ def _gain_text(cell: Mapping[Any, Any]) -> str:
 
 
 def _gain_line(row: Mapping[Any, Any]) -> dict[str, str]:
-    return {
-        "Compared with no offloading": f"{theme.format_significant(row[GAIN])} times the throughput"
-    }
+    return {"Gain from offloading": f"{theme.format_significant(row[GAIN])} times the throughput"}

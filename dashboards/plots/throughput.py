@@ -11,6 +11,7 @@ from dashboards.plots.curves import (
     group_names,
     grouped_bars,
     groups_layout,
+    legend_entry,
     measure_axis,
     measured_line,
     size_name,
@@ -22,8 +23,9 @@ from experiments.results.peaks import without_lower_loads
 
 @theme.plot(
     "Throughput against clients",
-    "Lines rise while there are too few clients, and become flat when a resource is saturated. "
-    f"Dotted lines show the computed limit of the hosts, if they have one. {theme.ERROR_BARS}",
+    "Throughput grows with the number of clients until a resource is saturated. Dotted lines show "
+    f"the computed limit of modelled hosts. {theme.ERROR_BARS}",
+    caption="Throughput against the number of clients.",
 )
 def throughput_by_clients(points: pd.DataFrame) -> go.Figure:
     """Plot the median throughput against the clients, one line per curve."""
@@ -38,8 +40,8 @@ def throughput_by_clients(points: pd.DataFrame) -> go.Figure:
 @theme.plot(
     "Throughput against the number of replicas",
     "More replicas do not help if the leader serves all clients. If each replica serves a share, "
-    "the throughput rises until executing all requests fills the CPU of each host. Dotted lines "
-    f"show the computed limit of the modelled hosts. {theme.ERROR_BARS}",
+    "throughput rises until execution saturates the CPU of every host. Dotted lines show the "
+    f"computed limit of modelled hosts. {theme.ERROR_BARS}",
 )
 def throughput_by_replicas(points: pd.DataFrame) -> go.Figure:
     """Plot the median throughput and the computed limit against the number of replicas."""
@@ -53,11 +55,11 @@ def throughput_by_replicas(points: pd.DataFrame) -> go.Figure:
 
 
 @theme.plot(
-    "Throughput against the size of requests",
-    "Small requests cost the same whatever their size. Larger ones cost bandwidth, and every line "
-    "falls. This happens first if the leader sends each request to every follower. Dotted lines "
-    "show the computed limit of the modelled hosts. Point at a line to see the Mbit/s. "
-    f"{theme.ERROR_BARS}",
+    "Throughput against request or record size",
+    "With small payloads the CPU is the bottleneck, and their size hardly matters. Larger ones "
+    "saturate the network, first at a leader that sends each request to every follower. Dotted "
+    f"lines show the computed limit of modelled hosts. {theme.ERROR_BARS}",
+    caption="Throughput against the {size}.",
 )
 def throughput_by_request_size(points: pd.DataFrame) -> go.Figure:
     """Plot the median throughput and the computed limit against the size of a request."""
@@ -82,9 +84,10 @@ def has_workloads(points: pd.DataFrame) -> bool:
 
 @theme.plot(
     "Throughput by workload",
-    "The protocol with the highest throughput has 100% in each workload. Writes are updates in "
-    "YCSB A and B, inserts in D and E, and read-modify-writes in F. The numbers are requests/s. "
-    f"{theme.ERROR_BARS}",
+    "In each workload, the protocol with the highest throughput has 100%. The numbers are "
+    "requests/s. Writes are updates in YCSB A and B, inserts in D and E, and read-modify-writes "
+    f"in F. {theme.ERROR_BARS}",
+    caption="Throughput in each workload, relative to the protocol with the highest throughput.",
 )
 def throughput_by_workload(points: pd.DataFrame) -> go.Figure:
     """Plot the median throughput by workload. Each protocol has one point per workload."""
@@ -123,9 +126,8 @@ def throughput_lines(points: pd.DataFrame, along: str) -> Iterator[dict[str, Any
     limited = [series for series in curves if series.rows["capacity_rps"].notna().any()]
     for series in limited:
         yield _capacity_line(series, along)
-    if limited:  # An entry of the legend for all of them.
-        look = {"mode": "lines", "line": _thin_line(theme.MUTED)}
-        yield {"type": "scatter", "x": [None], "y": [None], "name": CAPACITY_LABEL, **look}
+    if limited:
+        yield _capacity_entry()
 
 
 def _capacity_line(series: Curve, along: str) -> dict[str, Any]:
@@ -141,6 +143,11 @@ def _capacity_line(series: Curve, along: str) -> dict[str, Any]:
         "line": _thin_line(theme.colour(series.protocol)),
         "hoverinfo": "skip",
     }
+
+
+def _capacity_entry() -> dict[str, Any]:
+    """Return the one entry of the legend for all computed limits."""
+    return dict(legend_entry(CAPACITY_LABEL, line=_thin_line(theme.MUTED)).to_plotly_json())
 
 
 def _thin_line(colour: str) -> dict[str, Any]:
@@ -162,10 +169,11 @@ _LANDSCAPE_ROWS = {
 
 @theme.plot(
     "Throughput and latency by number of hosts",
-    "Each column is a request size, and each line a protocol. If a line is flat, the protocol "
-    "keeps its throughput with more hosts. The middle row shows the throughput per host, because "
-    "more hosts also cost more. Dotted lines show the computed limit of the modelled hosts. "
-    f"{theme.ERROR_BARS}",
+    "Each column is a payload size. A flat line means that a protocol keeps its throughput as "
+    "hosts are added. The middle row divides the throughput by the number of hosts. Dotted lines "
+    f"show the computed limit of modelled hosts. {theme.ERROR_BARS}",
+    caption="Throughput, throughput per host and median latency against the number of hosts, for "
+    "each {size}.",
 )
 def landscape(points: pd.DataFrame) -> go.Figure:
     """Plot throughput and latency against the number of hosts, with a column per request size."""
@@ -192,6 +200,8 @@ def landscape(points: pd.DataFrame) -> go.Figure:
         figure.update_yaxes(title_text=title, row=row, col=1)
     for name in {trace.legendgroup for trace in figure.data}:
         next(figure.select_traces({"legendgroup": name})).showlegend = True
+    if points["capacity_rps"].notna().any():
+        figure.add_trace(_capacity_entry())
     figure.update_xaxes(tickvals=sorted(points["replicas"].unique()))
     figure.update_xaxes(title_text="Hosts (count)", row=len(_LANDSCAPE_ROWS))
     return figure.update_layout(height=760, margin_t=48 + theme.TITLE_PIXELS)

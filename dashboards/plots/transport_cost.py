@@ -33,7 +33,8 @@ _STYLES = {
 def has_both_transports(runs: pd.DataFrame) -> bool:
     """Return whether some runs use Ray calls, and all other configuration settings are equal."""
     others = [key for key in CONFIGURATION_COLUMNS if key not in _APART]
-    return bool((runs["transport"] == "ray").any() and (runs[others].nunique() == 1).all())
+    uses_calls = (runs["transport"] == "ray") & (runs["backend"] != "simulation")
+    return bool(uses_calls.any() and (runs[others].nunique() == 1).all())
 
 
 def cost_per_curve(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
@@ -41,13 +42,15 @@ def cost_per_curve(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
 
     Columns: `protocol`, `backend`, `transport`, `replicas`, `clients`, `curve` (its name),
     `repeats`, the median of each key of `PANELS`, and its interval `<key>_low` and `<key>_high`.
+    `run` is the row name of the first repeat.
     """
     per_message = host_us_per_message(runs, counters).rename("host_us_per_message")
     measured = runs[runs["backend"] != "simulation"].join(per_message, on="run_id")
     keys = ["protocol", "backend", "transport", "replicas", "clients"]
     rows = medians(measured, keys, PANELS).sort_values(keys, ignore_index=True)
     curves = [_curve(*values) for values in rows[keys[:3]].itertuples(index=False)]
-    return rows.assign(curve=curves)
+    first = measured.assign(run=measured.index).groupby(keys)["run"].first()
+    return rows.assign(curve=curves).join(first, on=keys)
 
 
 def _curve(protocol: Any, backend: Any, transport: Any) -> str:
@@ -78,18 +81,20 @@ def summary_sentences(table: pd.DataFrame) -> Iterator[str]:
         alone, busiest = null[0], max(null, key=lambda point: float(point["throughput_rps"]))
         yield (
             f"The round trip of an empty Ray call takes "
-            f"{theme.measured(alone, 'latency_ms_p50', 'ms')}. An actor answers at most "
+            f"{theme.measured(alone, 'latency_ms_p50', 'ms')}. An actor serves at most "
             f"{theme.measured(busiest, 'throughput_rps')} of them per second."
         )
 
 
 @theme.plot(
-    "The cost of the actor runtime",
-    "The same code and clients, with messages over sockets (solid) and as Ray calls (dashed). The "
-    "distance between two lines of one colour is the cost of Ray calls. Grey is one host without "
-    "replication. Dotted is an actor that does nothing, which each client calls again after each "
-    "reply. A message can contain many requests, and a call many messages. All axes are "
+    "Cost of the actor runtime",
+    "The same code runs with messages over sockets (solid) and as Ray calls (dashed). The "
+    "distance between two lines of one colour is the cost of Ray calls. Grey is a single host "
+    "without replication, and dotted is an actor that does nothing, called by closed-loop "
+    "clients. A message can contain many requests, and a call many messages. All axes are "
     f"logarithmic. {theme.ERROR_BARS}",
+    caption="Throughput, median latency and CPU time per message against the number of clients, "
+    "for each transport. All axes are logarithmic.",
 )
 def transport_costs(table: pd.DataFrame) -> go.Figure:
     """Plot the table of `cost_per_curve` against the clients, with one panel per measure.
@@ -109,7 +114,7 @@ def transport_costs(table: pd.DataFrame) -> go.Figure:
         ticks = _TICKS.get(measure, theme.PLAIN_TICKS)
         figure.update_yaxes(theme.log_axis(title, table[measure], ticks), col=column)
     figure.update_xaxes(theme.log_axis("Clients (count)", table["clients"]), dtick=1)
-    figure.update_yaxes(title_text="", dtick=1)
+    figure.update_yaxes(title_text="")
     figure.update_traces(showlegend=True, col=1)
     figure.update_layout(height=500, legend=_BELOW, margin_t=_TOP)
     return figure.update_layout(meta=list(summary_sentences(table)))
@@ -137,6 +142,7 @@ def _line(rows: pd.DataFrame, measure: str) -> go.Scatter:
         marker=theme.marker(protocol, rank),
         hovertext=_hover_texts(rows),
         hoverinfo="text",
+        customdata=rows["run"].tolist(),
     )
 
 

@@ -10,11 +10,12 @@ from dashboards.plots.curves import (
     group_names,
     grouped_bars,
     groups_layout,
+    halo,
     heat_map_cells,
     hover_text,
+    legend_entry,
     marker_attributes,
     measure_axis,
-    ring_around,
     split_into_curves,
     varying_settings,
 )
@@ -34,11 +35,13 @@ def has_many_settings(points: pd.DataFrame) -> bool:
 
 
 @theme.plot(
-    "Highest throughput within a latency",
-    "Each marker is one combination of settings. The line connects the best ones: no other "
-    "settings of the protocol answer more requests at this latency or a lower one. Point at a "
-    "marker to see its settings. If a highest latency was accepted, a dashed line shows it, and a "
-    "ring marks the best settings within it.",
+    "Highest throughput within a latency bound",
+    "Each marker is one combination of settings: point at it to see them. The line is the Pareto "
+    "frontier: no other settings of the protocol reach more throughput at this latency or a lower "
+    "one. If there is a latency bound, a dashed line shows it, and a pale disc marks the best "
+    "settings within it.",
+    caption="Throughput against the 99th percentile of the latency, with a marker for each "
+    "combination of settings. Solid lines show the Pareto frontier of each protocol.",
 )
 def best_settings(points: pd.DataFrame, p99_ms_max: float = math.inf) -> go.Figure:
     """Plot throughput against latency, and connect the best points of each protocol.
@@ -47,7 +50,9 @@ def best_settings(points: pd.DataFrame, p99_ms_max: float = math.inf) -> go.Figu
     """
     figure = theme.figure(
         best_settings.title,
-        xaxis=theme.log_axis("Latency p99 (ms)", points[_LATENCY], theme.PLAIN_TICKS),
+        xaxis=theme.padded_log_axis(
+            "Latency p99 (ms)", [*points[_LATENCY], p99_ms_max], theme.PLAIN_TICKS
+        ),
         yaxis=theme.linear_axis("Throughput (requests/s)"),
     )
     for protocol, rows in points.groupby("protocol"):
@@ -62,6 +67,7 @@ def best_settings(points: pd.DataFrame, p99_ms_max: float = math.inf) -> go.Figu
             line={**theme.line(str(protocol)), "shape": "hv"},
             name=name,
             legendgroup=name,
+            showlegend=False,
             hoverinfo="skip",
         )
         figure.add_scatter(
@@ -71,7 +77,6 @@ def best_settings(points: pd.DataFrame, p99_ms_max: float = math.inf) -> go.Figu
             marker=theme.marker(str(protocol), 0),
             name=name,
             legendgroup=name,
-            showlegend=False,
             cliponaxis=False,
             **marker_attributes(
                 ordered, [hover_text(name, row) for row in ordered.to_dict("records")]
@@ -80,15 +85,18 @@ def best_settings(points: pd.DataFrame, p99_ms_max: float = math.inf) -> go.Figu
         accepted = best[best[_LATENCY] <= p99_ms_max]
         if math.isfinite(p99_ms_max) and len(accepted):
             *_, (x, y) = accepted[[_LATENCY, "throughput_rps"]].to_numpy()
-            ring = ring_around(x, y, theme.colour(str(protocol)))
-            figure.add_trace(ring.update(legendgroup=name, showlegend=False))
+            disc = halo(x, y, theme.colour(str(protocol)))
+            figure.add_trace(disc.update(legendgroup=name, showlegend=False))
+            figure.data = (figure.data[-1], *figure.data[:-1])
+    figure.add_trace(legend_entry("Pareto frontier", line={}))
     if math.isfinite(p99_ms_max):
+        figure.add_trace(halo(None, None, theme.MUTED).update(name="best"))
         figure.add_scatter(
             x=[p99_ms_max, p99_ms_max],
             y=[0, points["throughput_rps"].max()],
             mode="lines",
             line={"color": theme.MUTED, "dash": "dash"},
-            name=f"accepted: {p99_ms_max:g} ms",
+            name=f"bound: {p99_ms_max:g} ms",
             hoverinfo="skip",
         )
     return figure
@@ -104,7 +112,7 @@ _HEADING_PIXELS = 56
 _HEAT_MAPS = {
     "jpaxos": {"window": "Window (open instances)", "batch_bytes_max": "Batch size (bytes)"},
     "spaxos": {
-        "dissemination_window": "Dissemination window (open batches a host)",
+        "dissemination_window": "Dissemination window (open batches per host)",
         "dissemination_batch_bytes_max": "Disseminated batch size (bytes)",
     },
 }
@@ -113,8 +121,9 @@ _HEAT_MAPS = {
 
 @theme.plot(
     "Throughput by batch size and window",
-    "Each cell has the throughput in requests/s. Stronger colours mean more. The window grows to "
-    "the right, and the batch size to the top. Each protocol has its own colour scale.",
+    "Each cell shows the throughput in requests/s, and a stronger colour means more. Each "
+    "protocol has its own colour scale.",
+    caption="Throughput in requests/s by batch size and window.",
 )
 def throughput_by_batch_and_window(points: pd.DataFrame) -> go.Figure:
     """Plot the median throughput by batch size and window. Each cell has one point."""
@@ -177,9 +186,11 @@ _SWITCHED_SETTINGS = ["batch_bytes_max", "window", "ack_delay_ms"]
 
 @theme.plot(
     "Effect of batching, pipelining and piggybacking",
-    "The groups switch these optimisations on, from none to all. The largest step in the upper "
-    "panel shows the most important one. The lower panel shows the latency for the same clients. "
+    "The groups enable these optimisations, from none to all. The largest step in the upper panel "
+    "shows the most important one. The lower panel shows the latency with the same clients. "
     f"{theme.ERROR_BARS}",
+    caption="Throughput (top) and median latency (bottom) with and without batching, pipelining "
+    "and piggybacking.",
 )
 def ablation(points: pd.DataFrame) -> go.Figure:
     """Plot the throughput and median latency of each case. Each protocol has one point per case."""
@@ -212,20 +223,22 @@ READERS = {
     "leader": "the leader with a lease",
     "any_replica": "any replica",
 }
-"""Who answers reads, by the value of `reads_from`."""
+"""Who serves reads, by the value of `reads_from`."""
 
 
 def has_readers(points: pd.DataFrame) -> bool:
-    """Return whether the points differ in who answers reads, and else only in clients."""
+    """Return whether the points differ in who serves reads, and else only in clients."""
     varying = {*varying_settings(as_asked(points), ("clients", *SETTINGS))}
     return "reads_from" in varying <= {"clients", "reads_from"}
 
 
 @theme.plot(
-    "Who answers reads",
-    "The upper panel has the throughput at the peak, or with the most clients. It is highest if "
-    "the reads use all hosts. The lower panel has the latency with the fewest clients. It is "
+    "Throughput and latency by read path",
+    "The upper panel shows the throughput at the peak, or with the most clients. It is highest if "
+    "all hosts serve reads. The lower panel shows the latency with the fewest clients. It is "
     f"lowest if a read waits for no other host. {theme.ERROR_BARS}",
+    caption="Throughput {high_load} (top) and median latency with {fewest_clients} (bottom), with "
+    "reads {reads}.",
 )
 def readers(points: pd.DataFrame) -> go.Figure:
     """Plot the throughput with the most clients and the median latency with the fewest."""
@@ -236,8 +249,9 @@ def readers(points: pd.DataFrame) -> go.Figure:
 
 
 @theme.plot(
-    "Latency of reads and of writes",
-    f"The median with the fewest clients. Writes are hatched. {theme.ERROR_BARS}",
+    "Latency of reads and writes",
+    f"Bars show the median latency with the fewest clients. {theme.ERROR_BARS}",
+    caption="Median latency of reads and writes. Reads were {reads}.",
 )
 def reads_and_writes(points: pd.DataFrame) -> go.Figure:
     """Plot the median latency of reads and of writes, side by side."""
@@ -245,23 +259,27 @@ def reads_and_writes(points: pd.DataFrame) -> go.Figure:
     rows = pd.concat([curve.rows.assign(group=curve.settings) for curve in curves])
     if has_readers(points):
         rows = rows.assign(group=rows["reads_from"].map(READERS))
-    figure = theme.figure(reads_and_writes.title, **groups_layout(rows))
+    figure = theme.panels(
+        reads_and_writes.title,
+        rows=1,
+        cols=2,
+        shared_yaxes=True,
+        subplot_titles=["Reads", "Writes"],
+        horizontal_spacing=0.04,
+    )
     both = [_with_latency_of(operation, rows) for operation in ("read", "write")]
-    for operation, bars in zip(("reads", "writes"), both, strict=True):
+    for column, bars in enumerate(both, 1):
         numbers = [theme.format_significant(ms) for ms in bars["latency_ms_p50"]]
-        for trace in grouped_bars(bars, "latency_ms_p50", numbers):
-            name = f"{trace.name}, {operation}"
-            trace.update(name=name, legendgroup=name, offsetgroup=name)
-            if trace.type == "bar":
-                trace.marker.pattern = theme.hatching([operation == "writes"] * len(trace.x))
-            figure.add_trace(trace)
-    title = "Median latency (ms)"
-    axis = measure_axis(pd.concat(both), "latency_ms_p50", title, theme.PLAIN_TICKS)
-    return figure.update_yaxes(axis)
+        figure.add_traces([*grouped_bars(bars, "latency_ms_p50", numbers)], rows=1, cols=column)
+    figure.update_traces(showlegend=False, col=2)
+    axis = measure_axis(pd.concat(both), "latency_ms_p50", "Median latency (ms)", theme.PLAIN_TICKS)
+    figure.update_yaxes(axis).update_yaxes(title_text="", col=2)
+    layout = groups_layout(rows)
+    return figure.update_layout(layout).update_xaxes(layout["xaxis"])
 
 
 def with_fewest_clients(points: pd.DataFrame) -> pd.DataFrame:
-    """Return the points or runs with the fewest clients, of those that tell reads from writes."""
+    """Return the points or runs with the fewest clients, of those that measure reads and writes."""
     known = points[points["read_ms_p50"].notna() | points["write_ms_p50"].notna()]
     idle: pd.DataFrame = known[known["clients"] == known["clients"].min()]
     return idle

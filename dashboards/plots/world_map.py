@@ -1,4 +1,6 @@
-"""Outlines of the continents, and the coordinates of regions."""
+"""Draws a map of the continents with labelled regions."""
+
+from collections.abc import Mapping
 
 import plotly.graph_objects as go
 
@@ -76,6 +78,53 @@ _LAND = (
     "125 10 126 8; -84 65 -80 64 -86 63 -87 64 -86 66 -84 65; 148 -41 148 -43 146 -44 145 -41 148 "
     "-41"
 )
+
+_MARGIN_DEGREES = 18
+_ASPECT = 3.2
+"""Width of a map, relative to its height."""
+_LABEL_PIXELS = 76
+
+
+def labelled(title: str, labels: Mapping[str, str]) -> go.Figure:
+    """Return a map of some `PLACES`, each with its name and its label, which is HTML.
+
+    The labels stand in one row above the map and in one below it, so that those of neighbours
+    cannot overlap. A line leads from each to its region.
+    """
+    ys, xs = zip(*(PLACES[region] for region in labels), strict=True)
+    width, height = (max(each) - min(each) + 2 * _MARGIN_DEGREES for each in (xs, ys))
+    width = max(width, min(_ASPECT * height, 360))
+    height = max(height, width / _ASPECT)
+    west = (min(xs) + max(xs) - width) / 2
+    north = min((min(ys) + max(ys) + height) / 2, 84)  # No land lies further north.
+    axis = {"visible": False, "constrain": "domain"}
+    figure = theme.figure(
+        title,
+        showlegend=False,
+        height=theme.HEIGHT_PIXELS + _LABEL_PIXELS,
+        margin={"l": 0, "r": 0, "t": _LABEL_PIXELS + theme.TITLE_PIXELS + 8, "b": _LABEL_PIXELS},
+        xaxis={**axis, "range": [west, west + width]},
+        yaxis={**axis, "range": [north - height, north], "scaleanchor": "x"},
+    )
+    from_south = sorted(labels, key=PLACES.__getitem__)
+    half = len(labels) // 2
+    for side, row in enumerate((from_south[:half], from_south[half:])):
+        for at, region in enumerate(sorted(row, key=lambda each: PLACES[each][1])):
+            (y, x), share = PLACES[region], (at + 0.5) / len(row)
+            end = {"x1": west + share * width, "y1": north - (1 - side) * height}
+            line = {"color": theme.MUTED, "width": 1}
+            figure.add_shape(type="line", x0=x, y0=y, **end, line=line, layer="below")
+            figure.add_annotation(
+                text=f"<b>{place_name(region)}</b><br>{labels[region]}",
+                x=share,
+                xref="x domain",
+                xanchor="center",
+                y=side,
+                yref="y domain",
+                yanchor="bottom" if side else "top",
+                showarrow=False,
+            )
+    return figure.add_trace(land())
 
 
 def land() -> go.Scatter:

@@ -20,12 +20,9 @@ import plotly.graph_objects as go
 from dashboards import findings
 from dashboards.playground import player
 from dashboards.playground.lessons import LESSONS
-from dashboards.plots import host_usage, latency, model_validation, open_loop, throughput, tuning
-from dashboards.plots.time_series.faults import runs_with_faults
+from dashboards.plots.catalogue import CATALOGUE
 from dashboards.report import html, provenance, suite_report
-from dashboards.report.figures import draw as draw_plot
 from dashboards.report.run_table import environment, summarise_warnings
-from dashboards.style import theme
 from experiments.analysis.result_checks import at_percentile, check_results
 from experiments.reproduction.figures import DEFAULT, EVALUATIONS, FIGURES, Evaluation, Figure
 from experiments.results import statistics, store
@@ -213,7 +210,7 @@ def draw(folder: Path, figure: Figure) -> go.Figure | None:
     if not statistics.is_valid(runs).any():
         return None
     # Only figures of points are drawn from several suites. They need no other tables.
-    return draw_plot(PLOTS[figure.figure_id], folder / figure.suites[0], runs)
+    return CATALOGUE[figure.plot].draw(folder / figure.suites[0], runs)
 
 
 def _figure(folder: Path, figure: Figure) -> Mapping[str, Any]:
@@ -231,27 +228,5 @@ def _figure(folder: Path, figure: Figure) -> Mapping[str, Any]:
         "profiles": sorted(set(runs["profile"])),
         "excluded": int((~statistics.is_valid(runs)).sum()),
         "drawing": drawn,
-        "description": "" if drawn is None else PLOTS[figure.figure_id].description,
+        "description": "" if drawn is None else CATALOGUE[figure.plot].plot.description,
     }
-
-
-PLOTS: Mapping[str, theme.Plot[...]] = {
-    "throughput-clients": throughput.throughput_by_clients,
-    "response-clients": latency.latency_by_clients,
-    "latency-throughput": latency.latency_by_throughput,
-    "throughput-replicas": throughput.throughput_by_replicas,
-    "host-load": host_usage.usage_of_hosts,
-    "calibration": model_validation.calibration,
-    "unloaded-latency": latency.latency_without_load,
-    "same-load": open_loop.latency_at_equal_load,
-    "request-size": throughput.throughput_by_request_size,
-    "batch-window": tuning.throughput_by_batch_and_window,
-    "ablation": tuning.ablation,
-    "leader-crash": runs_with_faults,
-    "follower-crash": runs_with_faults,
-    "false-suspicion": runs_with_faults,
-    "model-check": model_validation.capacity_and_throughput,
-    "family": throughput.landscape,
-    "family-on-ray": model_validation.capacity_and_throughput,
-}
-"""The plots of all figures that need suites, by figure_id."""

@@ -87,6 +87,9 @@ MISSING_VALUE = "\N{EN DASH}"
 NOT_MODELLED = "not modelled"
 """Shown instead of the CPU usage if it is unknown: in virtual time without modelled CPU."""
 
+SCREEN_ONLY = "screen only"
+"""The `name` of annotations, and the `meta` of traces, that the legend replaces on paper."""
+
 SI_TICKS = "~s"
 PLAIN_TICKS = ",~g"
 """For values that may be below 1, or whose unit has a prefix: avoids 500m cores and 5k ms."""
@@ -216,8 +219,8 @@ def measured_in_lines(point: Mapping[Any, Any], measure: str, unit: str = "") ->
 
 
 ERROR_BARS = (
-    "Error bars span the 95% confidence interval of the median, or all repeats if these are too "
-    "few for one."
+    "Error bars show the 95% confidence interval of the median, or the range if there are too few "
+    "repeats."
 )
 """Ends the description of a figure with `interval`s."""
 
@@ -227,12 +230,16 @@ class Plot(Generic[P]):
 
     __name__: str
 
-    def __init__(self, draw: Callable[P, go.Figure], title: str, description: str) -> None:
+    def __init__(
+        self, draw: Callable[P, go.Figure], title: str, description: str, caption: str = ""
+    ) -> None:
         update_wrapper(self, draw)
         self._draw = draw
         self.title = title
         self.description = description
-        """How to read the figure."""
+        """How to read the figure, for the dashboard and reports."""
+        self.caption = caption or f"{title}."
+        """What it shows, for a paper. `dashboards.paper.captions` fills in names in braces."""
 
     def describe(self, *, has_intervals: bool) -> str:
         """Return the description, without `ERROR_BARS` if the figure has none."""
@@ -244,9 +251,11 @@ class Plot(Generic[P]):
         return self._draw(*args, **kwargs)
 
 
-def plot(title: str, description: str) -> Callable[[Callable[P, go.Figure]], Plot[P]]:
+def plot(
+    title: str, description: str, caption: str = ""
+) -> Callable[[Callable[P, go.Figure]], Plot[P]]:
     """Return a decorator that makes a function a `Plot`."""
-    return lambda draw: Plot(draw, title, description)
+    return lambda draw: Plot(draw, title, description, caption)
 
 
 def figure(title: str, **layout: Any) -> go.Figure:
@@ -284,12 +293,15 @@ def linear_axis(title: str, ticks: str = SI_TICKS) -> dict[str, Any]:
 def log_axis(title: str, values: ArrayLike, ticks: str = SI_TICKS) -> dict[str, Any]:
     """Return a logarithmic axis for `values`; `title` ends with the unit in parentheses.
 
-    It has labels at 1, 2, 5, 10 and so on, or only at powers of ten if its range is wide.
+    It has labels at 1, 2, 5, 10 and so on, or only at powers of ten if its range is wide. If
+    the range has fewer than two of these, Plotly chooses closer ones.
     """
     numbers = np.asarray(values, np.float64)
     numbers = numbers[np.isfinite(numbers)]
     span = numbers.max() / numbers.min() if numbers.size else 1.0
-    dtick = "D2" if span <= _SPAN_OF_CLOSE_TICKS else 1
+    dtick: str | int | None = "D2" if span <= _SPAN_OF_CLOSE_TICKS else 1
+    if span > 1 and np.ptp(np.searchsorted(_LABELLED_VALUES, numbers)) < 2:
+        dtick = None
     return {"title": {"text": title}, "type": "log", "dtick": dtick, "tickformat": ticks}
 
 

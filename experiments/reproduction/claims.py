@@ -151,7 +151,7 @@ def _grade(*, reproduced: bool, trend: bool) -> Verdict:
 # --- The paper's claims -------------------------------------------------------------------------
 
 
-@_claim("70 kreq/s", "srds12_clients", "throughput-clients", protocol="jpaxos")
+@_claim("70 kreq/s", "srds12_clients", "throughput_by_clients", protocol="jpaxos")
 def _jpaxos_peak(points: Points) -> Finding:
     """JPaxos is limited by its leader's CPU."""
     peak = _of(points, "srds12_clients", "jpaxos")["throughput_rps"].max()
@@ -160,7 +160,7 @@ def _jpaxos_peak(points: Points) -> Finding:
     return Finding(_kreq(peak), "fitted" if is_near else "not reproduced", reason)
 
 
-@_claim("1,000 clients", "srds12_clients", "latency-throughput", protocol="jpaxos")
+@_claim("1,000 clients", "srds12_clients", "latency_by_throughput", protocol="jpaxos")
 def _jpaxos_saturates(points: Points) -> Finding:
     """JPaxos saturates at about 1,000 clients."""
     shares = _by(points, "clients", "srds12_clients", "jpaxos")
@@ -174,7 +174,7 @@ def _jpaxos_saturates(points: Points) -> Finding:
 @_claim(
     "lightly",
     "srds12_clients",
-    "host-load",
+    "usage_of_hosts",
     columns=("throughput_rps", "cpu_cores_leader_host", "cpu_cores_other_hosts"),
     protocol="jpaxos",
 )
@@ -187,7 +187,7 @@ def _jpaxos_followers(points: Points) -> Finding:
     return Finding(f"{share:.0%} of the leader's CPU", verdict, reason)
 
 
-@_claim("slightly lower", "srds12_replicas", "throughput-replicas", protocol="jpaxos")
+@_claim("slightly lower", "srds12_replicas", "throughput_by_replicas", protocol="jpaxos")
 def _jpaxos_replicas(points: Points) -> Finding:
     """More replicas lower the throughput of JPaxos slightly."""
     rates = _by(points, "replicas", "srds12_replicas", "jpaxos")
@@ -210,7 +210,7 @@ def _spaxos_peak(points: Points) -> Finding:
     return Finding(_kreq(peak), verdict, reason)
 
 
-@_claim("5 times", "srds12_replicas", "throughput-replicas")
+@_claim("5 times", "srds12_replicas", "throughput_by_replicas")
 def _spaxos_ratio(points: Points) -> Finding:
     """S-Paxos reaches up to 5 times the throughput of JPaxos."""
     ratios = _ratios(points, "replicas", "srds12_replicas").loc[:CLAIMED_TO_GROW_UP_TO]
@@ -225,7 +225,7 @@ def _spaxos_ratio(points: Points) -> Finding:
     return Finding(f"{ratio:.1f} times", verdict, reason)
 
 
-@_claim("up to n = 7 to 11", "srds12_replicas", "throughput-replicas", protocol="spaxos")
+@_claim("up to n = 7 to 11", "srds12_replicas", "throughput_by_replicas", protocol="spaxos")
 def _spaxos_grows(points: Points) -> Finding:
     """S-Paxos gains throughput with more replicas."""
     rates = _by(points, "replicas", "srds12_replicas", "spaxos")
@@ -239,7 +239,7 @@ def _spaxos_grows(points: Points) -> Finding:
     return Finding(f"{ours} kreq/s with n = {_join(rates.index)}", verdict, reason)
 
 
-@_claim("+33%", "srds12_unloaded", "unloaded-latency", columns=("latency_ms_mean",))
+@_claim("+33%", "srds12_unloaded", "latency_without_load", columns=("latency_ms_mean",))
 def _latency(points: Points) -> Finding:
     """S-Paxos adds only about one third to the latency of JPaxos."""
     # The better of both settings of `accept_to` counts.
@@ -260,7 +260,7 @@ def _latency(points: Points) -> Finding:
     return Finding(f"{ours} with n = {_join(growth.index)}", verdict, reason)
 
 
-@_claim("limited by CPU or network", "ethernet_100mbit", "request-size")
+@_claim("limited by CPU or network", "ethernet_100mbit", "throughput_by_request_size")
 def _leader_network(points: Points) -> Finding:
     """S-Paxos also offloads a leader whose network is the bottleneck."""
     ratios, missing = {}, []
@@ -289,13 +289,13 @@ def _network_ratio(points: Points, backend: str, replicas: int) -> float:
 # --- Whether the model is right -----------------------------------------------------------------
 
 
-@_claim("90% to 100%", "ethernet_100mbit", "model-check", backend="simulation")
+@_claim("90% to 100%", "ethernet_100mbit", "capacity_and_throughput", backend="simulation")
 def _model_simulation(points: Points) -> Finding:
     """Model: in virtual time, throughput is within 10% of the computed capacity."""
     return _reaches_limit(_of_both(points, "simulation"))
 
 
-@_claim("90% to 100%", "ethernet_100mbit", "model-check")
+@_claim("90% to 100%", "ethernet_100mbit", "capacity_and_throughput")
 def _model_ray(points: Points) -> Finding:
     """Model: on Ray, throughput is within 10% of that capacity and 15% of virtual time."""
     live = _of_both(points, "ray")
@@ -331,7 +331,7 @@ def _reaches_limit(rows: pd.DataFrame) -> Finding:
 # --- The critics' claims ------------------------------------------------------------------------
 
 
-@_claim("different rates", "srds12_clients", "throughput-clients", clients=1000)
+@_claim("different rates", "srds12_clients", "throughput_by_clients", clients=1000)
 def _different_workloads(points: Points) -> Finding:
     """Critics: equal numbers of clients are different workloads."""
     jpaxos, spaxos = (
@@ -344,7 +344,10 @@ def _different_workloads(points: Points) -> Finding:
 
 
 @_claim(
-    "exactly", "srds12_clients", "latency-throughput", columns=("throughput_rps", "latency_ms_mean")
+    "exactly",
+    "srds12_clients",
+    "latency_by_throughput",
+    columns=("throughput_rps", "latency_ms_mean"),
 )
 def _littles_law(points: Points) -> Finding:
     """Little's law holds: throughput times mean latency is the number of clients."""
@@ -383,13 +386,13 @@ def _formulas(_: Points) -> Finding:
 # --- Claims of related protocols ----------------------------------------------------------------
 
 
-@_claim("over 3 times", "family", "family")
+@_claim("over 3 times", "family", "landscape")
 def _pigpaxos_ratio(points: Points) -> Finding:
     """With many nodes, PigPaxos reaches over 3 times the throughput of Paxos."""
     return _against_jpaxos(points, "pigpaxos", claimed=3)
 
 
-@_claim("6 times", "family", "family")
+@_claim("6 times", "family", "landscape")
 def _compartmentalized_ratio(points: Points) -> Finding:
     """Compartmentalized MultiPaxos reaches 6 times the throughput of MultiPaxos."""
     found = _against_jpaxos(points, "compartmentalized", claimed=6)

@@ -1,7 +1,7 @@
 """The evaluations: their suites, their figures, and what each figure shows.
 
 `spaxos` repeats the evaluation of the S-Paxos paper (SRDS 2012) and adds what its critics asked
-for. `family` compares the protocols that relieve the leader. Figures are drawn from the results of
+for. `family` compares the protocols that offload the leader. Figures are drawn from the results of
 suites, and several may share a suite.
 """
 
@@ -15,21 +15,36 @@ class Figure(NamedTuple):
     """A figure of the evaluation."""
 
     figure_id: str
+    """The name of its plot or, if several figures share one plot, of its suite."""
     title: str
     caption: str
     """What it shows, in a few sentences."""
     suites: tuple[str, ...]
     """The suites that it is drawn from; none if it needs no runs."""
+    plot: str = ""
+    """The name of its plot in `dashboards.plots.catalogue`."""
+    old_id: str = ""
+    """Its id in release 0.1.0, if that was another."""
+
+
+class _Figures(dict[str, Figure]):
+    """Figures by id. Their old ids find them too, but are not listed."""
+
+    def __missing__(self, old_id: str) -> Figure:
+        return {each.old_id: each for each in self.values() if each.old_id}[old_id]
+
+    def __contains__(self, name: object) -> bool:
+        return any(name in {each.figure_id, each.old_id} - {""} for each in self.values())
 
 
 _data = tomllib.loads(Path(__file__).with_suffix(".toml").read_text("utf-8"))
 
 SUITES: dict[str, Sequence[str]] = _data["suites"]
 """The suites of the evaluations, and the overrides (`--set`) of each for a quick run."""
-FIGURES = {
-    figure_id: Figure(figure_id, each["title"], each["caption"], tuple(each["suites"]))
-    for figure_id, each in _data["figures"].items()
-}
+FIGURES = _Figures(
+    (name, Figure(name, **{"plot": name, **each, "suites": tuple(each["suites"])}))
+    for name, each in _data["figures"].items()
+)
 
 
 class Evaluation(NamedTuple):
@@ -41,18 +56,20 @@ class Evaluation(NamedTuple):
     figures: tuple[str, ...]
 
 
+_OF_FAMILY = ("landscape", "family_on_ray")
+
 EVALUATIONS = {
     "spaxos": Evaluation(
         "The S-Paxos evaluation, reproduced",
         "Every claim of the S-Paxos paper (SRDS 2012) and of its critics that can be tested here, "
         "compared with runs of the real protocols.",
-        tuple(each for each in FIGURES if not each.startswith("family")),
+        tuple(each for each in FIGURES if each not in _OF_FAMILY),
     ),
     "family": Evaluation(
-        "Protocols that relieve the leader",
-        "JPaxos and the protocols that relieve its leader, on equal hosts, and what their papers "
+        "Protocols that offload the leader",
+        "JPaxos and the protocols that offload its leader, on equal hosts, and what their papers "
         "claim.",
-        ("family", "family-on-ray", "messages"),
+        (*_OF_FAMILY, "messages"),
     ),
 }
 DEFAULT = "spaxos"

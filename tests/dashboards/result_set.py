@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 import msgspec
 import numpy as np
 import pandas as pd
+import plotly.graph_objects as go
 
 from actors.protocols.clients import latency_histogram
 from experiments.results import statistics
@@ -343,6 +344,16 @@ def _counters(run: dict[str, Any], host: int, role: str) -> list[dict[str, Any]]
         row | {"bin": bin_number, "time_s": (bin_number + 1) * BIN_S}
         for bin_number in range(first, first + BINS)
     ]
+
+
+def with_data(figure: go.Figure) -> list[Any]:
+    """Return the traces of a figure, without those that are only entries of its legend."""
+    return [trace for trace in figure.data if [*trace.x] != [None]]
+
+
+def legend_of(figure: go.Figure) -> list[str]:
+    """Return the entries of the legend of a figure."""
+    return [trace.name for trace in figure.data if trace.showlegend is not False]
 
 
 @contextmanager

@@ -1,4 +1,4 @@
-"""Shows each claim of a paper or its critics as a card, with the measured result and a figure."""
+"""Shows each claim of the S-Paxos paper or its critics as a card, with its result and figure."""
 
 from collections.abc import Mapping
 from functools import partial
@@ -41,7 +41,7 @@ _COLOURS = {
 HEADLINES = ("spaxos-ratio", "spaxos-grows", "jpaxos-followers", "different-workloads")
 """The claims that come first."""
 
-FIGURE_BY_CLAIM = {claim.claim_id: claim.figure for claim in CLAIMS if claim.figure}
+FIGURE_BY_CLAIM = {each.claim_id: FIGURES[each.figure].figure_id for each in CLAIMS if each.figure}
 """The id of the figure that shows a claim best, by the id of the claim."""
 
 _FIGURE_PIXELS = 340

@@ -26,8 +26,8 @@ from dashboards.app.components import (
 from dashboards.app.result_index import ResultIndex
 from dashboards.findings import bottleneck
 from dashboards.plots.curves import cpu_per_request
+from dashboards.plots.distribution import latency_distribution
 from dashboards.plots.host_usage import usage_of_hosts
-from dashboards.plots.latency import latency_distribution
 from dashboards.plots.time_series.events import events_in_window, has_faults
 from dashboards.plots.time_series.run import run_over_time
 from dashboards.report.provenance import BACKENDS
@@ -183,7 +183,7 @@ def _verdict(found: pd.DataFrame, measured: Mapping[str, pd.DataFrame]) -> Itera
     run = found.iloc[0]
     if not statistics.is_valid(found).iloc[0]:
         failed = run["outcome"] != "ok"
-        lines = [run["outcome"] if failed else f"It broke a guarantee: {run['safety']}."]
+        lines = [run["outcome"] if failed else f"It violated a guarantee: {run['safety']}."]
         if not measured or measured["timeline"].empty:
             lines.append("Nothing was measured. Its settings and its machine are listed below.")
         yield error_alert("This run does not count", *lines)
@@ -218,7 +218,9 @@ def _tile_warnings(number: MetricTile, warnings: pd.DataFrame) -> pd.DataFrame:
 
 def _metric_tiles(run: "pd.Series[Any]") -> list[MetricTile]:
     found = [
-        MetricTile("Throughput", theme.format_si(run["throughput_rps"], "req/s"), "throughput_rps"),
+        MetricTile(
+            "Throughput", theme.format_si(run["throughput_rps"], "requests/s"), "throughput_rps"
+        ),
         *(
             MetricTile(title, f"{theme.format_significant(run[column])} ms", column)
             for title, column in (

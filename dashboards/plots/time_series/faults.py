@@ -2,17 +2,19 @@
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from html import unescape
-from itertools import product
+from itertools import chain, product
 from typing import Any, NamedTuple
 
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.curves import PERCENTILES
+from dashboards.plots.curves import PERCENTILES, legend_entry
 from dashboards.plots.time_series.events import Event, FaultyRun, events_in_window, select_runs
 from dashboards.style import setting_labels, theme
 from experiments.results.statistics import measured_window, over_time
 from experiments.suite.run_config import BIN_S
+
+FAULT_LABEL = "fault"
 
 _DASHES = {"p50": "solid", "p99": "dash"}
 _TINT = 0.25
@@ -27,6 +29,7 @@ _HEAD_PIXELS = 24 + _LABEL_LEVELS * _LABEL_PIXELS
 _TITLE_GAP_PIXELS = 8
 _GAP_PIXELS = 16 + _HEAD_PIXELS
 _FOOT_PIXELS = 64
+_LEGEND_PIXELS = 30
 
 
 class Label(NamedTuple):
@@ -40,10 +43,11 @@ class Label(NamedTuple):
 
 @theme.plot(
     "Runs with faults",
-    "Each row is the repeat with the longest wait, in bins of 100 ms. Latency is solid for the "
-    "median and dashed for the 99th percentile, with gaps while no client gets a reply. Vertical "
-    "lines mark faults, and dotted lines their consequences. The background is grey until a fault "
-    "ends. Point at a triangle for details.",
+    "Each row is the repeat with the longest wait, in bins of 100 ms from the start of the "
+    "measured window. All rows have the same axes. The latency has gaps while no client gets a "
+    "reply. The background is grey while a fault lasts. Point at a triangle for details.",
+    caption=f"Throughput and latency over time, in bins of {1000 * BIN_S:g} ms. "
+    "{faults} Vertical lines mark events. {worst_runs}",
 )
 def runs_with_faults(
     runs: pd.DataFrame, timeline: pd.DataFrame, latency: pd.DataFrame, events: pd.DataFrame
@@ -57,23 +61,54 @@ def runs_with_faults(
     figure = two_columns(runs_with_faults.title, len(rows), gap_pixels=_GAP_PIXELS, spacing=0.11)
     longest_s = max(run.row["duration_s"] for run in rows)
     figure.update_xaxes(theme.linear_axis("", theme.PLAIN_TICKS) | {"range": [0, longest_s]})
-    figure.update_xaxes(title_text="Time in the measured window (s)", row=len(rows))
+    figure.update_xaxes(title_text="Time (s)", row=len(rows))
+    all_bins = [_bins(run, timeline, latency) for run in rows]
+    top = _share_axes(figure, pd.concat(all_bins))
+    all_events = [events_in_window(run.row, events) for run in rows]
     shapes: list[dict[str, Any]] = []
     heads: list[dict[str, Any]] = []
-    for row, run in enumerate(rows, start=1):
-        found = events_in_window(run.row, events)
-        own = [each[each["run_id"] == run.row["run_id"]] for each in (timeline, latency)]
-        bins = over_time(own[0], own[1], *measured_window(run.row))
-        _draw_bins(figure, row, run, bins, found)
+    for row, (run, bins, found) in enumerate(zip(rows, all_bins, all_events, strict=True), 1):
+        _draw_bins(figure, row, run, bins, event_markers(found, top))
         name = runs.index[runs["run_id"] == run.row["run_id"]][0]
         for trace in figure.select_traces(row=row):
-            trace.customdata = [name] * len(trace.x)
+            trace.update(customdata=[name] * len(trace.x), showlegend=False)
         left, right = 2 * row - 1, 2 * row
         for number in (left, right):
             shapes += event_shapes(whole_panel(number), found, theme.NEUTRAL_BACKGROUND)
         heads += _heading(run, found, left)
+    figure.add_traces([*_legend([*chain(*all_events)])])
+    # Beside the panels, it would take the width that the labels of events need.
+    below = {"orientation": "h", "x": 0, "y": 0, "yref": "container", "yanchor": "bottom"}
+    figure.update_layout(legend=below, height=figure.layout.height + _LEGEND_PIXELS)
     # Added together, because Plotly takes quadratic time to add them one by one.
-    return figure.update_layout(shapes=shapes, annotations=heads, showlegend=False)
+    return figure.update_layout(shapes=shapes, annotations=heads)
+
+
+def _bins(run: FaultyRun, timeline: pd.DataFrame, latency: pd.DataFrame) -> pd.DataFrame:
+    timeline, latency = (each[each["run_id"] == run.row["run_id"]] for each in (timeline, latency))
+    return over_time(timeline, latency, *measured_window(run.row))
+
+
+def _share_axes(figure: go.Figure, bins: pd.DataFrame) -> float:
+    """Give all rows the same axes, which fit the bins of all runs. Return the top throughput."""
+    top = 1.1 * max(1.0, float(bins["throughput_rps"].max()))
+    latencies = bins[[PERCENTILES[each] for each in _DASHES]]
+    figure.update_yaxes(theme.linear_axis("Throughput<br>(requests/s)"), range=[0, top], col=1)
+    figure.update_yaxes(theme.padded_log_axis("Latency (ms)", latencies, theme.PLAIN_TICKS), col=2)
+    return top
+
+
+def _legend(events: Sequence[Event]) -> Iterator[go.Scatter]:
+    """Yield the entries that explain the lines of the latency and the marks of events."""
+    for name, dash in _DASHES.items():
+        yield legend_entry(name, line={"dash": dash, "width": 1.5})
+    if any(event.ended_s > event.time_s for event in events):
+        yield legend_entry(FAULT_LABEL, marker={"symbol": "square", "size": 12, "opacity": 0.25})
+    others = [event.text for event in events if not event.is_fault]
+    if name := " or ".join(
+        sorted({"new leader" if " leads" in each else "recovery" for each in others})
+    ):
+        yield legend_entry(name, line={"dash": "dot", "width": 1})
 
 
 def two_columns(title: str, rows: int, *, gap_pixels: int, spacing: float) -> go.Figure:
@@ -106,22 +141,15 @@ def _axes(panel: int) -> str:
 
 
 def _draw_bins(
-    figure: go.Figure, row: int, run: FaultyRun, bins: pd.DataFrame, events: Sequence[Event]
+    figure: go.Figure, row: int, run: FaultyRun, bins: pd.DataFrame, marks: go.Scatter
 ) -> None:
-    top = 1.1 * max(1.0, bins["throughput_rps"].max())
     replies = _line(bins, run, "throughput_rps", {"Throughput": "%{y:.3s} requests/s"})
     tint = theme.with_opacity(run.row["protocol"], _TINT)
     replies.update(line_shape="hvh", fill="tozeroy", fillcolor=tint)
-    figure.add_traces([replies, event_markers(events, top)], rows=row, cols=1)
+    figure.add_traces([replies, marks], rows=row, cols=1)
     for name, dash in _DASHES.items():
         waits = _line(bins, run, PERCENTILES[name], {f"Latency {name}": "%{y:.3~f} ms"})
         figure.add_trace(waits.update(line_dash=dash), row=row, col=2)
-    throughput = theme.linear_axis("Throughput (req/s)") | {"range": [0, top]}
-    latencies = bins[[PERCENTILES[each] for each in _DASHES]]
-    figure.update_yaxes(throughput, row=row, col=1)
-    figure.update_yaxes(
-        theme.padded_log_axis("Latency (ms)", latencies, theme.PLAIN_TICKS), row=row, col=2
-    )
 
 
 def _line(bins: pd.DataFrame, run: FaultyRun, column: str, values: Mapping[str, str]) -> go.Scatter:
@@ -144,6 +172,7 @@ def event_markers(events: Sequence[Event], top: float) -> go.Scatter:
         x=[event.time_s for event in events],
         y=[top] * len(events),
         mode="markers",
+        meta=theme.SCREEN_ONLY,
         cliponaxis=False,
         marker={
             "color": theme.MUTED,
@@ -179,9 +208,12 @@ def event_shapes(
     panel: Mapping[str, Any], events: Iterable[Event], colour: str
 ) -> Iterator[dict[str, Any]]:
     """Yield the line of each event in a panel, after a background if the event lasts."""
+    shaded_until_s = 0.0
     for event in events:
-        if event.ended_s > event.time_s:
-            yield _background(panel, event.time_s, event.ended_s, colour)
+        start_s = max(event.time_s, shaded_until_s)  # Overlapping backgrounds would be darker.
+        if event.ended_s > start_s:
+            yield _background(panel, start_s, event.ended_s, colour)
+            shaded_until_s = event.ended_s
         line = {"color": theme.MUTED, "width": 1, "dash": "solid" if event.is_fault else "dot"}
         yield {**panel, "type": "line", "x0": event.time_s, "x1": event.time_s, "line": line}
 
@@ -215,6 +247,7 @@ def event_texts(
         yield {
             **_above(number),
             "text": label.event.text,
+            "name": theme.SCREEN_ONLY,
             "font": {"size": 11},
             "x": label.event.time_s,
             "xanchor": "right" if label.is_left_of_mark else "left",

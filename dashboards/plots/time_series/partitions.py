@@ -1,4 +1,4 @@
-"""Plots what broken links cost: changes of leader, waits of clients, and throughput."""
+"""Plots the effect of partial partitions: leader changes, waits of clients, and throughput."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -13,12 +13,12 @@ from experiments.results import statistics
 from experiments.suite.run_config import BIN_S
 
 AFTER_S = 2.0
-"""The end of the measured window in which clients should have what they had before."""
+"""The last part of the measured window, in which the throughput should have recovered."""
 
 _ROWS = {
-    "leader_changes": ("Changes of<br>leader (count)", theme.PLAIN_TICKS),
+    "leader_changes": ("Leader changes<br>(count)", theme.PLAIN_TICKS),
     "unavailability_s": ("Longest wait<br>of a client (s)", theme.PLAIN_TICKS),
-    "throughput_after": ("Throughput after,<br>of that before (%)", ".0%"),
+    "throughput_after": ("Throughput<br>recovered (%)", ".0%"),
 }
 """The measure of each row, with the title and tick format of its axis."""
 
@@ -30,11 +30,14 @@ def has_partitions(points: pd.DataFrame) -> bool:
 
 
 @theme.plot(
-    "What broken links cost",
-    "A leader that still reaches a majority should stay, and clients should hardly notice. Top: "
-    "how often another replica became leader. Middle: the longest time that a client waited for a "
-    f"reply. Bottom: the throughput in the last {AFTER_S:g} s, compared with that before the "
-    "first fault. Medians of the repeats.",
+    "Effect of partial partitions",
+    "A leader that is still connected to a majority should stay, and clients should hardly "
+    "notice. Top: how often the leader changed. Middle: the longest time that a client waited for "
+    f"a reply. Bottom: the throughput in the last {AFTER_S:g} s, relative to that before the "
+    "first fault. Bars are medians of the repeats.",
+    caption="Effect of partial partitions: leader changes (top), the longest wait of a client "
+    f"(middle), and the throughput in the last {AFTER_S:g} s relative to that before the "
+    "first fault (bottom). {medians}",
 )
 def costs_of_broken_links(
     runs: pd.DataFrame, timeline: pd.DataFrame, events: pd.DataFrame
@@ -43,7 +46,8 @@ def costs_of_broken_links(
     shares = [_throughput_after(run, timeline, events) for run in runs.to_dict("records")]
     measured = runs.assign(throughput_after=shares, group=group_names(runs["case"]))
     measured = measured.sort_values(["case", "protocol"])
-    bars = measured.groupby(["protocol", "group"], sort=False)[[*_ROWS]].median().reset_index()
+    repeats = measured.assign(run=measured.index).groupby(["protocol", "group"], sort=False)
+    bars = repeats.agg({**dict.fromkeys(_ROWS, "median"), "run": "first"}).reset_index()
     figure = theme.panels(
         costs_of_broken_links.title,
         rows=len(_ROWS),
@@ -63,10 +67,12 @@ def costs_of_broken_links(
                 showlegend=row == 1,
                 marker={"color": theme.colour(str(protocol))},
                 hovertemplate=f"{name}: %{{y}}<extra></extra>",
+                customdata=own["run"].tolist(),
                 row=row,
                 col=1,
             )
-        figure.update_yaxes(theme.linear_axis(title, ticks) | {"rangemode": "tozero"}, row=row)
+        figure.update_yaxes(theme.linear_axis(title, ticks), row=row)
+    figure.update_yaxes(dtick=1 + bars["leader_changes"].max() // 4, row=1)  # Whole numbers.
     figure.update_xaxes({**theme.categories(measured["group"]), "showgrid": False})
     return figure.update_layout(height=640, barmode="group")
 

@@ -54,9 +54,9 @@ class _Line(NamedTuple):
 
 @theme.plot(
     "Current run",
-    "The current run, updated about twice a second. Grey: warm-up and cool-down, not counted. "
-    "Coloured: a fault, until it ends. Dotted lines mark its consequences. Point at a triangle for "
-    "details.",
+    "The figure is updated about twice a second. Grey areas are the warm-up and the cool-down, "
+    "which are not measured. A coloured area lasts as long as a fault, and dotted lines mark its "
+    "consequences. Point at a triangle for details.",
 )
 def run_in_progress(run: CurrentRun) -> go.Figure:
     """Plot a run so far. `new_data` returns the updates of the figure."""
@@ -129,7 +129,7 @@ def _grid() -> go.Figure:
     figure.update_xaxes(matches="x", showticklabels=False)
     for panel in _PANELS:
         if panel.row + panel.rows > _ROWS:
-            time = "Time since the clients began (s)"
+            time = "Time since the clients started (s)"
             figure.update_xaxes(
                 title_text=time, showticklabels=True, row=panel.row, col=panel.column
             )

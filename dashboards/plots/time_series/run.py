@@ -57,9 +57,10 @@ class Panel(NamedTuple):
 
 @theme.plot(
     "Over time",
-    "Bins of 100 ms. Grey: warm-up and cool-down, not counted. If the lines still rise or fall "
-    "between them, the run is too short. Coloured: a fault, until it ends. Dotted lines mark its "
-    "consequences. Click a name to show or hide its lines.",
+    "Each bin is 100 ms. Grey areas are the warm-up and the cool-down, which are not measured. If "
+    "the lines still rise or fall between them, the run is too short. A coloured area lasts as "
+    "long as a fault, and dotted lines mark its consequences. Click a name to show or hide its "
+    "lines.",
 )
 def run_over_time(
     run: "pd.Series[Any]",
@@ -91,7 +92,7 @@ def run_over_time(
     # Added together, because Plotly takes quadratic time to add them one by one.
     figure.update_layout(shapes=list(phase_shapes(whole, window_s, end_s, found)))
     figure.update_xaxes(range=[0, end_s])
-    return figure.update_xaxes(title_text="Time since the clients began (s)", row=_ROWS)
+    return figure.update_xaxes(title_text="Time since the clients started (s)", row=_ROWS)
 
 
 # --- Panels -------------------------------------------------------------------------------------

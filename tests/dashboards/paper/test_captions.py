@@ -1,5 +1,6 @@
 """A caption reports what its figure shows, and nothing that the runs did not have."""
 
+import re
 from pathlib import Path
 
 import pandas as pd
@@ -7,6 +8,7 @@ import pytest
 
 from dashboards.paper import captions
 from dashboards.paper.images import for_paper
+from dashboards.plots.catalogue import CATALOGUE
 from dashboards.plots.latency import latency_by_throughput
 from dashboards.plots.open_loop import latency_at_equal_load
 from dashboards.plots.throughput import throughput_by_clients, throughput_by_request_size
@@ -29,6 +31,11 @@ def offered(*served_shares: float) -> pd.DataFrame:
         for at, share in enumerate(served_shares, 1)
     ]
     return pd.concat(each, ignore_index=True)
+
+
+def test_the_captions_of_the_catalogue_use_exactly_the_known_phrases() -> None:
+    used = re.findall(r"\{(\w+)\}", " ".join(each.plot.caption for each in CATALOGUE.values()))
+    assert {*used} == {*captions._PHRASES}
 
 
 def test_only_the_marks_that_a_figure_has_are_explained() -> None:

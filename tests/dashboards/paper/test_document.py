@@ -86,4 +86,4 @@ def test_a_sweep_of_replicas_is_drawn_by_replicas(tmp_path: Path) -> None:
     write_results(tmp_path, runs_of(replicas=(3, 5), clients=(100,)))
     document.write(tmp_path, tmp_path / "paper", 8.4)
     drawn = {path.stem for path in (tmp_path / "paper").glob("*.pdf")}
-    assert drawn == {"throughput_by_replicas", "usage_of_hosts"}
+    assert drawn == {"throughput_by_replicas", "usage_of_hosts", "latency_cdf"}

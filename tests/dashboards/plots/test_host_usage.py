@@ -6,7 +6,7 @@ from dashboards.plots.host_usage import (
     usage_under_most_clients,
 )
 from dashboards.style import theme
-from tests.dashboards.result_set import counters_of, runs_of, unchanged
+from tests.dashboards.result_set import counters_of, legend_of, runs_of, unchanged, with_data
 
 pytestmark = pytest.mark.slow
 
@@ -29,12 +29,10 @@ def test_usage_is_the_median_of_the_repeats_with_its_interval() -> None:
     assert "CPU (cores): 0.500 (0.200\N{EN DASH}0.900)" in bars.hovertext[0]
 
 
-def test_cpu_without_a_model_is_marked() -> None:
+def test_cpu_without_a_model_has_no_panel() -> None:
     runs = runs_of(clients=(1_000,))
     figure = usage_of_hosts(runs, counters_of(runs).assign(cpu_s=0.0))
-    notes = [(each.text, each.xref) for each in figure.layout.annotations]
-    assert notes == [("not modelled", "x domain")]
-    assert usage_of_hosts(runs, counters_of(runs)).layout.annotations == ()
+    assert [axis.title.text for axis in figure.select_xaxes()] == [*PANELS.values()][1:]
 
 
 def test_replica_and_coordinator_of_a_host_are_stacked() -> None:
@@ -52,7 +50,7 @@ def test_the_leaders_host_is_marked_in_label_and_bar() -> None:
         "<b>JPaxos: host 0 (leader)</b>",
         "<b>S-Paxos: host 0 (leader)</b>",
     ]
-    hatched = [trace for trace in figure.data if "/" in trace.marker.pattern.shape]
+    hatched = [trace for trace in with_data(figure) if "/" in trace.marker.pattern.shape]
     assert all(len(trace.y) == 1 for trace in hatched)
     # One in JPaxos, two in S-Paxos (replica and coordinator), in each of the three panels.
     assert len(hatched) == 9
@@ -71,20 +69,16 @@ def test_panels_have_units_and_the_legend_names_each_role_once() -> None:
     runs = runs_of(clients=(1_000,))
     figure = usage_of_hosts(runs, counters_of(runs))
     assert [axis.title.text for axis in figure.select_xaxes()] == list(PANELS.values())
-    assert [trace.name for trace in figure.data if trace.showlegend] == [
-        "JPaxos replica",
-        "S-Paxos replica",
-        "S-Paxos coordinator",
-    ]
+    assert legend_of(figure) == ["replica", "coordinator"]
 
 
 def test_a_bar_refers_to_its_first_run_and_shows_changed_settings() -> None:
     runs = runs_of(clients=(1_000,), repeats=2).assign(window=77)
     runs = runs.set_axis(runs["run_id"].tolist())
     figure = usage_of_hosts(runs, counters_of(runs))
-    names = {name for trace in figure.data for name in trace.customdata}
+    names = {name for trace in with_data(figure) for name in trace.customdata}
     assert names == {"jpaxos-3-1000-0", "spaxos-3-1000-0"}
-    assert all("window: 77" in text for trace in figure.data for text in trace.hovertext)
+    assert all("window: 77" in text for trace in with_data(figure) for text in trace.hovertext)
 
 
 def test_drawing_does_not_change_the_tables() -> None:

@@ -4,19 +4,22 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
+from dashboards.findings.comparison import SAME_SHARE
+from dashboards.plots.distribution import latency_distribution
 from dashboards.plots.latency import (
+    TIE_SHARE,
     knee,
     latency_by_clients,
     latency_by_region,
     latency_by_throughput,
-    latency_distribution,
     latency_map,
     latency_without_load,
     relative_to_jpaxos,
     waits_after_faults,
 )
+from dashboards.style import theme
 from experiments.results.statistics import PERCENTILES, aggregate_repeats, in_window, percentiles
-from tests.dashboards.result_set import failed, results_with_faults, runs_of
+from tests.dashboards.result_set import failed, legend_of, results_with_faults, runs_of, with_data
 
 pytestmark = pytest.mark.slow
 
@@ -152,7 +155,7 @@ def test_latency_over_throughput_has_a_solid_median_and_a_dashed_p99(
     closed_loop: pd.DataFrame,
 ) -> None:
     figure = latency_by_throughput(closed_loop)
-    lines = [trace for trace in figure.data if "lines" in trace.mode]
+    lines = [trace for trace in with_data(figure) if "lines" in trace.mode]
     assert [(trace.name, trace.line.dash) for trace in lines] == [
         ("JPaxos, p50", "solid"),
         ("JPaxos, p99", "dash"),
@@ -165,12 +168,12 @@ def test_latency_over_throughput_has_a_solid_median_and_a_dashed_p99(
 
 
 def test_another_percentile_can_be_drawn_beside_the_median(closed_loop: pd.DataFrame) -> None:
-    p95 = latency_by_throughput(closed_loop, "p95").data[1]
+    _, p95, *_ = latency_by_throughput(closed_loop, "p95").select_traces({"mode": "lines+markers"})
     assert (p95.name, list(p95.y)) == (
         "JPaxos, p95",
         column_of(closed_loop, "jpaxos", "latency_ms_p95"),
     )
-    names = [trace.name for trace in latency_by_throughput(closed_loop, "p50").data]
+    names = [trace.name for trace in with_data(latency_by_throughput(closed_loop, "p50"))]
     assert [name for name in names if name.endswith("p50")] == ["JPaxos, p50", "S-Paxos, p50"]
     assert not [name for name in names if name.endswith("p99")]
 
@@ -213,15 +216,18 @@ def test_the_knee_ignores_points_without_latency() -> None:
     assert knee([0, 80, 90], [np.nan, 1, 9]) is None
 
 
-def test_a_ring_marks_the_knee_of_each_median_line(closed_loop: pd.DataFrame) -> None:
+def test_a_disc_behind_the_data_marks_the_knee_of_each_median_line(
+    closed_loop: pd.DataFrame,
+) -> None:
     data = latency_by_throughput(closed_loop).data
     for protocol, name in (("jpaxos", "JPaxos"), ("spaxos", "S-Paxos")):
         rates = column_of(closed_loop, protocol, "throughput_rps")
         latencies = column_of(closed_loop, protocol, "latency_ms_p50")
         at_knee = knee(rates, latencies)
         assert at_knee is not None
-        (ring,) = [trace for trace in data if trace.name == f"{name}, knee"]
-        assert (*ring.x, *ring.y) == (rates[at_knee], latencies[at_knee])
+        (disc,) = [trace for trace in data if trace.name == f"{name}, knee"]
+        assert (*disc.x, *disc.y) == (rates[at_knee], latencies[at_knee])
+        assert data.index(disc) < 2, "the discs are drawn first"
         (line,) = [trace for trace in data if trace.name == f"{name}, p50"]
         assert ["Knee" in text for text in line.hovertext] == [
             index == at_knee for index in range(len(rates))
@@ -229,11 +235,8 @@ def test_a_ring_marks_the_knee_of_each_median_line(closed_loop: pd.DataFrame) ->
 
 
 def test_without_a_knee_the_legend_has_no_entry_for_it() -> None:
-    names = [
-        trace.name
-        for trace in latency_by_throughput(aggregate_repeats(runs_of(clients=(10,)))).data
-    ]
-    assert names == ["JPaxos, p50", "JPaxos, p99", "S-Paxos, p50", "S-Paxos, p99"]
+    figure = latency_by_throughput(aggregate_repeats(runs_of(clients=(10,))))
+    assert legend_of(figure) == ["JPaxos", "S-Paxos", "p50", "p99"]
 
 
 REGIONS = pd.DataFrame(
@@ -241,7 +244,7 @@ REGIONS = pd.DataFrame(
         ("oregon", "spaxos", 3, True, 75.2),
         ("oregon", "jpaxos", 3, True, 99.0),
         ("tokyo", "jpaxos", 3, False, 152.4),
-        ("tokyo", "spaxos", 3, False, 160.0),
+        ("tokyo", "spaxos", 3, False, 180.0),
         ("tokyo", "jpaxos", 1, False, 1.0),
     ],
     columns=["region", "protocol", "replicas", "has_host", "latency_ms_p50"],
@@ -260,20 +263,39 @@ def test_each_region_has_a_bar_per_protocol_with_its_interval() -> None:
     assert (*jpaxos.error_y.array, *jpaxos.error_y.arrayminus) == pytest.approx((2, 2, 4, 4))
 
 
-def test_a_map_shows_the_fastest_protocol_with_the_most_hosts_in_each_region() -> None:
-    _, marks = latency_map(REGIONS).data
-    assert marks.text == (
-        "<b>S-Paxos</b><br>75.2 ms<br>(71.2\N{EN DASH}77.2)",
-        "<b>JPaxos</b><br>152 ms<br>(148\N{EN DASH}154)",
-    )
+def test_the_legend_explains_the_dots_above_the_bars() -> None:
+    assert legend_of(latency_by_region(REGIONS)) == ["JPaxos", "S-Paxos", "p99"]
+
+
+def test_a_map_names_each_region_and_its_fastest_protocol_with_the_most_hosts() -> None:
+    figure = latency_map(REGIONS)
+    assert sorted(note.text.split("<br>") for note in figure.layout.annotations) == [
+        ["<b>Oregon</b>", "S-Paxos", "75.2 ms (71.2\N{EN DASH}77.2)"],
+        ["<b>Tokyo</b>", "JPaxos", "152 ms (148\N{EN DASH}154)"],
+    ]
+    _, marks = figure.data
+    assert marks.marker.color == (theme.colour("spaxos"), theme.colour("jpaxos"))
     assert marks.marker.symbol == ("circle", "circle-open")
     assert marks.x[0] < 0 < marks.x[1]
+    assert {line.x0 for line in figure.layout.shapes} == {*marks.x}
 
 
-def test_a_map_names_all_protocols_that_are_equally_fast() -> None:
-    of_raft = REGIONS[REGIONS["protocol"] == "jpaxos"].assign(protocol="raft")
-    _, marks = latency_map(pd.concat([REGIONS, of_raft], ignore_index=True)).data
-    assert marks.text[1].startswith("<b>JPaxos or Raft</b>")
+@pytest.mark.parametrize(
+    ("median_ms", "low_ms"),
+    [pytest.param(160.0, 159.0, id="close"), pytest.param(175.0, 150.0, id="within the noise")],
+)
+def test_a_map_awards_a_tie_to_no_protocol(median_ms: float, low_ms: float) -> None:
+    of_raft = REGIONS.loc[[2]].assign(
+        protocol="raft", latency_ms_p50=median_ms, latency_ms_p50_low=low_ms
+    )
+    figure = latency_map(pd.concat([REGIONS, of_raft], ignore_index=True))
+    (tokyo,) = (note.text for note in figure.layout.annotations if "Tokyo" in note.text)
+    assert "tie: JPaxos, Raft<br>" in tokyo
+    assert figure.data[1].marker.color[1] == theme.MUTED
+
+
+def test_the_map_and_the_findings_agree_on_what_is_equally_fast() -> None:
+    assert TIE_SHARE == SAME_SHARE
 
 
 def test_the_distributions_of_trials_end_at_the_share_that_did_not_fail() -> None:

@@ -48,7 +48,7 @@ def test_overloaded_points_are_hollow_and_explained_in_the_legend(points: pd.Dat
         *("JPaxos", "S-Paxos", "overloaded"),
     ]
     assert figure.data[0].hovertext[2].startswith("<b>JPaxos, overloaded</b>")
-    assert "Answered: 50%" in figure.data[0].hovertext[2]
+    assert ": 50%" in figure.data[0].hovertext[2]
 
 
 def test_axes_have_units(points: pd.DataFrame) -> None:

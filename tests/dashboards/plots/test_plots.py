@@ -75,7 +75,10 @@ def test_hover_labels_show_changed_settings(plot: theme.Plot[...], points: pd.Da
 def test_the_legend_names_each_curve_once(plot: theme.Plot[...], points: pd.DataFrame) -> None:
     names = [trace.name for trace in plot(points).data if trace.showlegend is not False]
     assert len(names) == len(set(names))
-    assert {name.partition(",")[0] for name in names} - {"knee"} == {"JPaxos", "S-Paxos"}
+    assert {name.partition(",")[0] for name in names} - {"knee", "p50", "p99"} == {
+        "JPaxos",
+        "S-Paxos",
+    }
 
 
 @pytest.mark.parametrize("plot", FIGURES)

@@ -31,7 +31,7 @@ def relieved_runs(gain_of_large: float = 2.0) -> pd.DataFrame:
                 egress_mbit_s=mbit_s,
                 throughput_rps=np.where(has_relays, 1000 * gain, 1000),
                 latency_ms_p50=np.where(has_relays, 0.6, 0.4),
-                run_id=runs["run_id"] + f"-{size}-{mbit_s}",
+                run_id=runs["run_id"] + f"-{size}-{mbit_s:.0f}",
             )
         )
     return at_peak(pd.concat(tables, ignore_index=True), "CPU of the leader")

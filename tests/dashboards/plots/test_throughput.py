@@ -127,8 +127,8 @@ def test_each_protocol_has_a_line_over_the_request_sizes(points_by_size: pd.Data
 
 def test_hover_labels_show_the_data_rate_of_requests(points_by_size: pd.DataFrame) -> None:
     small, middle, large = throughput_by_request_size(points_by_size).data[0].hovertext
-    assert "Bandwidth of requests: 16.0 Mbit/s" in small
-    assert "Bandwidth of requests: 819 Mbit/s" in middle
+    assert ": 16.0 Mbit/s" in small
+    assert ": 819 Mbit/s" in middle
     assert "Request size: 8,192 bytes" in large
 
 

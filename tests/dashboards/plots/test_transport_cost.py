@@ -77,7 +77,7 @@ def test_the_summary_gives_ratios_and_the_cost_of_an_empty_call(costs: pd.DataFr
     jpaxos, spaxos, null = summary_sentences(costs)
     assert [*map(float, re.findall(r"([\d.]+) times", jpaxos))] == [0.1, 8.0, 15.0]
     assert spaxos.startswith("<b>S-Paxos</b>")
-    assert "takes 1.25 ms. An actor answers at most 2.50 k of" in null
+    assert re.findall(r"[\d.]+ (?:ms|k)", null) == ["1.25 ms", "2.50 k"]
 
 
 def test_a_single_transport_has_no_summary(costs: pd.DataFrame) -> None:

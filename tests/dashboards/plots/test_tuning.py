@@ -11,12 +11,13 @@ from dashboards.plots.tuning import (
     has_many_settings,
     has_readers,
     readers,
+    reads_and_writes,
     throughput_by_batch_and_window,
 )
 from dashboards.style import theme
 from experiments.results.statistics import aggregate_repeats
 from experiments.suite import load_suite
-from tests.dashboards.result_set import runs_of
+from tests.dashboards.result_set import runs_of, with_data
 
 pytestmark = pytest.mark.slow
 
@@ -46,11 +47,11 @@ def test_the_line_connects_the_pareto_optimal_settings() -> None:
     points = aggregate_repeats(pd.concat(tables, ignore_index=True)).assign(
         latency_ms_p99=[1.0, 2.0, 3.0, 4.0, 5.0], throughput_rps=[10.0, 9.0, 30.0, 20.0, 40.0]
     )
-    line, markers = best_settings(points).data
+    line, markers = with_data(best_settings(points))
     assert [*zip(line.x, line.y, strict=True)] == [(1, 10), (3, 30), (5, 40)]
     assert len(markers.x) == 5
-    *_, ring, accepted = best_settings(points, p99_ms_max=4.5).data
-    assert (ring.x, ring.y) == ((3,), (30,))
+    disc, *_, accepted = with_data(best_settings(points, p99_ms_max=4.5))
+    assert (disc.x, disc.y) == ((3,), (30,))
     assert {*accepted.x} == {4.5}
 
 
@@ -97,7 +98,7 @@ def test_each_colour_scale_ends_at_the_best_value_of_its_protocol(
 def test_hover_labels_show_the_settings_of_their_cell(points: pd.DataFrame) -> None:
     text = throughput_by_batch_and_window(points).data[1].hovertext[1][2]
     assert text.startswith("<b>S-Paxos</b>")
-    assert "(open batches a host): 16" in text
+    assert "(open batches per host): 16" in text
     assert "Disseminated batch size (bytes): 65,507" in text
 
 
@@ -133,6 +134,12 @@ def test_reads_are_shown_with_the_most_and_with_the_fewest_clients() -> None:
     assert list(above.x) == list(below.x) == list(READERS.values())
     assert {points.loc[name, "clients"] for name in above.customdata} == {1000}
     assert {points.loc[name, "clients"] for name in below.customdata} == {10}
+
+
+def test_reads_and_writes_have_a_panel_each() -> None:
+    points = aggregate_repeats(runs_of().assign(read_ms_p50=1.0, write_ms_p50=2.0))
+    bars = reads_and_writes(points).select_traces({"type": "bar"})
+    assert {(trace.xaxis, *trace.y) for trace in bars} == {("x", 1.0), ("x2", 2.0)}
 
 
 CASES = load_suite("srds12_ablation").cases

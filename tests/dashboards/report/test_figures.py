@@ -8,6 +8,7 @@ import pandas as pd
 import plotly.graph_objects as go
 import pytest
 
+from dashboards.plots import headline
 from dashboards.plots.throughput import throughput_by_clients
 from dashboards.report import figures, suite_report
 from experiments.results.statistics import aggregate_repeats
@@ -34,6 +35,7 @@ def test_the_figures_of_the_report_come_first(
         "latency_by_throughput",
         "usage_of_hosts",
         "throughput_by_replicas",
+        "latency_cdf",
     ]
 
 
@@ -83,6 +85,14 @@ def test_a_figure_that_does_not_suit_the_folder_is_refused_with_the_choice(tmp_p
     assert f"{tmp_path}: figure 'troughput_by_clients': {choice}" in str(refused.value)
     with pytest.raises(ValueError, match="figure 'latency_by_region': must be one of"):
         figures.figure(tmp_path, "latency_by_region")
+
+
+def test_a_figure_is_also_drawn_by_its_old_names(tmp_path: Path) -> None:
+    write_results(tmp_path, runs_of(clients=(1, 100), repeats=1))
+    names = ("latency_by_clients", "percentiles", "response-clients")
+    assert len({figures.figure(tmp_path, name).to_json() for name in names}) == 1
+    # Links to the page Runs meant another figure by this name.
+    assert figures.figure(tmp_path, "throughput").layout.title.text == headline.throughput.title
 
 
 def test_without_valid_runs_there_is_no_figure(tmp_path: Path) -> None:

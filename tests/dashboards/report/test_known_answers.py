@@ -166,8 +166,8 @@ def test_clients_far_from_the_leader_wait_for_the_round_trip(tmp_path: Path) -> 
     median, tail = lines(latency_by_region, folder)
     assert [*median.x] == ["Paris", "Tokyo"]
     assert [*median.y] == [*tail.y] == near(JPAXOS_MS, JPAXOS_MS + 220)
-    *_, marks = lines(latency_map, folder)
-    assert [text.rpartition(">")[2] for text in marks.text] == ["7.99 ms", "227 ms"]
+    labels = draw(latency_map, folder, store.runs(folder)).layout.annotations
+    assert {each.text.rpartition(">")[2] for each in labels} == {"7.99 ms", "227 ms"}
 
 
 def test_half_of_the_requests_are_reads_that_take_half_as_long(tmp_path: Path) -> None:

@@ -51,8 +51,8 @@ def test_without_the_fitted_profile_there_is_no_fit() -> None:
 
 def test_invalid_runs_are_listed_with_their_reason_and_figures() -> None:
     table = failed(failed(runs(), 0, outcome="1.4 ms late"), 1, safety="a request was lost")
-    figure = FIGURES["throughput-clients"]
-    late, unsafe = provenance.excluded_runs(table, [figure, FIGURES["request-size"]])
+    figure = FIGURES["throughput_by_clients"]
+    late, unsafe = provenance.excluded_runs(table, [figure, FIGURES["throughput_by_request_size"]])
     assert late.figures == unsafe.figures == [figure]
     assert late.name == "JPaxos, n = 3, 1 clients, virtual time, repeat 1"
     assert "1.4 ms late" in late.reason

@@ -6,6 +6,7 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
+from dashboards.plots.catalogue import CATALOGUE
 from dashboards.report import plotly_script, reproduction_report
 from experiments.checking import message_counts
 from experiments.reproduction.figures import FIGURES
@@ -56,7 +57,7 @@ def words_of(html: str) -> str:
     return " ".join(unescape(text).split())
 
 
-SHARED_FIGURES = ["throughput-clients", "host-load"]
+SHARED_FIGURES = ["throughput_by_clients", "usage_of_hosts"]
 """The figures of the `page` that several tests read."""
 
 
@@ -171,8 +172,11 @@ def test_a_count_that_differs_from_its_formula_is_marked(folder: Path) -> None:
 
 
 def test_every_figure_of_the_evaluation_can_be_drawn() -> None:
-    from_suites = {each.figure_id for each in FIGURES.values() if each.suites}
-    assert from_suites == set(reproduction_report.PLOTS)
+    assert {each.plot for each in FIGURES.values() if each.suites} <= CATALOGUE.keys()
+
+
+def test_a_figure_has_an_anchor_for_its_name_and_for_its_old_one(page: str) -> None:
+    assert {"usage_of_hosts", "host-load"} <= {*re.findall(r' id="([\w-]+)"', page)}
 
 
 def test_text_from_the_data_cannot_become_markup(folder: Path, page: str) -> None:

@@ -95,7 +95,7 @@ FIGURE_TITLES = [
     "Throughput against clients",
     "Latency percentiles against clients",
     "Latency against throughput",
-    "CPU and network of each host",
+    "CPU and network usage of each host",
 ]
 RECORDS = [
     WARNINGS_HEADING,

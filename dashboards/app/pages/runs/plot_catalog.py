@@ -1,10 +1,10 @@
-"""Lists the figures of runs, and generates the Python code of each."""
+"""Offers the figures of the catalogue for the chosen points, each with its Python code."""
 
+import inspect
 import math
 from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
-from types import MappingProxyType
 from typing import NamedTuple
 
 import pandas as pd
@@ -14,11 +14,9 @@ from dashboards.app.pages.runs.metrics import SETTINGS, axis_of
 from dashboards.app.pages.runs.url_state import KEYS, PROTOCOL, RunsState, usual_x
 from dashboards.app.result_index import ResultIndex
 from dashboards.findings import accepted_p99_ms
-from dashboards.plots import host_usage, latency, model_validation, open_loop, throughput, tuning
+from dashboards.plots.catalogue import CATALOGUE, Entry, Role, current_name
 from dashboards.plots.curves import rows_of, varies, varying_settings
 from dashboards.plots.scatter import Axis, label_by_folder, scatter_plot
-from dashboards.plots.time_series.faults import runs_with_faults
-from dashboards.report.figures import SUITS, draw
 from dashboards.style import theme
 
 
@@ -62,11 +60,11 @@ def limit_lines(chosen: Selection, figure: str) -> tuple[Selection, str]:
     A combination of settings keeps either all its protocols or none.
     """
     points = chosen.points
-    along = _CROWDED.get(figure) or _along(chosen)
+    along = _along(chosen) if figure == CUSTOM else CATALOGUE[figure].along
     keys = [key for key in varying_settings(points, KEYS) if key not in {PROTOCOL, along}]
     settings = rows_of(points, keys)
     lines = {*zip(points[PROTOCOL], settings, strict=True)}
-    if len(lines) <= LINES_MAX or figure not in _CROWDED:
+    if len(lines) <= LINES_MAX or not along:
         return chosen, ""
     kept = [*dict.fromkeys(settings)][: max(1, LINES_MAX // points[PROTOCOL].nunique())]
     drawn = sum(each in kept for _, each in lines)
@@ -87,7 +85,7 @@ class PlotType(NamedTuple):
 
 def select_plot(state: RunsState, points: pd.DataFrame) -> str:
     """Return the name of the chosen figure or, if it cannot be drawn, of a suitable one."""
-    wanted = (state.figure, *_DEFAULTS, CUSTOM)
+    wanted = (current_name(state.figure, [CUSTOM]), *_DEFAULTS, CUSTOM)
     return next(each for each in wanted if each in PLOT_TYPES and PLOT_TYPES[each].can_draw(points))
 
 
@@ -133,42 +131,39 @@ def _custom_code(chosen: Selection) -> list[str]:
     ]
 
 
-# --- Ready-made figures -------------------------------------------------------------------------
+# --- Figures of the catalogue -------------------------------------------------------------------
 
 
-def _of_points(
-    plot: theme.Plot[...],
-    further: Callable[[Selection], list[str | float]] = lambda _: [],
-) -> PlotType:
-    """Return a figure of points. `further` returns the other arguments of its function."""
-    return PlotType(
-        plot.title,
-        plot.description,
-        SUITS[plot],
-        lambda chosen: plot(chosen.points, *further(chosen)),
-        lambda chosen: [
-            *_points_code(chosen, "label_by_folder", plot),
-            f"figure = {plot.__name__}(points{''.join(f', {each!r}' for each in further(chosen))})",
-        ],
-    )
+def _takes_points(entry: Entry) -> bool:
+    return "points" in inspect.signature(entry.plot).parameters
 
 
-def _accepted(chosen: Selection) -> list[str | float]:
-    """Return the latency that `paxoscope tune` accepted, if the points are of one such folder."""
-    accepted = accepted_p99_ms(chosen.path)
-    return [accepted] if math.isfinite(accepted) and not varies(chosen.points["folder"]) else []
+def _of_points(entry: Entry) -> PlotType:
+    """Return a figure that needs only the points, which may be of several folders."""
+    plot = entry.plot
+
+    def code_lines(chosen: Selection) -> list[str]:
+        options = "".join(f", {key}={value!r}" for key, value in _options(chosen, plot).items())
+        call = f"figure = {plot.__name__}(points{options})"
+        return [*_points_code(chosen, "label_by_folder", plot), call]
+
+    def draw(chosen: Selection) -> go.Figure:
+        return plot(chosen.points, **_options(chosen, plot))
+
+    return PlotType(plot.title, plot.description, entry.suits, draw, code_lines)
 
 
-def _of_suites(plot: theme.Plot[...]) -> PlotType:
-    """Return a figure that suits one folder of each suite."""
+def _options(chosen: Selection, plot: theme.Plot[...]) -> dict[str, str | float]:
+    """Return the chosen percentile and the latency bound of `tune`, if the figure takes them."""
+    parameters = inspect.signature(plot).parameters
+    options: dict[str, str | float] = {"percentile": chosen.state.percentile}
+    is_bounded = "p99_ms_max" in parameters and not varies(chosen.points["folder"])
+    if is_bounded and math.isfinite(bound_ms := accepted_p99_ms(chosen.path)):
+        options["p99_ms_max"] = bound_ms
+    return {key: value for key, value in options.items() if key in parameters}
 
-    def can_draw(points: pd.DataFrame) -> bool:
-        return SUITS[plot](points) and points["folder"].nunique() == points["suite"].nunique()
 
-    return _of_points(plot)._replace(can_draw=can_draw)
-
-
-def _of_runs(plot: theme.Plot[...]) -> PlotType:
+def _of_runs(entry: Entry) -> PlotType:
     """Return a figure that needs other tables than the points. It suits only one folder."""
 
     def code_lines(chosen: Selection) -> list[str]:
@@ -176,20 +171,19 @@ def _of_runs(plot: theme.Plot[...]) -> PlotType:
             "from pathlib import Path",
             "",
             "import paxoscope",
-            _import_of(plot),
-            "from dashboards.report.figures import draw",
+            "from dashboards.plots.catalogue import CATALOGUE",
             "",
             f"folder = Path({str(chosen.path.absolute())!r})",
             "runs = paxoscope.runs(folder)",
             *_filter_code(chosen),
-            f"figure = draw({plot.__name__}, folder, runs)",
+            f"figure = CATALOGUE[{entry.plot.__name__!r}].draw(folder, runs)",
         ]
 
     return PlotType(
-        plot.title,
-        plot.description,
-        lambda points: not varies(points["folder"]) and SUITS[plot](points),
-        lambda chosen: draw(plot, chosen.path, chosen.runs),
+        entry.plot.title,
+        entry.plot.description,
+        lambda points: not varies(points["folder"]) and entry.suits(points),
+        lambda chosen: entry.draw(chosen.path, chosen.runs),
         code_lines,
     )
 
@@ -197,56 +191,23 @@ def _of_runs(plot: theme.Plot[...]) -> PlotType:
 CUSTOM = "custom"
 """The name of the figure with custom axes."""
 
-_CROWDED = {
-    **dict.fromkeys(("throughput", "latency-throughput", "percentiles", "hosts"), "clients"),
-    "replicas": "replicas",
-    "request-size": "request_bytes",
-    CUSTOM: "",
+PLOT_TYPES: Mapping[str, PlotType] = {
+    **{
+        name: _of_points(entry) if _takes_points(entry) else _of_runs(entry)
+        for name, entry in CATALOGUE.items()
+    },
+    CUSTOM: PlotType(
+        scatter_plot.title, scatter_plot.description, lambda _: True, _draw_custom, _custom_code
+    ),
 }
-"""Figures with a line for every combination of settings, and the setting that varies along it."""
+"""All figures, by name."""
 
-PLOT_TYPES: Mapping[str, PlotType] = MappingProxyType(
-    {
-        "throughput": _of_points(throughput.throughput_by_clients),
-        "latency-throughput": _of_points(
-            latency.latency_by_throughput, lambda chosen: [chosen.state.percentile]
-        ),
-        "percentiles": _of_points(latency.latency_by_clients),
-        "replicas": _of_points(throughput.throughput_by_replicas),
-        "landscape": _of_points(throughput.landscape),
-        "request-size": _of_points(throughput.throughput_by_request_size),
-        "workloads": _of_points(throughput.throughput_by_workload),
-        "same-load": _of_points(open_loop.latency_at_equal_load),
-        "hosts": _of_runs(host_usage.usage_of_hosts),
-        "faults": _of_runs(runs_with_faults),
-        "failover": _of_runs(latency.waits_after_faults),
-        "regions": _of_runs(latency.latency_by_region),
-        "map": _of_runs(latency.latency_map),
-        "reads": _of_points(tuning.readers),
-        "reads-writes": _of_points(tuning.reads_and_writes),
-        "best-settings": _of_points(tuning.best_settings, _accepted),
-        "batch-window": _of_suites(tuning.throughput_by_batch_and_window),
-        "ablation": _of_suites(tuning.ablation),
-        "unloaded": _of_suites(latency.latency_without_load),
-        "calibration": _of_suites(model_validation.calibration),
-        "model-check": _of_points(model_validation.capacity_and_throughput),
-        CUSTOM: PlotType(
-            scatter_plot.title,
-            scatter_plot.description,
-            lambda _: True,
-            _draw_custom,
-            _custom_code,
-        ),
-    }
-)
-"""All figures, by the names that links use."""
-
-_DEFAULTS = (
-    "batch-window", "ablation", "unloaded", "calibration", "model-check",
-    "failover", "faults", "regions",
-    "landscape", "workloads", "reads", "same-load", "throughput", "replicas", "request-size",
-)  # fmt: skip
-"""The figures to choose from by default. The first that can be drawn is shown."""
+_DEFAULTS = [
+    name
+    for name, entry in CATALOGUE.items()
+    if entry.role is Role.MAIN or (entry.role is not Role.ASPECT and _takes_points(entry))
+]
+"""The figures that give an overview. The first that can be drawn is shown."""
 
 
 # --- Code that reads the data -------------------------------------------------------------------

@@ -10,6 +10,7 @@ from playwright.sync_api import Browser, expect
 
 from dashboards.app.pages import findings
 from dashboards.app.result_index import ResultIndex
+from dashboards.plots import headline
 from tests.dashboards.app.browsing import Site, click_a_point, open_site
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import at_peak, results_with_faults, runs_of
@@ -27,7 +28,7 @@ def test_the_page_starts_with_the_finding_and_its_points_open_their_runs(site: S
     page = site.open("/")
     heading = page.get_by_role("heading", level=1)
     expect(heading).to_have_text(re.compile("Neither .* reached its peak"))
-    expect(page.get_by_text("How busy each host is")).to_be_visible()
+    expect(page.get_by_text(headline.host_usage.title)).to_be_visible()
     click_a_point(page, page.locator(".ag-row-selected"))
 
 

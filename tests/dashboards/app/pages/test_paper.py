@@ -102,7 +102,7 @@ def test_the_code_of_a_figure_draws_the_same_data(
 ) -> None:
     write_reproduction(tmp_path)
     results = ResultIndex(tmp_path)
-    shown = paper._figure(results, "rep", "jpaxos-peak", FIGURES["throughput-clients"])
+    shown = paper._figure(results, "rep", "jpaxos-peak", FIGURES["throughput_by_clients"])
     (drawn,), (again,) = (graphs(shown).values(), drawn_by_code(shown, monkeypatch).values())
     assert drawn.data == again.data
 
@@ -112,7 +112,7 @@ def test_a_figure_without_valid_runs_says_so(tmp_path: Path) -> None:
     runs = runs_of(("jpaxos",), clients=(1,), repeats=1)
     write_suite(folder, "srds12_unloaded", failed(runs, 0, outcome="no quorum"))
     results = ResultIndex(tmp_path)
-    shown = paper._figure(results, "rep", "latency", FIGURES["unloaded-latency"])
+    shown = paper._figure(results, "rep", "latency", FIGURES["latency_without_load"])
     assert "No run of this figure is valid" in texts(shown)
 
 

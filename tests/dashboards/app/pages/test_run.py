@@ -91,7 +91,7 @@ def test_an_unsafe_run_shows_the_violation_and_its_figures(tmp_path: Path) -> No
     found = results_with_faults("")
     runs = failed(found.runs, 0, safety="executed twice")
     shown = page_of(tmp_path, runs, timeline=found.timeline, latency=found.latency)
-    assert "It broke a guarantee: executed twice." in texts(shown)
+    assert "guarantee: executed twice" in texts(shown)
     assert list(graphs(shown)) == ["over-time", "hosts", "distribution"]
 
 

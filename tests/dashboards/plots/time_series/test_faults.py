@@ -1,10 +1,17 @@
+import numpy as np
 import plotly.graph_objects as go
 import pytest
 
 from dashboards.plots.time_series.events import Event
-from dashboards.plots.time_series.faults import labels, runs_with_faults
+from dashboards.plots.time_series.faults import event_shapes, labels, runs_with_faults
 from dashboards.style import theme
-from tests.dashboards.result_set import SCENARIOS, results_with_faults, unchanged
+from tests.dashboards.result_set import (
+    SCENARIOS,
+    legend_of,
+    results_with_faults,
+    unchanged,
+    with_data,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -26,15 +33,15 @@ def event(time_s: float, text: str = "host 0 (leader) killed", is_fault: bool = 
 def test_each_run_has_a_row_in_the_colour_of_its_protocol() -> None:
     figure = runs_with_faults(*results_with_faults(KILL))
     assert titles(figure) == ["<b>JPaxos</b>", "<b>S-Paxos</b>"]
-    lines = [trace.line.color for trace in figure.data if "lines" in (trace.mode or "lines")]
+    lines = [trace.line.color for trace in with_data(figure) if "lines" in (trace.mode or "lines")]
     assert lines == [theme.colour("jpaxos")] * 3 + [theme.colour("spaxos")] * 3
     # Each run has a panel for throughput and events, and one for two percentiles.
-    assert len({trace.yaxis for trace in figure.data}) == 4
+    assert len({trace.yaxis for trace in with_data(figure)}) == 4
 
 
 def test_a_row_shows_the_throughput_and_the_latency_of_every_bin() -> None:
     tables = results_with_faults(KILL, protocols=("jpaxos",))
-    replies, _, median, tail = runs_with_faults(*tables).data
+    replies, _, median, tail = with_data(runs_with_faults(*tables))
     window = tables.timeline[tables.timeline["time_s"] > 2.05]
     assert replies.y.tolist() == pytest.approx((window["completed"] * 10).tolist())
     assert (replies.x[0], replies.x[-1]) == (pytest.approx(0.05), pytest.approx(8.95))
@@ -43,6 +50,20 @@ def test_a_row_shows_the_throughput_and_the_latency_of_every_bin() -> None:
     assert (median.y != median.y).tolist() == silent.tolist()  # nan
     assert (median.y[~silent] < tail.y[~silent]).all()
     assert (median.line.dash, tail.line.dash) == ("solid", "dash")
+
+
+def test_all_rows_have_the_same_axes_and_these_fit_every_run() -> None:
+    figure = runs_with_faults(*results_with_faults(KILL))
+    (throughput,), (latency,) = (
+        {tuple(axis.range) for axis in figure.select_yaxes(col=column)} for column in (1, 2)
+    )
+    assert max(np.nanmax(line.y) for line in with_data(figure)) <= throughput[1]
+    assert max(np.nanmax(line.y) for line in figure.select_traces(col=2)) <= 10 ** latency[1]
+
+
+def test_the_legend_explains_the_lines_and_the_background() -> None:
+    figure = runs_with_faults(*results_with_faults(KILL))
+    assert legend_of(figure) == ["p50", "p99", "fault", "new leader"]
 
 
 def test_an_axis_has_labels_even_if_the_latency_hardly_changes() -> None:
@@ -73,6 +94,12 @@ def test_faults_are_labelled_and_shaded_until_their_repair() -> None:
     assert [(shade.x0, shade.x1) for shade in shades] == [(2.0, 5.0)] * 2
 
 
+def test_faults_at_the_same_time_share_one_background() -> None:
+    cuts = [event(start_s)._replace(ended_s=end_s) for start_s, end_s in ((2, 5), (2, 5), (4, 6))]
+    shades = [each for each in event_shapes({}, cuts, "grey") if each["type"] == "rect"]
+    assert [(each["x0"], each["x1"]) for each in shades] == [(2.0, 5.0), (5.0, 6.0)]
+
+
 def test_close_labels_are_side_by_side_or_above_each_other() -> None:
     times_s = (4.0, 4.1, 3.9, 3.6)
     placed = labels([event(time_s, "host 0 killed") for time_s in times_s], 9.0)
@@ -97,9 +124,9 @@ def test_marks_refer_to_their_run_and_lines_show_changed_settings() -> None:
     tables = results_with_faults(KILL)
     runs = tables.runs.assign(window=77).set_axis(tables.runs["run_id"].tolist())
     figure = runs_with_faults(*tables._replace(runs=runs))
-    of_rows = [{*trace.customdata} for trace in figure.data]
+    of_rows = [{*trace.customdata} for trace in with_data(figure)]
     assert of_rows == [{"jpaxos-3-1000-0-0"}] * 4 + [{"spaxos-3-1000-0-0"}] * 4
-    lines = [trace for trace in figure.data if trace.mode != "markers"]
+    lines = [trace for trace in with_data(figure) if trace.mode != "markers"]
     assert all("window: 77" in line.hovertemplate for line in lines)
 
 

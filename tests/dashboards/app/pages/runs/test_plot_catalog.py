@@ -3,6 +3,7 @@
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 import pytest
@@ -17,8 +18,14 @@ from dashboards.app.pages.runs.plot_catalog import (
 )
 from dashboards.app.pages.runs.url_state import RunsState, usual_x
 from dashboards.app.result_index import ResultIndex
+from tests.dashboards.plots.test_relief import relieved_runs
 from tests.dashboards.report.test_suite_report import write_results
-from tests.dashboards.result_set import results_in_regions, results_with_faults, runs_of
+from tests.dashboards.result_set import (
+    counters_of,
+    results_in_regions,
+    results_with_faults,
+    runs_of,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -43,6 +50,15 @@ def results(tmp_path_factory: pytest.TempPathFactory) -> ResultIndex:
     write_results(root / "trials", trials)
     runs, tables = results_in_regions()
     write_results(root / "regions", runs, **tables)
+    write_results(root / "offloading", relieved_runs(), counters=counters_of(clients))
+    runs, *over_time = results_with_faults(
+        "2 cut host leader; +3 heal", "3 cut host leader; +3 heal"
+    )
+    write_results(
+        root / "links", runs.assign(case=runs["faults"]), **dict(zip(names, over_time, strict=True))
+    )
+    calls = clients.assign(transport="ray", run_id=clients["run_id"] + "-ray")
+    write_results(root / "transports", pd.concat([clients, calls], ignore_index=True))
     return ResultIndex(root)
 
 
@@ -63,36 +79,48 @@ def drawable(results: ResultIndex, *folders: str) -> set[str]:
 
 
 def test_the_swept_settings_decide_which_plots_are_available(results: ResultIndex) -> None:
-    hosts = {CUSTOM, "hosts"}
-    curves = {"throughput", "latency-throughput", "percentiles"}
+    hosts = {CUSTOM, "usage_of_hosts", "latency_cdf"}
+    curves = {"throughput_by_clients", "latency_by_throughput", "latency_by_clients"}
     assert drawable(results, "clients") == hosts | curves
-    assert drawable(results, "replicas") == hosts | {"replicas"}
-    assert drawable(results, "sizes") == hosts | {"request-size"}
-    assert drawable(results, "workloads") == hosts | {"workloads"}
-    assert drawable(results, "tuned") == {CUSTOM, "best-settings"} | curves
-    assert drawable(results, "offered") == hosts | {"same-load"}
-    assert drawable(results, "faults") == hosts | {"faults"}
-    assert drawable(results, "trials") == hosts | {"faults", "failover"}
-    assert drawable(results, "regions") == hosts | {"regions", "map"}
+    assert drawable(results, "replicas") == hosts | {"throughput_by_replicas"}
+    assert drawable(results, "sizes") == hosts | {"throughput_by_request_size"}
+    assert drawable(results, "workloads") == hosts | {"throughput_by_workload"}
+    assert drawable(results, "tuned") == {CUSTOM, "best_settings"} | curves
+    assert drawable(results, "offered") == hosts | {"latency_at_equal_load"}
+    assert drawable(results, "faults") == hosts | {"runs_with_faults"}
+    assert drawable(results, "trials") == hosts | {"runs_with_faults", "waits_after_faults"}
+    assert drawable(results, "regions") == hosts | {"latency_by_region", "latency_map"}
     assert drawable(results, "clients", "again") == {CUSTOM} | curves
 
 
 def test_an_unavailable_plot_is_replaced_by_a_suitable_one(results: ResultIndex) -> None:
     fitting = {
-        "clients": "throughput",
-        "replicas": "replicas",
-        "sizes": "request-size",
-        "workloads": "workloads",
-        "offered": "same-load",
-        "faults": "faults",
+        "clients": "throughput_by_clients",
+        "replicas": "throughput_by_replicas",
+        "sizes": "throughput_by_request_size",
+        "workloads": "throughput_by_workload",
+        "offered": "latency_at_equal_load",
+        "faults": "runs_with_faults",
+        "regions": "latency_by_region",
+        "offloading": "relief",
+        "links": "costs_of_broken_links",
     }
     for folder, figure in fitting.items():
         assert select_plot(RunsState(figure="gone"), results.points([folder])) == figure
-    assert select_plot(RunsState(figure="hosts"), results.points(["clients"])) == "hosts"
+    assert (
+        select_plot(RunsState(figure="usage_of_hosts"), results.points(["clients"]))
+        == "usage_of_hosts"
+    )
+
+
+def test_an_old_link_shows_the_same_figure(results: ResultIndex) -> None:
+    points = results.points(["clients"])
+    for old, name in (("percentiles", "latency_by_clients"), ("hosts", "usage_of_hosts")):
+        assert select_plot(RunsState.from_query(f"?figure={old}"), points) == name
 
 
 def test_only_figures_with_room_show_all_lines(results: ResultIndex) -> None:
-    for figure, drawn in (("best-settings", 14), ("landscape", 14), (CUSTOM, 3)):
+    for figure, drawn in (("best_settings", 14), ("landscape", 14), (CUSTOM, 3)):
         chosen, _ = limit_lines(select_all(results, RunsState(folders=("tuned",))), figure)
         assert chosen.points["window"].nunique() == drawn
 
@@ -100,7 +128,10 @@ def test_only_figures_with_room_show_all_lines(results: ResultIndex) -> None:
 def test_a_figure_keeps_all_values_of_its_own_axis(tmp_path: Path) -> None:
     write_results(tmp_path / "one", runs_of(replicas=(3, 5, 7, 9, 11), clients=(1, 10, 100, 1000)))
     chosen = select_all(ResultIndex(tmp_path), RunsState(folders=("one",)))
-    for figure, along, others in (("throughput", "clients", 3), ("replicas", "replicas", 3)):
+    for figure, along, others in (
+        ("throughput_by_clients", "clients", 3),
+        ("throughput_by_replicas", "replicas", 3),
+    ):
         points = limit_lines(chosen, figure)[0].points
         assert points[along].nunique() == chosen.points[along].nunique()
         assert len(points) == 2 * others * points[along].nunique()
@@ -126,19 +157,28 @@ VIEWS = {
         percentile="p50",
         facet="protocol",
     ),
-    "throughput": RunsState(folders=("clients", "again"), figure="throughput"),
-    "percentiles": RunsState(folders=("clients",), figure="percentiles"),
-    "latency-throughput": RunsState(folders=("clients",), figure="latency-throughput"),
-    "replicas": RunsState(folders=("replicas",), figure="replicas"),
-    "request-size": RunsState(folders=("sizes",), figure="request-size"),
-    "workloads": RunsState(folders=("workloads",), figure="workloads"),
-    "best-settings": RunsState(folders=("tuned",), figure="best-settings"),
-    "same-load": RunsState(folders=("offered",), figure="same-load"),
-    "hosts": RunsState(folders=("clients",), figure="hosts"),
-    "faults": RunsState(folders=("faults",), figure="faults"),
-    "failover": RunsState(folders=("trials",), figure="failover"),
-    "regions": RunsState(folders=("regions",), figure="regions"),
-    "map": RunsState(folders=("regions",), figure="map"),
+    "two folders": RunsState(folders=("clients", "again"), figure="throughput_by_clients"),
+    **{
+        figure: RunsState(folders=(folder,), figure=figure)
+        for figure, folder in {
+            "latency_by_clients": "clients",
+            "latency_by_throughput": "clients",
+            "throughput_by_replicas": "replicas",
+            "throughput_by_request_size": "sizes",
+            "throughput_by_workload": "workloads",
+            "best_settings": "tuned",
+            "latency_at_equal_load": "offered",
+            "usage_of_hosts": "clients",
+            "runs_with_faults": "faults",
+            "latency_cdf": "faults",
+            "waits_after_faults": "trials",
+            "latency_by_region": "regions",
+            "latency_map": "regions",
+            "relief": "offloading",
+            "costs_of_broken_links": "links",
+            "transport_costs": "transports",
+        }.items()
+    },
 }
 
 
@@ -174,8 +214,9 @@ def test_every_mark_with_a_hover_label_refers_to_a_point_or_run(
     ]
     assert labelled
     for trace in labelled:
-        assert {name for name in trace.customdata if isinstance(name, str)} <= known
-        assert known & {*trace.customdata}
+        names = np.ravel(np.array(trace.customdata, object))  # A heat map has rows of them.
+        assert {name for name in names if isinstance(name, str)} <= known
+        assert known & {*names}
 
 
 def test_the_python_code_selects_only_the_chosen_points(
@@ -183,8 +224,8 @@ def test_the_python_code_selects_only_the_chosen_points(
 ) -> None:
     monkeypatch.setattr(go.Figure, "show", lambda _: None)
     points = results.points(["clients"])
-    state = RunsState(folders=("clients",), figure="throughput")
+    state = RunsState(folders=("clients",), figure="throughput_by_clients")
     chosen = Selection.of(results, state, points.index[points["clients"] > 1])
     names: dict[str, Any] = {}
-    exec(code(chosen, PLOT_TYPES["throughput"]), names)  # noqa: S102 # As above.
+    exec(code(chosen, PLOT_TYPES["throughput_by_clients"]), names)  # noqa: S102 # As above.
     assert set(names["points"]["clients"]) == {10, 100}

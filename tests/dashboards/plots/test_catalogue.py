@@ -1,0 +1,79 @@
+"""Each figure has one name, and the names that it had before still lead to it."""
+
+import pkgutil
+from importlib import import_module
+
+import pytest
+
+from dashboards import plots
+from dashboards.plots.catalogue import CATALOGUE, current_name
+from dashboards.style.theme import Plot
+from experiments.reproduction.figures import FIGURES
+
+IN_LINKS = {
+    "throughput": "throughput_by_clients",
+    "latency-throughput": "latency_by_throughput",
+    "percentiles": "latency_by_clients",
+    "replicas": "throughput_by_replicas",
+    "landscape": "landscape",
+    "request-size": "throughput_by_request_size",
+    "workloads": "throughput_by_workload",
+    "same-load": "latency_at_equal_load",
+    "hosts": "usage_of_hosts",
+    "faults": "runs_with_faults",
+    "failover": "waits_after_faults",
+    "regions": "latency_by_region",
+    "map": "latency_map",
+    "reads": "readers",
+    "reads-writes": "reads_and_writes",
+    "best-settings": "best_settings",
+    "batch-window": "throughput_by_batch_and_window",
+    "ablation": "ablation",
+    "unloaded": "latency_without_load",
+    "calibration": "calibration",
+    "model-check": "capacity_and_throughput",
+}
+"""All figures of the page Runs in release 0.1.0."""
+
+IN_REPRODUCTIONS = {
+    "throughput-clients": "throughput_by_clients",
+    "response-clients": "latency_by_clients",
+    "latency-throughput": "latency_by_throughput",
+    "throughput-replicas": "throughput_by_replicas",
+    "host-load": "usage_of_hosts",
+    "calibration": "calibration",
+    "unloaded-latency": "latency_without_load",
+    "same-load": "latency_at_equal_load",
+    "request-size": "throughput_by_request_size",
+    "batch-window": "throughput_by_batch_and_window",
+    "ablation": "ablation",
+    "leader-crash": "runs_with_faults",
+    "follower-crash": "runs_with_faults",
+    "false-suspicion": "runs_with_faults",
+    "model-check": "capacity_and_throughput",
+    "family": "landscape",
+    "family-on-ray": "capacity_and_throughput",
+}
+"""All figures of the reproduction in release 0.1.0."""
+
+
+@pytest.mark.parametrize("names", [IN_LINKS, IN_REPRODUCTIONS])
+def test_every_released_name_leads_to_its_figure(names: dict[str, str]) -> None:
+    assert {old: current_name(old, ()) for old in names} == names
+    assert {*names.values()} <= CATALOGUE.keys()
+
+
+def test_every_released_figure_of_the_reproduction_keeps_its_plot() -> None:
+    assert {old: FIGURES[old].plot for old in IN_REPRODUCTIONS} == IN_REPRODUCTIONS
+
+
+def test_the_catalogue_has_every_figure_but_those_of_one_run_and_of_custom_axes() -> None:
+    modules = pkgutil.walk_packages(plots.__path__, f"{plots.__name__}.")
+    found = {
+        each.__name__
+        for module in modules
+        for each in vars(import_module(module.name)).values()
+        if isinstance(each, Plot)
+    }
+    others = {"latency_distribution", "run_in_progress", "run_over_time", "scatter_plot"}
+    assert found - others == CATALOGUE.keys()

@@ -1,0 +1,39 @@
+"""One figure compares the distributions of the latency of several protocols."""
+
+import numpy as np
+import pandas as pd
+import pytest
+
+from dashboards.plots.distribution import FEW_REQUESTS, at_highest_load, latency_cdf
+from experiments.results.statistics import in_window, measured_window, percentiles
+from tests.dashboards.result_set import legend_of, results_with_faults, runs_of
+
+
+def test_the_cdf_of_each_protocol_passes_through_its_percentiles() -> None:
+    runs, timeline, latency, _ = results_with_faults("")
+    figure = latency_cdf(runs, timeline, latency)
+    assert legend_of(figure) == ["JPaxos", "S-Paxos"]
+    for run, line in zip(runs.to_dict("records"), figure.select_traces(col=1), strict=True):
+        bins, own = (each[each["run_id"] == run["run_id"]] for each in (timeline, latency))
+        expected = percentiles(in_window(bins, *measured_window(run)), own)
+        for share, key in ((0.5, "latency_ms_p50"), (0.99, "latency_ms_p99")):
+            assert line.x[np.searchsorted(line.y, share)] == pytest.approx(expected[key], rel=0.01)
+        assert (line.y[0], line.y[-1]) == (0, 1)
+
+
+def test_the_tail_ends_where_few_samples_of_all_repeats_remain() -> None:
+    runs, timeline, latency, _ = results_with_faults("", protocols=("jpaxos",), repeats=2)
+    rows = [
+        {"run_id": run_id, "client_actor": 0, "bin": 25, "bucket": bucket, "count": count}
+        for run_id in runs["run_id"]
+        for bucket, count in ((500, 450), (600, 48), (700, 2))
+    ]
+    _, tail = latency_cdf(runs, timeline, pd.DataFrame(rows, columns=latency.columns)).data
+    assert tail.y == (1, 0.1, FEW_REQUESTS / 1000)
+
+
+def test_only_the_highest_load_is_shown() -> None:
+    closed = runs_of(clients=(10, 100), repeats=1)
+    assert {*at_highest_load(closed)["clients"]} == {100}
+    offered = pd.concat([closed.assign(arrival_rate_rps=rate) for rate in (1e3, 2e3)])
+    assert {*at_highest_load(offered)["arrival_rate_rps"]} == {2e3}
