@@ -13,6 +13,7 @@ from choreographer.browsers.chromium import Chromium
 
 from dashboards.paper.page_layout import arrange
 from dashboards.paper.print_style import SMALL_TEXT, TEXT, style
+from dashboards.style import theme
 from experiments.errors import InputError
 from experiments.results.atomic_files import replace_file
 
@@ -63,6 +64,7 @@ def save(figures: Mapping[Path, go.Figure], width_cm: float) -> None:
 def for_paper(figure: go.Figure, width_cm: float) -> go.Figure:
     """Return a figure for a column of this width, without its title."""
     drawn = deepcopy(figure)
+    _replace_labels_by_legend(drawn)
     drawn.update_layout(title=None, font={"family": _FONT, "size": TEXT, "color": "black"})
     title = {"standoff": 3, "font": {"size": TEXT}}
     axis = {"automargin": False, "title": title, "tickfont": {"size": SMALL_TEXT}, "ticklen": 3}
@@ -70,6 +72,14 @@ def for_paper(figure: go.Figure, width_cm: float) -> go.Figure:
     style(drawn)
     arrange(drawn, width_cm * _PIXELS_PER_CM)
     return drawn
+
+
+def _replace_labels_by_legend(figure: go.Figure) -> None:
+    """Remove the labels and marks that only a screen has room for."""
+    kept = [note for note in figure.layout.annotations if note.name != theme.SCREEN_ONLY]
+    if len(kept) < len(figure.layout.annotations):
+        figure.layout.annotations, figure.layout.showlegend = kept, True
+    figure.data = [trace for trace in figure.data if trace.meta != theme.SCREEN_ONLY]
 
 
 def _job(figure: go.Figure, file: Path) -> dict[str, object]:

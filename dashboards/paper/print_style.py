@@ -7,13 +7,15 @@ from typing import Any
 
 import plotly.graph_objects as go
 
+from dashboards.style import theme
+
 _POINT = 96 / 72
 """Pixels of a point, the unit of fonts."""
 TEXT = 8 * _POINT
 SMALL_TEXT = 7 * _POINT
 """Font sizes of titles, and of labels and legends, in pixels."""
 
-_MARKER_SCALE, _LINE_SCALE = 0.8, 0.65
+_MARKER_SCALE, _LINE_SCALE = 0.7, 0.65
 """Sizes relative to those on a screen."""
 _THIN = 0.8
 
@@ -23,6 +25,8 @@ _SYMBOLS = (
 )
 _FILLED = ("circle", "square", "triangle-up", "diamond", "triangle-down", "star", "cross", "x")
 _DASHES = ("solid", "6px,2px", "2px,2px", "8px,2px,2px,2px", "12px,3px", "8px,2px,2px,2px,2px,2px")
+_SHORT_DASHES = {"dash": "4px,2px", "dot": "1px,2px"}
+"""Plotly's own dashes are longer than many features of a small panel."""
 _PLAIN, _HATCHED = ("", ".", "-", "|"), ("/", "x", "\\", "+")
 """Patterns of bars. A caption may call some bars hatched."""
 
@@ -38,20 +42,29 @@ def style(figure: go.Figure) -> None:
     figure.for_each_trace(_shrink_scatter, {"type": "scatter"})
     figure.for_each_trace(_shrink_error_bars, lambda trace: trace.type in {"scatter", "bar"})
     figure.update_traces(textfont_size=SMALL_TEXT, showscale=False, selector={"type": "heatmap"})
-    figure.update_shapes(line_width=_THIN, selector={"type": "line"})
+    figure.update_traces(textfont_size=SMALL_TEXT, selector={"type": "bar"})
+    for shape in figure.select_shapes({"type": "line"}):
+        shape.line.update(width=_THIN, dash=_SHORT_DASHES.get(shape.line.dash, shape.line.dash))
 
 
 def _entries(figure: go.Figure, kind: str) -> list[_Entry]:
     """Return the traces of a type by their entry in the legend. Those without one are left out."""
     entries: dict[str, list[Any]] = defaultdict(list)
     for trace in figure.select_traces({"type": kind}):
-        if kind != "scatter" or trace.mode != "text":
+        if kind != "scatter" or _is_of_curve(trace):
             entries[trace.legendgroup or trace.name].append(trace)
     return [entry for entry in entries.values() if any(t.showlegend is not False for t in entry)]
 
 
+def _is_of_curve(trace: go.Scatter) -> bool:
+    """Return whether a trace is no text, no halo, and no explanation in grey."""
+    is_grey = theme.MUTED in {str(trace.marker.color), trace.line.color}
+    return not (trace.mode == "text" or trace.marker.opacity or is_grey)
+
+
 def _distinguish_curves(entries: Sequence[_Entry]) -> None:
     """Give each curve its own symbol or, if it has none, its own dashes."""
+    entries = sorted(entries, key=lambda entry: str(entry[0].name))  # The same in all figures.
     marked = [entry for entry in entries if any("markers" in trace.mode for trace in entry)]
     for number, entry in enumerate(marked):
         for trace in entry:
@@ -60,7 +73,7 @@ def _distinguish_curves(entries: Sequence[_Entry]) -> None:
                 trace.marker.symbol = [
                     each.replace("circle", shape) for each in trace.marker.symbol
                 ]
-            elif trace.marker.symbol != "circle-open":  # A ring around a point.
+            else:
                 trace.marker.symbol = _SYMBOLS[number % len(_SYMBOLS)]
     plain = [entry for entry in entries if entry not in marked]
     if len({entry[0].line.dash for entry in plain}) < len(plain):
@@ -91,6 +104,7 @@ def _shrink_scatter(trace: go.Scatter) -> None:
         trace.marker.size *= _MARKER_SCALE
     trace.marker.line.width = 1 if "open" in str(trace.marker.symbol) else 0
     trace.line.width = _LINE_SCALE * (2 if trace.line.width is None else trace.line.width)
+    trace.line.dash = _SHORT_DASHES.get(trace.line.dash, trace.line.dash)
     trace.textfont.size = SMALL_TEXT
 
 

@@ -21,7 +21,7 @@ from experiments.results.statistics import (
 )
 
 _MEASURES = {
-    "throughput_rps": "Throughput (k requests/s)",
+    "throughput_rps": "Throughput (requests/s)",
     "latency_ms_p50": "Latency p50 (ms)",
     "latency_ms_p99": "Latency p99 (ms)",
     "read_ms_p50": "Reads p50 (ms)",
@@ -48,13 +48,16 @@ def result_table(runs: pd.DataFrame) -> pd.DataFrame:
     shown = [key for key in _MEASURES if key not in hidden and valid[key].notna().any()]
     points = medians(valid, keys, shown).sort_values(keys)
     points = points.assign(protocol=points["protocol"].map(theme.protocol_name))
+    measures = {key: _MEASURES[key] for key in shown}
     rates = [f"throughput_rps{end}" for end in ENDS]
-    points[rates] /= 1e3
+    if points["throughput_rps"].min() >= 1e3:  # Otherwise 392 requests/s would read 0.392.
+        points[rates] /= 1e3
+        measures["throughput_rps"] = "Throughput (k requests/s)"
     titles = {key: setting_labels.title(key) for key in keys}
     settings = points[keys].rename(
         columns=titles | {"request_bytes": f"{size_name(valid)} (bytes)"}
     )
-    return settings.assign(**{_MEASURES[key]: intervals(points, key) for key in shown})
+    return settings.assign(**{title: intervals(points, key) for key, title in measures.items()})
 
 
 def intervals(points: pd.DataFrame, measure: str) -> "pd.Series[Any]":

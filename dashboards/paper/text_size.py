@@ -1,5 +1,7 @@
 """Estimates how much space texts take in Helvetica, and breaks them into lines."""
 
+import re
+
 from dashboards.style.markup import plain_text
 
 _LINE = 1.25
@@ -27,10 +29,13 @@ def _width(character: str) -> float:
 
 def wrap(text: str, width: float, font: float) -> str:
     """Return a text of a figure with line breaks, so that it has at most this width if possible."""
+    name, _, unit = text.rpartition(" (")
+    if name and unit.endswith(")") and width_of(name, font) <= width < width_of(text, font):
+        text = f"{name}<br>({unit}"
     lines = [""]
     for part in text.split("<br>"):
         # A unit stays with the word before.
-        for word in part.replace(" (", "\N{NO-BREAK SPACE}(").split(" "):
+        for word in re.sub(r" (?=\()|(?<=\d) ", "\N{NO-BREAK SPACE}", part).split(" "):
             longer = f"{lines[-1]} {word}".strip()
             if lines[-1] and width_of(longer, font) > width:
                 lines.append(word)

@@ -7,6 +7,7 @@ from itertools import combinations
 from pathlib import Path
 from typing import Any
 
+import pandas as pd
 import plotly.graph_objects as go
 import pytest
 from playwright.sync_api import Browser, Page
@@ -14,15 +15,26 @@ from plotly.offline import get_plotlyjs
 
 from dashboards.paper import images
 from dashboards.paper.page_layout import arrange
+from dashboards.plots.distribution import latency_cdf
 from dashboards.plots.host_usage import usage_of_hosts
-from dashboards.plots.latency import latency_by_clients, latency_by_throughput
+from dashboards.plots.latency import latency_by_clients, latency_by_throughput, latency_map
 from dashboards.plots.throughput import throughput_by_clients
+from dashboards.plots.time_series.events import MAX_RUNS
 from dashboards.plots.time_series.faults import runs_with_faults
 from dashboards.plots.tuning import ablation
+from dashboards.report import figures as of_folder
 from experiments.errors import InputError
 from experiments.results.statistics import aggregate_repeats
 from tests.dashboards.app.browsing import CHROMIUM, chromium
-from tests.dashboards.result_set import counters_of, results_with_faults, runs_of
+from tests.dashboards.plots.test_latency import REGIONS
+from tests.dashboards.report.test_suite_report import write_results
+from tests.dashboards.result_set import (
+    SCENARIOS,
+    counters_of,
+    legend_of,
+    results_with_faults,
+    runs_of,
+)
 
 
 @pytest.fixture(scope="module")
@@ -50,6 +62,17 @@ def figures() -> Iterator[go.Figure]:
     yield usage_of_hosts(few, counters_of(few))
     yield ablation(aggregate_repeats(few.assign(case="a case with a long name")))
     yield runs_with_faults(*results_with_faults("2 kill host leader", "2 cut host leader; +3 heal"))
+    yield latency_cdf(*results_with_faults("")[:3])
+    cases = ("constrained election", "follower without a quorum", "quorum loss", *"abcd")
+    yield ablation(
+        aggregate_repeats(pd.concat([few.assign(case=each) for each in cases]).reset_index())
+    )
+    tied = [
+        REGIONS[:1].assign(region=region, protocol=protocol)
+        for region in ("oregon", "california", "virginia", "ireland", "tokyo")
+        for protocol in ("jpaxos", "pigpaxos", "raft")
+    ]
+    yield latency_map(pd.concat(tied, ignore_index=True))
 
 
 def test_the_labels_of_an_axis_depend_only_on_its_own_values() -> None:
@@ -59,7 +82,7 @@ def test_the_labels_of_an_axis_depend_only_on_its_own_values() -> None:
     latencies = [trace for trace in figure.data if trace.yaxis == "y2"]
     for trace in latencies:
         trace.y = [0.7, 1.8]
-    figure.layout.yaxis2.update(tickvals=None, dtick="D2")
+    figure.layout.yaxis2.update(range=None, tickvals=None, dtick="D2")
     arrange(figure, 500)
     assert figure.layout.yaxis2.dtick == "D2"
 
@@ -93,13 +116,57 @@ def overlap(one: dict[str, Any], other: dict[str, Any]) -> bool:
 @pytest.mark.parametrize("width_cm", [8.4, 17.0])
 def test_no_text_overlaps_another_or_is_cut(page: Page, width_cm: float) -> None:
     for figure in figures():
-        drawn = images.for_paper(figure, width_cm)
-        texts = shown_texts(page, drawn)
-        assert len(texts) > 5
-        width, height = drawn.layout.width, drawn.layout.height
-        assert [each for each in texts if each["left"] < -1 or each["right"] > width + 1] == []
-        assert [each for each in texts if each["top"] < -1 or each["bottom"] > height + 1] == []
-        assert [pair for pair in combinations(texts, 2) if overlap(*pair)] == []
+        assert_is_legible(page, images.for_paper(figure, width_cm))
+
+
+def assert_is_legible(page: Page, drawn: go.Figure) -> None:
+    texts = shown_texts(page, drawn)
+    assert len(texts) >= 5
+    width, height = drawn.layout.width, drawn.layout.height
+    assert [each for each in texts if each["left"] < -1 or each["right"] > width + 1] == []
+    assert [each for each in texts if each["top"] < -1 or each["bottom"] > height + 1] == []
+    assert [pair for pair in combinations(texts, 2) if overlap(*pair)] == []
+    assert {*legend_of(drawn)} - {None} <= {each["text"] for each in texts}
+
+
+def test_the_figures_of_the_headline_name_their_protocols(page: Page, tmp_path: Path) -> None:
+    write_results(tmp_path, runs_of(clients=(10, 1000)))
+    for name in ("throughput", "host_usage"):
+        drawn = images.for_paper(of_folder.figure(tmp_path, name), 8.4)
+        assert_is_legible(page, drawn)
+        assert any("S-Paxos" in each["text"] for each in shown_texts(page, drawn))
+
+
+def test_a_crash_has_a_readable_time_axis_and_one_line_above_each_row(page: Page) -> None:
+    tables = results_with_faults("2 kill host leader", duration_s=10.0)
+    drawn = images.for_paper(runs_with_faults(*tables), 8.4)
+    shown_texts(page, drawn)
+    for axis in ("x3", "x4"):
+        assert page.locator(f".{axis}tick text").all_text_contents() == [
+            "0",
+            "2",
+            "4",
+            "6",
+            "8",
+            "10",
+        ]
+    assert not any("<br>" in axis.title.text for axis in drawn.select_xaxes())
+    assert [note.text for note in drawn.layout.annotations] == ["<b>JPaxos</b>", "<b>S-Paxos</b>"]
+
+
+def test_the_most_runs_with_faults_fit_on_a_page(page: Page) -> None:
+    drawn = images.for_paper(runs_with_faults(*results_with_faults(*SCENARIOS)), 17)
+    assert len([*drawn.select_yaxes()]) == 2 * MAX_RUNS
+    assert drawn.layout.height / 96 * 2.54 < 23
+    assert_is_legible(page, drawn)
+
+
+def test_the_legend_takes_less_than_a_sixth_of_the_height(page: Page) -> None:
+    points = aggregate_repeats(runs_of(("jpaxos", "spaxos", "multipaxos")).assign(capacity_rps=2e6))
+    for plot in (throughput_by_clients, latency_by_clients, latency_by_throughput):
+        drawn = images.for_paper(plot(points), 8.4)
+        entries = [each for each in shown_texts(page, drawn) if each["text"] in legend_of(drawn)]
+        assert max(each["bottom"] for each in entries) < drawn.layout.height / 6
 
 
 def test_a_pdf_is_as_wide_as_the_column(browser: Browser, tmp_path: Path) -> None:
@@ -112,6 +179,13 @@ def test_a_pdf_is_as_wide_as_the_column(browser: Browser, tmp_path: Path) -> Non
 
 
 # --- Without one --------------------------------------------------------------------------------
+
+
+def test_a_narrow_range_of_latencies_has_labels_with_decimals() -> None:
+    runs, timeline, latency, _ = results_with_faults("", protocols=("jpaxos",))
+    steady = latency.assign(bucket=latency["bucket"].min())
+    axis = images.for_paper(latency_cdf(runs, timeline, steady), 17).layout.xaxis
+    assert [*map(float, axis.ticktext)] == pytest.approx(axis.tickvals)
 
 
 def test_curves_and_bars_differ_without_colours() -> None:

@@ -44,7 +44,7 @@ def test_markdown_has_the_interval_beside_the_number() -> None:
 
 
 def test_results_have_one_unit_in_a_column() -> None:
-    table = result_table(runs_of(clients=(1, 16_000)))
+    table = result_table(runs_of(("jpaxos",), clients=(1, 16_000)))
     assert [*table] == [
         *("Protocol", "Clients", "Throughput (k requests/s)"),
         *("Latency p50 (ms)", "Latency p99 (ms)"),
@@ -52,6 +52,11 @@ def test_results_have_one_unit_in_a_column() -> None:
     fewest, most = (cell.value for cell in table["Throughput (k requests/s)"][:2])
     assert 1 < fewest < 2
     assert 1000 < most < 2000
+
+
+def test_a_throughput_below_a_thousand_is_not_given_in_thousands() -> None:
+    table = result_table(runs_of(clients=(1,), repeats=1).assign(throughput_rps=[392.0, 5000.0]))
+    assert [cell.value for cell in table["Throughput (requests/s)"]] == [392, 5000]
 
 
 def test_results_leave_out_invalid_runs() -> None:
