@@ -40,7 +40,7 @@ PAGES = {
     "/playground": Page("Playground", playground.layout),
     "/runs": Page("Runs", runs.layout),
     "/run": Page("Run", run.layout, in_navigation=False),
-    "/paper": Page("Paper", paper.layout),
+    "/paper": Page("S-Paxos paper", paper.layout),
 }
 """All pages, by address."""
 

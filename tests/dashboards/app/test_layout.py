@@ -57,8 +57,8 @@ def test_a_page_has_a_title_fits_the_window_and_loads_nothing_remote(site: Site,
 
 def test_the_header_links_to_other_pages(site: Site) -> None:
     page = site.open("/playground")
-    page.get_by_role("link", name="Paper").click()
-    expect(page).to_have_title("Paper - Paxoscope")
+    page.get_by_role("link", name="S-Paxos paper").click()
+    expect(page).to_have_title("S-Paxos paper - Paxoscope")
     expect(page.get_by_text("Nothing to show yet")).to_be_visible()
 
 

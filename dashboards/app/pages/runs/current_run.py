@@ -150,7 +150,7 @@ def _current(progress: Progress) -> Iterator[Any]:
 
 def _tiles(run: CurrentRun, last: ProgressSample) -> Sequence[Any]:
     numbers = {
-        "Throughput": theme.format_si(last.throughput_rps, "req/s"),
+        "Throughput": theme.format_si(last.throughput_rps, "requests/s"),
         "Median latency": _ms(last.latency_ms_p50),
         "99th percentile": _ms(last.latency_ms_p99),
         "Time": f"{last.time_s:.0f} of {run.config.load_s:g} s",

@@ -359,7 +359,7 @@ def _controls(results: ResultIndex, state: RunsState) -> list[Any]:
         _select("facet", "Split by", {"": "(nothing)"} | {key: key for key in varied}, state.facet),
     ]
     return [
-        _select("figure", "Figure", figures, shown, width=300),
+        _select("figure", "Figure", figures, shown, width=340),
         _select(
             "percentile", "Latency percentile", {each: each for each in LATENCIES}, state.percentile
         ),
@@ -388,8 +388,8 @@ def _select(key: str, label: str, names: Mapping[str, str], value: str, width: i
 
 def _toolbar(command: str) -> Any:
     hint = (
-        "Click a row to see its run. Tick rows to draw only these. Tick two to compare them. "
-        "Filter by the menu of a column. Numbers are medians, with the range of the repeats or "
+        "Click a row to open its run. Tick rows to plot only those, or two to compare them. "
+        "Filter with the menu of a column. Numbers are medians, with the range of the repeats or "
         "their 95% confidence interval."
     )
     return dmc.Group(
@@ -398,7 +398,7 @@ def _toolbar(command: str) -> Any:
             dmc.Group(
                 [
                     dmc.CopyButton(
-                        "Copy the command for this",
+                        "Copy the command",
                         id="runs-command",
                         value=command,
                         copiedChildren="Copied",
@@ -461,7 +461,7 @@ def _comparison(chosen: Selection) -> Any:
     varied = varying_settings(chosen.points, every)
     labels = [[unescape(label(key, point[key])) for key in varied] for point in points]
     names = [", ".join(filter(None, each)) for each in labels]
-    return plain_table(["", *names, "second against first"], table.compare(*points))
+    return plain_table(["", *names, "second relative to first"], table.compare(*points))
 
 
 def _command(chosen: Selection) -> str:

@@ -38,7 +38,7 @@ MEASURES = {
     **_AFTER_FAULTS,
 }
 """The measured columns, with their titles. `<column>_low` and `<column>_high` have the interval,
-and `<column>_text` all three. Some are shown only if runs have faults, or other latencies."""
+and `<column>_text` all three. Those that no run has measured are not shown."""
 
 _HEIGHT_PIXELS = 420
 
@@ -129,7 +129,8 @@ def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]
             "field": key,
             "headerName": title,
             "filter": "agNumberColumnFilter",
-            "minWidth": 125,
+            "minWidth": 120,
+            "cellClass": "measure",  # It shows the interval in a second line.
             "valueFormatter": {"function": f"measured(params.value, params.data.{key}_text)"},
         }
         for key, title in _shown_measures(runs)
@@ -145,8 +146,9 @@ def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]
 
 def _shown_measures(table: pd.DataFrame) -> list[tuple[str, str]]:
     hidden = {
-        **({} if has_faults(table).any() else _AFTER_FAULTS),
-        **({} if has_own_latencies(table) else _BY_OPERATION),
+        *(() if has_faults(table).any() else _AFTER_FAULTS),
+        *(() if has_own_latencies(table) else _BY_OPERATION),
+        *(() if table["cpu_us_per_request"].notna().any() else ["cpu_us_per_request"]),
     }
     return [(key, title) for key, title in MEASURES.items() if key not in hidden]
 
@@ -168,7 +170,7 @@ def _measured(point: Mapping[Any, Any]) -> dict[str, float | str | None]:
     for key in MEASURES:
         numbers = {f"{key}{end}": point[f"{key}{end}"] for end in ENDS}
         found |= {name: each if math.isfinite(each) else None for name, each in numbers.items()}
-        found[f"{key}_text"] = theme.measured(point, key)
+        found[f"{key}_text"] = theme.measured(point, key).replace(" (", "\n(")
     return found
 
 

@@ -5,7 +5,7 @@ import shlex
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import Page, expect
+from playwright.sync_api import Browser, Page, expect
 
 from dashboards.app.components import warnings_alert
 from dashboards.app.pages import run
@@ -13,7 +13,7 @@ from dashboards.app.pages.runs import page as runs_page
 from dashboards.app.pages.runs.plot_catalog import Selection
 from dashboards.app.pages.runs.url_state import RunsState, filter_by
 from dashboards.app.result_index import ResultIndex
-from tests.dashboards.app.browsing import POINTS, Site, click_a_point
+from tests.dashboards.app.browsing import POINTS, Site, click_a_point, open_site
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import failed, runs_of
 from tests.support.page_content import texts, unknown_choices, values
@@ -39,11 +39,11 @@ def test_only_ticked_rows_are_drawn_and_two_are_compared(site: Site) -> None:
     expect(page.locator(POINTS)).to_have_count(1)
     tick(page, 2)
     expect(page.locator(POINTS)).to_have_count(2)
-    expect(page.get_by_role("columnheader", name="second against first")).to_be_visible()
+    expect(page.get_by_role("columnheader", name="second relative to first")).to_be_visible()
     expect(page.get_by_text(re.compile(r"^[\d.]+ times")).first).to_be_visible()
     page.wait_for_url(lambda url: url.count("ticked=") == 2)
     page.reload()
-    expect(page.get_by_role("columnheader", name="second against first")).to_be_visible()
+    expect(page.get_by_role("columnheader", name="second relative to first")).to_be_visible()
 
 
 def test_a_filter_in_the_link_limits_table_and_figure(site: Site) -> None:
@@ -88,6 +88,17 @@ def test_the_table_is_exported_for_spreadsheets_and_papers(site: Site, tmp_path:
         text = (tmp_path / name).read_text()
         assert text.startswith(start)
         assert "S-Paxos" in text
+
+
+def test_no_interval_is_cut_off_on_a_laptop(browser: Browser, tmp_path: Path) -> None:
+    runs = runs_of(clients=(1, 16_000))
+    slow_ms = 400 * runs["latency_ms_p99"]
+    write_results(tmp_path / "before", runs.assign(read_ms_p50=slow_ms, write_ms_p50=slow_ms))
+    with open_site(browser, tmp_path) as site:
+        cells = open_page(site).locator(".ag-cell").filter(has_text=re.compile(r"^[\d.,]+.*\s\(\d"))
+        expect(cells.first).to_be_visible()
+        is_cut = "c => c.scrollWidth > c.clientWidth || c.scrollHeight > c.clientHeight"
+        assert cells.evaluate_all(f"all => all.filter({is_cut}).map(c => c.innerText)") == []
 
 
 def test_invalid_runs_have_rows_with_the_reason(tmp_path: Path) -> None:
