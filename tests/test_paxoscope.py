@@ -240,6 +240,7 @@ def test_cases_that_the_settings_make_impossible_are_left_out(
         ({"clients": None}, "clients = None: must be a text, a number, or a list of these"),
         ({"clients": [0]}, "small.toml: clients = 0: must be a whole number from 1 to"),
         ({"clients": 1.5}, "clients = 1.5: must be a whole number"),
+        ({"case": []}, r"case = \[\]: .*at least one"),
         ({"client": 5}, "'client': no such setting; did you mean clients"),
         ({"backend": "ray", "replicas": 4}, "replicas = 4: must be odd"),
         ({"parallel": -1}, "parallel = -1: must be a whole number from 1"),

@@ -210,6 +210,8 @@ def _part(document: Mapping[str, Any], key: str) -> Any:
 
 def _select_cases(cases: Cases, labels: Sequence[str], names: Mapping[str, str]) -> Cases:
     """Return some cases, by their names in the suite or by those that they have now."""
+    if not labels:
+        raise InputError("case = []: must name at least one case")
     known = dict.fromkeys([*names, *names.values()])
     found = [find_name(label, known) for label in labels]
     chosen = {names.get(name, name): name for name in found}
