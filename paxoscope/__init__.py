@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from paxoscope import _own_packages as _own_packages
 from paxoscope import _uncaught as _uncaught
 from experiments import __version__
+from experiments import errors as errors  # Earlier releases had the errors only here.
 from experiments.errors import (
     ArgumentError,
     ConnectionFailed,

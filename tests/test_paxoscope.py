@@ -113,6 +113,10 @@ def test_all_public_names_exist_and_the_types_of_functions_are_known_at_run_time
     assert not hasattr(paxoscope, "lode")
 
 
+def test_programs_of_earlier_releases_find_the_errors_in_their_module() -> None:
+    assert paxoscope.errors.InputError is paxoscope.InputError
+
+
 def test_every_error_that_a_program_may_catch_is_exported() -> None:
     exported = [getattr(paxoscope, name) for name in paxoscope.__all__]
     kinds = errors.OneLine.__subclasses__()
