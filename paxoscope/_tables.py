@@ -30,5 +30,6 @@ def measurements(
     """
     if table not in store.TABLES:
         raise InputError(f"no table {table!r}: there are {', '.join(store.TABLES)}")
-    found: pd.DataFrame = getattr(store, table)(Path(folder), run_ids)
+    wanted = [run_ids] if isinstance(run_ids, str) else run_ids
+    found: pd.DataFrame = getattr(store, table)(Path(folder), wanted)
     return found

@@ -101,6 +101,12 @@ def test_the_tables_of_a_result_folder_are_read_by_its_name(tmp_path: Path) -> N
         paxoscope.measurements(tmp_path, "runs")  # type: ignore[arg-type]
 
 
+def test_a_single_run_id_needs_no_list() -> None:
+    folder = Path(__file__).with_name("released") / "results-68e0449e"
+    run_id = paxoscope.runs(folder)["run_id"].iloc[0]
+    assert {*paxoscope.measurements(folder, "timeline", run_id)["run_id"]} == {run_id}
+
+
 # --- Names and types ----------------------------------------------------------------------------
 
 
