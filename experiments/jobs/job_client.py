@@ -12,12 +12,12 @@ from typing import Any
 from urllib.parse import urlsplit
 
 import requests
-from ray._raylet import AuthenticationTokenLoader  # type: ignore[attr-defined] # Compiled.
 from ray.exceptions import AuthenticationError
 from ray.job_submission import JobDetails, JobStatus, JobSubmissionClient
 from requests.utils import get_environ_proxies, select_proxy
 
 from experiments.errors import EXIT_FAILED, EXIT_TERMINATED, ConnectionFailed, InputError
+from experiments.runner import ray_internals
 from experiments.runner.ray_connection import TOKEN_HINT
 
 POLL_S = 1.0
@@ -194,12 +194,9 @@ class _Submitter(JobSubmissionClient):
 def _authorization() -> str:
     """Return the header with the token that Ray would send, if there is any."""
     try:
-        header = AuthenticationTokenLoader.instance().get_token_for_http_header(
-            ignore_auth_mode=True
-        )
+        return ray_internals.authorization()
     except AuthenticationError as error:  # Such as a wrong RAY_AUTH_TOKEN_PATH.
         raise InputError(str(error).partition(". ")[0]) from error
-    return str(header.get("authorization", ""))
 
 
 def _proxies(address: str) -> dict[str, str]:

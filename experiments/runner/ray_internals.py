@@ -94,6 +94,18 @@ def has_token() -> bool | None:
     return None
 
 
+def authorization() -> str:
+    """Return the HTTP header with the token that Ray would send, or "" if there is none.
+
+    Raise Ray's AuthenticationError if the token cannot be read.
+    """
+    with suppress(*_MISSING):
+        headers = _tokens().get_token_for_http_header(ignore_auth_mode=True)
+        return str(headers.get("authorization", ""))
+    token = os.environ.get("RAY_AUTH_TOKEN")
+    return f"Bearer {token}" if token else ""
+
+
 def reload_authentication() -> None:
     """Make Ray read RAY_AUTH_MODE and the token again, which it otherwise does only once."""
     with suppress(*_MISSING):

@@ -20,6 +20,7 @@ from ray.job_submission import JobDetails, JobStatus
 from experiments.errors import ConnectionFailed, InputError
 from experiments.jobs import job_client
 from experiments.jobs.job_client import RayJobClient, exit_code
+from experiments.runner import ray_internals
 from tests.support.loopback import refusing_address
 
 
@@ -315,3 +316,12 @@ def test_the_exit_code_is_that_of_the_job(
 ) -> None:
     job = JobDetails(type="SUBMISSION", status=status, entrypoint="", driver_exit_code=code)
     assert exit_code(job) == expected
+
+
+def test_the_token_is_sent_even_if_ray_lacks_its_private_loader(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setenv("RAY_AUTH_TOKEN", "abc")
+    with_loader = ray_internals.authorization()
+    monkeypatch.delattr("ray._raylet.AuthenticationTokenLoader")
+    assert ray_internals.authorization() == with_loader == "Bearer abc"
