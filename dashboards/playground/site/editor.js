@@ -10,7 +10,7 @@ const FORM = `
     <p class="task"></p>
     <div class="hints"></div>
     <div class="choices">
-        <button class="check" title="Test your code with simulated faults">Check it</button>
+        <button class="check" title="Check your code by deterministic simulation testing">Check it</button>
         <button class="play" title="Watch your code run (Ctrl+Enter)">Play it</button>
         <button class="reset" title="Restore the original code">Reset</button>
         <button class="download" title="Save the file, to use it with paxoscope run or paxoscope grade">Download</button>
