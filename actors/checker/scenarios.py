@@ -80,7 +80,7 @@ SCENARIOS_IN_TURN = (
 
 _ADVERSARIAL = ("plots", "plots-epoch", "plots-full")
 _DRAWN = ("network", "views", "crash", "epoch", "full", "slow", "plots")
-"""Scenarios that a case of `all` draws from. Do not change them: failed seeds are kept as tests."""
+"""Scenarios that a case of `all` draws from."""
 
 
 def sizes_in_turn(seed: int) -> tuple[int, int]:

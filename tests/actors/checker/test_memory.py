@@ -11,6 +11,7 @@ from actors.protocols.jpaxos.replica import JPaxosReplica
 from actors.protocols.log.log import ENTRY_BYTES
 from actors.protocols.types import NodeId
 from actors.services.null import NullService
+from tests.actors.protocols.restartable_system import RestartableSystem
 
 REPLICA = NodeId("replica", 1)
 
@@ -41,6 +42,16 @@ def test_a_node_may_store_one_entry_above_the_limit_and_no_requests(name: str, m
     assert memory({REPLICA: IdleNode({name: most})}, LIMITED) == []
     (violation,) = memory({REPLICA: IdleNode({name: most + 1})}, LIMITED)
     assert violation == f"memory: replica-1 has {name} {most + 1}, more than {most}"
+
+
+def test_a_deposed_leader_may_keep_its_open_instances_if_nobody_writes_any_more() -> None:
+    nodes = RestartableSystem("jpaxos", retained_log_bytes_max=1, window=4)
+    for client in range(4):
+        nodes.ask(0, (client, 1))
+    nodes.pass_time(3, without=lambda each: 0 in (each.sender.number, each.receiver.number))
+    nodes.pass_time(3)
+    assert nodes.replicas[0].gauges()["log_instances"] == 4
+    assert memory(nodes.nodes, nodes.config) == []
 
 
 def test_the_collections_of_a_node_and_its_parts_must_not_grow() -> None:

@@ -109,3 +109,10 @@ def test_a_replica_of_an_earlier_view_may_drop_what_a_later_one_has_decided() ->
 def test_a_replica_may_have_dropped_an_entry_in_place_of_which_another_one_was_decided() -> None:
     steps = [*append(0, view=0), *join(1, 2, view=1), *append(1, 2, view=1)]
     assert not broken([*steps, (0, ReadIndex(1, 0))])
+
+
+def test_an_entry_counts_as_decided_in_the_lowest_view_in_which_a_quorum_stores_it() -> None:
+    """A replica of that view may learn the decision, although a later view has repeated it."""
+    steps = [*append(0, view=0), *join(0, 1, view=3), *append(1, view=0)]
+    steps += [*append(0, 1, view=3, instance=1), *append(2, view=0)]
+    assert not broken([*steps, (2, CommitRecord(1))])

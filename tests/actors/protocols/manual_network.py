@@ -26,6 +26,7 @@ from actors.protocols.request_batch import U32, ByteStringArray, RequestBatch
 from actors.protocols.types import Instance, NodeId, ReplicaId
 
 PASSES_MAX = 100
+DRAINS_MAX = 10_000
 
 
 def replica(number: int) -> NodeId:
@@ -161,6 +162,14 @@ class Envelope(NamedTuple):
     message: Message
 
 
+Loss = Callable[[Envelope], bool]
+"""Returns whether a message is lost."""
+
+
+def no_loss(_: Envelope) -> bool:
+    return False
+
+
 class ManualNetwork:
     """Nodes, the messages in flight between them, and their timers."""
 
@@ -177,9 +186,12 @@ class ManualNetwork:
 
     def drain(self, address: NodeId) -> None:
         """Drain a node and put its messages on the network."""
-        while effects := self.nodes[address].drain():
+        for _ in range(DRAINS_MAX):
+            if not (effects := self.nodes[address].drain()):
+                return
             for effect in effects:
                 self._perform(address, effect)
+        raise AssertionError(f"{address} never finishes its step: {effects}")
 
     def _perform(self, address: NodeId, effect: Effect) -> None:
         if isinstance(effect, Send):
@@ -233,7 +245,7 @@ class ManualNetwork:
         """Deliver the messages in flight, filtered as in `on_wire`."""
         self.arrive(self.lose(*types, sender=sender, to=to))
 
-    def settle(self, without: Callable[[Envelope], bool] = lambda _: False) -> None:
+    def settle(self, without: Loss = no_loss) -> None:
         """Deliver messages until none is in flight. Drop those for which `without` is true."""
         for _ in range(PASSES_MAX):
             passing = [envelope for envelope in self.wire if not without(envelope)]
@@ -243,15 +255,15 @@ class ManualNetwork:
             self.arrive(passing)
         raise AssertionError(f"the nodes never stop sending: {self.wire[:10]}")
 
-    def settle_for_clients(self) -> list[Message]:
-        """Deliver all messages; return those sent to clients."""
+    def settle_for_clients(self, without: Loss = no_loss) -> list[Message]:
+        """Deliver all messages that are not lost; return those sent to clients."""
         sent: list[Message] = []
 
         def is_for_clients(envelope: Envelope) -> bool:
             if envelope.receiver.role == "client_actor":
                 sent.append(envelope.message)
                 return True
-            return False
+            return without(envelope)
 
         self.settle(without=is_for_clients)
         return sent

@@ -10,8 +10,10 @@ from actors.protocols.types import NodeId, ReplicaId
 from tests.actors.protocols.manual_network import (
     CLIENT_ACTOR,
     Echo,
+    Loss,
     ManualNetwork,
     coordinator,
+    no_loss,
     replica,
     replied,
     requests,
@@ -76,16 +78,16 @@ class RestartableSystem(ManualNetwork):
 
     # --- Time and load ---
 
-    def pass_time(self, seconds: float) -> list[Message]:
-        """Let timers expire in order and deliver all messages; return those sent to clients."""
-        sent = self.settle_for_clients()
+    def pass_time(self, seconds: float, without: Loss = no_loss) -> list[Message]:
+        """Let timers expire in order and deliver messages; return those sent to clients."""
+        sent = self.settle_for_clients(without)
         end = self.now + seconds
         while self.timers:
             (address, name), at = min(self.timers.items(), key=lambda timer: timer[1])
             if at > end:
                 break
             self.expire(address, name)
-            sent += self.settle_for_clients()
+            sent += self.settle_for_clients(without)
         self.now = end
         return sent
 

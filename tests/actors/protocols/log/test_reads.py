@@ -3,12 +3,13 @@
 import pytest
 
 from actors.protocols.config import ReadsFrom, WorkloadConfig
-from actors.protocols.messages import Reads, Requests
+from actors.protocols.messages import Prepare, Reads, Requests
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import NodeId, RemoteProtocolError
 from actors.simulation.network import Network
 from actors.simulation.system import System
-from tests.actors.protocols.manual_network import requests
+from tests.actors.protocols.manual_network import replica, requests
+from tests.actors.protocols.restartable_system import RestartableSystem
 
 PAIRS = [
     (name, reads_from)
@@ -120,6 +121,19 @@ def test_nobody_replaces_a_leader_until_its_lease_has_expired() -> None:
     running.suspect(1)
     running.world.run(0.05)
     assert running.replicas[1].ordering.is_leader
+
+
+def test_a_leader_that_restarts_during_a_lease_is_replaced_when_the_lease_ends() -> None:
+    """It may neither continue its view nor start another one yet, and must not spin meanwhile."""
+    nodes = RestartableSystem("jpaxos", service="kv", reads_from="leader", crash_model="full")
+    nodes.pass_time(0.25)
+    nodes.restart(replica(0))
+    assert nodes.on_wire(Prepare) == []
+    nodes.pass_time(0.1)
+    assert not any(each.ordering.is_leader for each in nodes.replicas.values())
+    nodes.pass_time(2 * nodes.config.suspect_timeout_ms / 1e3)
+    (leader,) = (host for host, each in nodes.replicas.items() if each.ordering.is_leader)
+    assert nodes.serve(leader, (7, 1)) == [(7, 1)]
 
 
 def test_a_leader_whose_lease_has_expired_answers_no_reads() -> None:

@@ -13,11 +13,18 @@ from actors.protocols.log.snapshot_transfer import (
     SnapshotTransfer,
     StateSnapshot,
 )
-from actors.protocols.messages import LogTruncated, Message, Propose, SnapshotChunk, SnapshotQuery
+from actors.protocols.messages import (
+    Accept,
+    LogTruncated,
+    Message,
+    Propose,
+    SnapshotChunk,
+    SnapshotQuery,
+)
 from actors.protocols.node import EffectBuffer, Send, SetTimer
 from actors.protocols.spaxos.batch_ids import encode_ids
 from actors.protocols.spaxos.dissemination import KEPT_BYTES
-from actors.protocols.spaxos.messages import BatchPayload
+from actors.protocols.spaxos.messages import BatchPayload, BatchQuery
 from actors.protocols.types import MAX_RESTARTS, BatchId, Instance, RemoteProtocolError
 from tests.actors.protocols.manual_network import coordinator, replica, replied, requests
 from tests.actors.protocols.restartable_system import RestartableSystem, commands
@@ -522,6 +529,28 @@ def test_a_replica_stores_a_checkpoint_after_a_snapshot(protocol: str) -> None:
     assert nodes.executed(2)
     nodes.pass_time(3)
     assert nodes.executed(2) == nodes.executed(0)
+
+
+def test_a_leader_replies_to_requests_that_a_snapshot_covers() -> None:
+    """The followers count the votes, which do not reach the leader, and truncate their logs."""
+    nodes = RestartableSystem("jpaxos", accept_to="all", retained_log_bytes_max=1)
+    nodes.ask(0, (7, 1))
+    sent = nodes.pass_time(1, without=lambda each: isinstance(each.message, Accept))
+    assert nodes.replicas[0].counts()["snapshots_installed"] == 1
+    assert replied(sent) == [(7, 1)]
+
+
+def test_a_recovering_replica_offers_no_snapshot() -> None:
+    """It would not send one, and the other replica would keep asking it."""
+    nodes = RestartableSystem("spaxos", crash_model="epoch", retained_log_bytes_max=1)
+    nodes.serve(0, (7, 1), (7, 2))
+    nodes.pass_time(1)
+    nodes.restart(R2)
+    nodes.pass_time(3, without=lambda each: each[:2] == (R1, R2))
+    assert nodes.executed(2) == commands((7, 1), (7, 2))
+    assert nodes.replicas[2].ordering.is_recovering
+    nodes.give(R1, R2, BatchQuery(0, [1]))
+    assert nodes.on_wire(BatchPayload, LogTruncated) == []
 
 
 @BOTH

@@ -4,6 +4,7 @@ import pytest
 
 from actors.protocols.config import Config
 from actors.protocols.log.consensus import NO_OP, RETRANSMIT
+from actors.protocols.log.durable_state import AcceptRecord, decode
 from actors.protocols.messages import Accept, Append, PrepareOk, RequestVote
 from actors.protocols.raft.entries import encode_entry, value_of
 from actors.protocols.raft.replicated_log import RaftLog
@@ -27,11 +28,12 @@ class RaftCluster(OrderingCluster):
             (each.view, value_of(each.value)) for each in log.accepted_from(log.first_undecided)
         ]
 
-    def elect(self, candidate: ReplicaId, voter: ReplicaId) -> None:
-        """Let a candidate lead with the vote of one replica."""
+    def elect(self, candidate: ReplicaId, *voters: ReplicaId) -> None:
+        """Let a candidate lead with the votes of these replicas, which arrive in this order."""
         self.lose()
         self.promote(candidate)
-        self.deliver(RequestVote, to=replica(voter))
+        for voter in voters:
+            self.deliver(RequestVote, to=replica(voter))
         self.deliver(PrepareOk)
 
 
@@ -84,7 +86,7 @@ def test_a_late_message_removes_no_newer_entries() -> None:
 def test_an_entry_that_conflicts_with_the_leaders_is_dropped_with_all_after_it() -> None:
     nodes = cluster()
     nodes.propose(0, b"lost", b"too")  # Only replica 0 has them.
-    nodes.elect(1, voter=2)
+    nodes.elect(1, 2)
     nodes.deliver(Append, to=R0)
     assert nodes.entries(0) == [(1, NO_OP)]
 
@@ -104,7 +106,7 @@ def test_entries_keep_their_view_under_a_new_leader_which_begins_with_an_empty_o
     nodes = cluster()
     nodes.propose(0, b"a")
     nodes.deliver(Append, to=R1)
-    nodes.elect(1, voter=2)
+    nodes.elect(1, 2)
     assert nodes.entries(1) == [(0, b"a"), (1, NO_OP)]
 
 
@@ -113,7 +115,7 @@ def test_a_leader_does_not_count_the_votes_for_an_entry_of_an_earlier_view() -> 
     nodes = cluster()
     nodes.propose(0, b"a")
     nodes.deliver(Append, to=R1)
-    nodes.elect(1, voter=2)
+    nodes.elect(1, 2)
     nodes.arrive([each for each in nodes.lose(Append) if each.message.instance == 0])
     nodes.deliver(Accept)
     assert nodes.ordered(1) == []
@@ -126,17 +128,36 @@ def test_a_candidate_gets_the_entries_that_a_newer_log_has() -> None:
     nodes = cluster()
     nodes.propose(0, b"a", b"b")
     nodes.deliver(Append, to=R2)
-    nodes.elect(1, voter=2)
+    nodes.elect(1, 2)
     assert nodes.entries(1) == [(0, b"a"), (0, b"b"), (1, NO_OP)]
 
 
 def test_a_shorter_log_with_a_later_view_is_newer() -> None:
     nodes = cluster()
     nodes.propose(0, b"a", b"b", b"c")  # Only replica 0 has them.
-    nodes.elect(1, voter=2)
+    nodes.elect(1, 2)
     nodes.deliver(Append, to=R2)  # The empty entry of view 1.
-    nodes.elect(0, voter=2)
+    nodes.elect(0, 2)
     assert nodes.entries(0) == [(1, NO_OP), (3, NO_OP)]
+
+
+def test_a_new_leader_never_replaces_a_decided_entry_on_its_way_to_the_newest_log() -> None:
+    """The first voter's log is newer than the leader's, but lacks `a`. A crash could keep it."""
+    nodes = RaftCluster(Config(replicas=5, accept_to="leader", window=8, crash_model="full"))
+    nodes.propose(0, b"a")
+    nodes.deliver(Append, to=R2)
+    nodes.elect(1, 3, 4)
+    nodes.elect(2, 3, 4)
+    nodes.arrive(nodes.lose(Append, to=R4)[:1])
+    nodes.deliver(Append, to=R0)
+    nodes.deliver(Append, to=R3)
+    nodes.deliver(Accept)
+    assert nodes.ordered(2) == [b"a", NO_OP]
+    assert (nodes.entries(1), nodes.entries(4)) == ([(1, NO_OP)], [(0, b"a")])
+    nodes.elect(4, 1, 3)
+    records = decode(store.record for store in nodes.stored[R4])
+    stored = [(each.instance, each.view) for each in records if isinstance(each, AcceptRecord)]
+    assert stored == [(0, 0), (1, 2), (2, 4)]
 
 
 def test_a_voter_sends_no_entries_to_a_candidate_whose_log_is_as_new() -> None:

@@ -3,12 +3,31 @@
 import pytest
 
 from actors.protocols.config import WorkloadConfig
+from actors.protocols.messages import Votes
 from actors.protocols.relays.pigpaxos import SET_ASIDE_S
-from actors.protocols.relays.pigraft import PROTOCOL, RelayEntry
+from actors.protocols.relays.pigraft import PROTOCOL, RelayedAppend, RelayEntry
 from actors.simulation.network import Network
 from actors.simulation.recording import Recording
 from actors.simulation.simulator import Simulator
 from actors.simulation.system import System
+from tests.actors.protocols.manual_network import replica, replied
+from tests.actors.protocols.restartable_system import RestartableSystem
+
+
+def test_a_relay_votes_for_an_early_entry_as_soon_as_the_one_before_arrives() -> None:
+    nodes = RestartableSystem("pigraft", window=2)
+    nodes.ask(0, (1, 1))
+    nodes.ask(0, (2, 1))
+    first, second = nodes.lose(RelayEntry)
+    assert first.receiver != second.receiver
+    nodes.arrive([second])
+    nodes.lose(RelayedAppend)
+    assert nodes.on_wire(to=replica(0)) == []
+    nodes.arrive([first])
+    nodes.deliver(RelayedAppend)
+    votes = [each.message for each in nodes.on_wire(sender=second.receiver, to=replica(0))]
+    assert votes == [Votes(0, 1, [second.receiver.number])]
+    assert replied(nodes.settle_for_clients()) == [(1, 1), (2, 1)]
 
 
 def replies_in(system: System, seconds: float) -> int:
