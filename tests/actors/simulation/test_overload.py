@@ -11,11 +11,22 @@ from actors.simulation.system import System
 
 
 def overloaded(**settings: Any) -> System:
-    """Return a system of 5 hosts with 10 Mbit/s and requests of 1 KiB."""
-    config = WorkloadConfig(
-        **PROFILES["ethernet-10mbit"], replicas=5, request_bytes=1024, **settings
-    )
+    """Return a system with requests of 1 KiB, by default of 5 hosts with 10 Mbit/s."""
+    defaults: dict[str, Any] = {**PROFILES["ethernet-10mbit"], "replicas": 5}
+    config = WorkloadConfig(request_bytes=1024, **{**defaults, **settings})
     return System(config, world=HostSimulator(config))
+
+
+def throughput_rps(system: System, *, warmup_s: float, duration_s: float) -> float:
+    system.world.run(warmup_s)
+    before = system.completed
+    system.world.run(duration_s)
+    return (system.completed - before) / duration_s
+
+
+def leader_capacity_rps(config: WorkloadConfig) -> float:
+    """Return the throughput at which a leader that sends to all others saturates its uplink."""
+    return config.egress_mbit_s * 1e6 / 8 / ((config.replicas - 1) * config.request_bytes)
 
 
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos", "mandator", "compartmentalized"])
@@ -38,11 +49,24 @@ def test_a_full_network_does_not_change_the_leader() -> None:
 
 
 @pytest.mark.parametrize("protocol", ["jpaxos", "raft"])
-def test_a_large_window_is_no_slower_on_a_slow_network(protocol: str) -> None:
+@pytest.mark.parametrize("replicas", [5, 7])
+def test_a_large_window_is_no_slower_on_a_slow_network(protocol: str, replicas: int) -> None:
     """Copies of proposals, and the queue before the replies, once took two thirds of it."""
-    system = overloaded(protocol=protocol, clients=4000, window=10)
-    system.world.run(15.0)
-    before = system.completed
-    system.world.run(10.0)
-    # The leader sends each request to four others.
-    assert system.completed - before > 0.9 * 10 * 1.25e6 / (4 * 1024)
+    system = overloaded(protocol=protocol, replicas=replicas, clients=4000, window=10)
+    capacity_rps = leader_capacity_rps(system.config)
+    assert throughput_rps(system, warmup_s=15, duration_s=10) > 0.9 * capacity_rps
+
+
+def test_proxies_more_than_double_the_throughput_on_a_slow_network() -> None:
+    """They reach about 630 requests/s, and a leader without them at most 203."""
+    system = overloaded(protocol="compartmentalized", replicas=7, clients=1000, window=10)
+    assert throughput_rps(system, warmup_s=10, duration_s=40) > 550
+
+
+@pytest.mark.slow
+def test_a_leader_stays_and_saturates_its_uplink_if_one_batch_takes_seconds_to_send() -> None:
+    """A batch for 14 followers takes 3.7 s, which is longer than all timeouts."""
+    system = overloaded(replicas=15, clients=1000, egress_mbit_s=2, ingress_mbit_s=2)
+    capacity_rps = leader_capacity_rps(system.config)
+    assert throughput_rps(system, warmup_s=30, duration_s=30) > 0.8 * capacity_rps
+    assert {replica.ordering.view for replica in system.replicas.values()} == {0}

@@ -3,13 +3,16 @@
 import random
 from collections.abc import Iterable
 from itertools import permutations
+from typing import Any
 
 import pytest
 
+from actors.host_limits.profiles import PROFILES
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.log.quorums import bits
 from actors.protocols.registry import replicated_protocols
 from actors.protocols.types import ReplicaId, View
+from actors.simulation.host_simulator import HostSimulator
 from actors.simulation.network import Network
 from actors.simulation.system import System
 
@@ -172,3 +175,56 @@ def test_whatever_links_break_a_leader_that_can_decide_stays(
     elif can_lead:
         assert leader in can_lead
         assert run(system, 3 * SUSPECT_S)[0] == {system.replicas[leader].ordering.view}
+
+
+# --- The cost of one broken link, as in docs/findings.md ------------------------------------------
+
+
+def cost_of_cut(
+    protocol: str, replicas: int, link: tuple[ReplicaId, ReplicaId], seconds: float
+) -> tuple[float, float]:
+    """Return the share of the throughput that is left, and the longest time without a reply."""
+    limits: dict[str, Any] = {**PROFILES["ethernet-100mbit"], "network_delay_ms": 10}
+    config = WorkloadConfig(
+        **limits, protocol=protocol, replicas=replicas, clients=2 * replicas, client_timeout_ms=500
+    )
+    system = System(config, world=HostSimulator(config))
+    system.world.run(1)
+    warm = system.completed
+    system.world.run(2)
+    before = system.completed
+    system.cut(*link)
+    views, silence_s = run(system, seconds)
+    assert views == {0}
+    return (system.completed - before) / seconds / ((before - warm) / 2), silence_s
+
+
+@pytest.mark.parametrize(
+    ("protocol", "share_min", "silence_max_s"),
+    [
+        *((protocol, 0.98, 0.1) for protocol in ("jpaxos", "multipaxos", "raft")),
+        *((protocol, 0.9, 0.3) for protocol in ("pigpaxos", "pigraft")),
+        *((protocol, 0.65, 0.3) for protocol in ("spaxos", "mandator", "sraft")),
+    ],
+)
+@pytest.mark.parametrize("replicas", [3, 5])
+@pytest.mark.parametrize("link", [(0, 2), (1, 2)], ids=["leader", "followers"])
+def test_one_broken_link_has_a_bounded_cost(
+    protocol: str, share_min: float, silence_max_s: float, replicas: int, link: tuple[int, int]
+) -> None:
+    share, silence_s = cost_of_cut(protocol, replicas, link, seconds=4)
+    assert share > share_min
+    assert silence_s < silence_max_s
+
+
+@pytest.mark.parametrize(
+    ("replicas", "link", "share_min", "silence_max_s"),
+    [(3, (0, 2), 0.9, 0.3), (3, (1, 2), 0.8, 1.2), (5, (0, 2), 0.9, 0.3), (5, (1, 2), 0.9, 0.3)],
+)
+def test_one_broken_link_has_a_bounded_cost_with_proxies(
+    replicas: int, link: tuple[int, int], share_min: float, silence_max_s: float
+) -> None:
+    """The leader tries disconnected proxies again, so the cost shows only in a long run."""
+    share, silence_s = cost_of_cut("compartmentalized", replicas, link, seconds=30)
+    assert share > share_min
+    assert silence_s < silence_max_s
