@@ -67,6 +67,8 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks):
                 2, self._return_to_a_former_leader, self._gap_in_a_journal, self._lonely_host
             ),
             "rivals": lambda: self._attacks(1, self._rival_values),
+            "unsynced": lambda: self._long_attack(self._announcement_outlived),
+            "promises": lambda: self._long_attack(self._promise_outlived),
         }
 
     def _some(self, least: int, most: int, *kinds: Draw) -> Iterator[Fault]:
@@ -127,6 +129,10 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks):
         attacks = (self._rng.choice(kinds)() for _ in range(self._rng.randint(1, most)))
         for number, fault in enumerate(chain.from_iterable(attacks)):
             yield fault._replace(follows=number > 0)
+
+    def _long_attack(self, kind: Draw) -> Iterator[Fault]:
+        self.faults_s = 2 * FAULTS_S
+        return self._attacks(1, kind)
 
     def _attacks_on_snapshots(self) -> Iterator[Fault]:
         """Attack the transfer of decisions. The attack on a former leader needs five replicas."""

@@ -70,11 +70,19 @@ SCENARIOS = {
     "plots-reads": "adversarial scenarios in which stale replicas serve local reads",
     "plots-restarts": "adversarial scenarios in which restarted hosts reach only some others",
     "rivals": "leaders propose different values in an instance, and the next must pick one",
+    "unsynced": "a replica crashes before it syncs decisions that it has announced (full)",
+    "promises": "a replica restarts after a promise that only the candidate knows (epoch)",
 }
 """Kinds of faults, by name."""
 
+EXTRA_SCENARIOS = ("unsynced", "promises")
+"""Scenarios that the last seed of each rotation runs in addition to its own.
+
+A new scenario belongs here. In the rotation, it would change the case of every seed.
+"""
+
 SCENARIOS_IN_TURN = (
-    *(scenario for scenario in SCENARIOS if scenario not in ("all", "none")),
+    *(scenario for scenario in SCENARIOS if scenario not in ("all", "none", *EXTRA_SCENARIOS)),
     "plots-epoch",  # It needs more cases than others to find a bug.
 )
 

@@ -122,6 +122,23 @@ def draw_config(
                 "client_timeout_ms": 20,
                 "suspect_timeout_ms": 120,
             }
+        case "unsynced" | "promises":
+            changes = {
+                "crash_model": "full" if scenario == "unsynced" else "epoch",
+                "accept_to": "leader",  # Otherwise replicas learn a decision from each other.
+                "window": 5,
+                "clients": 5,
+                "client_actors": 2,
+                "batch_bytes_max": 65507,
+                "client_timeout_ms": 20,
+                "retained_log_bytes_max": 1 << 20,
+                "journal_bytes_max": 1 << 20,  # A checkpoint would sync the decisions.
+                "retransmit_timeout_ms": 20,
+                "catch_up_delay_ms": 5,
+                "fetch_delay_ms": 5,
+                "suspect_timeout_ms": 400,  # Only the attack changes the view.
+                "heartbeat_interval_ms": 15,
+            }
         case "plots-reads":
             changes = {
                 "crash_model": rng.choice(("crash_stop", "epoch", "full")),
@@ -160,7 +177,8 @@ def draw_network(scenario: str, rng: random.Random) -> Network:
     """Draw a network. With long delays, messages often overtake each other."""
     if scenario in ("outages", "links"):
         return Network(rng.choice((0.0001, 0.2)), delay_max_s=0.2, back_pressure=False)
-    if scenario in ("plots-reads", "rivals"):  # Their attacks need times that they can rely on.
+    if scenario in ("plots-reads", "rivals", "unsynced", "promises"):
+        # Their attacks need times that they can rely on.
         return Network(delay_max_s=0.006, in_order=0.5, back_pressure=False)
     is_bad = scenario == "network" or (scenario != "none" and rng.random() < 0.3)
     return Network(

@@ -82,6 +82,10 @@ class Disk:
             released.append(self._waiting.popleft()[1])
         return released
 
+    def lose_unsynced(self) -> None:
+        """Discard all unsynced writes, which is the worst case of the `crash` that must follow."""
+        self._unsynced.clear()
+
     def crash(self, rng: random.Random) -> None:
         """Keep a random prefix of the unsynced writes. Discard the delayed messages."""
         for _ in range(rng.randint(0, len(self._unsynced)) if self._unsynced else 0):

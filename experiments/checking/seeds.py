@@ -5,7 +5,13 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 
-from actors.checker.scenarios import SCENARIOS_IN_TURN, Case, run_case, sizes_in_turn
+from actors.checker.scenarios import (
+    EXTRA_SCENARIOS,
+    SCENARIOS_IN_TURN,
+    Case,
+    run_case,
+    sizes_in_turn,
+)
 from actors.protocols.registry import replicated_protocols
 from experiments.checking import workers
 from experiments.checking.case_options import SEED_MAX, check_names
@@ -67,7 +73,8 @@ def check_seeds(
     """
     protocols = protocols or replicated_protocols()
     check_names(protocols, replicas, scenario)
-    into.planned = len(protocols) * (len(replicas) or 2) * _count(seeds)
+    turns = _count(seeds) + _count_extra(seeds, scenario)
+    into.planned = len(protocols) * (len(replicas) or 2) * turns
     wanted = cases(protocols, replicas, seeds, scenario)
     bundles = iter(lambda: list(itertools.islice(wanted, CASES_PER_TASK)), [])
     with workers.progress_bar(console, "cases") as progress:
@@ -92,6 +99,16 @@ def _count(seeds: Sequence[int]) -> int:
     return seeds.index(seeds[-1]) + 1 if isinstance(seeds, range) else len(seeds)
 
 
+def _count_extra(seeds: Sequence[int], scenario: str) -> int:
+    """Return how many extra scenarios the seeds run."""
+    # In a range they repeat with the rotation, so a long one needs no long loop.
+    period = len(SCENARIOS_IN_TURN) if isinstance(seeds, range) else len(seeds)
+    return sum(
+        len(_extra_scenarios(seed, scenario)) * len(seeds[first::period])
+        for first, seed in enumerate(seeds[:period])
+    )
+
+
 def cases(
     protocols: Sequence[str], replicas: Sequence[int], seeds: Iterable[int], scenario: str
 ) -> Iterator[Case]:
@@ -100,8 +117,16 @@ def cases(
     Without `replicas`, each seed has two sizes.
     """
     for seed in seeds:
-        for protocol, number in itertools.product(protocols, replicas or sizes_in_turn(seed)):
-            yield Case(seed, protocol, number, scenario_of(seed, scenario))
+        names = scenario_of(seed, scenario), *_extra_scenarios(seed, scenario)
+        sizes = replicas or sizes_in_turn(seed)
+        for name, protocol, number in itertools.product(names, protocols, sizes):
+            yield Case(seed, protocol, number, name)
+
+
+def _extra_scenarios(seed: int, scenario: str) -> tuple[str, ...]:
+    """Return the scenarios that the last seed of a rotation runs besides its own."""
+    is_last = scenario == "all" and (seed + 1) % len(SCENARIOS_IN_TURN) == 0
+    return EXTRA_SCENARIOS if is_last else ()
 
 
 def scenario_of(seed: int, scenario: str) -> str:

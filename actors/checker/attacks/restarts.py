@@ -1,11 +1,15 @@
 """Attacks with crashes: hosts return without some of their state, or to others without theirs."""
 
 from collections.abc import Iterable, Iterator
+from itertools import pairwise
 
 from actors.checker.attacks.steps import AttackSteps
 from actors.checker.faults import FAULTS_S, Condition, Fault, always
-from actors.protocols.messages import SnapshotChunk, SnapshotQuery
+from actors.protocols.messages import PrepareOk, SnapshotChunk, SnapshotQuery
 from actors.protocols.types import NodeId, ReplicaId
+
+LATE_PROMISE_S = 0.2
+"""The delay of a promise that must arrive after several replicas have recovered."""
 
 
 class RestartAttacks(AttackSteps):
@@ -97,6 +101,67 @@ class RestartAttacks(AttackSteps):
         yield self._crash(NodeId("replica", host), self._rng.uniform(0.01, 0.06))
         yield from self._restart(host, self._short_delay(0.01))
         yield self._reconnection(self._rng.uniform(0.03, 0.1))
+
+    def _announcement_outlived(self) -> Iterator[Fault]:
+        """Crash a replica between announcing decisions and syncing them. Another one then asks it.
+
+        The replica has fetched these decisions, which it stores lazily. It restarts with the values
+        that it has proposed in the same instances as a former leader. Paxos needs five replicas
+        for this: among three, whoever accepts a value knows that it is decided.
+        """
+        host, lagging, leader, *_ = self._shuffled()
+        yield self._lost_clients(self._hosts, [1])  # So the two leaders get different requests.
+        yield self._make_leader(host)
+        yield self._wait(f"replica {host} leads", self._leads(host))
+        decides = self._grows(host, lambda replica: replica.ordering.log.first_undecided)
+        yield self._isolation(host, one_way=True, when=decides)
+        yield self._reconnection(0.0, self._knows_most(host))
+        yield self._isolation(host)
+        yield self._lost_clients(self._hosts, [0])
+        yield self._suspicion(leader)
+        yield self._wait(f"replica {lagging} accepts another value", self._disagree(host, lagging))
+        yield from self._without_news(lagging)
+        yield self._reconnection(0.02, self._is_ahead(leader, [host, lagging]))
+        yield from self._without_news(lagging)
+        yield self._reconnection(0.0, self._is_level(host, leader))
+        yield from self._without_news(host)
+        yield self._division([lagging], self._others(lagging, host))
+        yield self._power_cut(host, self._rng.uniform(0.02, 0.03))  # After its next heartbeat.
+        yield self._reconnection()
+        yield self._division([host, lagging], self._others(host, lagging))
+        yield from self._restart(host, self._short_delay(0.01))
+        yield self._reconnection(self._rng.uniform(0.05, 0.1))
+
+    def _without_news(self, host: ReplicaId) -> Iterator[Fault]:
+        """Drop all messages to a host, and all requests: a new vote would sync earlier records."""
+        yield self._division(self._others(host), [host], one_way=True)
+        yield self._lost_clients(self._hosts)
+
+    def _promise_outlived(self) -> Iterator[Fault]:
+        """Restart a voter after a promise that only the candidate gets. It rejoins the older view.
+
+        The other voters restart, too, and must learn of its restart again before they promise. The
+        first promise reaches the candidate before theirs, or after them.
+        """
+        leader, candidate, voter, *rest = self._shuffled()
+        partners = rest[: self._majority - 2]
+        yield self._make_leader(leader)
+        yield self._wait(f"replica {leader} leads", self._leads(leader))
+        side = [candidate, voter]
+        yield self._division(side, self._others(*side), when=self._follow(side, leader, 2))
+        yield self._suspicion(candidate, 0.01)
+        if self._rng.random() < 0.7:
+            yield self._slowness(voter, LATE_PROMISE_S, to=candidate)
+        yield self._crash(NodeId("replica", voter), 0.0, self._is_sent(PrepareOk))
+        yield self._reconnection()
+        yield self._division([candidate], self._others(candidate))
+        yield from self._restart(voter, self._short_delay(0.005))
+        for former, partner in pairwise([voter, *partners]):
+            yield self._crash(NodeId("replica", partner), 0.0, self._is_back(former))
+            yield from self._restart(partner, self._short_delay(0.005))
+        yield self._reconnection(0.0, self._is_back([voter, *partners][-1]))
+        yield self._division([candidate, *partners], self._others(candidate, *partners))
+        yield self._reconnection(LATE_PROMISE_S)
 
     def _ack_outlived(self) -> Iterator[Fault]:
         """Deliver acks of a replica after it has restarted without the batches.

@@ -9,7 +9,7 @@ from actors.checker.faults import FAULTS_S, Condition, Fault, Hosts, always
 from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import Message
 from actors.protocols.registry import ReplicaNode
-from actors.protocols.types import NodeId, ReplicaId
+from actors.protocols.types import NodeId, ReplicaId, other_replicas
 from actors.simulation.system import System
 
 
@@ -68,6 +68,14 @@ class AttackSteps:
         words = f"cut hosts {_listed(hosts)} from {_listed(others)}{' one-way' if one_way else ''}"
         return Fault(after_s, words, act, when)
 
+    def _isolation(
+        self, host: ReplicaId, *, one_way: bool = False, when: Condition = always
+    ) -> Fault:
+        """Cut a replica off from the others. The batches of coordinators still arrive."""
+        replica, others = NodeId("replica", host), other_replicas(host, len(self._hosts))
+        act = partial(self._world.network.partition, [replica], others, one_way=one_way)
+        return Fault(0.0, f"cut {replica} from all replicas{' one-way' * one_way}", act, when)
+
     def _lost_clients(
         self,
         hosts: Hosts,
@@ -111,6 +119,16 @@ class AttackSteps:
     def _crash(self, who: ReplicaId | NodeId, after_s: float, when: Condition = always) -> Fault:
         act = partial(self._take_out, who)
         return Fault(after_s, f"crash {_named(who)}", act, when)
+
+    def _power_cut(self, host: ReplicaId, after_s: float) -> Fault:
+        """Crash a replica that has a journal. None of its unsynced writes survives."""
+        address = NodeId("replica", host)
+
+        def act() -> None:
+            self._world.process(address).disk.lose_unsynced()
+            self._system.crash(address)
+
+        return Fault(after_s, f"crash {address} and lose its unsynced writes", act)
 
     def _restart(self, host: ReplicaId, after_s: float) -> Iterator[Fault]:
         """Restart a host, if the crash model allows it."""

@@ -10,6 +10,8 @@ from msgspec.structs import replace
 
 from actors.checker.mutant import BOTH, SPAXOS, mutant
 from actors.protocols.execution.executor import ExecutionDigests, Executor
+from actors.protocols.log.catch_up import CatchUp
+from actors.protocols.log.consensus import Consensus
 from actors.protocols.log.durable_state import (
     AcceptRecord,
     AnyRecord,
@@ -26,7 +28,9 @@ from actors.protocols.log.snapshot_transfer import (
     StateSnapshot,
 )
 from actors.protocols.messages import (
+    CatchUpQuery,
     PrepareOk,
+    RecoveryResponse,
     SnapshotChunk,
 )
 from actors.protocols.node import Effect, Send
@@ -115,6 +119,23 @@ def promise_of_former_life(_self: Paxos, _replica: ReplicaId, _promise: PrepareO
     return False
 
 
+@mutant(ReplicatedLog._on_recovery_response, "promises", replicas=(5,))
+def incarnations_not_recovered(
+    self: ReplicatedLog, sender: ReplicaId, message: RecoveryResponse, now: float
+) -> None:
+    """A restarted replica does not learn again which others have restarted (epoch)."""
+    self._recovery.on_response(sender, message, now)
+
+
+@mutant(Consensus.on_prepare_ok, "promises", protocols=BOTH, replicas=(5,))
+def late_promise_counted(
+    self: Consensus, sender: ReplicaId, message: PrepareOk, now: float
+) -> None:
+    """A candidate counts a stale promise that arrives after the news of the restart (epoch)."""
+    known = list(map(max, message.epochs, self._epochs.vector()))
+    late_promise_counted.original(self, sender, replace(message, epochs=known), now)
+
+
 @mutant(Recovery._holds_all, "plots-epoch", protocols=SPAXOS)
 def payloads_not_recovered(_self: Recovery, _wanted: list[int], _held: list[int]) -> bool:
     """A replica rejoins before it has fetched the payloads it had stored (epoch)."""
@@ -132,6 +153,19 @@ def accepted_told_as_decided(
             break
         values.append(entry.value)
     return values
+
+
+@mutant(CatchUp.on_query, "unsynced", protocols=BOTH, replicas=(5,))
+def query_taken_as_proof(
+    self: CatchUp, sender: ReplicaId, message: CatchUpQuery, view: View
+) -> None:
+    """A replica that is asked for lost decisions treats its accepted values as decided (full)."""
+    for instance in range(self._log.first_undecided, message.last):
+        entry = self._log.find(instance)
+        if entry is None or entry.accepted_view < 0:
+            break
+        self._log.decide(instance, entry.value)
+    query_taken_as_proof.original(self, sender, message, view)
 
 
 # --- Execution and snapshots ----------------------------------------------------------------------

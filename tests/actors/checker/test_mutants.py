@@ -106,6 +106,25 @@ def test_the_default_check_finds_a_mutant(name: str, protocol: str) -> None:
     assert run_case(failed).problems == []
 
 
+@pytest.mark.parametrize(
+    ("name", "protocol"),
+    [
+        ("query-taken-as-proof", "jpaxos"),
+        ("query-taken-as-proof", "spaxos"),
+        ("incarnations-not-recovered", "jpaxos"),
+        ("late-promise-counted", "spaxos"),
+    ],
+)
+def test_several_of_the_first_300_cases_find_a_mutant(name: str, protocol: str) -> None:
+    """So the default check does not depend on one lucky seed."""
+    mutant = _named(name)
+    first = itertools.islice(cases_of_seeds([protocol], (), itertools.count(1), "all"), 300)
+    likely = (case for case in first if case.scenario in mutant.scenarios)
+    with mutant.patched():
+        failed = [*itertools.islice((case for case in likely if run_case(case).problems), 2)]
+    assert [run_case(case).problems for case in failed] == [[], []]
+
+
 def test_execution_after_a_gap_is_found_in_the_log_before_a_snapshot() -> None:
     mutant = _named("executed-after-gap")
     catch = find_failing_seed(mutant, SEEDS_MAX, seconds=math.inf)

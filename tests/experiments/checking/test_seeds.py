@@ -1,8 +1,8 @@
 """The cases of many seeds, and their result."""
 
-from actors.checker.scenarios import SCENARIOS, SCENARIOS_IN_TURN, Case
+from actors.checker.scenarios import EXTRA_SCENARIOS, SCENARIOS, SCENARIOS_IN_TURN, Case
 from experiments.checking.replaying import replay_command
-from experiments.checking.seeds import CheckResult, cases
+from experiments.checking.seeds import CheckResult, cases, scenario_of
 
 
 def test_each_seed_is_checked_with_every_protocol_and_size() -> None:
@@ -21,15 +21,22 @@ def test_all_scenarios_take_turns() -> None:
     """If drawn at random, only a fifth of the cases had crashes and restarts."""
     number = len(SCENARIOS_IN_TURN)
     turns = [case.scenario for case in cases(["spaxos"], [5], range(2 * number), "all")]
-    assert set(turns[:number]) == set(SCENARIOS) - {"all", "none"}
-    assert turns[:number] == turns[number:]
+    assert set(turns) == set(SCENARIOS) - {"all", "none"}
+    assert turns == [*SCENARIOS_IN_TURN, *EXTRA_SCENARIOS] * 2
+
+
+def test_a_seed_keeps_its_scenario() -> None:
+    """Users have stored commands with `--seed` and without `--faults`."""
+    found = [scenario_of(seed, "all") for seed in (0, 19, 20, 21, 4711)]
+    assert found == ["network", "rivals", "plots-epoch", "network", "plots-epoch"]
 
 
 def test_sizes_take_turns_too() -> None:
     """Each seed has two, and each scenario gets seven replicas now and then."""
     found = list(cases(["jpaxos"], [], range(8 * len(SCENARIOS_IN_TURN)), "all"))
-    assert len(found) == 16 * len(SCENARIOS_IN_TURN)
-    assert {case.scenario for case in found if case.replicas == 7} == set(SCENARIOS_IN_TURN)
+    scenarios = (*SCENARIOS_IN_TURN, *EXTRA_SCENARIOS)
+    assert len(found) == 16 * len(scenarios)
+    assert {case.scenario for case in found if case.replicas == 7} == set(scenarios)
     assert {case.replicas for case in found} == {3, 5, 7}
 
 
