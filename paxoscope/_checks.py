@@ -27,6 +27,9 @@ def check(
     The check stops after 20 failures. Raise InputError for invalid input. After Ctrl-C, the message
     of Interrupted has the results so far.
     """
+    for each in protocols:
+        if not isinstance(each, str | PathLike):
+            raise ArgumentError("protocols", each, "must be names or files, one in each argument")
     names = [PROTOCOLS.name_of(fspath(each)) for each in protocols]
     sizes, numbers = _whole_numbers("replicas", replicas), _whole_numbers("seeds", seeds)
     result, console = CheckResult(), Terminal(stderr=True, highlight=False)

@@ -339,3 +339,9 @@ def test_a_check_with_failures_is_false_and_prints_its_summary(
 def test_invalid_options_of_a_check_are_refused(options: dict[str, Any], reason: str) -> None:
     with pytest.raises(ValueError, match=reason):
         paxoscope.check("spaxos", **options)
+
+
+def test_a_list_in_place_of_a_protocol_is_refused() -> None:
+    with pytest.raises(paxoscope.ArgumentError) as refused:
+        paxoscope.check(["jpaxos"])
+    assert refused.value.name == "protocols"

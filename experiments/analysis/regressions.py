@@ -2,6 +2,7 @@
 
 import math
 from dataclasses import dataclass
+from numbers import Real
 from typing import Self
 
 import pandas as pd
@@ -25,7 +26,7 @@ class Comparison:
     @classmethod
     def of(cls, runs_a: pd.DataFrame, runs_b: pd.DataFrame, threshold_percent: float) -> Self:
         """Compare two tables of runs. Raise InputError if they have no point in common."""
-        if not (math.isfinite(threshold_percent) and threshold_percent >= 0):
+        if not (isinstance(threshold_percent, Real) and 0 <= threshold_percent < math.inf):
             raise ArgumentError("threshold", threshold_percent, "must be a number from 0")
         points = comparison.compare(runs_a, runs_b, threshold_percent / 100)
         if reason := comparison.why_not_comparable(points, runs_a, runs_b):

@@ -63,6 +63,8 @@ def run(
         console.print(Text(found.sentence, "bold"), soft_wrap=True)
         if found.reason:
             console.print(Text(found.reason), soft_wrap=True)
+        if found.runs is not None:  # The folder also has runs with earlier settings.
+            console.print(Text(found.conditions), soft_wrap=True)
         write_report(ended.folder, warnings)
     return 0 if ended.has_succeeded else EXIT_FAILED
 

@@ -46,6 +46,12 @@ STOOD_STILL = "the machine stood still"
 DOUBLINGS_MAX = 5
 """How often a run is repeated with twice the dilation."""
 
+NEAR_PEAK_SHARE = 0.7
+"""Utilization of a modelled resource from which a slower run may reach the peak.
+
+Far below it, messages are small and frequent, and real cores stay busy at any dilation.
+"""
+
 BACKGROUND_SHARE_MAX = limits.REAL_SATURATED_SHARE / 2
 """Above this share, other programs are the main load of a machine. Dilation does not slow them."""
 
@@ -74,8 +80,8 @@ class RayBackend:
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
         """Carry out runs one at a time, since each needs the machines for itself.
 
-        If the machine was too slow for modelled hosts, or limited their throughput, the run is
-        repeated with twice the dilation. The last result counts. If the local Ray died, the run is
+        If the machine was too slow for modelled hosts, the run is repeated with twice the dilation.
+        So is, once, a run that the machine kept from its peak. If the local Ray died, the run is
         repeated once on a new one. Raises ConnectionFailed if that dies too, or if Ray was not
         started here.
         """
@@ -83,7 +89,7 @@ class RayBackend:
             yield from self._run_until_valid(run)
 
     def _run_until_valid(self, run: RunSpec) -> Iterator[RunEvent]:
-        doublings, has_ray_died = 0, False
+        doublings, has_ray_died, has_sought_peak = 0, False, False
         while True:
             if ray_nodes.is_ray_gone():  # It may have died between two runs.
                 self._restart_ray()
@@ -100,7 +106,10 @@ class RayBackend:
                 has_ray_died = True
                 self._restart_ray()
                 yield run, "Ray died and was started again; repeating the run"
-            elif may_repeat and (is_too_late or _needs_more_dilation(run.config, measured)):
+            elif may_repeat and (
+                is_too_late or (not has_sought_peak and _has_missed_peak(run.config, measured))
+            ):
+                has_sought_peak |= not is_too_late
                 doublings += 1
                 reason = measured.outcome if stood_still else "this machine was too slow"
                 slower = "" if stood_still else f" {dilation:g} times slower than real time"
@@ -143,14 +152,15 @@ class RayBackend:
             return await cluster.measurements()
 
 
-def _needs_more_dilation(config: RunConfig, measured: RunResult) -> bool:
-    """Return whether real cores limited a valid run of modelled hosts, and dilation can help."""
+def _has_missed_peak(config: RunConfig, measured: RunResult) -> bool:
+    """Return whether real cores kept modelled hosts just below their peak in a valid run."""
     if not config.is_limited or (measured.outcome, measured.safety) != (OK, OK):
         return False
     if measured.background_cpu_share > BACKGROUND_SHARE_MAX:
         return False
     with suppress(Exception):  # The sweep reports invalid tables when it stores the result.
-        return limit_of(config, measured) in limits.HARNESS
+        limit = limit_of(config, measured)
+        return limit["limited_by"] in limits.HARNESS and limit["busiest_share"] >= NEAR_PEAK_SHARE
     return False
 
 

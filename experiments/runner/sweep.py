@@ -221,10 +221,10 @@ def row_of(suite: Suite, run: RunSpec, measured: RunResult, provenance: Row) -> 
     }
 
 
-def limit_of(config: RunConfig, measured: RunResult) -> str:
-    """Return the `limited_by` that the row of a run on this machine will have."""
+def limit_of(config: RunConfig, measured: RunResult) -> Row:
+    """Return `limited_by` and its evidence, as the row of a run on this machine will have them."""
     facts = _measured_columns(config, measured) | {"cores": available_cores()}
-    return str(_limit_columns(config, measured, facts)["limited_by"])
+    return _limit_columns(config, measured, facts)
 
 
 def _measured_columns(config: RunConfig, measured: RunResult) -> Row:

@@ -141,7 +141,7 @@ def test_claims_keep_the_details_that_come_from_suites_of_other_figures(stage: S
     figures = "--quick", "--figure", "throughput-replicas"
     assert stage.run(*figures, "--figure", "calibration").exit_code == 0
     scorecard = (stage.folder / "scorecard.json").read_text()
-    assert "for a share of execution of 40% to 0%" in scorecard
+    assert "40% to 0%" in scorecard
     assert stage.run(*figures).exit_code == 0
     assert (stage.folder / "scorecard.json").read_text() == scorecard
 

@@ -390,33 +390,38 @@ def test_a_run_stays_invalid_if_more_dilation_does_not_help(
 class BusyMachine(Machine):
     """Is never late. In real time, each replica would keep `cores` busy."""
 
-    def __init__(self, cores: float, background_share: float = 0.0) -> None:
+    def __init__(self, cores: float, background_share: float = 0.0, uplink: float = 0.8) -> None:
         super().__init__()
+        self._uplink = uplink
         self._cores = cores
         self._background_share = background_share
 
     def run(self, config: RunConfig, _run_id: str) -> RunResult:
         found = super().run(config, _run_id)
-        counters = found.tables["counters"].assign(cpu_s=self._cores * BIN_S)
+        sent = self._uplink * config.egress_mbit_s * 1e6 / 8 * BIN_S
+        counters = found.tables["counters"].assign(
+            cpu_s=self._cores * BIN_S, network_bytes_out=sent, network_bytes_in=0.0
+        )
         tables = {**found.tables, "counters": counters}
         return found._replace(tables=tables, background_cpu_share=self._background_share, nodes=1)
 
 
 @pytest.mark.parametrize(
-    ("cores", "dilations", "limit"),
+    ("cores", "uplink", "dilations", "limit"),
     [
-        (0.1, [2], limits.CLIENTS),
-        (4.0, [2, 4, 8, 16], limits.CLIENTS),
-        (1000.0, [2 * 2**doublings for doublings in range(DOUBLINGS_MAX + 1)], limits.MACHINE),
+        (0.1, 0.8, [2], limits.CLIENTS),
+        (1.0, 0.8, [2, 4], limits.CLIENTS),
+        (1000.0, 0.8, [2, 4], limits.MACHINE),
+        (1000.0, 0.1, [2], limits.MACHINE),
     ],
 )
-def test_modelled_hosts_are_slowed_down_while_the_machine_limits_them(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, cores: float, dilations: list[int], limit: str
+def test_modelled_hosts_are_slowed_down_once_if_the_machine_keeps_them_from_their_peak(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *, cores, uplink, dilations, limit
 ) -> None:
     """Three replicas share one core. The last result is valid, even if that core limited it."""
     for module in (sweep, environment):
         monkeypatch.setattr(module, "available_cores", lambda: 1)
-    machine = BusyMachine(cores)
+    machine = BusyMachine(cores, uplink=uplink)
     machine.sweep(tmp_path, monkeypatch)
     assert machine.dilations == dilations
     (row,) = store.runs(tmp_path).to_dict("records")
