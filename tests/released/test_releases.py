@@ -49,6 +49,17 @@ def test_an_old_import_may_be_the_first_of_a_program(statement: str) -> None:
     subprocess.run([sys.executable, "-W", "error", "-c", statement], check=True)
 
 
+@pytest.mark.parametrize("first", ["actors, paxoscope", "paxoscope, actors"])
+def test_a_module_of_a_moved_package_is_never_loaded_twice(first: str) -> None:
+    program = (
+        f"import {first}\n"
+        "import actors.protocols.log.backoff as new\n"
+        "import actors.protocols.paxos.lagging.backoff as old\n"
+        "assert old is new"
+    )
+    subprocess.run([sys.executable, "-c", program], check=True)
+
+
 def test_a_module_that_never_existed_is_not_found_under_an_old_package() -> None:
     with pytest.raises(ModuleNotFoundError, match=r"experiments\.analysis\.exercises\.none"):
         import_module("experiments.analysis.exercises.none")
