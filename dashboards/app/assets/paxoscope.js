@@ -2,7 +2,7 @@
 
 (() => {
     const clientside = (window.dash_clientside = window.dash_clientside || {});
-    const saving = new URL("playground/saving.js", document.currentScript.src);
+    const saving = "/playground/scripts/saving.js";
 
     clientside.paxoscope = {
         // Return the figures in a colour scheme, on phones with their legends below. Figures that
