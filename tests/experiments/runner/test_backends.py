@@ -44,7 +44,8 @@ def test_on_a_cluster_runs_are_simulated_as_ray_tasks() -> None:
     assert isinstance(backend._workers, RayWorkerPool)
 
 
-def test_killing_a_node_is_refused_on_a_local_ray() -> None:
+def test_killing_a_node_is_refused_on_a_local_ray(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("ray.is_initialized", lambda: False)  # Other tests leave a connection.
     lost = RunSpec("lost", RunConfig(faults="2 cut host 0; +1 kill node leader"), 0)
     with pytest.raises(InputError) as refusal:
         backends_for([LIVE, lost], None)

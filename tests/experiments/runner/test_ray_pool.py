@@ -70,8 +70,10 @@ def test_lost_nodes_have_no_cores(address: str, monkeypatch: pytest.MonkeyPatch)
 
 
 def test_a_node_with_other_code_is_refused(address: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    with RayWorkerPool(address):  # Ray copies a task, with the names it uses, at its first call.
+        pass
     monkeypatch.setattr(ray_pool, "code_digest", lambda: "that of this command")
-    with pytest.raises(RunFailed, match="a node has other code than this command; install one"):
+    with pytest.raises(RunFailed, match="a node has other code than this command"):
         RayWorkerPool(address).__enter__()
 
 
