@@ -46,10 +46,10 @@ STOOD_STILL = "the machine stood still"
 DOUBLINGS_MAX = 5
 """How often a run is repeated with twice the dilation."""
 
-NEAR_PEAK_SHARE = 0.7
-"""Utilization of a modelled resource from which a slower run may reach the peak.
+BUSY_SHARE = 0.6
+"""Utilization of a modelled resource, and of real cores, from which a slower run may reach a peak.
 
-Far below it, messages are small and frequent, and real cores stay busy at any dilation.
+Far below the peak, messages are small and frequent, and real cores stay busy at any dilation.
 """
 
 BACKGROUND_SHARE_MAX = limits.REAL_SATURATED_SHARE / 2
@@ -160,7 +160,10 @@ def _has_missed_peak(config: RunConfig, measured: RunResult) -> bool:
         return False
     with suppress(Exception):  # The sweep reports invalid tables when it stores the result.
         limit = limit_of(config, measured)
-        return limit["limited_by"] in limits.HARNESS and limit["busiest_share"] >= NEAR_PEAK_SHARE
+        # Busy cores delay each message, so closed-loop clients seem too few before cores saturate.
+        is_delayed = limit["limited_by"] == limits.CLIENTS and limit["machine_share"] >= BUSY_SHARE
+        is_held_back = is_delayed or limit["limited_by"] in limits.HARNESS
+        return is_held_back and limit["busiest_share"] >= BUSY_SHARE
     return False
 
 

@@ -410,6 +410,7 @@ class BusyMachine(Machine):
     ("cores", "uplink", "dilations", "limit"),
     [
         (0.1, 0.8, [2], limits.CLIENTS),
+        (0.41, 0.8, [2, 4], limits.CLIENTS),
         (1.0, 0.8, [2, 4], limits.CLIENTS),
         (1000.0, 0.8, [2, 4], limits.MACHINE),
         (1000.0, 0.1, [2], limits.MACHINE),
