@@ -434,9 +434,5 @@ def _round(value: float) -> int:
     return int(math.ceil(value / unit) * unit)
 
 
-def _power_of_two(size: float) -> int:
-    return 1 << math.ceil(math.log2(max(1.0, size)))
-
-
 def _whole_bins(seconds: float) -> float:
     return round(math.ceil(round(seconds / BIN_S, 6)) * BIN_S, 1)
