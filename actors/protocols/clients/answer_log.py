@@ -97,6 +97,10 @@ class AnswerLog:
         rows["sent_s"] = np.concatenate(sent_s)
         rows["replied_s"] = np.repeat(replied_s, list(map(len, batches)))
         rows["reply"] = replies.payloads.prefixes(REPLY_PREFIX_BYTES)
+        self.add_rows(rows)
+
+    def add_rows(self, rows: Rows) -> None:
+        """Add a block of requests, at best of `PENDING_ROWS`."""
         self._answered += len(rows)
         self._append(rows)
         for _ in range(2):  # Faster than blocks arrive.

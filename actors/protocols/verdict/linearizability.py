@@ -12,7 +12,12 @@ pass.
 
 If a workload writes a few values again and again, a read may have seen any write of its value. One
 of them must be late enough: not surely replaced before the read was sent. Other violations pass.
+
+A write without a reply stays open for ever: its time of reply is infinite. It may take effect at
+any later time, or never. This needs no search either.
 """
+
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -23,10 +28,26 @@ Times = NDArray[np.float64]
 Places = NDArray[np.int64]
 
 
+class Violation(NamedTuple):
+    """Why no order of the requests explains their replies."""
+
+    reason: str
+    rows: Places
+    """The requests that prove it, at most six. Some may be listed twice."""
+
+
 def find_violation(
     accesses: Accesses, sent_s: Times, replied_s: Times, *, is_complete: bool = True
 ) -> str:
-    """Return in one line why no order of the requests explains their replies, or nothing.
+    """Return in one line why no order of the requests explains their replies, or nothing."""
+    violation = prove_violation(accesses, sent_s, replied_s, is_complete=is_complete)
+    return violation.reason if violation else ""
+
+
+def prove_violation(
+    accesses: Accesses, sent_s: Times, replied_s: Times, *, is_complete: bool = True
+) -> Violation | None:
+    """Return a violation of linearizability, if the check finds one.
 
     All times must be of one clock. Unless `is_complete`, some requests are missing. Repeated values
     can be checked only if the requests are complete.
@@ -35,33 +56,48 @@ def find_violation(
         return _replaced_before(accesses, sent_s, replied_s)
     writes, reads = accesses.written != NOTHING, accesses.read != NOTHING
     if not (writes.any() or reads.any()):
-        return ""
+        return None
+    rows = np.concatenate((writes.nonzero()[0], reads.nonzero()[0]))
     values = np.concatenate((accesses.written[writes], accesses.read[reads]))
-    keys = np.concatenate((accesses.keys[writes], accesses.keys[reads]))
-    is_read = np.arange(len(keys)) >= np.count_nonzero(writes)
-    order = np.lexsort((is_read, values, keys))  # The write of each value comes first.
-    keys, values, is_read = keys[order], values[order], is_read[order]
-    sent_s = np.concatenate((sent_s[writes], sent_s[reads]))[order]
-    replied_s = np.concatenate((replied_s[writes], replied_s[reads]))[order]
+    is_read = np.arange(len(rows)) >= np.count_nonzero(writes)
+    # The write of each value comes first.
+    order = np.lexsort((is_read, values, accesses.keys[rows]))
+    rows, values, is_read = rows[order], values[order], is_read[order]
+    keys, sent_s, replied_s = accesses.keys[rows], sent_s[rows], replied_s[rows]
     is_first = np.ones(len(keys), np.bool_)
     is_first[1:] = (keys[1:] != keys[:-1]) | (values[1:] != values[:-1])
-    first = is_first.nonzero()[0]
+    first, groups = is_first.nonzero()[0], is_first.cumsum() - 1
+
+    def violation(reason: str, places: list[int]) -> Violation:
+        return Violation(reason.format(key=keys[places[0]]), rows[places])
+
     is_unknown = is_read[first] & (values[first] != INITIAL)
     if is_complete and is_unknown.any():
-        return f"a client read a value of key {keys[first[is_unknown][0]]} that nobody wrote"
-    replaces = np.concatenate((np.zeros(np.count_nonzero(writes)), writes[reads]))[order]
-    if (is_replaced_twice := np.add.reduceat(replaces, first) > 1).any():
-        return f"two requests replaced the same value of key {keys[first[is_replaced_twice][0]]}"
-    written_s = np.where(is_read[first], -np.inf, sent_s[first])[is_first.cumsum() - 1]
+        read = first[is_unknown][0]
+        return violation("a client read a value of key {key} that nobody wrote", [read])
+    replaces = is_read & writes[rows]
+    if (is_replaced_twice := np.add.reduceat(replaces, first, dtype=np.int64) > 1).any():
+        both = np.flatnonzero(replaces & (groups == is_replaced_twice.argmax()))[:2]
+        return violation("two requests replaced the same value of key {key}", both.tolist())
+    written_s = np.where(is_read[first], -np.inf, sent_s[first])[groups]
     if (is_early := replied_s < written_s).any():
-        return f"a client read a value of key {keys[is_early][0]} before it was written"
+        read = is_early.argmax()
+        reason = "a client read a value of key {key} before it was written"
+        return violation(reason, [read, first[groups[read]]])
     first_reply_s = np.minimum.reduceat(replied_s, first)
     first_reply_s[values[first] == INITIAL] = -np.inf
-    return _two_at_once(keys[first], first_reply_s, np.maximum.reduceat(sent_s, first))
+    proof = []
+    for group in _two_at_once(keys[first], first_reply_s, np.maximum.reduceat(sent_s, first)):
+        same = np.flatnonzero(groups == group)
+        proof.append(same[sent_s[same].argmax()])
+        if values[same[0]] != INITIAL:
+            proof += [same[0], same[replied_s[same].argmin()]]
+    reason = "clients saw two values of key {key} at the same time"
+    return violation(reason, proof) if proof else None
 
 
-def _two_at_once(keys: Numbers, first_reply_s: Times, last_sent_s: Times) -> str:
-    """Find two values of a key that must have been current at the same time.
+def _two_at_once(keys: Numbers, first_reply_s: Times, last_sent_s: Times) -> list[int]:
+    """Return the rows of two values of a key that must have been current at once, or no rows.
 
     If all requests of a value overlap, it may have been current for only a moment between these two
     times.
@@ -78,12 +114,12 @@ def _two_at_once(keys: Numbers, first_reply_s: Times, last_sent_s: Times) -> str
     overlap = (before >= 0) & (keys[before] == keys) & (starts_s < ends_s[before])
     overlap &= lasts | ((starts_s[before] < starts_s) & (ends_s < ends_s[before]))
     if not overlap.any():
-        return ""
-    row = int(overlap.argmax())
-    return f"clients saw two values of key {keys[row]} at the same time"
+        return []
+    row = overlap.argmax()
+    return [order[before[row]], order[row]]
 
 
-def _replaced_before(accesses: Accesses, sent_s: Times, replied_s: Times) -> str:
+def _replaced_before(accesses: Accesses, sent_s: Times, replied_s: Times) -> Violation | None:
     """Find a read of a value that was replaced before the read was sent, and not written again.
 
     All times become whole numbers on one line, on which the histories of the keys follow each
@@ -106,9 +142,22 @@ def _replaced_before(accesses: Accesses, sent_s: Times, replied_s: Times) -> str
         replaced = _largest_before(sent[read], replied[~is_same], sent[~is_same])
         written = _largest_before(replied[read] + 1, sent[write], replied[write])
         if (is_stale := replaced > written).any():
-            number = np.searchsorted(begins, sent[read][is_stale][0]) - 1
-            return f"a client read a stale value of key {keys[number]}"
-    return ""
+            row = np.flatnonzero(accesses.read == value)[is_stale.argmax()]
+            return _stale_read(accesses, sent_s, replied_s, int(row))
+    return None
+
+
+def _stale_read(accesses: Accesses, sent_s: Times, replied_s: Times, row: int) -> Violation:
+    """Return a stale read with the last write of its value, and a request that came after that."""
+    keys, written, read, _ = accesses
+    key, value = keys[row], read[row]
+    has_other = ((written != value) & (written != NOTHING)) | ((read != value) & (read != NOTHING))
+    others = np.flatnonzero((keys == key) & has_other & (replied_s < sent_s[row]))
+    writes = np.flatnonzero((keys == key) & (written == value) & (sent_s <= replied_s[row]))
+    last_other = others[np.argsort(sent_s[others])[-1:]]
+    last_write = writes[np.argsort(replied_s[writes])[-1:]]
+    rows = np.concatenate((last_write, last_other, [row]))
+    return Violation(f"a client read a stale value of key {key}", rows)
 
 
 def _largest_before(ends: Places, places: Places, numbers: Places) -> Places:
