@@ -12,13 +12,14 @@ from itertools import product
 
 import numpy as np
 
-from actors.protocols.config import WorkloadConfig
+from actors.protocols.config import WorkloadConfig, Writes
 from actors.protocols.request_batch import U32, ByteStringArray
 from actors.protocols.verdict.history_verdict import History, HistoryRecorder, judge_histories
 from actors.services.kv import SERVICE, KvService
 from actors.services.kv_commands import READS
 
 TARGET = "60 s to judge a million operations, 100 of them unknown"
+WRITES: tuple[Writes, ...] = ("put", "mixed")
 STALE_FROM = 0.9
 """The share of the operations after which a stale store no longer updates its copy."""
 
@@ -32,7 +33,7 @@ def main() -> None:
     options = parser.parse_args()
     print(f"target: {TARGET}")
     print(f"recording: {recording_s(options.operations) * 1e6:.1f} µs of CPU for each operation")
-    for writes, is_stale in product(("put", "mixed"), (False, True)):
+    for writes, is_stale in product(WRITES, (False, True)):
         config = WorkloadConfig(
             service="kv", kv_writes=writes, kv_keys=options.keys, clients=64, request_bytes=16
         )
