@@ -10,6 +10,7 @@
   leader seems to be dead while its proposals leave.
 - CPU is used for each client request when it arrives, including its reply, for each message to or
   from another host, for each byte of all these, and for each executed request.
+- Headers and the costs of a real system are added if the host has any (`overheads`).
 """
 
 from collections.abc import Iterator, Sequence
@@ -18,6 +19,7 @@ from typing import NamedTuple
 
 from actors.host_limits.client_pieces import Part, Pieces, finish
 from actors.host_limits.client_queue import ClientQueue, Timer
+from actors.host_limits.overheads import Cost, client_bytes, cost_between_hosts
 from actors.host_limits.resource_budget import HostResources
 from actors.protocols.config import Config
 from actors.protocols.execution.executor import Executor
@@ -76,6 +78,8 @@ class ActorLimits:
         """How long messages take between hosts."""
         self.is_unlimited = not (config.egress_mbit_s or config.ingress_mbit_s or config.models_cpu)
         """Whether messages take neither CPU nor bandwidth, so that they never wait."""
+        self.has_overheads = config.has_overheads
+        """Whether `send` and `receive` need the number of requests in each message."""
         self.models_disk, self.sync_bytes_max = config.models_disk, config.sync_bytes_max
         self._request_s = config.cpu_us_per_client_request * 1e-6
         self._execution_s = config.cpu_us_per_executed_request * 1e-6
@@ -97,24 +101,55 @@ class ActorLimits:
         """Return when a message to an actor of the same host may leave: after the execution."""
         return self._resources.reserve_cpu(now, self._use(0.0))
 
-    def send(self, now: float, sizes: Sequence[int], *, is_urgent: bool = False) -> Iterator[Chunk]:
-        """Yield the chunks in which messages of these sizes leave for another host."""
-        for part, count, size in _chunks(sizes):
-            cpu_s = self._use(count * self._message_s + size * self._byte_s)
+    def send(
+        self,
+        now: float,
+        sizes: Sequence[int],
+        requests: Sequence[int] = (),
+        *,
+        is_urgent: bool = False,
+    ) -> Iterator[Chunk]:
+        """Yield the chunks in which messages leave for another host.
+
+        They have these `sizes`, and carry so many `requests`.
+        """
+        for part, count, framed in _chunks(sizes):
+            if self.has_overheads:
+                size, ack_bytes, cpu_s = self._cost(framed, count, requests[part])
+                if ack_bytes:
+                    self._reserve_receive(now, ack_bytes)
+            else:
+                size, cpu_s = framed, count * self._message_s + framed * self._byte_s
             self._bytes_out += size
-            left_at = self._resources.reserve_send(now, cpu_s, size, is_urgent=is_urgent)
+            left_at = self._resources.reserve_send(now, self._use(cpu_s), size, is_urgent=is_urgent)
             yield Chunk(part, left_at, 0.0)
 
     def receive(
-        self, now: float, sizes: Sequence[int], *, is_urgent: bool = False
+        self,
+        now: float,
+        sizes: Sequence[int],
+        requests: Sequence[int] = (),
+        *,
+        is_urgent: bool = False,
     ) -> Iterator[Chunk]:
         """Yield the chunks in which messages of another host arrive. Then `process` each."""
-        now -= self._resources.transmission_s(sum(sizes))  # They pass both interfaces at once.
-        for part, count, size in _chunks(sizes):
-            cpu_s = self._use(count * self._message_s + size * self._byte_s)
+        sent: float = sum(sizes)
+        if self.has_overheads:
+            sent = self._cost(sum(sizes), len(sizes), requests).size
+        began_at = now - self._resources.transmission_s(sent)  # They pass both interfaces at once.
+        for part, count, framed in _chunks(sizes):
+            if self.has_overheads:
+                size, ack_bytes, cpu_s = self._cost(framed, count, requests[part])
+                if ack_bytes:
+                    self._reserve_send(now, ack_bytes)
+            else:
+                size, cpu_s = framed, count * self._message_s + framed * self._byte_s
             self._bytes_in += size
-            arrived_at = self._resources.reserve_receive(now, size, is_urgent=is_urgent)
-            yield Chunk(part, arrived_at, cpu_s)
+            arrived_at = self._resources.reserve_receive(began_at, size, is_urgent=is_urgent)
+            yield Chunk(part, arrived_at, self._use(cpu_s))
+
+    def _cost(self, size: int, messages: int, requests: Sequence[int]) -> Cost:
+        return cost_between_hosts(self._config, size, messages, sum(requests))
 
     def process(self, chunk: Chunk) -> float:
         """Return when the CPU has processed a chunk that has arrived now."""
@@ -124,11 +159,15 @@ class ActorLimits:
 
     def _send_replies(self, now: float, piece: list[Part]) -> None:
         size = sum(part.size for part in piece)
+        if self.has_overheads:
+            size = self._on_wire(size, piece, is_reply=True)
         ready_at = self._resources.reserve_cpu(now, self._use(size * self._byte_s))
         self._replies.put(ready_at, size, partial(finish, piece))
 
     def _receive_requests(self, now: float, piece: list[Part]) -> None:
         size = sum(part.size for part in piece)
+        if self.has_overheads:
+            size = self._on_wire(size, piece, is_reply=False)
         cpu_s = sum(part.requests for part in piece) * self._request_s + size * self._byte_s
 
         def process(at: float) -> None:
@@ -141,6 +180,13 @@ class ActorLimits:
                 process(at)
 
         self._requests.put(now, size, arrive)
+
+    def _on_wire(self, size: float, piece: list[Part], *, is_reply: bool) -> float:
+        requests, of_frame = (
+            sum(each.requests for each in piece),
+            self._config.requests_per_frame_max,
+        )
+        return client_bytes(self._config, size, requests, of_frame, is_reply=is_reply)
 
     def _reserve_send(self, at: float, size: float) -> float:
         self._bytes_out += size

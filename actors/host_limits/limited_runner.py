@@ -11,6 +11,7 @@ from functools import partial
 import msgspec
 
 from actors.host_limits.actor_limits import ActorLimits, Chunk
+from actors.host_limits.overheads import carried_requests
 from actors.protocols.messages import Alive, Message, Redirect, Replies
 from actors.protocols.node import Node
 from actors.protocols.types import LocalProtocolError, NodeId, RemoteProtocolError, is_host_local
@@ -89,7 +90,10 @@ class LimitedNodeRunner(NodeRunner):
             self.limits.to_clients.add(now, [*map(_TO_CLIENTS.decode, encoded)], sizes, reply)
             return
         queue = self._urgent_leaving if is_urgent else self._to_hosts
-        for chunk in self.limits.send(now, sizes, is_urgent=is_urgent):
+        requests: Sequence[int] = ()
+        if self.limits.has_overheads:
+            requests = [carried_requests(msgspec.msgpack.decode(each)) for each in encoded]
+        for chunk in self.limits.send(now, sizes, requests, is_urgent=is_urgent):
             queue.put(chunk.at + self.limits.delay_s, 0, partial(leave, chunk.part))
 
     def received(self, sender: NodeId, messages: list[Message], sizes: list[int]) -> None:
@@ -119,7 +123,8 @@ class LimitedNodeRunner(NodeRunner):
             self.limits.from_clients.add(now, messages, sizes, read)
         else:
             queue = self._urgent_arriving if is_urgent else self._arriving
-            for chunk in self.limits.receive(now, sizes, is_urgent=is_urgent):
+            requests = [*map(carried_requests, messages)] if self.limits.has_overheads else ()
+            for chunk in self.limits.receive(now, sizes, requests, is_urgent=is_urgent):
                 queue.put(chunk.at, 0, partial(process, chunk))
         self._arriving_bytes[is_request] += sum(sizes)  # Unless they were malformed.
 

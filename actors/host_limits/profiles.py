@@ -4,10 +4,22 @@ from collections.abc import Mapping
 
 NONE = "none"
 
+TCP_HEADER_BYTES = 66.0
+"""The headers of a packet: 14 bytes of Ethernet, 20 of IPv4, and 32 of TCP with timestamps."""
+
 PROFILES: Mapping[str, Mapping[str, float]] = {
     NONE: {},
     "ethernet-10mbit": {"egress_mbit_s": 10.0, "ingress_mbit_s": 10.0, "network_delay_ms": 0.1},
     "ethernet-100mbit": {"egress_mbit_s": 100.0, "ingress_mbit_s": 100.0, "network_delay_ms": 0.1},
+    **{
+        f"tcp-{name}": {
+            "egress_mbit_s": mbit_s,
+            "ingress_mbit_s": mbit_s,
+            "network_delay_ms": 0.1,
+            "packet_header_bytes": TCP_HEADER_BYTES,
+        }
+        for name, mbit_s in (("10mbit", 10.0), ("100mbit", 100.0), ("1gbit", 1000.0))
+    },
     # One number is fitted: the CPU of a client request, so that JPaxos peaks at 70,000 requests/s
     # with 3 replicas. All others are assumptions: docs/reproduction.md says which.
     "srds12": {

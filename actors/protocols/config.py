@@ -35,12 +35,23 @@ WRITES_PER_SYNC = 16
 Without a limit, all requests would end up in one group, and the disks would take turns.
 """
 
+OVERHEADS = (
+    "packet_header_bytes",
+    "overhead_bytes_per_message",
+    "overhead_bytes_per_client_request",
+    "overhead_bytes_per_reply",
+    "overhead_bytes_per_replicated_request",
+    "ack_bytes_per_replicated_request",
+    "cpu_us_per_replicated_request",
+)
+"""What a real network and a real system add to our messages (`actors.host_limits.overheads`)."""
+
 
 class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The limits of a modelled host. A profile is a named set of them."""
 
     profile: Annotated[
-        str, Meta(description="named set of host limits; individual settings override it")
+        str, Meta(description="host limits, by name or in a file; individual settings override it")
     ] = "none"
     egress_mbit_s: Annotated[
         float, Meta(ge=0, le=1e6, description="uplink of a host, in Mbit/s; 0 = no limit")
@@ -52,11 +63,32 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
         Milliseconds,
         Meta(ge=0, le=10_000, description="one-way latency between hosts, and to clients"),
     ] = 0.0
+    packet_header_bytes: Annotated[
+        float, Meta(ge=0, le=1000, description="headers of a packet; Ethernet, IP and TCP have 66")
+    ] = 0.0
+    overhead_bytes_per_message: Annotated[
+        float, Meta(ge=0, le=1e6, description="a system's own bytes in a message between hosts")
+    ] = 0.0
+    overhead_bytes_per_client_request: Annotated[
+        float, Meta(ge=0, le=1e6, description="a system's own bytes in a request of a client")
+    ] = 0.0
+    overhead_bytes_per_reply: Annotated[
+        float, Meta(ge=0, le=1e6, description="a system's own bytes in a reply to a client")
+    ] = 0.0
+    overhead_bytes_per_replicated_request: Annotated[
+        float, Meta(ge=0, le=1e6, description="a system's own bytes in a request between hosts")
+    ] = 0.0
+    ack_bytes_per_replicated_request: Annotated[
+        float, Meta(ge=0, le=1e6, description="bytes that acknowledge a request between hosts")
+    ] = 0.0
     cpu_us_per_client_request: Annotated[
         float, Meta(ge=0, le=1e6, description="CPU time to receive a request and to reply")
     ] = 0.0
     cpu_us_per_executed_request: Annotated[
         float, Meta(ge=0, le=1e6, description="CPU time to execute a request")
+    ] = 0.0
+    cpu_us_per_replicated_request: Annotated[
+        float, Meta(ge=0, le=1e6, description="CPU time to send or receive a request between hosts")
     ] = 0.0
     cpu_us_per_message: Annotated[
         float,
@@ -103,6 +135,11 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
         )
 
     @property
+    def has_overheads(self) -> bool:
+        """Whether any of `OVERHEADS` is modelled."""
+        return any(getattr(self, key) for key in OVERHEADS)
+
+    @property
     def models_disk(self) -> bool:
         """Whether the time of a sync is modelled."""
         return bool(self.disk_sync_ms or self.disk_mb_s)
@@ -123,6 +160,7 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
             (
                 self.cpu_us_per_client_request,
                 self.cpu_us_per_executed_request,
+                self.cpu_us_per_replicated_request,
                 self.cpu_us_per_message,
                 self.cpu_ns_per_byte,
             )

@@ -10,6 +10,7 @@ from functools import partial
 from typing import NamedTuple, cast
 
 from actors.host_limits.actor_limits import ActorLimits, Chunk
+from actors.host_limits.overheads import carried_requests
 from actors.host_limits.resource_budget import HostResources
 from actors.protocols.clients.regions import parse
 from actors.protocols.config import WorkloadConfig
@@ -269,7 +270,8 @@ class HostSimulator(Simulator):
         elif limits.is_unlimited:  # The same, but faster.
             leave(_ALL, self.now)
         else:
-            for chunk in limits.send(self.now, sizes, is_urgent=is_urgent):
+            requests = _requests_in(messages) if limits.has_overheads else ()
+            for chunk in limits.send(self.now, sizes, requests, is_urgent=is_urgent):
                 leave(chunk.part, chunk.at)
 
     def _plan_leaving(self, at: float, frame: _Frame) -> None:
@@ -348,7 +350,8 @@ class HostSimulator(Simulator):
             messages = [each.message for each in frame.messages]
             limits.from_clients.add(self.now, messages, sizes, partial(self._read_later, frame))
             return
-        for chunk in limits.receive(self.now, sizes or [0], is_urgent=frame.is_urgent):
+        requests = _requests_in(frame.messages) if limits.has_overheads else ()
+        for chunk in limits.receive(self.now, sizes or [0], requests, is_urgent=frame.is_urgent):
             if chunk.at > self.now:
                 self._plan(chunk.at, self._itself, self._process, limits, frame, chunk)
             else:
@@ -382,3 +385,7 @@ class HostSimulator(Simulator):
             notice_disconnect(sender, node, now)
         if is_last:
             self._drain(receiver)
+
+
+def _requests_in(messages: Sequence[MessageRecord]) -> list[int]:
+    return [carried_requests(each.message) for each in messages]

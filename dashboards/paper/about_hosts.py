@@ -15,6 +15,7 @@ from experiments.analysis.placement import placement
 CPU_COSTS = {
     "cpu_us_per_client_request": "{} µs to receive a request and reply",
     "cpu_us_per_executed_request": "{} µs to execute a request",
+    "cpu_us_per_replicated_request": "{} µs per request sent to or received from another host",
     "cpu_us_per_message": "{} µs to send or receive a message between hosts",
     "cpu_ns_per_byte": "{} ns per byte sent or received",
 }

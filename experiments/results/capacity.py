@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from numpy.typing import NDArray
 
 from actors.host_limits.client_pieces import modelled_bytes
+from actors.host_limits.overheads import carried_requests, client_bytes, cost_between_hosts
 from actors.protocols.config import Config, WorkloadConfig
 from actors.protocols.messages import Message, Replies, Requests
 from actors.protocols.registry import LEADER, PROTOCOLS
@@ -138,6 +139,8 @@ class ResourceUsage:
             (self._bytes_out, replier, Replies(_columns(in_frame, self._reply_bytes))),
         ):
             _, size = modelled_bytes(frame, len(encode(frame)), shared)
+            is_reply = type(frame) is Replies
+            size = client_bytes(self._config, size, in_frame, shared, is_reply=is_reply)
             self._pass(direction, host if at is None else at, size * rows / in_frame)
         self._cpu_s[host] += rows * self._config.cpu_us_per_client_request * 1e-6
         self._requests += rows
@@ -153,14 +156,14 @@ class ResourceUsage:
 
     def send(self, sender: ReplicaId, message: Message, receiver: ReplicaId | None = None) -> None:
         """Send a message from a host to another, or to all others."""
-        size, others = _size(message), self._hosts != sender
+        requests, others = carried_requests(message), self._hosts != sender
+        size, ack_bytes, cpu_s = cost_between_hosts(self._config, _size(message), 1, requests)
         receivers = others if receiver is None else others & (self._hosts == receiver)
         count = int(np.count_nonzero(receivers))
-        self._pass(self._bytes_out, sender, count * size)
-        self._bytes_in += size * receivers
-        each_s = self._config.cpu_us_per_message * 1e-6
-        self._cpu_s += (each_s + size * self._config.cpu_ns_per_byte * 1e-9) * receivers
-        self._cpu_s[sender] += count * each_s
+        sends = count * (self._hosts == sender)
+        self._bytes_out += size * sends + ack_bytes * receivers
+        self._bytes_in += size * receivers + ack_bytes * sends
+        self._cpu_s += cpu_s * (sends + receivers)
 
     def _pass(self, direction: NDArray[np.float64], host: ReplicaId, size: float) -> None:
         direction[host] += size

@@ -90,6 +90,7 @@ RESOURCE_OF_USAGE: Mapping[str, Resource] = {
 _CPU_MODEL = (
     "cpu_us_per_client_request",
     "cpu_us_per_executed_request",
+    "cpu_us_per_replicated_request",
     "cpu_us_per_message",
     "cpu_ns_per_byte",
 )

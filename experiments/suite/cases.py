@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Any
 
 from experiments.errors import InputError
-from experiments.suite.run_config import IMPLIED, check_setting, format_value
+from experiments.suite.run_config import IMPLIED, check_setting, format_value, implied
 
 Cases = Mapping[str, Mapping[str, Any]]
 """The settings of each case, by its name."""
@@ -35,7 +35,7 @@ def override(cases: Cases, values: Mapping[str, Any]) -> tuple[dict[str, str], C
             key
             for each in described[name]
             if each not in values
-            for key, value in IMPLIED.get(each, {}).get(str(case[each]), {}).items()
+            for key, value in _implied_by(each, case[each]).items()
             if key in values and not _is(key, value, values[key])
         ]
         for name, case in cases.items()
@@ -60,6 +60,13 @@ def override(cases: Cases, values: Mapping[str, Any]) -> tuple[dict[str, str], C
         if name in kept or names[name] not in kept:
             left[names[name]] = own[name]
     return names, left
+
+
+def _implied_by(key: str, typed: object) -> Mapping[str, Any]:
+    """Return the settings that a setting stands for; none if its value is invalid."""
+    with suppress(InputError):
+        return implied({key: check_setting(key, typed)}) if key in IMPLIED else {}
+    return {}
 
 
 def _described(name: str, cases: Cases) -> list[str]:

@@ -15,7 +15,7 @@ from actors.host_limits.profiles import DISKS, PROFILES
 from actors.plugins.spelling import UNITS, did_you_mean, find_name, is_number, parse_number, plain
 from actors.plugins.user_code import digest_file
 from actors.protocols.clients import regions
-from actors.protocols.config import SCANNED_KEYS_MAX, WINDOW_MAX, WorkloadConfig
+from actors.protocols.config import OVERHEADS, SCANNED_KEYS_MAX, WINDOW_MAX, WorkloadConfig
 from actors.protocols.execution.service import ReadableService
 from actors.protocols.registry import PROTOCOLS, parse_options
 from actors.services.registry import SERVICES
@@ -23,7 +23,7 @@ from actors.services.trace_file import largest_value
 from actors.services.workloads import WORKLOADS
 from actors.transport.codec import FrameDecoder
 from experiments.errors import InputError
-from experiments.suite import region_file
+from experiments.suite import profile_file, region_file
 
 SEEDS = 1 << 63
 
@@ -130,7 +130,7 @@ ADDED_SETTINGS = (
     "protocol_options", "regions", "workload", "kv_reads", "kv_writes", "kv_zipf_skew",
     "kv_conflict_fraction", "kv_value_sizes", "kv_trace", "jitter_ms", "loss_fraction",
     "reads_from", "kv_popular_keys", "own_files", "run_length", "client_groups", "disk",
-    "disk_sync_ms", "disk_mb_s", "tuned", "peak_role",
+    "disk_sync_ms", "disk_mb_s", "tuned", "peak_role", *OVERHEADS,
 )  # fmt: skip
 """Settings that older results of the same format do not have. All their runs had the default."""
 
@@ -145,8 +145,12 @@ def config_of(row: Mapping[Any, Any]) -> RunConfig:
 
 def implied(settings: Mapping[str, object]) -> dict[str, Value]:
     """Return the settings that the names among these stand for; KeyError for an unknown name."""
-    named = (of_key[str(settings[key])] for key, of_key in IMPLIED.items() if key in settings)
+    named = (_named(key, str(settings[key])) for key in IMPLIED if key in settings)
     return {key: value for each in named for key, value in each.items()}
+
+
+def _named(key: str, name: str) -> Mapping[str, Value]:
+    return profile_file.Profile.of(name).limits if key == "profile" else IMPLIED[key][name]
 
 
 def identity(config: RunConfig) -> dict[str, object]:
@@ -248,9 +252,8 @@ def _normal_form(key: str, value: Value) -> Value:
         case "service":
             value = SERVICES.name_of(value)
             SERVICES.find(value)
-        case _ if known := IMPLIED.get(key):
-            if (value := find_name(value, known)) not in known:
-                raise ValueError(one_of(value, known))
+        case _ if key in IMPLIED:
+            value = _normal_name(key, value)
         case _ if plain(value).strip().lower() in ("", "none"):  # As `format_value` shows it.
             value = ""
         case "protocol_options":
@@ -267,6 +270,15 @@ def _normal_form(key: str, value: Value) -> Value:
         case "client_labels":
             value = str(node_selector.NodeSelector.parse(plain(value)))
     return value
+
+
+def _normal_name(key: str, value: str) -> str:
+    """Return the normal form of a setting that names several others; raise ValueError."""
+    if key == "profile" and profile_file.is_own(value):
+        return profile_file.expand(value)
+    if (name := find_name(value, IMPLIED[key])) not in IMPLIED[key]:
+        raise ValueError(one_of(name, IMPLIED[key]))
+    return name
 
 
 def _how_to_sweep(key: str, value: object) -> str:

@@ -348,8 +348,9 @@ def test_every_crash_model_is_explained() -> None:
 
 def test_the_limits_of_each_profile_are_documented() -> None:
     text = section(MODEL_PAGE, "Hosts with limits")
-    settings = {row[0].strip("`"): row[2:5] for row in rows(text)}
+    settings = {row[0].strip("`"): row[2:] for row in rows(text)}
     profiles = ("ethernet-10mbit", "ethernet-100mbit", "srds12")
+    profiles += ("tcp-10mbit", "tcp-100mbit", "tcp-1gbit")
     assert {NONE, *profiles} == PROFILES.keys()
     for column, profile in enumerate(profiles):
         documented = {key: float(cells[column]) for key, cells in settings.items()}

@@ -190,7 +190,8 @@ FILE_ERRORS = {
     ),
     '[axes]\nprofile = ["none", "ethernet"]': (
         "profile = 'ethernet': must be one of none, ethernet-10mbit, "
-        "ethernet-100mbit, srds12; did you mean ethernet-10mbit?"
+        "ethernet-100mbit, tcp-10mbit, tcp-100mbit, tcp-1gbit, srds12; "
+        "did you mean ethernet-10mbit?"
     ),
     '[base]\nservice = "nul"': (
         "service = 'nul': no service 'nul': there are kv, null; did you mean null?"

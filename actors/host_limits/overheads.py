@@ -1,0 +1,80 @@
+"""What a real network and a real system add to our messages: headers, and costs for each request.
+
+Ray with modelled limits, the simulator and the computed capacity all take their costs from here.
+
+A request is *replicated* each time that a message carries it from one host to another. Its costs do
+not depend on how many requests share the message. So they describe a system whose batches are
+unknown, and they apply to every protocol.
+"""
+
+import math
+from typing import NamedTuple
+
+import msgspec
+
+from actors.protocols.config import HostLimits
+from actors.protocols.raft.entries import VIEW_BYTES
+from actors.protocols.request_batch import HEADER, HEADER_BYTES, REQUEST_HEADER_BYTES, VARIABLE_SIZE
+
+SEGMENT_BYTES = 1448
+"""The payload of a full TCP packet with timestamps, on Ethernet with an MTU of 1,500 bytes."""
+
+
+class Cost(NamedTuple):
+    """What a frame between two hosts costs each of them."""
+
+    size: float
+    """Bytes on the wire."""
+    ack_bytes: float
+    """Bytes in the opposite direction, for which nothing waits."""
+    cpu_s: float
+
+
+def cost_between_hosts(limits: HostLimits, size: int, messages: int, requests: int) -> Cost:
+    """Return the cost of a frame of `size` bytes, with so many messages and requests in them."""
+    payload = size + messages * limits.overhead_bytes_per_message
+    payload += requests * limits.overhead_bytes_per_replicated_request
+    on_wire = payload + math.ceil(payload / SEGMENT_BYTES) * limits.packet_header_bytes
+    ack_bytes = requests * limits.ack_bytes_per_replicated_request
+    cpu_us = messages * limits.cpu_us_per_message + requests * limits.cpu_us_per_replicated_request
+    cpu_ns = (on_wire + ack_bytes) * limits.cpu_ns_per_byte
+    return Cost(on_wire, ack_bytes, cpu_us * 1e-6 + cpu_ns * 1e-9)
+
+
+def client_bytes(
+    limits: HostLimits, size: float, requests: int, frame_requests_max: int, *, is_reply: bool
+) -> float:
+    """Return the bytes on the wire of so many requests, or replies, of `size` bytes in all.
+
+    Each pays its share of the packets of a full frame. If frames have no limit, packets are full.
+    """
+    each = limits.overhead_bytes_per_reply if is_reply else limits.overhead_bytes_per_client_request
+    payload = size + requests * each
+    packets = payload / SEGMENT_BYTES
+    if requests and frame_requests_max:
+        frames = requests / frame_requests_max
+        packets = frames * math.ceil(packets / frames)
+    return payload + packets * limits.packet_header_bytes
+
+
+def carried_requests(value: object) -> int:
+    """Return the number of requests in the batches that a message of any protocol contains.
+
+    `value` is a message, a part of one, or what msgpack decodes without knowing its type.
+    """
+    if isinstance(value, bytes):
+        return _requests_of_batch(value, 0) or _requests_of_batch(value, VIEW_BYTES)
+    if isinstance(value, msgspec.Struct):
+        value = msgspec.structs.astuple(value)
+    return sum(map(carried_requests, value)) if isinstance(value, list | tuple) else 0
+
+
+def _requests_of_batch(value: bytes, start: int) -> int:
+    """Return the number of requests if a batch fills `value` from `start` on, or else 0."""
+    rows_bytes = len(value) - start - HEADER_BYTES
+    if rows_bytes <= 0:
+        return 0
+    count, size = HEADER.unpack_from(value, start)
+    if size == VARIABLE_SIZE:
+        return int(count) if count * REQUEST_HEADER_BYTES < rows_bytes else 0
+    return int(count) if count * (REQUEST_HEADER_BYTES + size) == rows_bytes else 0

@@ -1,0 +1,92 @@
+"""Reads and writes profiles of the user's own, such as those of `paxoscope calibrate`.
+
+The file is TOML, with a `name` and limits of hosts. Its content becomes the value of the setting
+`profile`, as in "mine: egress_mbit_s=10 network_delay_ms=0.1". So it is part of the identity of a
+run, and no other machine needs the file.
+"""
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import msgspec
+import tomli_w
+
+from actors.host_limits.profiles import PROFILES
+from actors.plugins.spelling import did_you_mean
+from actors.protocols.config import HostLimits
+from experiments.suite.toml_text import read_toml
+
+SUFFIX = ".toml"
+
+LIMITS = tuple(
+    key
+    for key in HostLimits.__struct_fields__
+    if key not in ("profile", "disk", "dilation", "cores_per_host")
+)
+"""The settings that a profile can have."""
+
+_ERROR = "error_percent"
+
+
+class Profile(NamedTuple):
+    """The limits of a host under a name."""
+
+    name: str
+    limits: Mapping[str, float]
+    error_percent: float | None = None
+    """If it is calibrated: the largest error of the model against the measured system."""
+
+    @classmethod
+    def of(cls, setting: str) -> "Profile":
+        """Return the profile that a stored value of `profile` means; KeyError if there is none."""
+        name, colon, pairs = setting.partition(":")
+        if not colon:
+            return cls(name, PROFILES[name])
+        return _checked(name, dict(pair.partition("=")[::2] for pair in pairs.split()))
+
+    def as_setting(self) -> str:
+        """Return the value of the setting `profile`."""
+        pairs = (f"{key}={value:.12g}" for key, value in self._values().items())
+        return " ".join([f"{self.name}:", *pairs])
+
+    def to_toml(self) -> str:
+        """Return the content of its file."""
+        return tomli_w.dumps({"name": self.name, **self._values()})
+
+    def _values(self) -> dict[str, float]:
+        error = {} if self.error_percent is None else {_ERROR: self.error_percent}
+        return error | {key: self.limits[key] for key in LIMITS if key in self.limits}
+
+
+def is_own(setting: str) -> bool:
+    """Return whether a value of `profile` is a file, or the content of one."""
+    return ":" in setting or setting.lower().endswith(SUFFIX)
+
+
+def expand(setting: str) -> str:
+    """Return the normal form of a value that `is_own`. Raise ValueError."""
+    if not setting.lower().endswith(SUFFIX):
+        return Profile.of(setting).as_setting()
+    path = Path(setting).expanduser()
+    try:
+        values = read_toml(path.read_text("utf-8-sig"))
+    except OSError as error:
+        raise ValueError(f"{error.strerror}; `paxoscope calibrate` writes profiles") from error
+    except (ValueError, RecursionError) as error:
+        raise ValueError(f"not valid TOML: {error}") from error
+    return _checked(str(values.pop("name", path.stem)), values).as_setting()
+
+
+def _checked(name: str, values: dict[str, Any]) -> Profile:
+    for key in values:
+        if key not in (*LIMITS, _ERROR):
+            hint = did_you_mean(key, LIMITS) or "; docs/model.md lists the limits"
+            raise ValueError(f"{key} is not a limit of a host{hint}")
+    try:
+        error = msgspec.convert(values.pop(_ERROR, None), float | None, strict=False)
+        limits = msgspec.convert(values, HostLimits, strict=False)
+    except msgspec.ValidationError as invalid:
+        raise ValueError(str(invalid).replace("`$.", "`")) from invalid
+    name = " ".join(name.replace(":", " ").split()) or "own"
+    return Profile(name, {key: getattr(limits, key) for key in values}, error)
