@@ -27,9 +27,11 @@ if TYPE_CHECKING:
     from experiments.__main__ import main
     from experiments.analysis.regressions import Comparison
     from experiments.checking.seeds import CheckResult
+    from experiments.results.calibration_file import Calibration
     from experiments.results.store import FolderInUse
     from experiments.results.table_files import ResultsError
     from experiments.suite.overrides import Setting
+    from paxoscope._calibration import calibrate
     from paxoscope._checks import check
     from paxoscope._suites import compare, load, run
     from paxoscope._tables import measurements, runs
@@ -39,6 +41,7 @@ else:
 
 __all__ = [
     "ArgumentError",
+    "Calibration",
     "Case",
     "CheckResult",
     "Comparison",
@@ -55,6 +58,7 @@ __all__ = [
     "Terminated",
     "WorkerLost",
     "__version__",
+    "calibrate",
     "check",
     "compare",
     "load",

@@ -8,6 +8,7 @@ import sys
 from importlib import import_module
 
 _MODULES = {
+    "Calibration": "experiments.results.calibration_file",
     "Case": "actors.checker.scenarios",
     "CheckResult": "experiments.checking.seeds",
     "Comparison": "experiments.analysis.regressions",
@@ -17,6 +18,7 @@ _MODULES = {
     "Results": "dashboards.report.results",
     "ResultsError": "experiments.results.table_files",
     "Setting": "experiments.suite.overrides",
+    "calibrate": "paxoscope._calibration",
     "check": "paxoscope._checks",
     "compare": "paxoscope._suites",
     "load": "paxoscope._suites",

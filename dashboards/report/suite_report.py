@@ -39,6 +39,7 @@ from experiments.analysis.warm_up import enough_warmup_s
 from experiments.results import statistics, store
 from experiments.results.atomic_files import replace_file
 from experiments.results.store import ResultsError
+from experiments.suite.profile_file import Profile, is_own
 
 _FILE = "report.html"
 
@@ -89,7 +90,7 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
         title=f"Paxoscope: {runs['suite'].iloc[0]}",
         period=days[0] if len(days) == 1 else f"{days[0]} to {days[-1]}",
         **main,
-        notes=[*_places(runs), *_warm_up(folder, runs)],
+        notes=[*_predictions(runs), *_places(runs), *_warm_up(folder, runs)],
         unread=dict.fromkeys(unread),
         warnings=summarise_warnings(at_percentile(warnings), runs),
         figures=figures,
@@ -101,6 +102,18 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
         settings=constant_settings(runs),
         environment=environment(runs),
     )
+
+
+def _predictions(runs: pd.DataFrame) -> Iterator[str]:
+    """Say which runs are predictions of a calibrated profile, and what error it has shown."""
+    for setting in filter(is_own, runs["profile"].unique()):
+        profile = Profile.of(setting)
+        if profile.error_percent is not None:
+            which = "These runs" if runs["profile"].nunique() == 1 else "Some runs"
+            yield (
+                f'{which} are predictions of the profile "{profile.name}", whose largest error '
+                f"at a measured peak is {profile.error_percent:g}%."
+            )
 
 
 def _places(runs: pd.DataFrame) -> Iterator[str]:

@@ -7,7 +7,7 @@ because pandas, Plotly and Ray take seconds to import.
 # ruff: noqa: PLC0415, PLR0917 # See above. Users name the options of a command.
 
 from pathlib import Path
-from typing import Annotated, Literal
+from typing import Annotated, Any, Literal
 
 import typer
 
@@ -119,6 +119,60 @@ def tune(
 
 
 @app.command(rich_help_panel=_RUN)
+def calibrate(
+    folder: options.ResultFolder,
+    out: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="DIR", help="Folder for profile and report. Default: DIR-calibration."
+        ),
+    ] = None,
+    system: Annotated[
+        str | None,
+        typer.Option(
+            metavar="NAME", help="Fit the runs of this protocol. Default: the real system."
+        ),
+    ] = None,
+    like: Annotated[
+        str | None,
+        typer.Option(metavar="NAME", help="Protocol that stands in for it in the simulator."),
+    ] = None,
+    hold_out: Annotated[
+        list[str] | None,
+        typer.Option(metavar="KEY=VALUE", help="Only test the fit with these points. Repeatable."),
+    ] = None,
+    settings: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--set",
+            metavar="KEY=VALUE",
+            help="Also predict this setting. A list is swept: 'replicas=[9, 11]'. Repeatable.",
+        ),
+    ] = None,
+) -> None:
+    """Fit the model to runs of a real system, and predict what offloading would gain."""
+    from experiments.calibration import calibrate as calibration
+    from experiments.cli.calibrate import show_calibration
+    from experiments.terminal import Terminal
+
+    console = Terminal()
+    held: dict[str, list[Any]] = {}
+    for text in hold_out or ():
+        key, _, value = text.partition("=")
+        held.setdefault(key.strip(), []).append(value)
+    found = calibration.calibrate(
+        folder,
+        out=out,
+        system=system,
+        like=like,
+        hold_out=held,
+        asked=options.overrides(settings),
+        console=console,
+    )
+    show_calibration(found, console)
+
+
+@app.command(rich_help_panel=_RUN)
 def bench(
     protocol: options.Protocols = None,
     clients: Annotated[
@@ -152,9 +206,10 @@ def bench(
 @app.command("report", rich_help_panel=_READ)
 def write_report(folder: options.ResultFolder) -> None:
     """Write the HTML report of a result folder."""
-    from experiments.cli import run as command
+    from dashboards.report import model_reports
+    from experiments.cli import calibrate, run
 
-    command.write_report(folder)
+    (calibrate if model_reports.has_report(folder) else run).write_report(folder)
 
 
 @app.command(rich_help_panel=_READ)
@@ -409,8 +464,11 @@ def site(
 @app.command(rich_help_panel=_REPRODUCE)
 def reproduce(
     evaluation: Annotated[
-        Literal["spaxos", "family"],
-        typer.Argument(help="The S-Paxos paper, or all protocols that offload the leader."),
+        Literal["spaxos", "family", "validation"],
+        typer.Argument(
+            help="The S-Paxos paper, all protocols that offload the leader, or the model against "
+            "measurements of real systems."
+        ),
     ] = "spaxos",
     figure: Annotated[
         list[str] | None, typer.Option(metavar="ID", help="Reproduce only this figure. Repeatable.")
@@ -436,12 +494,21 @@ def reproduce(
     ] = None,
     address: options.Address = None,
 ) -> int:
-    """Repeat the evaluation of S-Paxos, and check its claims."""
+    """Repeat the evaluation of S-Paxos and check its claims, or validate the model."""
     from experiments.cli import reproduce as command
     from experiments.reproduction import reproduce as reproduction
     from experiments.terminal import Terminal
 
     console = Terminal()
+    if evaluation == "validation":
+        from experiments.cli.calibrate import show_validation
+        from experiments.reproduction.validation import validate
+
+        given = {"figure": figure, "claim": claim, "quick": quick}
+        given |= {"backend": bool(backend), "precision": bool(precision)}
+        options.refuse({key for key, value in given.items() if value}, "is not for the validation")
+        show_validation(validate(out, console, address), console)
+        return 0
     ended = reproduction.reproduce(
         evaluation,
         figure or [],

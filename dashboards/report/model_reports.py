@@ -1,0 +1,65 @@
+"""Writes the reports of a calibration and of the validation of the model."""
+
+from pathlib import Path
+
+from dashboards.report import html
+from dashboards.report.model_figures import peaks_by_hosts, predicted_against_measured
+from dashboards.style import theme
+from experiments.results import model_errors, presentations
+from experiments.results.atomic_files import replace_file
+from experiments.results.calibration_file import CALIBRATION_FILE, Calibration, Cost
+from experiments.results.model_errors import CLOSE_SHARE, VALIDATION_FILE, Validation, format_error
+
+
+def has_report(folder: Path) -> bool:
+    """Return whether a folder holds a calibration or the validation."""
+    return any((folder / name).is_file() for name in (CALIBRATION_FILE, VALIDATION_FILE))
+
+
+def write(folder: Path) -> Path:
+    """Write the report of such a folder into it, and return its path. Raise ResultsError."""
+    replace_file(path := folder / "report.html", render(folder).encode())
+    return path
+
+
+def render(folder: Path) -> str:
+    """Return the report of such a folder. Raise ResultsError."""
+    if (folder / CALIBRATION_FILE).is_file():
+        return _calibration(model_errors.read(folder / CALIBRATION_FILE, Calibration))
+    validation = model_errors.read(folder / VALIDATION_FILE, Validation)
+    return html.render(
+        "validation.html",
+        title="Paxoscope: the model against real systems",
+        validation=validation,
+        figure=predicted_against_measured({each.name: each.points for each in validation.studies}),
+        error=format_error,
+        close=f"{CLOSE_SHARE:.0%}",
+    )
+
+
+def _calibration(calibration: Calibration) -> str:
+    number = theme.format_significant
+    usage = [
+        [
+            *(row.point, row.host, row.resource, number(row.measured), number(row.model)),
+            format_error(row.model / row.measured - 1),
+        ]
+        for row in calibration.usage
+    ]
+    return html.render(
+        "calibration.html",
+        title=f"Paxoscope: a model of {calibration.system}",
+        calibration=calibration,
+        stand_in=presentations.find(calibration.stand_in).label,
+        figure=peaks_by_hosts(calibration),
+        measured=[each for each in calibration.points if each.measured_rps],
+        predicted=[each for each in calibration.points if not each.measured_rps],
+        costs=[[key, number(each.value), _range(each)] for key, each in calibration.costs.items()],
+        usage=usage,
+        error=format_error,
+    )
+
+
+def _range(cost: Cost) -> str:
+    low, high = map(theme.format_significant, (cost.low, cost.high))
+    return "" if low == high else f"{low} to {high}"

@@ -1,0 +1,280 @@
+"""`paxoscope calibrate`: fits a profile to results, and predicts what offloading would gain.
+
+A protocol of ours stands in for the measured system. It is simulated with the fitted profile at
+each measured peak, which gives the model's error, and so are the protocols that offload its leader.
+"""
+
+import math
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import product
+from pathlib import Path
+from typing import NamedTuple
+
+import msgspec
+import pandas as pd
+from msgspec.structs import replace
+
+from actors.protocols.registry import PROTOCOLS
+from experiments.calibration import measured
+from experiments.calibration.disk import fit_disk
+from experiments.calibration.fit import Observation, fit, modelled_usage, values_of, with_cores
+from experiments.calibration.measured import Hosts, Measured, describe
+from experiments.calibration.prediction import Peak, Settings, config_with, simulate_peaks
+from experiments.errors import ArgumentError, InputError
+from experiments.results import limits, presentations, statistics, store
+from experiments.results.atomic_files import replace_file
+from experiments.results.calibration_file import (
+    CALIBRATION_FILE,
+    PROFILE_FILE,
+    CalibratedPoint,
+    Calibration,
+    Cost,
+    UsageRow,
+)
+from experiments.results.capacity import capacity
+from experiments.results.model_errors import FITTED, HELD_OUT, PREDICTED
+from experiments.suite.overrides import Overrides, as_list
+from experiments.suite.profile_file import Profile
+from experiments.suite.run_config import Value, check_setting, one_of
+from experiments.terminal import Terminal
+
+DEFAULT_STAND_IN = "raft"
+
+_RESOURCES = {"bytes_out": "bytes sent", "bytes_in": "bytes received", "cpu_us": "CPU (µs)"}
+
+
+class _Model(NamedTuple):
+    """A protocol that stands in for a system, on the hosts of that system."""
+
+    protocol: str
+    hosts: Hosts
+
+    def observe(self, point: Measured) -> Observation:
+        settings = {**self.hosts.network, "protocol": self.protocol, **point.shape}
+        return Observation(config_with(settings), point.usage)
+
+    def fit(self, points: Sequence[Measured]) -> dict[str, Cost]:
+        return fit([*map(self.observe, points)])
+
+    def limits(self, costs: Mapping[str, Cost]) -> dict[str, float]:
+        return {**self.hosts.network, **with_cores(values_of(costs), self.hosts.cores)}
+
+
+def calibrate(
+    results: Path,
+    *,
+    out: Path | None = None,
+    system: str | None = None,
+    like: str | None = None,
+    hold_out: Overrides | None = None,
+    asked: Overrides | None = None,
+    console: Terminal,
+) -> Calibration:
+    """Fit a profile to the runs of one `system`, predict peaks, and store both in `out`.
+
+    `like` is the protocol that stands in for it. Points with one of the settings in `hold_out` are
+    not fitted. `asked` has further settings to predict. Raise InputError and RunFailed.
+    """
+    source = store.result_folder(results)
+    runs = store.runs(source)
+    try:
+        runs = measured.runs_of_system(runs, system)
+        hosts = measured.hosts_of(runs)
+    except ArgumentError:
+        raise
+    except InputError as error:
+        raise InputError(f"{source}: {error}") from error
+    points = statistics.aggregate_repeats(runs)
+    system = str(points["protocol"].iloc[0])
+    model = _Model(_stand_in(system, like), hosts)
+    highest = measured.highest(points)
+    peaks = [each for each in highest if limits.is_peak(each.row)] or highest
+    is_held = _held_out(points, hold_out or {})
+    held = {*points.loc[is_held, [*measured.SHAPE]].itertuples(index=False, name=None)}
+    fitted = [each for each in peaks if tuple(each.row[key] for key in measured.SHAPE) not in held]
+    if not fitted:
+        raise InputError(f"{source}: all peaks are held out, so there is nothing to fit")
+    costs = model.fit(fitted)
+    if not costs:
+        raise InputError(f"{source}: its runs have no usage of hosts, so there is nothing to fit")
+    costs |= fit_disk(points[~is_held], {**model.limits(costs), "protocol": model.protocol})
+
+    folder = out or source.resolve().with_name(f"{source.resolve().name}-calibration")
+    profile = Profile(f"calibrated on {system}", model.limits(costs))
+    base: Settings = {"profile": profile.as_setting()}
+    if costs.keys() & {"disk_sync_ms", "disk_mb_s"}:
+        base = {**base, "crash_model": "full"}
+    main = _main_point(peaks)
+    questions = [*_questions(model.protocol, peaks, main, asked or {})]
+    found = simulate_peaks(
+        {describe(each): {**base, **each} for each in questions}, folder, console
+    )
+    calibration = Calibration(
+        str(folder),
+        system,
+        model.protocol,
+        describe(_named(main.shape, peaks)),
+        [_point(model, each, found[describe(each)], peaks, fitted) for each in questions],
+        costs,
+        [row for each in peaks for row in _usage_rows(model, costs, each, peaks)],
+        [*_notes(model, costs, fitted, len(highest) - len(peaks))],
+    )
+    profile = profile._replace(error_percent=calibration.error_percent)
+    replace_file(folder / PROFILE_FILE, profile.to_toml().encode())
+    replace_file(folder / CALIBRATION_FILE, msgspec.json.format(msgspec.json.encode(calibration)))
+    return calibration
+
+
+def _stand_in(system: str, like: str | None) -> str:
+    """Return the protocol that stands in for a system; its cost must be known."""
+    possible = [name for name, each in PROTOCOLS.shipped().items() if each.cost]
+    if like is None:
+        return system if system in possible else DEFAULT_STAND_IN
+    if like not in possible:
+        raise ArgumentError("like", like, one_of(like, possible))
+    return like
+
+
+def _held_out(points: pd.DataFrame, hold_out: Overrides) -> "pd.Series[bool]":
+    """Return which points have one of these settings."""
+    is_held = pd.Series(False, points.index)
+    for key, values in hold_out.items():
+        for value in as_list(values):
+            if key not in measured.SHAPE:
+                raise InputError(f"cannot hold out {key}: {one_of(key, measured.SHAPE)}")
+            has_it = points[key] == check_setting(key, value)
+            if not has_it.any():
+                raise InputError(f"cannot hold out {key} = {value}: no run has this value")
+            is_held |= has_it
+    return is_held
+
+
+# --- Predictions --------------------------------------------------------------------------------
+
+
+def _main_point(peaks: Sequence[Measured]) -> Measured:
+    """Return the point of the headline: of those with the most hosts, the one in the middle."""
+    most = [each for each in peaks if each.shape["replicas"] == peaks[-1].shape["replicas"]]
+    return most[len(most) // 2]
+
+
+def _questions(
+    stand_in: str, peaks: Sequence[Measured], main: Measured, asked: Overrides
+) -> Iterator[Settings]:
+    """Yield the points to simulate, each once: the measured ones, and variants of the main one."""
+    variants = [name for name, each in presentations.shipped().items() if each.baseline == stand_in]
+    counts = sorted({int(each.shape["replicas"]) for each in peaks} - {1}) or [1]
+    usual: Overrides = {"protocol": [stand_in, *variants], "replicas": [*counts, counts[-1] + 2]}
+    questions: list[Settings] = [{"protocol": stand_in, **each.shape} for each in peaks]
+    for axes in (usual, {**usual, **asked}):
+        values = ([check_setting(key, each) for each in as_list(axes[key])] for key in axes)
+        chosen = (dict(zip(axes, each, strict=True)) for each in product(*values))
+        questions += [{"protocol": stand_in, **main.shape, **each} for each in chosen]
+    yield from {describe(each): each for each in questions}.values()
+
+
+def _named(settings: Settings, peaks: Sequence[Measured]) -> dict[str, Value]:
+    """Return settings without those of the workload that all measured points share."""
+    shared = {
+        key: value
+        for key, value in peaks[0].shape.items()
+        if key not in ("replicas", "request_bytes")
+        and all(each.shape[key] == value for each in peaks)
+    }
+    return {key: value for key, value in settings.items() if shared.get(key) != value}
+
+
+def _point(
+    model: _Model,
+    settings: Settings,
+    peak: Peak,
+    peaks: Sequence[Measured],
+    fitted: Sequence[Measured],
+) -> CalibratedPoint:
+    """Return a simulated peak, with the measured one if there is any."""
+    named = _named(settings, peaks)
+    protocol = str(named.pop("protocol"))
+    point = CalibratedPoint(
+        describe(named),
+        PREDICTED,
+        *peak,
+        protocol=protocol,
+        replicas=int(named.pop("replicas")),
+        conditions=describe(named),
+    )
+    real = next(
+        (each for each in peaks if {"protocol": model.protocol, **each.shape} == settings), None
+    )
+    if real is None:
+        return point
+    is_peak, others = limits.is_peak(real.row), [each for each in fitted if each is not real]
+    error_if_left_out = None
+    if is_peak and 2 <= len(others) < len(fitted):
+        config = replace(model.observe(real).config, **model.limits(model.fit(others)))
+        error_if_left_out = capacity(config).throughput_rps / real.row["throughput_rps"] - 1
+    return replace(
+        point,
+        role=FITTED if len(others) < len(fitted) else HELD_OUT,
+        measured_rps=float(real.row["throughput_rps"]),
+        measured_limit=limits.limit_in_words(real.row),
+        is_peak=is_peak,
+        error_if_left_out=error_if_left_out,
+    )
+
+
+# --- How well the model fits --------------------------------------------------------------------
+
+
+def _usage_rows(
+    model: _Model, costs: Mapping[str, Cost], point: Measured, peaks: Sequence[Measured]
+) -> Iterator[UsageRow]:
+    """Yield the measured and the modelled cost of a request, for each host and resource."""
+    modelled = modelled_usage(replace(model.observe(point).config, **values_of(costs)))
+    for key, resource in _RESOURCES.items():
+        pairs = getattr(point.usage, key), getattr(modelled, key)
+        for host, real, ours in zip(("leader", "follower"), *pairs, strict=False):
+            yield UsageRow(describe(_named(point.shape, peaks)), host, resource, real, ours)
+
+
+def _notes(
+    model: _Model, costs: Mapping[str, Cost], fitted: Sequence[Measured], unsaturated: int
+) -> Iterator[str]:
+    """Yield what the runs leave open, and which runs would settle it."""
+    if unsaturated:
+        yield (
+            f"No resource of a host was saturated at {unsaturated} of the measured points, so they "
+            "are left out. Measure with --peak to include them."
+        )
+    if "cpu_us_per_client_request" in costs:
+        yield from _notes_on_cpu(model.hosts.cores, fitted)
+    if "overhead_bytes_per_reply" not in costs:
+        yield "The runs have no usage of the network, so the system's own bytes are not modelled."
+    if not costs.keys() & {"disk_sync_ms", "disk_mb_s"}:
+        yield (
+            "No disk is modelled. Its sync time is fitted if a run with clients = 1 and "
+            "crash_model = full is slower than the model without a disk."
+        )
+
+
+def _notes_on_cpu(cores: float, fitted: Sequence[Measured]) -> Iterator[str]:
+    if len({each.shape["replicas"] for each in fitted}) == 1:
+        yield (
+            "All fitted points have the same number of hosts, so the CPU time that a follower "
+            "costs the leader is only bounded, and the fit takes the middle. Measure a second "
+            "number of hosts to determine it."
+        )
+    if len({each.shape["request_bytes"] for each in fitted}) == 1:
+        yield (
+            "All fitted points have the same request_bytes, so the CPU time of a byte is not "
+            "modelled. Measure a second size before you predict others."
+        )
+    if all(each.row["limited_by"] != limits.CPU for each in fitted):
+        yield (
+            "The CPU limited no fitted point. Systems batch more under load, so the CPU time of a "
+            "request is probably lower where it does limit."
+        )
+    if not cores.is_integer():
+        yield (
+            f"A host had {cores:g} cores. The profile models this as {math.ceil(cores)} slower "
+            f"ones, so its CPU times are {math.ceil(cores) / cores:.3g} times the fitted ones."
+        ).replace("1 slower ones", "one slower core")

@@ -1,0 +1,126 @@
+"""Reads from results what a calibration needs: the peaks of one system, and its hosts."""
+
+import math
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+import pandas as pd
+
+from actors.host_limits.profiles import TCP_HEADER_BYTES
+from actors.protocols.config import Config, WorkloadConfig
+from experiments.calibration.fit import Usage
+from experiments.errors import ArgumentError, InputError
+from experiments.results import limits, statistics
+from experiments.suite.run_config import RunConfig, Value, format_value, one_of
+
+Row = Mapping[Any, Any]
+
+_OF_CLIENTS = ("workload", "client_actors", "arrival_rate_rps", "client_timeout_ms", "seed")
+SHAPE = (
+    "replicas",
+    "service",
+    *(
+        key
+        for key in WorkloadConfig.__struct_fields__
+        if key not in (*Config.__struct_fields__, *_OF_CLIENTS)
+    ),
+)
+"""The settings that distinguish peaks. All others only lead up to a peak."""
+
+_DELAY_MS = 0.1
+"""The one-way delay that is assumed if the runs name none. It hardly changes a peak."""
+
+
+class Hosts(NamedTuple):
+    """The limits of the measured hosts."""
+
+    network: Mapping[str, float]
+    """Their settings."""
+    cores: float
+
+
+class Measured(NamedTuple):
+    """The point with the highest throughput, among those with the same `SHAPE`."""
+
+    shape: Mapping[str, Value]
+    row: Row
+    """As `experiments.results.statistics.aggregate_repeats` returns it."""
+
+    @property
+    def usage(self) -> Usage:
+        """What a request cost the leader and a follower."""
+        return Usage(
+            self._per_request("network_mbit_s_out", 1e6 / 8),
+            self._per_request("network_mbit_s_in", 1e6 / 8),
+            self._per_request("cpu_cores", 1e6),
+        )
+
+    def _per_request(self, column: str, factor: float) -> tuple[float, ...]:
+        rates = (self.row[f"{column}_{whose}"] for whose in ("leader_host", "other_hosts"))
+        known = [factor * rate / self.row["throughput_rps"] for rate in rates if rate > 0]
+        return tuple(map(float, known)) if self.row[f"{column}_leader_host"] > 0 else ()
+
+
+def runs_of_system(runs: pd.DataFrame, protocol: str | None) -> pd.DataFrame:
+    """Return the valid runs of one protocol without faults. Raise InputError.
+
+    By default it is the only protocol, or the only real system.
+    """
+    usable = runs[(runs["faults"] == "") & (runs["regions"] == "") & (runs["throughput_rps"] > 0)]
+    usable = usable[statistics.is_valid(usable)]
+    names = [*usable["protocol"].unique()]
+    if not names:
+        raise InputError("has no valid run without faults and regions, so there is nothing to fit")
+    if protocol is None:
+        of_systems = filter(_is_real, usable.to_dict("records"))
+        real = sorted({run["protocol"] for run in of_systems}) or names
+        if len(real) > 1:
+            raise InputError(f"has runs of {' and '.join(real)}; choose one with --system")
+        protocol = real[0]
+    if protocol not in names:
+        raise ArgumentError("system", protocol, one_of(protocol, names))
+    return usable[usable["protocol"] == protocol]
+
+
+def _is_real(run: Row) -> bool:
+    """Return whether a run is of a real system. Only these record the cores of their hosts."""
+    return bool(run.get("host_cores", math.nan) > 0)
+
+
+def highest(points: pd.DataFrame) -> list[Measured]:
+    """Return the point with the highest throughput of each shape."""
+    best = points.sort_values("throughput_rps").drop_duplicates([*SHAPE], keep="last")
+    rows = best.sort_values(["replicas", "request_bytes"]).to_dict("records")
+    default = RunConfig()
+    differing = [key for key in SHAPE if (best[key] != getattr(default, key)).any()]
+    keys = dict.fromkeys(["replicas", "request_bytes", *differing])
+    return [Measured({key: row[key] for key in keys}, row) for row in rows]
+
+
+def hosts_of(runs: pd.DataFrame) -> Hosts:
+    """Return the hosts on which all runs were measured. Raise InputError if they differ."""
+    first, *others = map(_hosts_of, runs.to_dict("records"))
+    if any(each != first for each in others):
+        raise InputError("has runs on hosts with different limits; calibrate each kind by itself")
+    return first
+
+
+def _hosts_of(row: Row) -> Hosts:
+    most = limits.capacities(row)
+    network = {
+        "egress_mbit_s": most["network_mbit_s_out"],
+        "ingress_mbit_s": most["network_mbit_s_in"],
+        "network_delay_ms": row["network_delay_ms"] or _DELAY_MS,
+        "packet_header_bytes": (TCP_HEADER_BYTES if _is_real(row) else row["packet_header_bytes"]),
+    }
+    limited = {key: float(value) for key, value in network.items() if math.isfinite(value)}
+    return Hosts(limited, float(most["cpu_cores"]) if math.isfinite(most["cpu_cores"]) else 1.0)
+
+
+def describe(settings: Mapping[str, Value]) -> str:
+    """Return some settings in words, such as "3 hosts, 1,000 bytes"."""
+    units = {"replicas": "hosts", "request_bytes": "bytes"}
+    return ", ".join(
+        f"{format_value(value)} {units[key]}" if key in units else f"{key} = {format_value(value)}"
+        for key, value in settings.items()
+    ).replace("1 hosts", "1 host", settings.get("replicas") == 1)

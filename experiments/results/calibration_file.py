@@ -1,0 +1,151 @@
+"""The result of a calibration, as it is stored, and its findings in words."""
+
+import math
+from collections.abc import Iterator
+from pathlib import Path
+
+import msgspec
+
+from experiments.results import presentations
+from experiments.results.model_errors import HELD_OUT, Point
+
+CALIBRATION_FILE = "calibration.json"
+PROFILE_FILE = "profile.toml"
+
+
+class Cost(msgspec.Struct, frozen=True):
+    """A fitted setting, and the range of values that explain the measurements equally well."""
+
+    value: float
+    low: float
+    high: float
+
+
+class CalibratedPoint(Point, frozen=True, kw_only=True):
+    """A simulated peak of the measured system or of a variant of it."""
+
+    protocol: str
+    """The protocol that was simulated."""
+    replicas: int
+    conditions: str
+    """The `name` without the number of hosts."""
+    measured_limit: str = ""
+    is_peak: bool = False
+    """Whether it was measured with a saturated host, so that it has an `error`."""
+    error_if_left_out: float | None = None
+    """The error of the computed capacity if only the other points are fitted."""
+
+
+class UsageRow(msgspec.Struct, frozen=True):
+    """What a request cost one host at one point, in the real system and in the model."""
+
+    point: str
+    host: str
+    resource: str
+    measured: float
+    model: float
+
+
+class Calibration(msgspec.Struct, frozen=True):
+    """A profile that is fitted to a system, its errors, and its predictions."""
+
+    folder: str
+    system: str
+    stand_in: str
+    """The protocol that the simulator runs in place of the system."""
+    main: str
+    """The name of the point that `sentence` is about."""
+    points: list[CalibratedPoint]
+    costs: dict[str, Cost]
+    usage: list[UsageRow]
+    notes: list[str]
+    """What the runs leave open."""
+
+    @property
+    def profile(self) -> Path:
+        """The file for the setting `profile`."""
+        return Path(self.folder) / PROFILE_FILE
+
+    @property
+    def error_percent(self) -> int | None:
+        """The largest error at a measured peak, also if it is left out; None without any peak."""
+        peaks = [each for each in self.points if each.is_peak]
+        errors = [error for each in peaks for error in (each.error, each.error_if_left_out or 0.0)]
+        return max(1, math.ceil(100 * max(map(abs, errors)))) if peaks else None
+
+    @property
+    def sentence(self) -> str:
+        """The measured peak, its limit, and the peak with the first way to offload the leader."""
+        real, *variants = self._at_main
+        verb = "peaks at" if real.is_peak else "reached"
+        text = (
+            f"Your {self.name_of(real)} {verb} {real.measured_rps:,.0f} requests/s, limited by "
+            f"{real.measured_limit}."
+        )
+        for variant in variants[:1]:
+            within = f", within {self.error_percent}%" if real.is_peak else ""
+            text += f" With {_offloading(variant)} it would reach {_rounded(variant)}{within}."
+        return text
+
+    @property
+    def details(self) -> list[str]:
+        """The conditions of `sentence`, the other variants, and what the error rests on."""
+        real, *variants = self._at_main
+        others = [
+            f"With {_offloading(each)} it would reach {_rounded(each)} requests/s."
+            for each in variants[1:]
+        ]
+        if not real.is_peak:
+            others.append(f"Without offloading it would reach {_rounded(real)} requests/s.")
+        return [" ".join([f"These peaks are for {self.main}.", *others]), " ".join(self._caveats())]
+
+    def name_of(self, point: CalibratedPoint) -> str:
+        """Return what a point stands for, such as the system with relays."""
+        system = presentations.find(self.system).label or self.system
+        if point.protocol == self.stand_in:
+            return system
+        is_variant = presentations.find(point.protocol).offloading
+        return f"{system} with {_offloading(point)}" if is_variant else _offloading(point)
+
+    def _caveats(self) -> Iterator[str]:
+        peaks = [each for each in self.points if each.is_peak]
+        if not peaks:
+            yield (
+                "No run saturated a host, so the model's error is unknown. The predictions are for "
+                "hosts that share nothing. Measure with --peak on a test bed or a cluster."
+            )
+            return
+        held = sum(each.role == HELD_OUT for each in peaks)
+        is_tested = held or any(each.error_if_left_out is not None for each in peaks)
+        count = f"{len(peaks)} measured {'peak' if len(peaks) == 1 else 'peaks'}"
+        yield f"{self.error_percent}% is the model's largest error at {count}."
+        if not is_tested:
+            yield "It was fitted to all of them, so predictions may err more: measure more points."
+        real, *variants = self._at_main
+        if variants:
+            yield "No variant with offloading was measured."
+        if variants and any(each.limit.startswith("CPU") for each in (real, *variants)):
+            yield (
+                "Where a CPU limits, take their peaks as upper bounds: the model overestimates "
+                "published peaks with relays by up to twofold (paxoscope reproduce validation)."
+            )
+
+    @property
+    def _at_main(self) -> list[CalibratedPoint]:
+        """The main point of the system, and then those of its variants, relays first."""
+        points = [each for each in self.points if each.name == self.main]
+        return sorted(
+            points, key=lambda each: (not each.measured_rps, _offloading(each) != "relays")
+        )
+
+    def __repr__(self) -> str:
+        return "\n".join([self.sentence, *self.details])
+
+
+def _offloading(point: CalibratedPoint) -> str:
+    found = presentations.find(point.protocol)
+    return found.offloading or found.label or point.protocol
+
+
+def _rounded(point: Point) -> str:
+    return f"{float(f'{point.model_rps:.3g}'):,.0f}"

@@ -1,0 +1,112 @@
+"""The model's peaks beside measured ones, as a calibration and the validation store them."""
+
+import statistics
+from collections.abc import Sequence
+from pathlib import Path
+from typing import TypeVar
+
+import msgspec
+
+from experiments.results.table_files import ResultsError
+
+VALIDATION_FILE = "validation.json"
+
+ROLES = FITTED, HELD_OUT, NOT_FITTED, PREDICTED = (
+    "fitted",
+    "held out",
+    "nothing fitted",
+    "predicted",
+)
+"""The model was fitted to a point, to other points or to none; or the point was not measured."""
+
+CLOSE_SHARE = 0.15
+"""The error up to which the model counts as right."""
+
+
+class Point(msgspec.Struct, frozen=True):
+    """The peak of the model and, unless its `role` is `PREDICTED`, that of the real system."""
+
+    name: str
+    role: str
+    model_rps: float
+    limit: str
+    """What limits the model, such as "uplink of the leader"."""
+    measured_rps: float | None = None
+    cause: str = ""
+    """Why the model misses the point, as far as known."""
+
+    @property
+    def error(self) -> float:
+        """By which share of the measured peak the model is too high."""
+        assert self.measured_rps, f"{self.name} was not measured"
+        return self.model_rps / self.measured_rps - 1
+
+    @property
+    def is_miss(self) -> bool:
+        """Whether the error is more than `CLOSE_SHARE`."""
+        return abs(self.error) > CLOSE_SHARE
+
+
+class Study(msgspec.Struct, frozen=True):
+    """The points of one source."""
+
+    name: str
+    source: str
+    about: str
+    points: list[Point]
+
+
+class Validation(msgspec.Struct, frozen=True):
+    """The scorecard of the model."""
+
+    folder: str
+    studies: list[Study]
+
+    @property
+    def sentence(self) -> str:
+        """How many predictions are right."""
+        tests = self._tests
+        return (
+            f"The model predicts {sum(not each.is_miss for each in tests)} of {len(tests)} "
+            f"measured peaks within {CLOSE_SHARE:.0%}."
+        )
+
+    @property
+    def details(self) -> list[str]:
+        """The errors by the resource that limits the model. Fitted points do not count."""
+        of_cpu = [each for each in self._tests if each.limit.startswith("CPU")]
+        others = [each for each in self._tests if each not in of_cpu]
+        limits = {"a link": others, "a CPU": of_cpu}
+        return [
+            f"Where {limit} limits the model, {_describe_errors(points)}."
+            for limit, points in limits.items()
+            if points
+        ]
+
+    @property
+    def _tests(self) -> list[Point]:
+        return [each for study in self.studies for each in study.points if each.role != FITTED]
+
+
+def _describe_errors(points: Sequence[Point]) -> str:
+    errors = [each.error for each in points]
+    return (
+        f"the median error of {len(points)} points is {statistics.median(map(abs, errors)):.0%}, "
+        f"and the errors range from {format_error(min(errors))} to {format_error(max(errors))}"
+    )
+
+
+def format_error(share: float) -> str:
+    """Return an error in percent, with its sign."""
+    return f"{round(100 * share):+d}%".replace("+0%", "0%")
+
+
+Stored = TypeVar("Stored", bound=msgspec.Struct)
+
+
+def read(path: Path, kind: type[Stored]) -> Stored:
+    """Return what a JSON file stores. Raise ResultsError."""
+    try:
+        return msgspec.json.decode(path.read_bytes(), type=kind)
+    except (OSError, msgspec.DecodeError) as error:
+        raise ResultsError(f"{path}: cannot be read: {error}") from error

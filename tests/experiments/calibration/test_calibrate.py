@@ -1,0 +1,116 @@
+"""Calibrations on simulated runs, whose true costs are known."""
+
+from pathlib import Path
+
+import pytest
+
+import paxoscope
+from dashboards.report import folder_report
+from experiments.calibration.disk import fit_disk
+from experiments.errors import InputError
+from experiments.results.calibration_file import Calibration
+from experiments.results.model_errors import FITTED, HELD_OUT, PREDICTED
+from experiments.suite.profile_file import Profile
+
+SUITE = """
+[base]
+backend = "simulation"
+protocol = "raft"
+profile = "tcp-10mbit"
+overhead_bytes_per_replicated_request = 200
+overhead_bytes_per_reply = 80
+clients = 100
+window = 4
+batch_bytes_max = 8192
+warmup_s = 0.5
+duration_s = 2
+[axes]
+replicas = [3, 5]
+request_bytes = [300, 1000]
+"""
+
+
+def run(folder: Path, **settings: paxoscope.Setting) -> paxoscope.Results:
+    (folder / "system.toml").write_text(SUITE)
+    return paxoscope.run(folder / "system.toml", out=folder / "runs", parallel=1, **settings)
+
+
+@pytest.fixture(scope="module")
+def results(tmp_path_factory: pytest.TempPathFactory) -> paxoscope.Results:
+    return run(tmp_path_factory.mktemp("measured"))
+
+
+@pytest.fixture(scope="module")
+def calibration(results: paxoscope.Results) -> Calibration:
+    return paxoscope.calibrate(results, hold_out={"replicas": 5}, replicas=3, egress_mbit_s=5)
+
+
+@pytest.mark.slow
+class TestACalibration:
+    def test_finds_the_costs_of_the_system(self, calibration: Calibration) -> None:
+        found = calibration.costs["overhead_bytes_per_replicated_request"]
+        assert found.value == pytest.approx(200, rel=0.1)
+
+    def test_predicts_the_points_that_are_held_out(self, calibration: Calibration) -> None:
+        roles = {(each.replicas, each.role) for each in calibration.points if each.measured_rps}
+        assert roles == {(3, FITTED), (5, HELD_OUT)}
+        assert calibration.error_percent <= 5
+
+    def test_names_the_peak_its_limit_and_that_of_relays(self, calibration: Calibration) -> None:
+        peaks = {e.protocol: e for e in calibration.points if e.name == calibration.main}
+        assert peaks["pigraft"].role == peaks["sraft"].role == PREDICTED
+        assert peaks["pigraft"].model_rps > 3 * peaks["raft"].measured_rps
+        facts = (f"{peaks['raft'].measured_rps:,.0f}", "uplink", f"{calibration.error_percent}%")
+        assert all(fact in calibration.sentence for fact in facts)
+
+    def test_answers_for_another_network(self, calibration: Calibration) -> None:
+        peaks = {e.name: e.model_rps for e in calibration.points if e.protocol == "raft"}
+        usual = peaks["3 hosts, 1,000 bytes"]
+        slower = peaks["3 hosts, 1,000 bytes, egress_mbit_s = 5"]
+        assert slower == pytest.approx(usual / 2, rel=0.05)
+
+    def test_has_a_report_with_every_point(self, calibration: Calibration) -> None:
+        page = folder_report.render(Path(calibration.folder))
+        assert all(f"{each.model_rps:,.0f}" in page for each in calibration.points)
+
+    def test_writes_a_profile_whose_runs_are_reported_as_predictions(
+        self, calibration: Calibration, tmp_path: Path
+    ) -> None:
+        predicted = run(tmp_path, profile=calibration.profile, replicas=3, request_bytes=300)
+        profile = Profile.of(predicted.runs["profile"].iloc[0])
+        assert profile.error_percent == calibration.error_percent
+        assert "predictions" in predicted.report().read_text()
+
+
+@pytest.mark.parametrize(
+    ("arguments", "named"),
+    [
+        ({"system": "spaxos"}, "raft"),
+        ({"like": "nothing"}, "raft"),
+        ({"hold_out": {"replicas": 7}}, "no run"),
+        ({"hold_out": {"clients": 100}}, "replicas"),
+        ({"hold_out": {"replicas": [3, 5]}}, "held out"),
+        ({"replicas": 4}, "odd"),
+    ],
+)
+def test_wrong_arguments_are_refused_before_any_simulation(
+    results: paxoscope.Results, arguments: dict[str, object], named: str, tmp_path: Path
+) -> None:
+    with pytest.raises(InputError, match=named):
+        paxoscope.calibrate(results, out=tmp_path / "out", **arguments)
+    assert not (tmp_path / "out").exists()
+
+
+def test_runs_on_different_hosts_are_refused(tmp_path: Path) -> None:
+    mixed = run(tmp_path, replicas=3, request_bytes=1000, egress_mbit_s=[1, 2])
+    with pytest.raises(InputError, match="different limits"):
+        paxoscope.calibrate(mixed)
+
+
+def test_a_lone_client_and_a_saturated_disk_show_the_limits_of_the_disk(tmp_path: Path) -> None:
+    disk = {"crash_model": "full", "disk_sync_ms": 4.0, "disk_mb_s": 0.2, "window": 64}
+    durable = run(tmp_path, replicas=3, request_bytes=100, clients=[1, 800], **disk)
+    model = {"protocol": "raft", "profile": "tcp-10mbit"}
+    found = fit_disk(durable.points, model)
+    assert found["disk_sync_ms"].value == pytest.approx(4, rel=0.3)
+    assert found["disk_mb_s"].value == pytest.approx(0.2, rel=0.1)
