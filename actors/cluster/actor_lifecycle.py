@@ -27,7 +27,7 @@ from actors.cluster.node_actors import (
 from actors.cluster.node_agent import NodeAgents
 from actors.cluster.placement import PlacementConfig, PlacementGroups
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.types import NodeId, ReplicaId, Role
+from actors.protocols.types import NodeId, ReplicaId, Role, View
 
 START_TIMEOUT_S = 60.0
 START_S_PER_ACTOR = 3.0
@@ -48,6 +48,11 @@ ACTOR_CLASSES: ActorClasses = {
 
 class ActorLifecycle:
     """Starts and kills the actors of a run. Use it inside `group.run_supervised`."""
+
+    leader: ReplicaId = 0
+    """The leader when the load begins."""
+    first_view: View = 0
+    """The events of a run name the leaders of all higher views."""
 
     def __init__(
         self,
@@ -83,6 +88,12 @@ class ActorLifecycle:
     async def create(self, addresses: Collection[NodeId]) -> None:
         """Create actors, which restore what they have stored, and have them listen."""
         self._starting.update(addresses)
+        for address in await self._launch(addresses):
+            self.group.watch(address)
+        self._starting.difference_update(addresses)
+
+    async def _launch(self, addresses: Collection[NodeId]) -> set[NodeId]:
+        """Create actors; return those that have not been killed meanwhile."""
         needs_directory = self._config.is_limited or self._config.crash_model != "crash_stop"
         for address in addresses:
             ray_node, directory = self.placement.node_of_actor(address), None
@@ -95,11 +106,11 @@ class ActorLifecycle:
             self.group.members[address] = Member(handle, ray_node)
         start_s = _start_timeout_s(addresses)
         launched = await self.group.call_all(addresses, "launch", code_digest(), work_s=start_s)
-        for address in launched.keys() & self.group.members.keys():
+        alive = launched.keys() & self.group.members.keys()
+        for address in alive:
             member = self.group.members[address]
             member.process, member.endpoint = launched[address]
-            self.group.watch(address)
-        self._starting.difference_update(addresses)
+        return alive
 
     async def join_run(self, addresses: Collection[NodeId], ago_s: float) -> None:
         """Have restarted actors rejoin a run that began so long ago."""

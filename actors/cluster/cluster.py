@@ -50,6 +50,8 @@ class Cluster:
     actors.
     """
 
+    _lifecycle_class = ActorLifecycle
+
     def __init__(
         self,
         config: WorkloadConfig,
@@ -60,7 +62,7 @@ class Cluster:
     ) -> None:
         self._config = config
         self._own_agents = NodeAgents()
-        self._lifecycle = ActorLifecycle(
+        self._lifecycle = self._lifecycle_class(
             config, placement, run_id, agents or self._own_agents, classes
         )
         self._group = self._lifecycle.group
@@ -134,19 +136,8 @@ class Cluster:
     async def measurements(self) -> RunMetrics:
         """Return what was measured, and whether the replicas that are up have executed the same."""
         await self._collect(list(self._group.members))
-        replicas = self._group.with_role("replica")
-        answers = await self._group.call_all(replicas, "execution_summary")
-        summaries: list[ExecutionSummary] = list(answers.values())
+        safety, checked = await self._verdict()
         found = self._results if self._config.arrival_rate_rps else {}
-        by_clock: defaultdict[str, list[Answers]] = defaultdict(list)
-        for results in self._results.values():
-            by_clock[results.clock].append(results.answers)
-        safety, checked = check_run(
-            summaries,
-            *self._answered_per_client(summaries),
-            self._workload(),
-            list(by_clock.values()),
-        )
         return RunMetrics(
             [(actor, metrics) for (actor, _), (metrics, _) in self._measured.items()],
             {client: results.latencies for client, results in self._results.items()},
@@ -161,6 +152,21 @@ class Cluster:
             [results.operations for results in self._results.values()],
             self._postponed_start_s,
             {client: each.unsent for client, each in self._results.items() if each.unsent},
+        )
+
+    async def _verdict(self) -> tuple[str, float]:
+        """Return "ok" or the problems of the run, and the share of replies that were checked."""
+        replicas = self._group.with_role("replica")
+        answers = await self._group.call_all(replicas, "execution_summary")
+        summaries: list[ExecutionSummary] = list(answers.values())
+        by_clock: defaultdict[str, list[Answers]] = defaultdict(list)
+        for results in self._results.values():
+            by_clock[results.clock].append(results.answers)
+        return check_run(
+            summaries,
+            *self._answered_per_client(summaries),
+            self._workload(),
+            list(by_clock.values()),
         )
 
     def _workload(self) -> Workload:

@@ -16,9 +16,9 @@ from actors.cluster.actor_lifecycle import ActorLifecycle
 from actors.cluster.node_actors import Link
 from actors.faults.schedule import LOAD_HAS_ENDED, Action, FaultSchedule, ScheduledFault
 from actors.protocols.config import Config
-from actors.protocols.registry import PROTOCOLS
-from actors.protocols.types import NodeId, View, leader_of
+from actors.protocols.types import NodeId
 from actors.runtime.metrics import EventRow
+from actors.systems.registry import find_protocol
 from actors.transport.transport import DROP
 
 
@@ -40,9 +40,9 @@ class FaultInjector:
     def __post_init__(self) -> None:
         self._group = self.lifecycle.group
         self._hosts = range(self.config.replicas)
-        self._has_coordinators = PROTOCOLS.find(self.config.protocol).coordinator is not None
+        self._has_coordinators = find_protocol(self.config.protocol).coordinator is not None
         self._delays_ms: dict[Link, float] = {}
-        self._view: View = 0
+        self._view, self._leader = self.lifecycle.first_view, self.lifecycle.leader
         self._restarts: list[asyncio.Task[None]] = []
         self._began_at = self._end_at = 0.0
 
@@ -63,7 +63,7 @@ class FaultInjector:
                 await asyncio.wait_for(self._planned.wait(), wait_s)
             due = []
             while self.schedule.next_s + self.window_start_s <= self._now_s:
-                due.append(self.schedule.pop_next(leader_of(self._view, len(self._hosts))))
+                due.append(self.schedule.pop_next(self._leader))
             for _, alike in groupby(due, key=lambda fault: fault.action.verb):
                 await asyncio.gather(*map(self._inject, alike))
         await self._end()
@@ -101,7 +101,7 @@ class FaultInjector:
         while self._left_s > 0:
             view = await self._group.call(replica, "wait_for_leadership", self._view, self._left_s)
             if view is not None and view > self._view:
-                self._view = view
+                self._view, self._leader = view, replica.number
                 self._record_event("view", str(replica), f"view {view}")
 
     # --- Actions ---

@@ -9,11 +9,12 @@ import hashlib
 import logging
 import os
 import random
+import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Protocol
 
 import numpy.ma  # noqa: F401 - np.unique imports it when first called, which delayed a failover.
 import ray
@@ -26,7 +27,7 @@ from actors.host_limits.limited_runner import LimitedNodeRunner
 from actors.host_limits.resource_budget import BUDGET_SUFFIX, HostResources
 from actors.protocols.clients.answer_log import Answers
 from actors.protocols.clients.client_pool import ClientPool
-from actors.protocols.clients.latency_histogram import Counts, LatencyTable
+from actors.protocols.clients.latency_histogram import Counts, LatencyTable, LatencyTimeline
 from actors.protocols.clients.loading import loading_failure
 from actors.protocols.clients.operation_latency import OperationLatencies
 from actors.protocols.clients.regions import parse
@@ -37,10 +38,12 @@ from actors.protocols.request_batch import U32s
 from actors.protocols.types import NodeId, ReplicaId, Role, View, describe_error, is_host_local
 from actors.protocols.verdict.safety_check import ExecutionSummary
 from actors.runtime.journal import RecordFile
-from actors.runtime.machine import CpuInterval, clock_id, cpu_used
+from actors.runtime.machine import CpuInterval, CpuUsed, clock_id, cpu_used
 from actors.runtime.metrics import MetricsTable
 from actors.runtime.node_runner import NodeRunner
+from actors.runtime.sampled_runner import SampledRunner
 from actors.services.registry import SERVICES
+from actors.systems.registry import find_protocol
 from actors.transport.clock import Clock
 from actors.transport.link_noise import LinkNoise
 from actors.transport.ray_calls import RayTransport
@@ -74,8 +77,8 @@ class ClientResults(NamedTuple):
     """How long requests had waited for a free client when the load ended; None before that."""
 
 
-class NodeActor:
-    """An actor that runs one node of a protocol.
+class RunActor:
+    """An actor of a run: it is named, started, watched and measured.
 
     `directory` is that of the run on this Ray node, if the node stores records or its host has
     limits. Logs name the `run_id`.
@@ -84,9 +87,7 @@ class NodeActor:
     _name = "an actor that is being created"
     """Ray reads it even if the constructor fails."""
     _role: Role
-    _node: Node
-    _runner: NodeRunner
-    _calls: RayTransport
+    _runner: SampledRunner
 
     def __init__(
         self,
@@ -105,14 +106,10 @@ class NodeActor:
         self._directory = Path(directory) if directory else None
         # If this actor is restarted during a run, the CPU of its start belongs to the run.
         self._cpu_used_before = cpu_used()._replace(process_s=0.0)
-        self._journal: RecordFile | None = None
-        if self._directory is not None and config.crash_model != "crash_stop":
-            self._journal = RecordFile(self._directory / str(self._me))
-        self._node = self._build(self._journal.records if self._journal else ())
+        self._restore()
 
-    def _build(self, records: Sequence[bytes]) -> Node:
-        """Build the node from its earlier records; raise RestartError if it must not restart."""
-        raise NotImplementedError
+    def _restore(self) -> None:
+        """Build what the actor runs from the files of the run, if it has any."""
 
     def __repr__(self) -> str:
         """Return the name of this actor in Ray's lists. After a crash, Ray's own may be taken."""
@@ -128,13 +125,152 @@ class NodeActor:
         configure_logs(self._run_id, self._me)
         return os.getpid(), await self.listen()
 
-    async def listen(self, ip: str | None = None) -> TransportAddress:
-        """Listen on a free port at `ip`, by default that of this Ray node; return the endpoint."""
+    async def listen(self) -> TransportAddress:
+        """Return the endpoint. An actor that receives no messages has no port."""
+        return TransportAddress(ray.util.get_node_ip_address(), 0)
+
+    async def start(self) -> None:
+        """Start the node."""
+        self._runner.start()
+        _log.info("%s starts", self._me)
+
+    async def start_measuring(self, ago_s: float = 0.0) -> None:
+        """Start to measure, in a run that began so long ago."""
+        if not ago_s:  # It was not restarted.
+            self._cpu_used_before = self._cpu_used()
+        self._runner.start_measuring(ago_s)
+
+    async def wait_for_failure(self) -> str:
+        """Wait until the node of this actor stops; return the reason in one line."""
+        await asyncio.wait((self._runner.failed,))
+        error = self._runner.failed.exception()
+        assert error is not None, "a node stops only because of an error"
+        return str(error) if isinstance(error, ClusterError) else describe_error(error)
+
+    async def latest_metrics(self) -> tuple[dict[str, float], Counts | None]:
+        """Return the latest sample and, of a client actor, all latencies since the run began."""
+        return self._runner.metrics.latest(), None
+
+    async def measurements(self) -> tuple[MetricsTable, CpuInterval]:
+        """Return the metrics since `start_measuring`, and the CPU used before it and now."""
+        return self._runner.metrics.table(), (self._cpu_used_before, self._cpu_used())
+
+    def _cpu_used(self) -> CpuUsed:
+        return cpu_used()
+
+    def _pin_to_cores(self) -> None:
         if (count := self._config.cores_per_host) and self._me.role != "client_actor":
             cores, first = sorted(operating_system.allowed_cores()), self._me.number * count
             own = {cores[core % len(cores)] for core in range(first, first + count)}
             if not operating_system.pin_thread(own):  # This thread does all the work.
                 raise ClusterError("only Linux can pin hosts to cores; set cores_per_host=0")
+
+    def _freeze_imports(self) -> None:
+        # Imported modules are no garbage. To search them again and again would pause the node.
+        # Not at its start, which it would delay, while others measure already.
+        gc.collect()
+        gc.freeze()
+
+
+class Load(Protocol):
+    """The clients of a client actor."""
+
+    latencies: LatencyTimeline
+
+    @property
+    def outstanding(self) -> int:
+        """Requests sent and not answered."""
+
+    @property
+    def loaded_share(self) -> float:
+        """The answered share of the requests that load a store."""
+
+    def stop(self) -> None:
+        """Send no new requests."""
+
+    def unsent(self, load_s: float) -> LatencyTable:
+        """Return how long requests had waited for a free client when the load ended."""
+
+
+class LoadActor(RunActor):
+    """An actor that starts clients, and stops them when the load ends."""
+
+    _role = "client_actor"
+    _node: Load
+    _began_at: float | None = None
+    _unsent: LatencyTable | None = None
+
+    async def load_store(self) -> float:
+        """Begin the load, and return after how many seconds its store was loaded.
+
+        The clients keep sending until `run` stops them. Raise ClusterError if loading is too slow.
+        """
+        began_at, second_s = await self._begin(), self._config.dilation
+        while not await self._runner.wait_for(lambda: self._node.loaded_share == 1, second_s):
+            if reason := loading_failure(self._node.loaded_share, self._now() - began_at):
+                raise ClusterError(reason)
+        return self._now() - began_at
+
+    async def _begin(self) -> float:
+        """Start the clients unless they run already; return when they started."""
+        if self._began_at is None:
+            self._is_enough = asyncio.Event()
+            await self.start_measuring()
+            await self.start()
+            self._began_at = self._now()
+        return self._began_at
+
+    async def run(self, load_s: float) -> bool:
+        """Load the system for `load_s` seconds; return whether every request was answered then.
+
+        They include the time of `load_store`. `end_load` ends the load earlier.
+        """
+        began_at = await self._begin()
+        left_s = began_at + load_s - self._now()
+        with suppress(TimeoutError):
+            await asyncio.wait_for(self._is_enough.wait(), left_s * self._config.dilation)
+        self._node.stop()
+        self._load_s = self._now() - began_at
+        self._unsent = self._node.unsent(self._load_s)
+        timeout_s = drain_timeout_s(self._config) * self._config.dilation
+        return await self._runner.wait_for(lambda: not self._node.outstanding, timeout_s)
+
+    async def latency_table(self) -> LatencyTable:
+        """Return the latencies so far."""
+        return self._node.latencies.table()
+
+    async def end_load(self) -> None:
+        """End the load of `run`."""
+        self._is_enough.set()
+
+    async def latest_metrics(self) -> tuple[dict[str, float], Counts | None]:
+        """Return the latest sample, and all latencies since the run began."""
+        return self._runner.metrics.latest(), self._node.latencies.finished_counts
+
+    def _now(self) -> float:
+        return time.monotonic() / self._config.dilation
+
+
+class NodeActor(RunActor):
+    """An actor that runs one node of a protocol."""
+
+    _node: Node
+    _runner: NodeRunner
+    _calls: RayTransport
+
+    def _restore(self) -> None:
+        self._journal: RecordFile | None = None
+        if self._directory is not None and self._config.crash_model != "crash_stop":
+            self._journal = RecordFile(self._directory / str(self._me))
+        self._node = self._build(self._journal.records if self._journal else ())
+
+    def _build(self, records: Sequence[bytes]) -> Node:
+        """Build the node from its earlier records; raise RestartError if it must not restart."""
+        raise NotImplementedError
+
+    async def listen(self, ip: str | None = None) -> TransportAddress:
+        """Listen on a free port at `ip`, by default that of this Ray node; return the endpoint."""
+        self._pin_to_cores()
         self._clock = Clock(self._config.dilation)
         self._noise = LinkNoise(
             self._config,
@@ -154,10 +290,7 @@ class NodeActor:
             self._runner = NodeRunner(*arguments)
         self._delay_links({})
         endpoint = await self._runner.transport.listen(ip or ray.util.get_node_ip_address())
-        # Imported modules are no garbage. To search them again and again would pause the node.
-        # Not at its start, which it would delay, while others measure already.
-        gc.collect()
-        gc.freeze()
+        self._freeze_imports()
         _log.info("%s listens at %s", self._me, endpoint.host)
         return endpoint
 
@@ -193,24 +326,6 @@ class NodeActor:
         with suppress(TimeoutError):
             await self.connect(endpoints, timeout_s)
 
-    async def start(self) -> None:
-        """Start the node."""
-        self._runner.start()
-        _log.info("%s starts", self._me)
-
-    async def start_measuring(self, ago_s: float = 0.0) -> None:
-        """Start to measure, in a run that began so long ago."""
-        if not ago_s:  # It was not restarted.
-            self._cpu_used_before = cpu_used()
-        self._runner.start_measuring(ago_s)
-
-    async def wait_for_failure(self) -> str:
-        """Wait until the node of this actor stops; return the reason in one line."""
-        await asyncio.wait((self._runner.failed,))
-        error = self._runner.failed.exception()
-        assert error is not None, "a node stops only because of an error"
-        return describe_error(error)
-
     async def set_link_delays(self, delays_ms: dict[Link, float]) -> None:
         """Delay messages between hosts, or `DROP` them. All other links are restored."""
         _log.info("%s has faulty links: %s", self._me, delays_ms or "none")
@@ -227,14 +342,6 @@ class NodeActor:
             if delay_ms or (noise and not is_host_local(self._me, peer)):
                 to_peers[peer] = delay_ms
         self._runner.transport.set_delays(to_peers, self._clock, noise)
-
-    async def latest_metrics(self) -> tuple[dict[str, float], Counts | None]:
-        """Return the latest sample and, of a client actor, all latencies since the run began."""
-        return self._runner.metrics.latest(), None
-
-    async def measurements(self) -> tuple[MetricsTable, CpuInterval]:
-        """Return the metrics since `start_measuring`, and the CPU used before it and now."""
-        return self._runner.metrics.table(), (self._cpu_used_before, cpu_used())
 
 
 class ReplicaActor(NodeActor):
@@ -288,65 +395,16 @@ class CoordinatorActor(NodeActor):
         return build(self._me.number, self._config, records)
 
 
-class ClientActor(NodeActor):
+class ClientActor(LoadActor, NodeActor):
     """An actor with some of the clients of a run."""
 
-    _role = "client_actor"
     _node: ClientPool
     _pool = ClientPool
-    _began_at: float | None = None
-    _unsent: LatencyTable | None = None
 
     def _build(self, records: Sequence[bytes]) -> ClientPool:  # noqa: ARG002 # It stores nothing.
         workload = SERVICES.find(self._config.service).workload(self._config)
         role = PROTOCOLS.find(self._config.protocol).client_facing_role
         return self._pool(self._me.number, self._config, workload, role)
-
-    async def load_store(self) -> float:
-        """Begin the load, and return after how many seconds its store was loaded.
-
-        The clients keep sending until `run` stops them. Raise ClusterError if loading is too slow.
-        """
-        began_at, second_s = await self._begin(), self._config.dilation
-        while not await self._runner.wait_for(lambda: self._node.loaded_share == 1, second_s):
-            if reason := loading_failure(self._node.loaded_share, self._clock.now() - began_at):
-                raise ClusterError(reason)
-        return self._clock.now() - began_at
-
-    async def _begin(self) -> float:
-        """Start the clients unless they run already; return when they started."""
-        if self._began_at is None:
-            self._is_enough = asyncio.Event()
-            await self.start_measuring()
-            await self.start()
-            self._began_at = self._clock.now()
-        return self._began_at
-
-    async def run(self, load_s: float) -> bool:
-        """Load the system for `load_s` seconds; return whether every request was answered then.
-
-        They include the time of `load_store`. `end_load` ends the load earlier.
-        """
-        began_at = await self._begin()
-        left_s = began_at + load_s - self._clock.now()
-        with suppress(TimeoutError):
-            await asyncio.wait_for(self._is_enough.wait(), left_s * self._config.dilation)
-        self._node.stop()
-        self._unsent = self._node.unsent(self._clock.now() - began_at)
-        timeout_s = drain_timeout_s(self._config) * self._config.dilation
-        return await self._runner.wait_for(lambda: not self._node.outstanding, timeout_s)
-
-    async def latency_table(self) -> LatencyTable:
-        """Return the latencies so far."""
-        return self._node.latencies.table()
-
-    async def end_load(self) -> None:
-        """End the load of `run`."""
-        self._is_enough.set()
-
-    async def latest_metrics(self) -> tuple[dict[str, float], Counts | None]:
-        """Return the latest sample, and all latencies since the run began."""
-        return self._runner.metrics.latest(), self._node.latencies.finished_counts
 
     async def results(self) -> ClientResults:
         """Return the results since `run`."""
@@ -382,7 +440,7 @@ def addresses(config: WorkloadConfig) -> list[NodeId]:
     """Return the addresses of a run: replicas, then coordinators, then client actors."""
     counts: dict[Role, int] = {
         "replica": config.replicas,
-        "coordinator": config.replicas if PROTOCOLS.find(config.protocol).coordinator else 0,
+        "coordinator": config.replicas if find_protocol(config.protocol).coordinator else 0,
         "client_actor": config.client_actors,
     }
     return [NodeId(role, number) for role, count in counts.items() for number in range(count)]
@@ -390,7 +448,7 @@ def addresses(config: WorkloadConfig) -> list[NodeId]:
 
 def peers_of(me: NodeId, config: WorkloadConfig) -> tuple[list[NodeId], list[NodeId]]:
     """Return the peers that an actor dials, and those that dial it: the later address dials."""
-    receivers = {PROTOCOLS.find(config.protocol).client_facing_role}
+    receivers = {find_protocol(config.protocol).client_facing_role}
     if config.reads_from != "log":
         receivers.add("replica")
 

@@ -61,6 +61,18 @@ class Extensions(Generic[Kind]):
         sources = {path.stem: path.read_text(errors="replace") for path in readable}
         return [name for name, source in sources.items() if _defines(source, self._attribute)]
 
+    def names(self) -> list[str]:
+        """Return the names of those in the current folder, and of the shipped ones."""
+        return [*self.in_current_folder(), *self.shipped()]
+
+    def has(self, name: str) -> bool:
+        """Return whether a name means one of this kind, without importing a user's file."""
+        if name in self.known() or name.endswith(f":{self._attribute}"):
+            return True
+        path = Path(f"{name}.py")
+        is_file = os.path.isfile(path) and os.access(path, os.R_OK)
+        return is_file and _defines(path.read_text(errors="replace"), self._attribute)
+
     def name_of(self, label: str) -> str:
         """Return the name for a label such as "S-Paxos", or for the path of a file in this folder.
 
@@ -77,10 +89,10 @@ class Extensions(Generic[Kind]):
             return label
         return find_name(label, [*shipped, *self.in_current_folder()])
 
-    def find(self, name: str) -> Kind:
+    def find(self, name: str, *, other_names: Callable[[], list[str]] = list) -> Kind:
         """Return one by its name, that of a file in the current folder, or `module:ATTRIBUTE`.
 
-        Raise LookupError, which lists the existing names, if there is none.
+        Raise LookupError, which lists the existing names and `other_names`, if there is none.
         """
         known = self.shipped()
         if name in known:
@@ -94,7 +106,7 @@ class Extensions(Generic[Kind]):
                 why = "the name of its file may have only letters, digits and _"
                 raise LookupError(f"no {self._word} {name!r}: {why}")
             return self._import(name)
-        names = [*self.in_current_folder(), *known]
+        names = [*self.names(), *other_names()]
         no_file = f"; there is no {name}.py in this folder" if name.isidentifier() else ""
         hint = did_you_mean(name, names) or no_file
         raise LookupError(f"no {self._word} {name!r}: there are {', '.join(names)}{hint}")

@@ -8,8 +8,6 @@ before them are durable (`group_commit`).
 
 import asyncio
 import logging
-import math
-import time
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -19,19 +17,15 @@ from actors.protocols.node import ConnectionObserver, Effect, Node, Send, SetTim
 from actors.protocols.types import NodeId, RemoteProtocolError, is_host_local
 from actors.runtime.group_commit import DiskModel, GroupCommit
 from actors.runtime.journal import RecordFile
-from actors.runtime.machine import resident_bytes
-from actors.runtime.metrics import BIN_S, ActorMetrics
+from actors.runtime.sampled_runner import SampledRunner
 from actors.transport.clock import Clock
 from actors.transport.codec import encode
 from actors.transport.transport import Receiver, Transport
 
-TIMER_ERROR_S = 0.005
-POLL_S = 0.005
-
 _log = logging.getLogger(__name__)
 
 
-class NodeRunner:
+class NodeRunner(SampledRunner):
     """One node on its event loop, with its metrics and its transport.
 
     A node without a `journal` must not store records. All times are those of `clock`, by default
@@ -48,36 +42,23 @@ class NodeRunner:
         *,
         disk: DiskModel | None = None,
     ) -> None:
-        self.me = me
+        super().__init__(me, clock)
         self.transport = connect(self)
-        self.failed: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        """Ends with the exception that stopped this runner, if one did."""
         self._node = node
         self._journal = journal
         self._group_commit = (
             None if journal is None else GroupCommit(journal, self._release, self.fail, disk)
         )
-        self._loop = asyncio.get_running_loop()
-        self._clock = clock or Clock()
-        self.metrics = ActorMetrics(BIN_S, cpu_s=time.process_time, rss_bytes=resident_bytes)
-        self._began_at = self._sample_at = self._sampled_late_s = 0.0
-        self._samples = 0
         self._has_started = False
         self._timers: dict[str, asyncio.TimerHandle] = {}
 
-    # --- Start and failure ---
+    # --- Start ---
 
     def start(self) -> None:
         """Start the node."""
         self._has_started = True
         self._node.start(self._clock.now())
         self._drain()
-
-    def start_measuring(self, ago_s: float = 0.0) -> None:
-        """Start to sample. The time of the run counts from now, or from so long ago."""
-        self._sample_at = self._clock.now()
-        self._began_at = self._sample_at - ago_s
-        self._sample()
 
     def step(self, act: Callable[[float], None]) -> None:
         """Call `act`, a method of the node, with the time; then drain the node."""
@@ -88,26 +69,6 @@ class NodeRunner:
         except Exception as error:
             self.fail(error)
         self._drain()
-
-    def fail(self, error: Exception) -> None:
-        """Ignore all further events, because of an error."""
-        _log.error("%s stops", self.me, exc_info=error)
-        if not self.failed.done():
-            self.failed.set_exception(error)
-
-    async def wait_for(self, holds: Callable[[], bool], timeout_s: float) -> bool:
-        """Wait until a condition on the node holds; return whether it did in time.
-
-        Raise the error that stops this runner, if that happens first.
-        """
-        until = self._loop.time() + timeout_s
-        while not holds():
-            if self.failed.done():
-                self.failed.result()
-            if self._loop.time() >= until:
-                return False
-            await asyncio.sleep(POLL_S)
-        return True
 
     # --- Calls of the transport ---
 
@@ -201,29 +162,15 @@ class NodeRunner:
         """Return how many bytes wait for the network."""
         return self.transport.queued_bytes()
 
+    def gauges(self) -> dict[str, float]:
+        """Return the gauges of the node, and the bytes that wait for the network."""
+        return {**self._node.gauges(), "queued_bytes": self.queued_bytes()}
+
     def counts(self) -> dict[str, float]:
         """Return the counts of the node, of its transport and of its journal."""
         return {
             **self._node.counts(),
             **self.transport.counts(),
             **(self._journal.counts() if self._journal else {}),
-            "samples": self._samples,
-            "sampled_late_s": self._sampled_late_s,
+            **super().counts(),
         }
-
-    def _sample(self) -> None:
-        if self.failed.done():
-            return
-        now = self._clock.now()
-        time_s = now - self._began_at
-        self._sampled_late_s += max(0.0, now - self._sample_at)
-        self._samples += 1
-        try:
-            gauges = {**self._node.gauges(), "queued_bytes": self.queued_bytes()}
-            self.metrics.sample(time_s, gauges, self.counts())
-        except Exception as error:  # Otherwise nobody would notice that samples are missing.
-            self.fail(error)
-        # Timers may fire a little early: aim at the edge after the intended one.
-        edge_s = (math.floor((time_s + TIMER_ERROR_S) / BIN_S) + 1) * BIN_S
-        self._sample_at = self._began_at + edge_s
-        self._clock.call_at(self._sample_at, self._sample)

@@ -8,6 +8,7 @@ from rich.text import Text
 from actors.plugins.extensions import Extensions
 from actors.protocols.registry import PROTOCOLS
 from actors.services.registry import SERVICES
+from actors.systems.registry import SYSTEMS
 from experiments.runner.time_estimate import expected_s, format_duration
 from experiments.suite import expand, load_suite, shipped_suites
 from experiments.terminal import Terminal
@@ -26,6 +27,7 @@ def show() -> None:
     for title, descriptions in {
         "Suites": suites,
         "Protocols": _descriptions(PROTOCOLS),
+        "Real systems": _descriptions(SYSTEMS),
         "Services": _descriptions(SERVICES),
     }.items():
         table = Table(title=title, title_justify="left", show_header=False, box=None)

@@ -29,6 +29,7 @@ from actors.protocols.request_batch import (
 from actors.protocols.types import ReplicaId
 from actors.services.kv_filling import filling_requests
 from actors.services.registry import SERVICES
+from actors.systems.registry import SYSTEMS, find_protocol
 from actors.transport.codec import encode
 from actors.transport.framing import FRAME_BYTES_MIN
 from experiments.suite.run_config import RunConfig
@@ -93,7 +94,7 @@ def capacity(config: WorkloadConfig) -> Capacity:
 
 def usage_per_host(config: WorkloadConfig) -> dict[str, UsagePerRequest]:
     """Return the cost of a request at the leader's host and at a follower's, if they are known."""
-    send_round = PROTOCOLS.find(config.protocol).cost
+    send_round = find_protocol(config.protocol).cost
     if send_round is None or config.reads_from != "log":
         return {}
     usage = ResourceUsage(config)
@@ -116,7 +117,7 @@ class ResourceUsage:
         self._bytes_out, self._bytes_in, self._cpu_s, self._disk_s = self._used
         self._requests = 0
         # At best, all open batches share a sync. A host without replication stores nothing.
-        names, stores = batch_settings(config), PROTOCOLS.find(config.protocol).is_replicated
+        names, stores = batch_settings(config), find_protocol(config.protocol).is_replicated
         self._batches_per_sync: float = getattr(config, names.window) * names.hosts * stores
         self._request_bytes, self._reply_bytes = _mean_bytes(_workload_of(config))
 
@@ -241,6 +242,8 @@ def open_batches(config: RunConfig) -> tuple[int, int]:
 
     The first is -1 if the protocol orders nothing.
     """
+    if config.protocol in SYSTEMS.known():  # Its batches are its own.
+        return -1, 1
     protocol = PROTOCOLS.shipped().get(config.protocol)
     if config.backend == "null_actor" or (protocol and not protocol.is_replicated):
         return -1, 1

@@ -98,6 +98,9 @@ _CPU_MODEL = (
 
 def capacities(run: Row) -> dict[str, float]:
     """Return the limit of each of `RESOURCE_OF_USAGE` on a host of a run, or inf without one."""
+    if run.get("host_cores", math.nan) > 0:  # The supervisors of a real system measure them.
+        link_mbit_s = run["link_mbit_s"] if run["link_mbit_s"] > 0 else math.inf
+        return dict.fromkeys(RESOURCE_OF_USAGE, link_mbit_s) | {"cpu_cores": run["host_cores"]}
     found = {usage: run[each.setting] or math.inf for usage, each in RESOURCE_OF_USAGE.items()}
     if not any(run[key] for key in _CPU_MODEL):
         found["cpu_cores"] = math.inf  # `modelled_cores` limits only modelled CPU.
@@ -153,7 +156,7 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Row) -> dict[str, A
     unavoidable = disks["modelled_sync_s"].clip(upper=disks["modelled_write_s"] / WRITES_PER_SYNC)
     real_cores = actors["cpu_s"] / (config.duration_s * config.dilation)
     shares = _shares(run, hosts) | {DISK: disks["modelled_write_s"] + unavoidable}
-    if not config.is_limited:  # An actor has one thread.
+    if not (config.is_limited or run.get("host_cores", math.nan) > 0):  # An actor has one thread.
         shares[CPU] = real_cores.groupby(host_of).max().reindex(hosts.index)
     machine = real_cores.sum() / run["cores"] + run["background_cpu_share"]
     if run["nodes"] != 1:

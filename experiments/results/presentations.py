@@ -12,6 +12,7 @@ import msgspec
 
 from actors.protocols.presentation import Paper, Presentation, presentation_of
 from actors.protocols.registry import PROTOCOLS, Protocol
+from actors.systems.registry import SYSTEMS, as_protocol
 from experiments.results.atomic_files import is_inside, replace_file
 from experiments.results.table_files import ResultsError
 
@@ -39,7 +40,7 @@ def own() -> dict[str, Presentation]:
 
     Protocols that share a label go by their names, so that readers can tell them apart.
     """
-    imported = {name: each for name, each in PROTOCOLS.known().items() if name not in shipped()}
+    imported = _imported()
     given = _loaded | {name: presentation_of(each) for name, each in imported.items()}
     found = {name: _without_inherited(each) for name, each in given.items()}
     labels = [each.label for each in found.values()]
@@ -63,8 +64,8 @@ def comparisons() -> list[str]:
 
 def save(folder: Path, names: Iterable[str]) -> None:
     """Store the presentations of those of these protocols that are a user's own and imported."""
-    before, known = _read(folder), PROTOCOLS.known()
-    imported = sorted({*names} & known.keys() - shipped().keys())
+    before, known = _read(folder), _imported()
+    imported = sorted({*names} & known.keys())
     given = before | {name: _without_inherited(presentation_of(known[name])) for name in imported}
     after = {name: each for name, each in given.items() if each != _NONE}
     if after != before:
@@ -90,14 +91,21 @@ def _read(folder: Path) -> dict[str, Presentation]:
 
 @cache
 def _of_shipped() -> dict[str, Presentation]:
-    return {name: presentation_of(protocol) for name, protocol in shipped().items()}
+    systems = {name: as_protocol(each) for name, each in SYSTEMS.shipped().items()}
+    return {name: presentation_of(each) for name, each in (shipped() | systems).items()}
+
+
+def _imported() -> dict[str, Protocol]:
+    """Return the protocols and systems of a user's own that this process has imported."""
+    known = PROTOCOLS.known() | {name: as_protocol(each) for name, each in SYSTEMS.known().items()}
+    return {name: each for name, each in known.items() if name not in _of_shipped()}
 
 
 def _without_inherited(given: Presentation) -> Presentation:
     """Return a presentation without what `_replace` has copied from a shipped protocol."""
     fields = msgspec.structs.asdict(given)
     for each in _of_shipped().values():
-        if each.label == given.label:
+        if each.label and each.label == given.label:
             fields = {key: value for key, value in fields.items() if value != getattr(each, key)}
         elif each.colour == given.colour:
             fields.pop("colour", None)

@@ -100,6 +100,8 @@ def run_metrics(config: RunConfig, tables: Mapping[str, pd.DataFrame]) -> dict[s
         "burst_share": _ratio(min(in_flight["in_flight"], open_batches(config)[0]), completed),
         **_errors_of_window(config, latency),
         "retried": float(window["retried"].sum()),
+        **{key: float(counts.get(key, math.nan)) for key in ("failed", "unknown")},
+        **samples.reindex(columns=["host_cores", "link_mbit_s"]).astype(float).min().to_dict(),
         "dropped": float(counts.reindex(["frames_dropped", "modelled_messages_dropped"]).sum()),
         "rejected": float(counts.reindex(["handshakes_rejected", "frames_rejected"]).sum()),
         "unavailability_s": unavailability_s(config, replies, latency),

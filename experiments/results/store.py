@@ -107,6 +107,8 @@ ADDED_COLUMNS = {
     "precision": 0.0,
     "checksums": "",
     "own_digests": "",
+    "system_version": "",
+    **dict.fromkeys(("host_cores", "link_mbit_s", "failed", "unknown"), math.nan),
 }
 """Columns that older results of the same format do not have, with the values that they get."""
 

@@ -2,8 +2,10 @@
 
 from collections.abc import Sequence
 
+from actors.cluster.real_systems.host_network import why_links_cannot_be_cut
 from actors.cluster.telemetry import LiveMetrics
 from actors.faults import schedule
+from actors.systems.registry import NotInstalledError, installed_version, is_system
 from experiments.errors import InputError
 from experiments.runner.local_pool import LocalWorkerPool, WorkerPool
 from experiments.runner.simulated_backend import SimulatedBackend
@@ -30,6 +32,7 @@ def backends_for(
     if simulated:  # First, since nothing else may use the machine during a live run.
         backends.append((SimulatedBackend(worker_pool(address), at_once), simulated))
     if live:
+        _check_systems(live, address)
         if address is None:
             _check_nodes(live)
         from experiments.runner.ray_backend import RayBackend  # noqa: PLC0415
@@ -47,6 +50,18 @@ def worker_pool(address: str | None) -> WorkerPool:
     from experiments.runner.ray_pool import RayWorkerPool  # noqa: PLC0415 - Slow to import.
 
     return RayWorkerPool(address)
+
+
+def _check_systems(runs: Sequence[RunSpec], address: str | None) -> None:
+    """Raise InputError if a real system is not installed, or its links cannot be cut."""
+    for config in [run.config for run in runs if is_system(run.config.protocol)]:
+        try:
+            installed_version(config)
+        except NotInstalledError as error:
+            raise InputError(f"protocol = {config.protocol}: {error}") from error
+        for event in schedule.parse(config.faults):
+            if event.action.verb == "cut" and (why := why_links_cannot_be_cut(bool(address))):
+                raise InputError(f"faults: {event.action}: {why}")
 
 
 def _check_nodes(runs: Sequence[RunSpec]) -> None:

@@ -17,9 +17,9 @@ from msgspec.structs import replace
 
 from actors.protocols.clients import regions
 from actors.protocols.config import WINDOW_MAX, WorkloadConfig
-from actors.protocols.registry import PROTOCOLS
 from actors.services.kv_filling import filling_requests
 from actors.simulation.host_simulator import DISK_SYNC_MAX_S
+from actors.systems.registry import find_protocol
 from experiments.results import limits
 from experiments.results.capacity import (
     LARGE_BATCH_BYTES,
@@ -193,7 +193,7 @@ class PeakSettings:
 
     def _with_batches(self, config: RunConfig) -> RunConfig:
         """Keep the usual size of batches, unless the hosts are too slow or too fast for it."""
-        if not PROTOCOLS.find(config.protocol).batches_requests:
+        if not find_protocol(config.protocol).batches_requests:
             return config
         rate = self._capacity(config, LARGE_BATCH_BYTES) / self._names.hosts
         bytes_per_s = rate * request_bytes_in_batch(config)
@@ -239,7 +239,7 @@ class PeakSettings:
         return self._capacities[changed]
 
     def _batch_requests(self, config: RunConfig) -> int:
-        if not PROTOCOLS.find(config.protocol).batches_requests:
+        if not find_protocol(config.protocol).batches_requests:
             return 1
         return max(1, int(getattr(config, self._names.size) // request_bytes_in_batch(config)))
 
@@ -288,7 +288,7 @@ class PeakSettings:
         yield self._with(config, {self._names.window: getattr(config, self._names.window) // 4})
 
     def _larger_batches(self, config: RunConfig, factor: float) -> Iterator[RunConfig]:
-        if PROTOCOLS.find(config.protocol).batches_requests:
+        if find_protocol(config.protocol).batches_requests:
             yield from self._more_in_flight(config, self._names.size, factor)
 
     def _more_in_flight(self, config: RunConfig, key: str, factor: float) -> Iterator[RunConfig]:
@@ -299,7 +299,7 @@ class PeakSettings:
 
     def _other_options(self, config: RunConfig, _: float) -> Iterator[RunConfig]:
         """Yield the options that a protocol offers, those with the highest capacity first."""
-        offered = PROTOCOLS.find(config.protocol).tuned_options
+        offered = find_protocol(config.protocol).tuned_options
         if offered and "protocol_options" in self._free:
             configs = [replace(config, protocol_options=each) for each in ("", *offered)]
             rates = [self._capacity(each, LARGE_BATCH_BYTES) for each in configs]

@@ -15,10 +15,13 @@ from actors.cluster.node_agent import NodeAgents
 from actors.cluster.node_selector import NodeSelector, parse_for_hosts
 from actors.cluster.null_actor import NULL_ACTORS
 from actors.cluster.placement import PlacementConfig
+from actors.cluster.real_systems.system_cluster import SystemCluster
+from actors.cluster.real_systems.system_lifecycle import SYSTEM_ACTORS
 from actors.cluster.telemetry import LiveMetrics
 from actors.faults.schedule import FaultError
 from actors.protocols.config import DILATION_MAX
 from actors.runtime.metrics import RunMetrics
+from actors.systems.registry import is_system
 from experiments.errors import ConnectionFailed, RunFailed
 from experiments.results import limits, statistics
 from experiments.results.steady_window import SteadyWindow
@@ -140,7 +143,10 @@ class RayBackend:
         clients = NodeSelector.parse(config.client_labels)
         placement = PlacementConfig(config.placement, hosts, clients)
         actors = NULL_ACTORS if config.backend == "null_actor" else ACTOR_CLASSES
-        async with Cluster(load, placement, run_id, self._agents, actors) as cluster:
+        kind, actors = (
+            (SystemCluster, SYSTEM_ACTORS) if is_system(load.protocol) else (Cluster, actors)
+        )
+        async with kind(load, placement, run_id, self._agents, actors) as cluster:
             await cluster.run(
                 config.load_s,
                 config.fault_schedule(),

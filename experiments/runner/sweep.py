@@ -16,6 +16,7 @@ import msgspec
 
 from actors.protocols.types import describe_error
 from actors.runtime.cores import available_cores
+from actors.systems.registry import known_version
 from experiments.errors import RunFailed
 from experiments.results import environment, limits, statistics, tables
 from experiments.results.capacity import capacity
@@ -211,6 +212,7 @@ def row_of(suite: Suite, run: RunSpec, measured: RunResult, provenance: Row) -> 
         "precision": suite.precision,
         "repeat": run.repeat,
         "run_id": run.run_id,
+        "system_version": known_version(run.config),
         "own_digests": run.config.own_files,
         "results_format": RESULTS_FORMAT,
         **provenance,

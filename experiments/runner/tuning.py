@@ -12,8 +12,8 @@ import numpy as np
 import optuna
 from msgspec.structs import replace
 
-from actors.protocols.registry import PROTOCOLS
 from actors.runtime.cores import available_cores
+from actors.systems.registry import find_protocol
 from experiments.errors import InputError
 from experiments.results.store import ResultsWriter, Row
 from experiments.runner.backends import backends_for
@@ -105,7 +105,7 @@ def _with_own_batches(suite: Suite) -> Suite:
     S-Paxos and Mandator batch requests when they disseminate them, and order only the ids of these
     batches. So a window of 10 becomes a `dissemination_window` of 10.
     """
-    if PROTOCOLS.find(next(suite.points()).protocol).coordinator is None:
+    if find_protocol(next(suite.points()).protocol).coordinator is None:
         return suite
     free = KINDS.keys() - suite.axes.keys()
     axes = {

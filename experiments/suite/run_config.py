@@ -21,9 +21,11 @@ from actors.protocols.registry import PROTOCOLS, parse_options
 from actors.services.registry import SERVICES
 from actors.services.trace_file import largest_value
 from actors.services.workloads import WORKLOADS
+from actors.systems.registry import SYSTEMS, find_protocol, is_system, known_version, name_of
 from actors.transport.codec import FrameDecoder
 from experiments.errors import InputError
 from experiments.suite import profile_file, region_file
+from experiments.suite.system_conflicts import system_conflicts
 
 SEEDS = 1 << 63
 
@@ -168,9 +170,13 @@ def identity(config: RunConfig) -> dict[str, object]:
 
 
 def digest_own_files(config: RunConfig) -> str:
-    """Return the value of `own_files`: a digest of each file of the user's that shapes a run."""
+    """Return the value of `own_files`: a digest of each file of the user's that shapes a run.
+
+    The installed version of a real system counts as such a file.
+    """
     digests = {
-        "protocol": PROTOCOLS.digest(config.protocol),
+        "protocol": (SYSTEMS if is_system(config.protocol) else PROTOCOLS).digest(config.protocol),
+        "version": known_version(config),
         "service": SERVICES.digest(config.service),
         "trace": digest_file(config.kv_trace) if config.kv_trace else "",
     }
@@ -247,8 +253,8 @@ def _normal_form(key: str, value: Value) -> Value:
         return value
     match key:
         case "protocol":
-            value = PROTOCOLS.name_of(value)
-            FrameDecoder(PROTOCOLS.find(value).messages)
+            value = name_of(value)
+            FrameDecoder(find_protocol(value).messages)
         case "service":
             value = SERVICES.name_of(value)
             SERVICES.find(value)
@@ -315,7 +321,7 @@ def conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
     if len(node_selector.parse_for_hosts(config.host_labels)) not in (1, config.replicas):
         yield "host_labels", "must be one selector for all hosts, or one for each replica"
     yield from _size_conflicts(config)
-    protocol = PROTOCOLS.find(config.protocol)
+    protocol = find_protocol(config.protocol)
     try:
         parse_options(config.protocol_options, protocol.options)
     except ValueError as error:
@@ -364,7 +370,7 @@ def window_max(config: RunConfig) -> int:
 def value_bytes_max(config: RunConfig) -> int:
     """Return the size of the largest value that a leader may propose."""
     # One request larger than a batch makes a batch of its own; kv may send its payload twice.
-    batch_bytes = config.batch_bytes_max * PROTOCOLS.find(config.protocol).batches_requests
+    batch_bytes = config.batch_bytes_max * find_protocol(config.protocol).batches_requests
     return max(batch_bytes, 2 * config.value_bytes_max + ENVELOPE_BYTES)
 
 
@@ -409,6 +415,8 @@ def can_end_early(config: RunConfig) -> bool:
 
 def _backend_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
     """Yield the settings that the backend, or a protocol without replication, does not support."""
+    if is_system(config.protocol):
+        yield from system_conflicts(config, config.backend, config.faults)
     if config.backend == "simulation" and not config.network_delay_ms:
         yield "backend", "the simulator needs a profile, or a network_delay_ms such as 0.1"
     if config.backend == "simulation" and config.transport == "ray":
@@ -418,7 +426,7 @@ def _backend_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
     if config.backend == "null_actor" and config.is_limited:
         yield "backend", "a null actor cannot have host limits: leave out the profile"
     required: dict[str, Mapping[str, Value]] = {}
-    if not PROTOCOLS.find(config.protocol).is_replicated:
+    if not find_protocol(config.protocol).is_replicated:
         required[f"with protocol = {config.protocol}"] = _UNREPLICATED_SETTINGS
     if config.backend == "null_actor":
         required["with backend = null_actor"] = _NULL_ACTOR_SETTINGS

@@ -18,6 +18,7 @@ from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from actors.cluster.real_systems.host_network import LINK_VARIABLE, TESTBED_VARIABLE
 from experiments.errors import InputError, RunFailed
 from experiments.runner.signals import signals_ignored
 from experiments.testbed import network, ray_start
@@ -44,6 +45,7 @@ OBJECT_STORE_BYTES = 100_000_000
 """Memory that Ray reserves for objects on each node. Runs hardly use any."""
 
 _ENVIRONMENT = {
+    TESTBED_VARIABLE: "1",
     "RAY_AUTH_MODE": "disabled",  # Only root of this machine reaches these hosts.
     "RAY_USAGE_STATS_ENABLED": "0",
     # A local Ray of this process listens on the loopback interface only. These nodes must not.
@@ -62,6 +64,7 @@ class Testbed:
         self.number = number
         self.folder = FOLDERS / f"{NAME}{number}"
         self.network = Network(self.folder.name)
+        self._limits = network.UNLIMITED
 
     @property
     def address(self) -> str:
@@ -75,6 +78,7 @@ class Testbed:
 
     def start(self, count: int, limits: Limits) -> None:
         """Create so many hosts and start Ray on them. If it raises RunFailed, parts may exist."""
+        self._limits = limits
         self.network.add_switch()
         self.network.add_host(HEAD, f"{self._ip(HEAD)}/24", network.UNLIMITED)
         hosts = [f"host-{number}" for number in range(count)]
@@ -133,13 +137,14 @@ class Testbed:
         start += [f"--{option}={value}" for option, value in options.items()]
         # Jobs run `python3`, which must be the one that has Ray.
         path = os.pathsep.join([str(Path(sys.executable).parent), os.environ.get("PATH", "")])
+        own = {"PATH": path, "TMPDIR": str(folder), LINK_VARIABLE: f"{self._limits.rate_mbit_s:g}"}
         with self._log(host).open("wb") as log:
             return subprocess.Popen(  # noqa: S603 # No shell, and our own arguments.
                 self.network.command(host, start),
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=subprocess.STDOUT,
-                env={**os.environ, **_ENVIRONMENT, "PATH": path, "TMPDIR": str(folder)},
+                env={**os.environ, **_ENVIRONMENT, **own},
                 start_new_session=True,  # Ctrl-C must not reach it.
             )
 

@@ -1,0 +1,293 @@
+"""The clients of a real system in one client actor: a coroutine each.
+
+A real system may not deduplicate, so a client never repeats an operation whose outcome is unknown.
+It goes on with its next operation, at another host, and that one inherits the arrival time. So the
+latency of a request covers a failover, as it does with clients that retransmit.
+"""
+
+import asyncio
+import math
+from collections.abc import Coroutine, Iterator
+from typing import Any
+
+import numpy as np
+
+from actors.cluster.real_systems.supervisor import NO_ANSWER
+from actors.protocols.clients.arrivals import Floats
+from actors.protocols.clients.client_pool import client_range, make_arrival_process
+from actors.protocols.clients.latency_histogram import LatencyTable, LatencyTimeline
+from actors.protocols.clients.loading import loading_requests
+from actors.protocols.execution.service import Workload
+from actors.protocols.request_batch import U32
+from actors.protocols.types import NodeId, ReplicaId, format_error
+from actors.protocols.verdict.history_verdict import HistoryRecorder
+from actors.runtime.metrics import BIN_S
+from actors.runtime.sampled_runner import SampledRunner
+from actors.systems.operations import kv_reply, operations_of
+from actors.systems.system import Connection, Deployment, Operation, Redirect, Refused, System
+
+RETRY_DELAY_S = 0.02
+"""How long a client waits after an error, so that it does not spin while a host is down."""
+
+PROBE_INTERVAL_S = 0.5
+"""How long after its last error one client tries a host again."""
+
+
+class Routes:
+    """Chooses hosts. Clients avoid one that has failed, until one of them succeeds there."""
+
+    def __init__(self, hosts: int, timeout_s: float) -> None:
+        self.leader: ReplicaId = 0
+        self._hosts = hosts
+        self._timeout_s = timeout_s
+        self._probe_at: dict[ReplicaId, float] = {}
+
+    def choose(self, preferred: ReplicaId, now: float) -> ReplicaId:
+        """Return the first host from `preferred` on that has not failed, or is due for a probe."""
+        for step in range(self._hosts):
+            host = (preferred + step) % self._hosts
+            if host not in self._probe_at:
+                return host
+            if now >= self._probe_at[host]:
+                self._probe_at[host] = now + self._timeout_s + PROBE_INTERVAL_S
+                return host
+        return preferred
+
+    def record_success(self, host: ReplicaId) -> None:
+        """Have all clients use a host again."""
+        self._probe_at.pop(host, None)
+
+    def record_error(self, host: ReplicaId, now: float) -> None:
+        """Have clients avoid a host."""
+        self._probe_at[host] = now + PROBE_INTERVAL_S
+
+    def follow(self, leader: ReplicaId) -> None:
+        """Send requests to a new leader."""
+        self.leader = leader
+        self.record_success(leader)
+
+
+class _Client:
+    """The state of one client."""
+
+    def __init__(self, number: int, operations: Iterator[tuple[int, Operation]]) -> None:
+        self.number = number
+        self.operations = operations
+        self.sequence = 0
+        """Of its last operation that has ended."""
+        self.connections: dict[ReplicaId, Connection] = {}
+
+
+class SystemClients(SampledRunner):
+    """The clients of one client actor. Call `connect` before `start`."""
+
+    def __init__(
+        self, number: int, system: System, deployment: Deployment, workload: Workload
+    ) -> None:
+        super().__init__(NodeId("client_actor", number))
+        self._config = config = deployment.config
+        self.latencies, self.service_times = LatencyTimeline(), LatencyTimeline()
+        self.recorder = HistoryRecorder(workload, config.client_actors)
+        self.outstanding = 0
+        self.started_at = 0.0
+        self.last_error = ""
+        self.is_running = False
+        self._timeout_s = config.client_timeout_ms / 1e3
+        self.routes = Routes(config.replicas, self._timeout_s)
+        self._system, self._deployment = system, deployment
+        self._loading = loading_requests(workload)
+        self._clients = {
+            client: _Client(client, operations_of(client, workload, config))
+            for client in client_range(config, number)
+        }
+        self._spreads_all = system.spreads_clients or system.leads is None
+        self._spreads_reads = config.reads_from == "any_replica"
+        self._arrivals = make_arrival_process(config, number)
+        self._arrival_timer: asyncio.TimerHandle | None = None
+        self._tasks: set[asyncio.Task[None]] = set()
+        self._counts = dict.fromkeys(("completed", "retried", "failed", "unknown"), 0)
+        self._abandoned_since: list[float] = []
+        # Arrays are slow for single values, so the latencies of a bin are recorded together.
+        self._bin = 0
+        self._response_times_s: list[float] = []
+        self._service_times_s: list[float] = []
+
+    # --- Load ---
+
+    async def connect(self) -> None:
+        """Connect each client to its host, one by one: a listen queue may be short."""
+        for client in self._clients.values():
+            host = self._preferred_host(client, is_read=False)
+            client.connections[host] = await self._connect(host)
+
+    def start(self) -> None:
+        """Start to send requests."""
+        self.started_at, self.is_running = self._clock.now(), True
+        if self._config.arrival_rate_rps:
+            self._arrivals.start(np.array([*self._clients], U32), self.started_at)
+            self._dispatch()
+        else:
+            for client in self._clients.values():
+                self._spawn(self._closed_loop(client))
+
+    def stop(self) -> None:
+        """Begin no further operation."""
+        self.is_running = False
+
+    @property
+    def loaded_share(self) -> float:
+        """The share of the operations that load a store that have ended; 1 if there are none."""
+        needed = done = 0
+        for client in self._clients.values():
+            own = max(0, -((client.number - self._loading) // self._config.clients))
+            needed, done = needed + own, done + min(own, client.sequence)
+        return done / needed if needed else 1.0
+
+    def unsent(self, load_s: float) -> LatencyTable:
+        """Return how long the requests that will never be answered had waited at `load_s`."""
+        since: Floats = np.concatenate([self._arrivals.queued_since, self._abandoned_since])
+        waits = LatencyTimeline()
+        # At the boundary of two bins, rounding must not choose the earlier one.
+        waits.record(self.started_at + load_s - since, load_s + 1e-9)
+        return waits.table()
+
+    def gauges(self) -> dict[str, float]:
+        """Return the numbers of outstanding and of queued requests."""
+        return {"outstanding": self.outstanding, "waiting": self._arrivals.queued_requests}
+
+    def counts(self) -> dict[str, float]:
+        """Return the numbers of operations by outcome, and of further attempts."""
+        return {**self._counts, **super().counts()}
+
+    def flush(self) -> None:
+        """Add the latest latencies to `latencies` and `service_times`."""
+        at_s = (self._bin + 0.5) * BIN_S
+        self.latencies.record(np.array(self._response_times_s), at_s)
+        if self._config.arrival_rate_rps:
+            self.service_times.record(np.array(self._service_times_s), at_s)
+        self._response_times_s, self._service_times_s = [], []
+
+    def _spawn(self, work: Coroutine[Any, Any, None]) -> None:
+        task = self._loop.create_task(work)
+        self._tasks.add(task)
+        task.add_done_callback(self._on_done)
+
+    def _on_done(self, task: asyncio.Task[None]) -> None:
+        self._tasks.discard(task)
+        if not task.cancelled() and isinstance(error := task.exception(), Exception):
+            self.stop()
+            self.fail(error)
+
+    async def _closed_loop(self, client: _Client) -> None:
+        while self.is_running:
+            await self._request(client, self._clock.now())
+
+    def _dispatch(self) -> None:
+        """Give the requests that have arrived to free clients."""
+        if not self.is_running:
+            return
+        clients, since = self._arrivals.take_ready(self._clock.now())
+        for client, arrived_at in zip(clients.tolist(), np.asarray(since).tolist(), strict=True):
+            self._spawn(self._open_request(self._clients[client], arrived_at))
+        if self._arrival_timer is not None:
+            self._arrival_timer.cancel()
+        self._arrival_timer = self._clock.call_at(self._arrivals.next_arrival_at, self._dispatch)
+
+    async def _open_request(self, client: _Client, arrived_at: float) -> None:
+        await self._request(client, arrived_at)
+        self._arrivals.release(np.array([client.number], U32))
+        if self._arrivals.queued_requests:
+            self._dispatch()
+
+    # --- One request ---
+
+    async def _request(self, client: _Client, arrived_at: float) -> None:
+        """Perform operations until one succeeds or the load ends."""
+        self.outstanding += 1
+        sent_at = self._clock.now()
+        while not await self._operate(client, *next(client.operations)):
+            if not self.is_running:
+                self._abandoned_since.append(arrived_at)
+                break
+            self._counts["retried"] += 1
+            await asyncio.sleep(RETRY_DELAY_S)
+        else:
+            self._record_latency(arrived_at, sent_at)
+        self.outstanding -= 1
+
+    async def _operate(self, client: _Client, sequence: int, operation: Operation) -> bool:
+        """Perform one operation, and record its outcome; return whether it is ok."""
+        host = await self._reach_host(client, operation.kind in ("get", "scan"))
+        if host is None:
+            return False
+        name = client.number, sequence
+        self.recorder.sent(*name, self._clock.now())
+        is_sent = False
+        try:
+            async with asyncio.timeout(self._timeout_s):
+                while not is_sent:
+                    is_sent = True
+                    try:
+                        found = await client.connections[host].perform(operation)
+                    except Redirect as redirect:
+                        is_sent, host = False, redirect.host
+                        await self._follow(client, host)
+        except NO_ANSWER as error:
+            outcome = "unknown" if is_sent and not isinstance(error, Refused) else "failed"
+            getattr(self.recorder, outcome)(*name)
+            self._counts[outcome] += 1
+            self._leave(client, host, error)
+            return False
+        finally:
+            client.sequence = sequence
+        self.recorder.ok(*name, kv_reply(operation, found), self._clock.now())
+        self.routes.record_success(host)
+        return True
+
+    def _preferred_host(self, client: _Client, is_read: bool) -> ReplicaId:
+        is_spread = self._spreads_all or (is_read and self._spreads_reads)
+        return client.number % self._config.replicas if is_spread else self.routes.leader
+
+    async def _reach_host(self, client: _Client, is_read: bool) -> ReplicaId | None:
+        """Return a host that the client is connected to, or None if the load ends before that."""
+        while True:
+            host = self.routes.choose(self._preferred_host(client, is_read), self._clock.now())
+            try:
+                if host not in client.connections:
+                    async with asyncio.timeout(self._timeout_s):
+                        client.connections[host] = await self._connect(host)
+            except NO_ANSWER as error:
+                self._leave(client, host, error)
+                if not self.is_running:
+                    return None
+                await asyncio.sleep(RETRY_DELAY_S)
+            else:
+                return host
+
+    async def _follow(self, client: _Client, host: ReplicaId) -> None:
+        """Connect a client to the host that it was redirected to."""
+        if not 0 <= host < self._config.replicas:
+            raise ValueError(f"redirect to host {host}, which does not exist")
+        self.routes.leader = host
+        if host in client.connections:  # Hosts may redirect to each other during an election.
+            await asyncio.sleep(RETRY_DELAY_S)
+        else:
+            client.connections[host] = await self._connect(host)
+
+    async def _connect(self, host: ReplicaId) -> Connection:
+        return await self._system.connect(self._deployment, self._deployment.hosts[host])
+
+    def _leave(self, client: _Client, host: ReplicaId, error: Exception) -> None:
+        self.last_error = format_error(error)
+        self.routes.record_error(host, self._clock.now())
+        if (connection := client.connections.pop(host, None)) is not None:
+            connection.close()
+
+    def _record_latency(self, arrived_at: float, sent_at: float) -> None:
+        now = self._clock.now()
+        if (number := math.floor((now - self.started_at) / BIN_S)) != self._bin:
+            self.flush()
+            self._bin = number
+        self._counts["completed"] += 1
+        self._response_times_s.append(now - arrived_at)
+        self._service_times_s.append(now - sent_at)

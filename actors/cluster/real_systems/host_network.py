@@ -1,0 +1,79 @@
+"""The network of one host of a real system: its traffic, the rate of its link, and cuts."""
+
+import math
+import os
+import shutil
+import subprocess
+from collections.abc import Collection
+
+import psutil
+
+from actors.cluster.errors import ClusterError
+
+LINK_VARIABLE = "PAXOSCOPE_LINK_MBIT_S"
+"""The rate of a Ray node's link, if its interface does not report the true one."""
+
+TESTBED_VARIABLE = "PAXOSCOPE_TESTBED"
+"""Set on a test bed, where each host has a network namespace and so a firewall of its own."""
+
+_TABLE = "inet paxoscope"
+
+
+def why_links_cannot_be_cut(is_cluster: bool = True) -> str:
+    """Return why this process cannot cut links, and what to do; "" if it can."""
+    if not (is_cluster and os.getenv(TESTBED_VARIABLE)):
+        return (
+            "the links of a real system can be cut only on a test bed; use `sudo paxoscope testbed "
+            "run -- paxoscope run SUITE --address auto`, or pause a host instead"
+        )
+    return "" if shutil.which("nft") else "cutting links needs nft; install the package nftables"
+
+
+def block(senders: Collection[str]) -> None:
+    """Drop all packets from these IP addresses, and from no others. Raise ClusterError."""
+    if reason := why_links_cannot_be_cut():
+        raise ClusterError(reason)
+    script = [f"add table {_TABLE}", f"delete table {_TABLE}"]
+    if senders:
+        script += [
+            f"add table {_TABLE}",
+            f"add chain {_TABLE} cuts {{ type filter hook input priority 0; }}",
+            f"add rule {_TABLE} cuts ip saddr {{ {', '.join(senders)} }} drop",
+        ]
+    done = subprocess.run(
+        ["nft", "-f", "-"],  # noqa: S607 - wherever it is installed.
+        input="\n".join(script),
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    if done.returncode:
+        raise ClusterError(f"nft cannot cut links: {' '.join(done.stderr.split())}")
+
+
+class Interface:
+    """The network interface with an IP address. Its counters include the headers of packets."""
+
+    def __init__(self, ip: str) -> None:
+        addresses = psutil.net_if_addrs().items()
+        self._name = next((name for name, own in addresses if ip in {x.address for x in own}), "")
+        self._before = self._totals()
+
+    def rate_mbit_s(self) -> float:
+        """Return the rate of the link in each direction, or nan if it is not known."""
+        reported = getattr(psutil.net_if_stats().get(self._name), "speed", 0)
+        return float(os.getenv(LINK_VARIABLE) or reported) or math.nan
+
+    def counts(self) -> dict[str, float]:
+        """Return the bytes and the packets in each direction since this was created."""
+        return {name: total - self._before[name] for name, total in self._totals().items()}
+
+    def _totals(self) -> dict[str, float]:
+        if (found := psutil.net_io_counters(pernic=True).get(self._name)) is None:
+            return {}
+        return {
+            "network_bytes_out": found.bytes_sent,
+            "network_bytes_in": found.bytes_recv,
+            "network_packets_out": found.packets_sent,
+            "network_packets_in": found.packets_recv,
+        }

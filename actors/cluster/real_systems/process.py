@@ -1,0 +1,155 @@
+"""The process of one host of a real system, with its folder and its log.
+
+Nothing outlives the actor that owns it, even if that is killed by SIGKILL: a guardian shell reads a
+pipe from the actor. When the pipe closes, it kills the process group and removes the folder.
+"""
+
+import os
+import random
+import shutil
+import signal
+import socket
+import subprocess
+import tempfile
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+
+import psutil
+
+from actors.systems.system import Host
+
+FOLDER_PREFIX = "paxoscope-host-"
+
+PORTS = range(20_000, 32_768)
+"""Above those of Ray's workers. Below the ephemeral ones, which a connection may take any time."""
+
+LOG_LINES = 3
+LOG_CHARACTERS = 600
+"""How much of the end of a log an error shows."""
+
+# It runs in the background, so that it is no child of the actor: Ray kills those.
+_GUARDIAN = """exec 3<&0; (
+    while read -r line <&3; do group=$line; done
+    [ -n "$group" ] && kill -s KILL -- "-$group"
+    rm -rf "$0" || { sleep 1; rm -rf "$0"; }
+) &"""
+
+
+class HostProcess:
+    """Reserves a folder and ports for a host at `ip`, and starts, signals and measures it."""
+
+    def __init__(self, number: int, ip: str) -> None:
+        folder = Path(tempfile.mkdtemp(prefix=FOLDER_PREFIX))
+        guardian = subprocess.Popen(  # noqa: S603 - our own script.
+            ["/bin/sh", "-c", _GUARDIAN, folder],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            start_new_session=True,
+            bufsize=0,
+        )
+        guardian.wait()
+        assert guardian.stdin is not None
+        self._guardian = guardian.stdin
+        self._reserved = [_reserve_port(ip) for _ in range(2)]
+        peer_port, client_port = (each.getsockname()[1] for each in self._reserved)
+        self.host = Host(number, ip, peer_port, client_port, folder)
+        self.members: list[psutil.Process] = []
+        """The process and its descendants, as of `find_descendants`."""
+        self._process: subprocess.Popen[bytes] | None = None
+        self._cpu_s: dict[psutil.Process, float] = {}
+
+    @property
+    def is_started(self) -> bool:
+        """Whether the process was started and has not been killed since."""
+        return self._process is not None
+
+    def start(self, command: Sequence[str]) -> None:
+        """Start the process in a group of its own. Raise OSError if there is no such program."""
+        for reserved in self._reserved:
+            reserved.close()
+        with self.host.log.open("wb") as log:
+            self._process = subprocess.Popen(  # noqa: S603 - the user's choice.
+                command,
+                cwd=self.host.folder,
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=subprocess.STDOUT,
+                start_new_session=True,
+            )
+        self._guardian.write(b"%d\n" % self._process.pid)
+        self.members = [psutil.Process(self._process.pid)]
+
+    def find_descendants(self) -> None:
+        """Measure the processes that this one has started, too. The search takes milliseconds."""
+        for root in self.members[:1]:
+            with suppress(psutil.Error):
+                self.members = [root, *root.children(recursive=True)]
+
+    def signal(self, number: signal.Signals) -> None:
+        """Send a signal to the process and its descendants, if it is started."""
+        if self._process is not None:
+            with suppress(ProcessLookupError, PermissionError):  # macOS: only zombies are left.
+                os.killpg(self._process.pid, number)
+
+    def kill(self) -> None:
+        """Kill the process, and wait until it has ended. Its folder stays."""
+        if self._process is not None:
+            self.cpu_s()
+            self.signal(signal.SIGKILL)
+            self._guardian.write(b"\n")  # Another process may get its id.
+            self._process.wait()
+            self._process, self.members = None, []
+
+    def remove(self) -> None:
+        """Kill the process, and remove its folder."""
+        self.kill()
+        for reserved in self._reserved:
+            reserved.close()
+        shutil.rmtree(self.host.folder, ignore_errors=True)
+        self._guardian.close()
+
+    def exit_reason(self) -> str:
+        """Return how the process has ended by itself, or "" if it has not."""
+        code = self._process.poll() if self._process else None
+        if code is None:
+            return ""
+        return f"exited with code {code}" if code >= 0 else f"was killed by signal {-code}"
+
+    def end_of_log(self) -> str:
+        """Return a clause with the last lines of the output."""
+        with suppress(OSError), self.host.log.open("rb") as log:
+            log.seek(max(0, os.fstat(log.fileno()).st_size - LOG_CHARACTERS))
+            lines = [line.strip() for line in log.read().decode(errors="replace").splitlines()]
+            if last := [*filter(None, lines)][-LOG_LINES:]:
+                return f"its log ends: {' | '.join(last)}"
+        return "its log is empty"
+
+    def cpu_s(self) -> float:
+        """Return the CPU time of all incarnations so far."""
+        for member in self.members:
+            with suppress(psutil.Error):
+                times = member.cpu_times()
+                self._cpu_s[member] = max(self._cpu_s.get(member, 0.0), times.user + times.system)
+        return sum(self._cpu_s.values())
+
+    def rss_bytes(self) -> float:
+        """Return the resident memory."""
+        size = 0
+        for member in self.members:
+            with suppress(psutil.Error):
+                size += member.memory_info().rss
+        return size
+
+
+def _reserve_port(ip: str) -> socket.socket:
+    """Return a socket that is bound to a free port. Raise OSError if there is none."""
+    *ports, last = random.SystemRandom().sample(PORTS, 100)
+    reserved = socket.socket()
+    for port in ports:
+        with suppress(OSError):
+            reserved.bind((ip, port))
+            return reserved
+    reserved.bind((ip, last))
+    return reserved

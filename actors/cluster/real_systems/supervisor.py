@@ -1,0 +1,93 @@
+"""Supervises one host of a real system: starts it, asks it whether it leads, and samples it."""
+
+import asyncio
+import math
+from contextlib import suppress
+
+from actors.cluster.errors import ClusterError
+from actors.cluster.real_systems.host_network import Interface
+from actors.cluster.real_systems.process import HostProcess
+from actors.operating_system import allowed_cores
+from actors.protocols.types import NodeId, View
+from actors.runtime.cores import cpu_quota
+from actors.runtime.metrics import BIN_S, ActorMetrics
+from actors.runtime.sampled_runner import SampledRunner
+from actors.systems.system import Deployment, Refused, System
+
+NO_ANSWER = (OSError, EOFError, Refused)
+"""What a system's file raises if a host does not answer. A TimeoutError is an OSError."""
+
+ASK_TIMEOUT_S = 1.0
+"""A host that takes longer to say whether it leads counts as a follower."""
+
+
+class Supervisor(SampledRunner):
+    """The host with the process `process`. Its `interface` is None if other hosts share it."""
+
+    def __init__(
+        self,
+        system: System,
+        deployment: Deployment,
+        process: HostProcess,
+        interface: Interface | None,
+    ) -> None:
+        super().__init__(NodeId("replica", process.host.number))
+        self.metrics = ActorMetrics(BIN_S, cpu_s=process.cpu_s, rss_bytes=process.rss_bytes)
+        self.term: View | None = None
+        """The term in which this host leads, or None."""
+        self.is_ready = False
+        """Whether it has accepted a client since it started."""
+        self._system, self._deployment, self._process = system, deployment, process
+        self._interface = interface
+        self._limits = {
+            "host_cores": min(len(allowed_cores()), cpu_quota().cores),
+            "link_mbit_s": interface.rate_mbit_s() if interface else math.nan,
+        }
+        self._watching: asyncio.Task[None] | None = None
+
+    def start(self) -> None:
+        """Start or restart the process. Raise ClusterError if its program is missing."""
+        command = [*map(str, self._system.command(self._deployment, self._process.host))]
+        try:
+            self._process.start(command)
+        except OSError as error:
+            reasons = f"{command[0]} cannot be started: {error.strerror}", self._system.installation
+            raise ClusterError("; ".join(filter(None, reasons))) from error
+        self._watching = self._loop.create_task(self._watch())
+
+    def kill(self) -> None:
+        """Kill the process."""
+        if self._watching is not None:
+            self._watching.cancel()
+        self._process.kill()
+        self.term, self.is_ready = None, False
+
+    def gauges(self) -> dict[str, float]:
+        """Return whether the host leads, in which term, and its real limits."""
+        view = math.nan if self.term is None else self.term
+        return {"leads": float(self.term is not None), "view": view, **self._limits}
+
+    def counts(self) -> dict[str, float]:
+        """Return the traffic of the host."""
+        return {**(self._interface.counts() if self._interface else {}), **super().counts()}
+
+    async def _watch(self) -> None:
+        try:
+            while not (reason := self._process.exit_reason()):
+                term = None
+                with suppress(*NO_ANSWER):
+                    async with asyncio.timeout(ASK_TIMEOUT_S):
+                        term = await self._ask()
+                self.term = term
+                await asyncio.sleep(BIN_S)
+            raise ClusterError(f"{self._system.name} {reason}; {self._process.end_of_log()}")
+        except Exception as error:  # The system's file may raise anything.
+            self.fail(error)
+
+    async def _ask(self) -> View | None:
+        arguments = self._deployment, self._process.host
+        if not self.is_ready:
+            (await self._system.connect(*arguments)).close()
+            self._process.find_descendants()
+            self.is_ready = True
+        return await self._system.leads(*arguments) if self._system.leads else None

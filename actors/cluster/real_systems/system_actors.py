@@ -1,0 +1,178 @@
+"""The actors of a run of a real system. They answer the calls that replicas and clients answer."""
+
+import asyncio
+import signal
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import numpy as np
+import ray.util
+
+from actors.cluster.errors import ClusterError
+from actors.cluster.node_actors import ClientResults, Link, LoadActor, RunActor
+from actors.cluster.real_systems import host_network
+from actors.cluster.real_systems.clients import SystemClients
+from actors.cluster.real_systems.process import HostProcess
+from actors.cluster.real_systems.supervisor import NO_ANSWER, Supervisor
+from actors.protocols.clients.answer_log import NO_ANSWERS
+from actors.protocols.clients.latency_histogram import LatencyTable
+from actors.protocols.clients.operation_latency import operation_latencies
+from actors.protocols.config import WorkloadConfig
+from actors.protocols.registry import parse_options
+from actors.protocols.request_batch import U32
+from actors.protocols.types import ReplicaId, View, format_error
+from actors.protocols.verdict.history_verdict import History
+from actors.runtime.machine import CpuUsed, clock_id
+from actors.services.registry import SERVICES
+from actors.systems.registry import SYSTEMS, NotInstalledError, installed_version
+from actors.systems.system import Deployment, Host
+
+LOOPBACK = "127.0.0.1"
+
+
+class ClientHistory(NamedTuple):
+    """What the verdict needs of a client actor."""
+
+    clock: str
+    history: History
+    last_error: str
+
+
+class HostActor(RunActor):
+    """Supervises one host. A fault hits its process, and never this actor."""
+
+    _role = "replica"
+    _runner: Supervisor
+    _process: HostProcess | None = None
+    _blocked: frozenset[str] = frozenset()
+
+    async def reserve(self, version: str, is_local: bool) -> Host:
+        """Return the host, with a folder and ports. Raise ClusterError unless it has `version`."""
+        try:
+            installed = installed_version(self._config)
+        except NotInstalledError as error:
+            raise ClusterError(str(error)) from error
+        if installed != version:
+            found = f"its node has version {installed}, but this command has {version}"
+            raise ClusterError(f"{found}; install the same version on all nodes")
+        self._pin_to_cores()  # The process inherits them.
+        ip = LOOPBACK if is_local else ray.util.get_node_ip_address()
+        self._process = HostProcess(self._me.number, ip)
+        return self._process.host
+
+    async def deploy(self, hosts: Sequence[Host]) -> None:
+        """Learn the addresses of all hosts."""
+        assert self._process is not None
+        self._hosts, ip = hosts, self._process.host.ip
+        is_alone = ip != LOOPBACK and [host.ip for host in hosts].count(ip) == 1
+        interface = host_network.Interface(ip) if is_alone else None
+        system = SYSTEMS.find(self._config.protocol)
+        self._runner = Supervisor(system, _deploy(self._config, hosts), self._process, interface)
+
+    async def wait_recovered(self, timeout_s: float) -> bool:
+        """Wait until the host accepts clients; return whether it did in time."""
+        return await self._runner.wait_for(lambda: self._runner.is_ready, timeout_s)
+
+    async def wait_for_leadership(self, above: View, timeout_s: float) -> View | None:
+        """Wait until the host leads in a term higher than `above`; return that term, or None."""
+        runner = self._runner
+        leads = await runner.wait_for(
+            lambda: runner.term is not None and runner.term > above, timeout_s
+        )
+        return runner.term if leads else None
+
+    async def end_of_log(self) -> str:
+        """Return a clause with the last lines of the output of the process."""
+        assert self._process is not None
+        return self._process.end_of_log()
+
+    async def kill(self) -> None:
+        """Kill the process. `start` restarts it in the same folder."""
+        self._runner.kill()
+
+    async def set_paused(self, is_paused: bool) -> None:
+        """Suspend or continue the process."""
+        assert self._process is not None
+        self._process.signal(signal.SIGSTOP if is_paused else signal.SIGCONT)
+
+    async def set_link_delays(self, delays_ms: dict[Link, float]) -> None:
+        """Cut these links, and restore all others. The receiver drops the packets."""
+        senders = frozenset(self._hosts[one].ip for one, to in delays_ms if to == self._me.number)
+        if senders != self._blocked:
+            host_network.block(senders)
+            self._blocked = senders
+
+    async def shut_down(self) -> None:
+        """Remove the process, the folder and all cuts."""
+        if self._process is not None:
+            self._process.remove()
+        await self.set_link_delays({})
+
+    def _cpu_used(self) -> CpuUsed:
+        own = super()._cpu_used()
+        system_s = self._process.cpu_s() if self._process else 0.0
+        return own._replace(process_s=own.process_s + system_s)
+
+
+class SystemClientActor(LoadActor):
+    """An actor with some of the clients of a real system."""
+
+    _runner: SystemClients
+    _node: SystemClients
+
+    async def deploy(self, hosts: Sequence[Host]) -> None:
+        """Learn the addresses of all hosts."""
+        self._workload = SERVICES.find(self._config.service).workload(self._config)
+        system, deployment = SYSTEMS.find(self._config.protocol), _deploy(self._config, hosts)
+        self._runner = SystemClients(self._me.number, system, deployment, self._workload)
+        self._node = self._runner
+
+    async def follow(self, leader: ReplicaId) -> None:
+        """Send further requests to a new leader."""
+        self._node.routes.follow(leader)
+
+    async def connect(self, timeout_s: float) -> None:
+        """Connect all clients. Raise ClusterError if that fails."""
+        try:
+            async with asyncio.timeout(timeout_s):
+                await self._node.connect()
+        except NO_ANSWER as error:
+            raise ClusterError(f"not all clients could connect: {format_error(error)}") from error
+        self._freeze_imports()
+
+    async def run(self, load_s: float) -> bool:
+        """Load the system as `LoadActor` does. Requests that are given up count as waiting."""
+        has_drained = await super().run(load_s)
+        self._unsent = self._node.unsent(self._load_s)
+        return has_drained
+
+    async def latency_table(self) -> LatencyTable:
+        """Return the latencies so far."""
+        self._node.flush()
+        return await super().latency_table()
+
+    async def results(self) -> ClientResults:
+        """Return the results since `run`; by kind of operation only when the load has ended."""
+        node, nothing = self._node, np.empty(0, U32)
+        is_over = not (node.is_running or node.outstanding)
+        answers = node.recorder.history().operations if is_over else NO_ANSWERS
+        answers = answers._replace(rows=answers.rows[np.isfinite(answers.rows["replied_s"])])
+        return ClientResults(
+            await self.latency_table(),
+            node.service_times.table(),
+            nothing,
+            nothing,
+            clock_id(),
+            NO_ANSWERS,
+            operation_latencies(self._workload, answers, node.started_at),
+            self._unsent,
+        )
+
+    async def history(self) -> ClientHistory:
+        """Return all operations, when the load has ended."""
+        return ClientHistory(clock_id(), self._node.recorder.history(), self._node.last_error)
+
+
+def _deploy(config: WorkloadConfig, hosts: Sequence[Host]) -> Deployment:
+    options = SYSTEMS.find(config.protocol).options
+    return Deployment(hosts, config, parse_options(config.protocol_options, options))

@@ -1,0 +1,125 @@
+"""Starts the hosts of a real system, and kills, pauses and restarts their processes."""
+
+import asyncio
+import math
+from collections.abc import Collection, Iterable
+
+import ray
+
+from actors.cluster import ray_nodes
+from actors.cluster.actor_group import wait_for_exit
+from actors.cluster.actor_lifecycle import START_TIMEOUT_S, ActorClasses, ActorLifecycle
+from actors.cluster.errors import ClusterError
+from actors.cluster.node_actors import addresses
+from actors.cluster.real_systems.system_actors import HostActor, SystemClientActor
+from actors.protocols.types import NodeId, View
+from actors.systems.registry import SYSTEMS, NotInstalledError, installed_version
+
+SYSTEM_ACTORS: ActorClasses = {
+    "replica": ray.remote(HostActor),
+    "client_actor": ray.remote(SystemClientActor),
+}
+
+
+class SystemLifecycle(ActorLifecycle):
+    """The lifecycle of a real system. Faults of client actors and nodes are those of any run."""
+
+    first_view: View = -1
+    """Below all terms, so that the events of a run name its first leader, which may be any host."""
+
+    _term: View = -1
+    _down: frozenset[NodeId] = frozenset()
+    _paused: frozenset[NodeId] = frozenset()
+
+    async def start_all(self) -> None:
+        """Start all hosts, wait for a leader, and connect the clients. Raise ClusterError."""
+        try:
+            version = installed_version(self._config)
+        except NotInstalledError as error:
+            raise ClusterError(str(error)) from error
+        group, everyone = self.group, addresses(self._config)
+        await self.placement.reserve_bundles()
+        await self._launch(everyone)
+        replicas, clients = group.with_role("replica"), group.with_role("client_actor")
+        is_local = len({member.ray_node for member in group.members.values()}) == 1
+        hosts = await group.call_all(replicas, "reserve", version, is_local)
+        await group.call_all(everyone, "deploy", [*hosts.values()])
+        await group.call_all(replicas, "start")
+        for address in everyone:
+            group.watch(address)
+        await self._wait_until_ready(replicas)
+        await group.call_all(clients, "follow", self.leader)
+        await group.call_all(clients, "connect", START_TIMEOUT_S, work_s=START_TIMEOUT_S)
+
+    async def _wait_until_ready(self, replicas: list[NodeId]) -> None:
+        self._has_leader = asyncio.Event()
+        if SYSTEMS.find(self._config.protocol).leads is None:
+            self._has_leader.set()
+        else:
+            for replica in replicas:
+                self.group.spawn(self._track_leader, replica)
+        timeout_s = START_TIMEOUT_S
+        ready = await self.group.call_all(replicas, "wait_recovered", timeout_s, work_s=timeout_s)
+        for replica in [each for each in replicas if not ready[each]]:
+            log = await self.group.call(replica, "end_of_log")
+            raise ClusterError(f"{replica} accepts no clients after {timeout_s:g} s; {log}")
+        try:
+            await asyncio.wait_for(self._has_leader.wait(), timeout_s)
+        except TimeoutError:
+            log = await self.group.call(replicas[0], "end_of_log")
+            reason = f"no host leads after {timeout_s:g} s; {replicas[0]}: {log}"
+            raise ClusterError(reason) from None
+
+    async def _track_leader(self, replica: NodeId) -> None:
+        """Have the clients follow a host whenever it wins an election."""
+        while True:
+            term = await self.group.call(replica, "wait_for_leadership", self._term, math.inf)
+            if term > self._term:
+                self._term, self.leader = term, replica.number
+                self._has_leader.set()
+                for client in self.group.with_role("client_actor"):
+                    self.group.members[client].handle.follow.remote(self.leader)
+
+    # --- Faults ---
+
+    async def kill(self, addresses: Iterable[NodeId]) -> bool:
+        """Kill the processes of hosts, or client actors; return whether any was up."""
+        hosts, clients = self._split(addresses)
+        self._down, self._paused = self._down | hosts, self._paused - hosts
+        await self.group.call_all(hosts, "kill")
+        return await super().kill(clients) or bool(hosts)
+
+    def can_restart(self, address: NodeId) -> bool:
+        """Return whether the process of a host is down, and its Ray node is up."""
+        return address in self._down and address in self.group.members
+
+    async def create(self, addresses: Collection[NodeId]) -> None:
+        """Restart the processes of hosts."""
+        self._down -= {*addresses}
+        await self.group.call_all(addresses, "start")
+
+    async def join_run(self, addresses: Collection[NodeId], ago_s: float) -> None:
+        """Do nothing: a real system rejoins by itself, and its supervisor has kept sampling."""
+
+    async def set_paused(self, addresses: Iterable[NodeId], is_paused: bool) -> bool:
+        """Suspend or continue hosts, or client actors; return whether that changed any."""
+        hosts, clients = self._split(addresses)
+        changed = hosts - self._paused if is_paused else hosts & self._paused
+        self._paused ^= changed
+        await self.group.call_all(changed, "set_paused", is_paused)
+        return await super().set_paused(clients, is_paused) or bool(changed)
+
+    def _split(self, addresses: Iterable[NodeId]) -> tuple[frozenset[NodeId], list[NodeId]]:
+        """Return those hosts that are up, and the client actors."""
+        running = self.group.running(addresses)
+        clients = [each for each in running if each.role == "client_actor"]
+        return frozenset(running) - {*clients} - self._down, clients
+
+    def close(self) -> None:
+        """Remove the processes and the folders of all hosts, and then the actors."""
+        try:
+            if not ray_nodes.is_ray_gone():  # Otherwise their guardians do it.
+                hosts = [self.group.members[each] for each in self.group.with_role("replica")]
+                wait_for_exit([host.handle.shut_down.remote() for host in hosts])
+        finally:
+            super().close()

@@ -1,0 +1,86 @@
+"""Work on an event loop that is sampled once a bin, and that stops at its first error."""
+
+import asyncio
+import logging
+import math
+import time
+from abc import ABC, abstractmethod
+from collections.abc import Callable
+
+from actors.protocols.types import NodeId
+from actors.runtime.machine import resident_bytes
+from actors.runtime.metrics import BIN_S, ActorMetrics
+from actors.transport.clock import Clock
+
+TIMER_ERROR_S = 0.005
+POLL_S = 0.005
+
+_log = logging.getLogger(__name__)
+
+
+class SampledRunner(ABC):
+    """The work of one actor. All times are those of `clock`, by default the machine's."""
+
+    def __init__(self, me: NodeId, clock: Clock | None = None) -> None:
+        self.me = me
+        self._loop = asyncio.get_running_loop()
+        self.failed: asyncio.Future[None] = self._loop.create_future()
+        """Ends with the exception that stopped this runner, if one did."""
+        self._clock = clock or Clock()
+        self.metrics = ActorMetrics(BIN_S, cpu_s=time.process_time, rss_bytes=resident_bytes)
+        self._began_at = self._sample_at = self._sampled_late_s = 0.0
+        self._samples = 0
+
+    @abstractmethod
+    def start(self) -> None:
+        """Start the work."""
+
+    @abstractmethod
+    def gauges(self) -> dict[str, float]:
+        """Return the values that a sample stores as they are."""
+
+    def counts(self) -> dict[str, float]:
+        """Return the totals whose growth a sample stores."""
+        return {"samples": self._samples, "sampled_late_s": self._sampled_late_s}
+
+    def start_measuring(self, ago_s: float = 0.0) -> None:
+        """Start to sample. The time of the run counts from now, or from so long ago."""
+        self._sample_at = self._clock.now()
+        self._began_at = self._sample_at - ago_s
+        self._sample()
+
+    def fail(self, error: Exception) -> None:
+        """Ignore all further events, because of an error."""
+        _log.error("%s stops", self.me, exc_info=error)
+        if not self.failed.done():
+            self.failed.set_exception(error)
+
+    async def wait_for(self, holds: Callable[[], bool], timeout_s: float) -> bool:
+        """Wait until a condition holds; return whether it did in time.
+
+        Raise the error that stops this runner, if that happens first.
+        """
+        until = self._loop.time() + timeout_s
+        while not holds():
+            if self.failed.done():
+                self.failed.result()
+            if self._loop.time() >= until:
+                return False
+            await asyncio.sleep(POLL_S)
+        return True
+
+    def _sample(self) -> None:
+        if self.failed.done():
+            return
+        now = self._clock.now()
+        time_s = now - self._began_at
+        self._sampled_late_s += max(0.0, now - self._sample_at)
+        self._samples += 1
+        try:
+            self.metrics.sample(time_s, self.gauges(), self.counts())
+        except Exception as error:  # Otherwise nobody would notice that samples are missing.
+            self.fail(error)
+        # Timers may fire a little early: aim at the edge after the intended one.
+        edge_s = (math.floor((time_s + TIMER_ERROR_S) / BIN_S) + 1) * BIN_S
+        self._sample_at = self._began_at + edge_s
+        self._clock.call_at(self._sample_at, self._sample)

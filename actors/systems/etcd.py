@@ -1,0 +1,143 @@
+"""etcd 3.4.10 and later, over gRPC. The numbers of fields are those of its rpc.proto."""
+
+import subprocess
+from functools import cache
+from typing import Any
+
+import msgspec
+
+from actors.systems.protobuf import decode, encode
+from actors.systems.system import Deployment, Host, Operation, System
+
+
+class Options(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The options of etcd."""
+
+    program: str = "etcd"
+    """Its name, or its absolute path."""
+    serializable: bool = False
+    """Whether a host answers reads from its own state, which may be stale."""
+    flags: str = ""
+    """Further flags, separated by commas, such as "--snapshot-count=10000"."""
+
+
+def version(options: Options) -> str:
+    """Return the version in the first line that the program prints, "etcd Version: 3.4.23"."""
+    output = subprocess.check_output([options.program, "--version"], text=True)  # noqa: S603 - the user's choice.
+    return output.split()[2]
+
+
+def command(deployment: Deployment, host: Host) -> list[str]:
+    """Return the command that starts a member. It syncs its log only with crash_model = full."""
+    config, options = deployment.config, deployment.options
+    peers = {each.number: f"http://{each.ip}:{each.peer_port}" for each in deployment.hosts}
+    return [
+        options.program,
+        f"--name=host-{host.number}",
+        "--data-dir=data",
+        f"--listen-peer-urls={peers[host.number]}",
+        f"--initial-advertise-peer-urls={peers[host.number]}",
+        f"--listen-client-urls=http://{host.ip}:{host.client_port}",
+        f"--advertise-client-urls=http://{host.ip}:{host.client_port}",
+        f"--initial-cluster={','.join(f'host-{number}={url}' for number, url in peers.items())}",
+        f"--heartbeat-interval={config.heartbeat_interval_ms:.0f}",
+        f"--election-timeout={config.suspect_timeout_ms:.0f}",
+        f"--unsafe-no-fsync={config.crash_model != 'full'}",
+        "--pre-vote=true",  # The default since 3.5.
+        f"--quota-backend-bytes={8 << 30}",  # Nothing compacts the revisions of a run.
+        *filter(None, options.flags.split(",")),
+    ]
+
+
+async def leads(_: Deployment, host: Host) -> int | None:
+    """Return the term of a member that considers itself the leader."""
+    status = decode(await _call(host, "Maintenance/Status", b""))
+    return status[6] if status.get(4) == decode(status[1])[2] else None
+
+
+async def connect(deployment: Deployment, host: Host) -> "Client":
+    """Return a client, if the member answers. The clients of a process share a TCP connection."""
+    await _call(host, "Maintenance/Status", b"")
+    return Client(host, deployment.options.serializable)
+
+
+class Client:
+    """A client of one member."""
+
+    def __init__(self, host: Host, serializable: bool) -> None:
+        self._host = host
+        self._serializable = serializable
+
+    async def perform(self, operation: Operation) -> bytes | None:
+        """Perform an operation; return the former value of its key."""
+        kind, key, value, expected, end = operation
+        if kind in ("get", "scan"):
+            read = encode({1: key, 2: end, 7: self._serializable})
+            return _value(await _call(self._host, "KV/Range", read), 2)
+        if kind == "delete":
+            return _value(await _call(self._host, "KV/DeleteRange", encode({1: key, 3: True})), 3)
+        put = encode({1: key, 2: value, 4: kind == "exchange"})
+        if kind != "compare_and_set":
+            reply = await _call(self._host, "KV/Put", put)
+            return None if kind == "put" else _value(reply, 2)
+        # If the value is as expected, put; else get.
+        compare = encode({2: 3, 3: key, 7: expected})
+        transaction = encode({1: compare, 2: encode({2: put}), 3: encode({1: encode({1: key})})})
+        outcome = decode(await _call(self._host, "KV/Txn", transaction))
+        return expected if outcome.get(2) else _value(decode(outcome[3])[1], 2)
+
+    def close(self) -> None:
+        """Keep the channel, which other clients use."""
+
+
+def _value(reply: bytes, field: int) -> bytes | None:
+    """Return the value of the key-value pair in a field of a reply, if there is one."""
+    pair = decode(reply).get(field)
+    return None if pair is None else decode(pair).get(5, b"")
+
+
+async def _call(host: Host, method: str, request: bytes) -> bytes:
+    try:
+        reply: bytes = await _method(host.ip, host.client_port, method)(request)
+    except _grpc().RpcError as error:
+        raise ConnectionError(error.details()) from None
+    return reply
+
+
+@cache
+def _method(ip: str, port: int, method: str) -> Any:
+    return _channel(ip, port).unary_unary(f"/etcdserverpb.{method}")
+
+
+@cache
+def _channel(ip: str, port: int) -> Any:
+    options = {
+        "grpc.enable_http_proxy": 0,
+        "grpc.enable_retries": 0,
+        "grpc.initial_reconnect_backoff_ms": 100,
+        "grpc.max_reconnect_backoff_ms": 100,
+        "grpc.max_receive_message_length": -1,
+    }
+    return _grpc().aio.insecure_channel(f"ipv4:{ip}:{port}", list(options.items()))
+
+
+def _grpc() -> Any:
+    import grpc  # type: ignore[import-untyped] # noqa: PLC0415 - every command imports this file.
+
+    return grpc
+
+
+SYSTEM = System(
+    "etcd",
+    "the real etcd, as installed",
+    version,
+    command,
+    connect,
+    leads,
+    installation="install the Debian package etcd-server, or set protocol_options=program=PATH",
+    options=Options,
+    services=("null", "kv"),
+    crash_models=("crash_stop", "full"),
+    reads_from=("log", "any_replica"),
+    colour="#419EDA",
+)

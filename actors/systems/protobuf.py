@@ -1,0 +1,54 @@
+"""Protocol Buffers without a schema: a message is a dictionary of its fields by number.
+
+Only varints and byte strings are supported. A nested message is a byte string.
+"""
+
+from collections.abc import Mapping
+from typing import Any
+
+_VARINT, _BYTES = 0, 2
+_FIXED_BYTES = {1: 8, 5: 4}
+"""The sizes of the other wire types, which are decoded as byte strings."""
+
+
+def encode(fields: Mapping[int, int | bytes]) -> bytes:
+    """Return a message. Zeros and empty byte strings are the defaults, and are left out."""
+    parts: list[bytes] = []
+    for number, value in fields.items():
+        if not value:
+            continue
+        if isinstance(value, bytes):
+            parts += _varint(number << 3 | _BYTES), _varint(len(value)), value
+        else:
+            parts += _varint(number << 3 | _VARINT), _varint(value)
+    return b"".join(parts)
+
+
+def decode(message: bytes) -> dict[int, Any]:
+    """Return the fields of a message, each an int or bytes; of a repeated field, the last."""
+    fields: dict[int, int | bytes] = {}
+    at = 0
+    while at < len(message):
+        tag, at = _read_varint(message, at)
+        if tag & 7 == _VARINT:
+            fields[tag >> 3], at = _read_varint(message, at)
+            continue
+        size, at = _read_varint(message, at) if tag & 7 == _BYTES else (_FIXED_BYTES[tag & 7], at)
+        fields[tag >> 3] = message[at : at + size]
+        at += size
+    return fields
+
+
+def _varint(number: int) -> bytes:
+    if number < 0x80:
+        return number.to_bytes()
+    return (number & 0x7F | 0x80).to_bytes() + _varint(number >> 7)
+
+
+def _read_varint(message: bytes, at: int) -> tuple[int, int]:
+    """Return the number at a position, and the position after it."""
+    number = shift = 0
+    while (byte := message[at]) & 0x80:
+        number |= (byte & 0x7F) << shift
+        shift, at = shift + 7, at + 1
+    return number | byte << shift, at + 1

@@ -1,0 +1,91 @@
+"""Finds what the setting `protocol` names: a protocol, or a real system.
+
+A system is a file that defines a `SYSTEM`, in this package or in the current folder.
+"""
+
+import os
+from contextlib import suppress
+from functools import cache
+from typing import NoReturn
+
+import actors.systems
+from actors.plugins.extensions import Extensions
+from actors.protocols.config import Config
+from actors.protocols.presentation import presentation_of
+from actors.protocols.registry import PROTOCOLS, Protocol, parse_options
+from actors.protocols.types import describe_error
+from actors.systems.system import System
+
+
+class NotInstalledError(Exception):
+    """A system cannot run on this machine. The message says what to do, in one line."""
+
+
+def as_protocol(system: System) -> Protocol:
+    """Return what settings, results and figures need to know of a system. It has no nodes."""
+
+    def no_replica(*_: object) -> NoReturn:
+        raise LookupError(f"{system.name} is a real system, which has no Python replica")
+
+    return Protocol(
+        system.name,
+        system.description,
+        no_replica,
+        batches_requests=False,
+        crash_models=system.crash_models,
+        reads_from=system.reads_from,
+        options=system.options,
+        label=system.label,
+        colour=system.colour,
+        paper=system.paper,
+    )
+
+
+def _check(system: System) -> None:
+    presentation_of(as_protocol(system))
+
+
+SYSTEMS = Extensions(System, actors.systems, "SYSTEM", _check)
+
+
+def is_system(name: str) -> bool:
+    """Return whether a value of the setting `protocol` names a real system, valid or not."""
+    return name not in PROTOCOLS.known() and SYSTEMS.has(name)
+
+
+def name_of(label: str) -> str:
+    """Return the name of a protocol or a system, given its label or the path of its file."""
+    name = SYSTEMS.name_of(label)
+    return name if is_system(name) else PROTOCOLS.name_of(label)
+
+
+def find_protocol(name: str) -> Protocol:
+    """Return a protocol, or a system as one. Raise LookupError, which lists both kinds."""
+    if is_system(name):
+        return as_protocol(SYSTEMS.find(name))
+    return PROTOCOLS.find(name, other_names=SYSTEMS.names)
+
+
+def installed_version(config: Config) -> str:
+    """Return the version of the system of a run on this machine. Raise NotInstalledError."""
+    return _version(config.protocol, config.protocol_options, os.getcwd(), os.getenv("PATH"))
+
+
+def known_version(config: Config) -> str:
+    """Return the same, or "" for a protocol and for a system that is missing."""
+    with suppress(NotInstalledError):
+        return installed_version(config) if is_system(config.protocol) else ""
+    return ""
+
+
+@cache  # A sweep asks for each run.
+def _version(name: str, options: str, *_where: object) -> str:
+    system = SYSTEMS.find(name)
+    try:
+        return " ".join(system.version(parse_options(options, system.options)).split()) or "unknown"
+    except (OSError, ValueError) as error:
+        is_missing = isinstance(error, FileNotFoundError) and error.filename
+        reason = f"{error.filename} was not found" if is_missing else str(error)  # type: ignore[attr-defined] # It is an OSError.
+        raise NotInstalledError("; ".join(filter(None, (reason, system.installation)))) from error
+    except Exception as error:  # A user's file may raise anything.
+        raise NotInstalledError(describe_error(error)) from error

@@ -1,0 +1,125 @@
+"""The interface of a real system: how a host starts, who leads, and how an operation is performed.
+
+Folders, ports, logs, signals, cuts, timeouts and clean-up are the platform's.
+docs/tutorials/measure_your_system.md has an example.
+"""
+
+from collections.abc import Awaitable, Callable, Sequence
+from pathlib import Path
+from typing import Any, Literal, NamedTuple, Protocol
+
+import msgspec
+
+from actors.protocols.config import CrashModel, ReadsFrom, WorkloadConfig
+from actors.protocols.presentation import Paper
+from actors.protocols.registry import NoOptions
+
+
+class Host(NamedTuple):
+    """A host of a system. Its address, ports and folder stay the same if it restarts."""
+
+    number: int
+    """From 0."""
+    ip: str
+    peer_port: int
+    client_port: int
+    folder: Path
+    """The working folder of its process, empty at first. It exists only on its machine."""
+
+    @property
+    def log(self) -> Path:
+        """The file with the output of its process since the last start."""
+        return self.folder / "output.log"
+
+
+class Deployment(NamedTuple):
+    """A system as one run has set it up."""
+
+    hosts: Sequence[Host]
+    config: WorkloadConfig
+    options: Any
+    """The setting `protocol_options`, as an instance of `System.options`."""
+
+
+class Operation(NamedTuple):
+    """An operation of a client.
+
+    A request of another service than `kv` is a put of its bytes, with the client's number as key.
+    """
+
+    kind: Literal["get", "put", "exchange", "compare_and_set", "delete", "scan"]
+    """An exchange is a put that returns the former value."""
+    key: bytes
+    value: bytes = b""
+    expected: bytes = b""
+    """A compare-and-set writes only if the key has this value."""
+    end: bytes = b""
+    """A scan reads from `key` up to, but not including, this key."""
+
+
+class Connection(Protocol):
+    """The connection of one client to one host. It has one operation outstanding at most."""
+
+    async def perform(self, operation: Operation) -> bytes | None:
+        """Return the value that the key had before the operation, or None if it had none.
+
+        The result of a put or a scan is ignored. Raise `Redirect` or `Refused` only if the
+        operation surely had no effect. After an OSError, an EOFError or a timeout, its outcome is
+        unknown, and the connection is closed. Any other exception fails the run.
+        """
+
+    def close(self) -> None:
+        """Release the connection."""
+
+
+class Refused(Exception):  # noqa: N818 # An outcome, not an error of the program.
+    """The operation had no effect, and never will."""
+
+
+class Redirect(Refused):
+    """The operation had no effect. The client should send it to the host with this number."""
+
+    def __init__(self, host: int) -> None:
+        super().__init__(f"redirected to host {host}")
+        self.host = host
+
+
+class System(NamedTuple):
+    """A real system. A file that defines one as `SYSTEM` is chosen by the setting `protocol`."""
+
+    name: str
+    description: str
+    """One line for users."""
+    version: Callable[[Any], str]
+    """Returns the installed version, given the options. It becomes part of a run's identity.
+
+    Raises OSError if the system is not installed, or ValueError with what is wrong.
+    """
+    command: Callable[[Deployment, Host], Sequence[str]]
+    """Returns the command that starts or restarts a host. It may write into the host's folder."""
+    connect: Callable[[Deployment, Host], Awaitable[Connection]]
+    """Connects a client. Raises OSError unless the host is ready for operations."""
+    leads: Callable[[Deployment, Host], Awaitable[int | None]] | None = None
+    """Returns the term (view, ballot) in which a host leads, or None if it does not.
+
+    The highest term counts. It runs on the host's machine, ten times a second, and may raise
+    OSError. Without it, the system has no leader.
+    """
+    installation: str = ""
+    """What to do if the system is missing, such as "install the Debian package etcd-server"."""
+    options: type[msgspec.Struct] = NoOptions
+    """Its own settings, which users give in `protocol_options`."""
+    services: tuple[str, ...] = ("null",)
+    """The services whose operations it performs. Only with `kv` is linearizability checked."""
+    crash_models: tuple[CrashModel, ...] = ("crash_stop",)
+    """With "full", a host that restarts finds its state in its folder."""
+    reads_from: tuple[ReadsFrom, ...] = ("log",)
+    """With "any_replica", clients spread their reads over all hosts."""
+    spreads_clients: bool = False
+    """Whether clients use all hosts alike. Otherwise they follow the leader."""
+    label: str = ""
+    """Its name for readers. By default, `name`."""
+    colour: str = ""
+    """Its colour in figures, such as "#D55E00"."""
+    paper: Paper | None = None
+    """The publication that `paxoscope paper` cites for it."""

@@ -1,0 +1,36 @@
+"""The settings that a real system cannot have, and what to use instead."""
+
+from collections.abc import Iterator
+
+from actors.faults import schedule
+from actors.protocols.config import HostLimits, WorkloadConfig
+from actors.systems.registry import SYSTEMS
+
+_TESTBED = "use `paxoscope testbed run --rate MBIT_S --cores CORES`"
+_OWN_SOCKETS = "its sockets are its own; use a cluster that has such a network"
+
+
+def system_conflicts(
+    config: WorkloadConfig, backend: str, faults: str
+) -> Iterator[tuple[str, str]]:
+    """Yield each setting that the real system of a run cannot have, and what it must be."""
+    system, default = SYSTEMS.find(config.protocol), WorkloadConfig()
+    real = f"{config.protocol} is a real system"
+    if backend != "ray":
+        yield "backend", f"must be ray: {real}; to simulate it, use `paxoscope calibrate`"
+    if config.dilation != 1:
+        yield "dilation", f"must be 1: {real}, which runs in real time; for slow hosts, {_TESTBED}"
+    for key in HostLimits.__struct_fields__:
+        if key not in ("dilation", "cores_per_host") and getattr(config, key) != getattr(
+            default, key
+        ):
+            yield key, f"must be left out: {real}, without modelled limits; {_TESTBED}"
+    for key in ("regions", "jitter_ms", "loss_fraction", "transport"):
+        if getattr(config, key) != getattr(default, key):
+            yield key, f"must be left out: {real}, and {_OWN_SOCKETS}"
+    if config.service not in system.services:
+        yield "service", f"must be {' or '.join(system.services)} with protocol = {config.protocol}"
+    for index, event in enumerate(schedule.parse(faults)):
+        if instead := {"suspect": "pause the leader", "slow": "use cut"}.get(event.action.verb):
+            position = schedule.describe_position(index, str(event))
+            yield "faults", f"{position}: {real}, which has no such fault; {instead} instead"
