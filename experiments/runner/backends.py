@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from actors.cluster.real_systems.host_network import why_links_cannot_be_cut
+from actors.cluster.real_systems.host_node import why_links_cannot_be_cut
 from actors.cluster.telemetry import LiveMetrics
 from actors.faults import schedule
 from actors.systems.registry import NotInstalledError, installed_version, is_system

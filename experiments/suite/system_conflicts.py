@@ -6,7 +6,7 @@ from actors.faults import schedule
 from actors.protocols.config import HostLimits, WorkloadConfig
 from actors.systems.registry import SYSTEMS
 
-_TESTBED = "use `paxoscope testbed run --rate MBIT_S --cores CORES`"
+_TESTBED = "use `paxoscope testbed run --rate-mbit-s RATE --cores CORES`"
 _OWN_SOCKETS = "its sockets are its own; use a cluster that has such a network"
 
 

@@ -53,7 +53,7 @@ from experiments.runner.sweep import run_all
 from experiments.suite import Suite, expand, load_suite
 from experiments.suite.run_config import RunConfig
 from tests.actors.transport.strategies import OWN_MESSAGES
-from tests.support import loopback
+from tests.support import loopback, tutorial_system
 from tests.support.fake_backend import FakeBackend
 from tests.support.fake_ray_actors import Called
 
@@ -154,6 +154,7 @@ def test_every_command_that_runs_a_suite_is_valid(
     (tmp_path / "primary_backup.py").write_text(*blocks(TUTORIAL_PAGE, "python"))
     (tmp_path / "chain.py").write_text(*blocks(SECOND_TUTORIAL_PAGE, "python"))
     (tmp_path / "replicas.toml").write_text(blocks(SUITES_PAGE, "toml")[0])
+    tutorial_system.write_files(tmp_path)
     monkeypatch.chdir(tmp_path)
     text = "\n".join(page.read_text() for page in PAGES)
     commands = re.findall(r"(?:^    |`)paxoscope (?:run|tune|submit) +(\w[^`\n#]*)", text, re.M)

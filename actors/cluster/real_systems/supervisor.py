@@ -5,11 +5,9 @@ import math
 from contextlib import suppress
 
 from actors.cluster.errors import ClusterError
-from actors.cluster.real_systems.host_network import Interface
+from actors.cluster.real_systems.host_node import Interface, host_cores
 from actors.cluster.real_systems.process import HostProcess
-from actors.operating_system import allowed_cores
 from actors.protocols.types import NodeId, View
-from actors.runtime.cores import cpu_quota
 from actors.runtime.metrics import BIN_S, ActorMetrics
 from actors.runtime.sampled_runner import SampledRunner
 from actors.systems.system import Deployment, Refused, System
@@ -40,7 +38,7 @@ class Supervisor(SampledRunner):
         self._system, self._deployment, self._process = system, deployment, process
         self._interface = interface
         self._limits = {
-            "host_cores": min(len(allowed_cores()), cpu_quota().cores),
+            "host_cores": host_cores(),
             "link_mbit_s": interface.rate_mbit_s() if interface else math.nan,
         }
         self._watching: asyncio.Task[None] | None = None

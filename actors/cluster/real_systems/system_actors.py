@@ -10,7 +10,7 @@ import ray.util
 
 from actors.cluster.errors import ClusterError
 from actors.cluster.node_actors import ClientResults, Link, LoadActor, RunActor
-from actors.cluster.real_systems import host_network
+from actors.cluster.real_systems import host_node
 from actors.cluster.real_systems.clients import SystemClients
 from actors.cluster.real_systems.process import HostProcess
 from actors.cluster.real_systems.supervisor import NO_ANSWER, Supervisor
@@ -65,7 +65,7 @@ class HostActor(RunActor):
         assert self._process is not None
         self._hosts, ip = hosts, self._process.host.ip
         is_alone = ip != LOOPBACK and [host.ip for host in hosts].count(ip) == 1
-        interface = host_network.Interface(ip) if is_alone else None
+        interface = host_node.Interface(ip) if is_alone else None
         system = SYSTEMS.find(self._config.protocol)
         self._runner = Supervisor(system, _deploy(self._config, hosts), self._process, interface)
 
@@ -99,7 +99,7 @@ class HostActor(RunActor):
         """Cut these links, and restore all others. The receiver drops the packets."""
         senders = frozenset(self._hosts[one].ip for one, to in delays_ms if to == self._me.number)
         if senders != self._blocked:
-            host_network.block(senders)
+            host_node.block(senders)
             self._blocked = senders
 
     async def shut_down(self) -> None:

@@ -1,4 +1,4 @@
-"""The network of one host of a real system: its traffic, the rate of its link, and cuts."""
+"""What a host of a real system has of its node: cores, an interface, and a firewall for cuts."""
 
 import math
 import os
@@ -9,14 +9,25 @@ from collections.abc import Collection
 import psutil
 
 from actors.cluster.errors import ClusterError
+from actors.operating_system import allowed_cores
+from actors.runtime.cores import cpu_quota
 
 LINK_VARIABLE = "PAXOSCOPE_LINK_MBIT_S"
 """The rate of a Ray node's link, if its interface does not report the true one."""
+
+CORES_VARIABLE = "PAXOSCOPE_HOST_CORES"
+"""The CPU quota of a Ray node, if it cannot see its control group, as on a test bed."""
 
 TESTBED_VARIABLE = "PAXOSCOPE_TESTBED"
 """Set on a test bed, where each host has a network namespace and so a firewall of its own."""
 
 _TABLE = "inet paxoscope"
+
+
+def host_cores() -> float:
+    """Return how many cores a process that this thread starts may use."""
+    quota = float(os.getenv(CORES_VARIABLE) or 0) or cpu_quota().cores
+    return float(min(len(allowed_cores()), quota))
 
 
 def why_links_cannot_be_cut(is_cluster: bool = True) -> str:
@@ -65,7 +76,7 @@ class Interface:
         return float(os.getenv(LINK_VARIABLE) or reported) or math.nan
 
     def counts(self) -> dict[str, float]:
-        """Return the bytes and the packets in each direction since this was created."""
+        """Return the bytes in each direction since this was created."""
         return {name: total - self._before[name] for name, total in self._totals().items()}
 
     def _totals(self) -> dict[str, float]:
@@ -74,6 +85,4 @@ class Interface:
         return {
             "network_bytes_out": found.bytes_sent,
             "network_bytes_in": found.bytes_recv,
-            "network_packets_out": found.packets_sent,
-            "network_packets_in": found.packets_recv,
         }

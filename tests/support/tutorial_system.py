@@ -1,0 +1,12 @@
+"""The files of the tutorial for a system of one's own."""
+
+import re
+from pathlib import Path
+
+PAGE = Path(__file__).parents[2] / "docs" / "tutorials" / "measure_your_system.md"
+
+
+def write_files(folder: Path) -> None:
+    """Write each block of the page to the file that its first line names."""
+    for name, text in re.findall(r"^```\w+\n# (\S+)\n(.*?)^```", PAGE.read_text(), re.M | re.S):
+        (folder / name).write_text(text)
