@@ -13,7 +13,6 @@ import pytest
 from actors.protocols.messages import Accept, Alive, Decide, Message, Replies
 from actors.protocols.node import Effect, ReplaceRecords, Send, SetTimer, Store, Throttle
 from actors.protocols.types import LocalProtocolError, NodeId, RemoteProtocolError
-from actors.runtime import node_runner as runner_module
 from actors.runtime.journal import RecordFile
 from actors.runtime.node_runner import NodeRunner
 from actors.transport.codec import FrameDecoder, encode
@@ -368,7 +367,7 @@ def test_an_error_in_the_metrics_of_a_node_stops_the_runner(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Otherwise a run would continue unnoticed without measurements."""
-    monkeypatch.setattr(runner_module, "BIN_S", 0.01)
+    monkeypatch.setattr("actors.runtime.sampled_runner.BIN_S", 0.01)
 
     async def test() -> None:
         rig = Rig()
@@ -587,7 +586,7 @@ def test_wait_for_raises_the_error_that_stops_the_runner() -> None:
 
 def test_a_sample_is_taken_in_every_bin(monkeypatch: pytest.MonkeyPatch) -> None:
     bin_s = 0.01
-    monkeypatch.setattr(runner_module, "BIN_S", bin_s)
+    monkeypatch.setattr("actors.runtime.sampled_runner.BIN_S", bin_s)
 
     async def test() -> None:
         rig = Rig()

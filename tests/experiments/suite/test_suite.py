@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from actors.host_limits.profiles import PROFILES
 from actors.services.workloads import WORKLOADS
+from actors.systems.registry import SYSTEMS
 from experiments.errors import InputError
 from experiments.suite import Suite, expand, load_suite, shipped_suites
 from experiments.suite.run_config import RunConfig
@@ -164,7 +165,8 @@ FILE_ERRORS = {
     '[base]\naccept_to = "some"': "accept_to = 'some': must be all or leader",
     '[base]\nprotocol = "JPaxo"': (
         "protocol = 'JPaxo': no protocol 'JPaxo': there are compartmentalized, jpaxos, mandator, "
-        "multipaxos, pigpaxos, pigraft, raft, spaxos, sraft, unreplicated; "
+        "multipaxos, pigpaxos, pigraft, raft, spaxos, sraft, unreplicated, "
+        f"{', '.join(SYSTEMS.shipped())}; "
         "did you mean jpaxos?"
     ),
     "[base]\nprotocol = 1": "protocol = 1: must be text in quotes",
@@ -311,7 +313,8 @@ OVERRIDE_ERRORS = {
     ),
     "protocol=jpaxos, spaxo": (
         "protocol = 'jpaxos, spaxo': no protocol 'jpaxos, spaxo': there are compartmentalized, "
-        "jpaxos, mandator, multipaxos, pigpaxos, pigraft, raft, spaxos, sraft, unreplicated; "
+        "jpaxos, mandator, multipaxos, pigpaxos, pigraft, raft, spaxos, sraft, unreplicated, "
+        f"{', '.join(SYSTEMS.shipped())}; "
         "did you mean jpaxos?; to run several values, write [jpaxos, spaxo]"
     ),
     "duration_s=5 parsecs": (
