@@ -22,6 +22,7 @@ MOVED = {
     "actors.protocols.paxos.durable_state": "actors.protocols.log.durable_state",
     "actors.protocols.paxos.failure_detector": "actors.protocols.log.failure_detector",
     "actors.protocols.paxos.lagging": "actors.protocols.log",
+    "actors.protocols.paxos.lagging.backoff": "actors.protocols.log.retransmission",
     "actors.protocols.paxos.leadership": "actors.protocols.log.leadership",
     "actors.protocols.paxos.log": "actors.protocols.log.log",
     "actors.protocols.paxos.quorums": "actors.protocols.log.quorums",

@@ -103,6 +103,18 @@ class Alive(Message, frozen=True, tag=6):
     silent: list[ReplicaId] = []
 
 
+class Probe(Message, frozen=True, tag=44):
+    """Asks whether earlier messages are still in flight. `sent_s` is by the sender's clock."""
+
+    sent_s: float
+
+
+class ProbeReply(Message, frozen=True, tag=45):
+    """The answer to the `Probe` of `sent_s`. It follows the answers to all earlier messages."""
+
+    sent_s: float
+
+
 class CatchUpQuery(Message, frozen=True, tag=7):
     """A replica requests the decisions from `first` up to, not including, `last`."""
 
@@ -252,6 +264,8 @@ SHARED_MESSAGES = (
     Votes,
     Decide,
     Alive,
+    Probe,
+    ProbeReply,
     CatchUpQuery,
     CatchUpResponse,
     LogTruncated,

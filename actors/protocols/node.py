@@ -4,6 +4,7 @@ A node collects effects while it handles events. The runtime performs them after
 """
 
 from collections.abc import Sequence
+from math import inf
 from typing import Protocol, runtime_checkable
 
 import msgspec
@@ -56,6 +57,7 @@ class EffectBuffer:
 
     def __init__(self) -> None:
         self._effects: list[Effect] = []
+        self._wakes_at: dict[str, float] = {}
         self.broadcasts = 0
         """Messages sent to several receivers so far."""
 
@@ -72,6 +74,16 @@ class EffectBuffer:
     def set_timer(self, name: str, at: float) -> None:
         """Call `on_timer(name)` at time `at`."""
         self._effects.append(SetTimer(name, at))
+
+    def wake_by(self, name: str, at: float) -> None:
+        """Call `on_timer(name)` at time `at`, unless it is called earlier. See `record_expiry`."""
+        if at < self._wakes_at.get(name, inf):
+            self._wakes_at[name] = at
+            self.set_timer(name, at)
+
+    def record_expiry(self, name: str) -> None:
+        """Record that a timer has expired, so that `wake_by` sets it again."""
+        self._wakes_at.pop(name, None)
 
     def throttle(self, on: bool) -> None:
         """Apply backpressure to clients, or release it."""

@@ -51,8 +51,8 @@ def cut_out(recording: Recording, start: Position, end: Position) -> dict[str, A
     before = {each.address.number: each.state for each in recording.states[: start.states]}
     messages = recording.messages[start.messages : end.messages]
     views = _views(recording)
-    votes = {
-        _vote(each, each.sent_s, each.sender)
+    voted_at = {
+        _vote(each, each.sender): each.sent_s
         for each in recording.messages
         if isinstance(each.message, Accept)
     }
@@ -67,8 +67,8 @@ def cut_out(recording: Recording, start: Position, end: Position) -> dict[str, A
             number
             for number, record in enumerate(messages, start.messages)
             if _is_refused(record, views, end.time_s)
-            # A wrong protocol may vote all the same.
-            and _vote(record, record.arrived_s, record.receiver) not in votes
+            # A wrong protocol may vote all the same, and its disk may delay that vote.
+            and voted_at.get(_vote(record, record.receiver), -1.0) < (record.arrived_s or 0.0)
         ],
         "empty": [
             number for number, record in enumerate(messages, start.messages) if _is_empty(record)
@@ -132,11 +132,11 @@ def _views(recording: Recording) -> Views:
     return views
 
 
-def _vote(record: MessageRecord, time_s: float | None, voter: NodeId) -> tuple[Any, ...]:
-    """Return who votes when, and for what, if a message is a vote or a proposal."""
+def _vote(record: MessageRecord, voter: NodeId) -> tuple[Any, ...]:
+    """Return who votes for what, if a message is a vote or a proposal."""
     message = record.message
     if isinstance(message, Accept | Propose):
-        return time_s, voter, message.view, message.instance
+        return voter, message.view, message.instance
     return ()
 
 

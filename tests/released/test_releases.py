@@ -53,8 +53,8 @@ def test_an_old_import_may_be_the_first_of_a_program(statement: str) -> None:
 def test_a_module_of_a_moved_package_is_never_loaded_twice(first: str) -> None:
     program = (
         f"import {first}\n"
-        "import actors.protocols.log.backoff as new\n"
-        "import actors.protocols.paxos.lagging.backoff as old\n"
+        "import actors.protocols.log.catch_up as new\n"
+        "import actors.protocols.paxos.lagging.catch_up as old\n"
         "assert old is new"
     )
     subprocess.run([sys.executable, "-c", program], check=True)

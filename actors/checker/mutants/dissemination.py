@@ -20,36 +20,37 @@ from actors.protocols.log.recovery import IncarnationVector
 from actors.protocols.request_batch import RequestBatch
 from actors.protocols.spaxos.batch_ids import SequenceSet, decode_ids
 from actors.protocols.spaxos.coordinator import SPaxosCoordinator
-from actors.protocols.spaxos.dissemination import Dissemination, stable_up_to
+from actors.protocols.spaxos.dissemination import Dissemination
 from actors.protocols.spaxos.executor import BatchExecutor
 from actors.protocols.spaxos.mandator import LaneDissemination, MandatorReplica
 from actors.protocols.spaxos.messages import BatchAck, BatchPayload, BatchStatus
 from actors.protocols.spaxos.replica import SPaxosReplica
-from actors.protocols.types import BatchId, Instance, NodeId, ReplicaId, origin_of
+from actors.protocols.spaxos.stability import Stability
+from actors.protocols.types import BatchId, NodeId, ReplicaId, origin_of
 
 # --- Dissemination --------------------------------------------------------------------------------
 
 
-@mutant(Dissemination._update_stable, "network", protocols=SPAXOS)
-def unstable_proposed(self: Dissemination, origin: int) -> None:
+@mutant(Stability.__init__, "network", protocols=SPAXOS)
+def unstable_proposed(self: Stability, *arguments: Any) -> None:
     """The leader proposes batches that only one replica stores."""
-    self.stable[origin] = stable_up_to([held[origin] for held in self._held], 1)
-    self._coordinator_update_due |= origin == self._coordinator_origin
+    unstable_proposed.original(self, *arguments)
+    self._quorum = 1
 
 
 @mutant(Dissemination._acknowledge, "network", protocols=SPAXOS)
 def acknowledged_before_held(self: Dissemination) -> None:
     """A replica acknowledges batches that it has not received."""
     self._ack_since = None
-    known = [max(held) for held in zip(*self._held, strict=True)]
+    known = [max(held) for held in zip(*self.stability.held, strict=True)]
     self._out.broadcast(self._others, BatchAck(known, self._epochs.vector()))
 
 
-@mutant(Dissemination.__init__, "network", protocols=SPAXOS, replicas=(5,))
-def stable_at_two(self: Dissemination, *arguments: Any) -> None:
+@mutant(Stability.__init__, "network", protocols=SPAXOS, replicas=(5,))
+def stable_at_two(self: Stability, *arguments: Any) -> None:
     """Two replicas make a batch stable, however many there are."""
     stable_at_two.original(self, *arguments)
-    self._stability_quorum = 2
+    self._quorum = 2
 
 
 @mutant(Dissemination.on_payload, "full", protocols=(*SPAXOS, *MANDATOR))
@@ -58,16 +59,13 @@ def fetched_but_not_durable(
 ) -> None:
     """A replica does not store the payloads that it gets from other replicas (full)."""
     if sender.role == "replica":
-        self.store(message.origin, message.sequence, message.requests)
+        self._store(message.origin, message.sequence, message.requests)
     fetched_but_not_durable.original(self, sender, message, now)
 
 
 @mutant(SPaxosCoordinator._retransmit, "plots-restarts", protocols=SPAXOS)
-def own_replica_left_out(self: SPaxosCoordinator) -> None:
+def own_replica_left_out(_self: SPaxosCoordinator) -> None:
     """A coordinator does not retransmit batches to its own replica, which may not know it."""
-    me, self._me = self._me, -1
-    own_replica_left_out.original(self)
-    self._me = me
 
 
 @mutant(DurableState.payload, "full", "plots-full", protocols=SPAXOS)
@@ -79,7 +77,7 @@ def acknowledged_before_durable(_self: DurableState, *_: object) -> None:
 def acknowledged_then_dropped(self: Dissemination) -> None:
     """A replica drops batches that it has acknowledged and not executed."""
     for batch in list(self.unexecuted()):
-        del self._payloads[batch.origin][batch.sequence]
+        del self.payloads._entries[batch.origin, batch.sequence]
     acknowledged_then_dropped.original(self)
 
 
@@ -92,8 +90,8 @@ def origin_reused(
     self._origin = origin_of(me, 1, config.replicas)
 
 
-@mutant(Dissemination.reset_replica, "plots-epoch", protocols=SPAXOS, replicas=(5,))
-def former_holder_counted(_self: Dissemination, _replica: ReplicaId) -> None:
+@mutant(Stability.reset_replica, "plots-epoch", protocols=SPAXOS, replicas=(5,))
+def former_holder_counted(_self: Stability, _replica: ReplicaId) -> None:
     """A batch counts as stored by a replica that lost it in a crash (epoch)."""
 
 
@@ -110,19 +108,11 @@ def ack_of_former_life(self: IncarnationVector, sender: ReplicaId, epochs: list[
     return True
 
 
-@mutant(SPaxosReplica._enqueue_decided, protocols=SPAXOS)
-def id_executed_twice(self: SPaxosReplica) -> bool:
+@mutant(SPaxosReplica._newly_ordered, protocols=SPAXOS)
+def id_executed_twice(self: SPaxosReplica, value: bytes) -> list[BatchId]:
     """A batch ordered twice is executed twice."""
-    decided = False
-    for instance, value in self.ordering.take_decided():
-        decided = True
-        for batch in decode_ids(value):
-            self._ordered[batch.origin].add(batch.sequence)
-            self._queue.append((instance, batch))
-            if self._dissemination.find(batch) is None:
-                self._dissemination.mark_missing(batch, self._now)
-        self._queue.append((instance, None))
-    return decided
+    id_executed_twice.original(self, value)
+    return decode_ids(value)
 
 
 # --- Lanes and cuts -------------------------------------------------------------------------------
@@ -145,10 +135,10 @@ def holders_invented(self: LaneDissemination, status: BatchStatus) -> None:
     holders_invented.original(self, replace(status, held=everywhere))
 
 
-@mutant(MandatorReplica._enqueue_decided, protocols=MANDATOR)
-def cut_without_its_past(self: MandatorReplica) -> None:
+@mutant(MandatorReplica._newly_ordered, protocols=MANDATOR)
+def cut_without_its_past(self: MandatorReplica, value: bytes) -> list[BatchId]:
     """A replica executes only the last batch of each lane in a cut."""
-    SPaxosReplica._enqueue_decided(self)
+    return SPaxosReplica._newly_ordered(self, value)
 
 
 @mutant(BatchExecutor.snapshot, "crash", "plots", protocols=MANDATOR)
@@ -157,19 +147,10 @@ def snapshot_without_lanes(self: BatchExecutor) -> bytes:
     return msgspec.msgpack.encode((Executor.snapshot(self), []))
 
 
-@mutant(MandatorReplica._enqueue_decided, protocols=MANDATOR)
-def own_lane_first(self: MandatorReplica) -> None:
+@mutant(MandatorReplica._newly_ordered, protocols=MANDATOR)
+def own_lane_first(self: MandatorReplica, value: bytes) -> list[BatchId]:
     """A replica executes the batches of its own host before the others of a cut."""
-
-    def rank(queued: tuple[Instance, BatchId | None]) -> tuple[Instance, int]:
-        instance, batch = queued
-        return instance, 2 if batch is None else int(batch.origin != self._me)
-
-    before = len(self._queue)
-    own_lane_first.original(self)
-    added = [self._queue.pop() for _ in range(len(self._queue) - before)]
-    added.reverse()
-    self._queue.extend(sorted(added, key=rank))
+    return sorted(own_lane_first.original(self, value), key=lambda batch: batch.origin != self._me)
 
 
 # --- Clients --------------------------------------------------------------------------------------

@@ -38,7 +38,7 @@ def longest_log_wins(self: Raft, promises: Mapping[ReplicaId, PrepareOk], now: f
 @mutant(FailureDetector.trusts_leader, "isolated", "links", protocols=RAFT, replicas=(5,))
 def pre_vote_with_check_quorum(self: FailureDetector, view: View, now: float) -> bool:
     """A replica connected to its leader refuses to vote, although that leader has no quorum."""
-    return leader_of(view, self._replicas) not in self.silent(now)
+    return leader_of(view, self._replicas) not in self._peers.suspects(now)
 
 
 @mutant(Raft._take_over, protocols=RAFT)

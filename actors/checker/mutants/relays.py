@@ -2,81 +2,81 @@
 
 # ruff: noqa: D401 - the docstrings of mutants describe bugs.
 
+import dataclasses
 from collections.abc import Sequence
+from math import inf
+from typing import Any
 
 from msgspec.structs import replace
 
 from actors.checker.mutant import COMPARTMENTALIZED, PIGPAXOS, mutant
-from actors.protocols.jpaxos.routes import RoutedPropose, RoutedReplica
+from actors.protocols.jpaxos.routes import RoutedPropose
 from actors.protocols.log.quorums import Grid, bits
 from actors.protocols.log.replicated_log import ReplicatedLog
+from actors.protocols.log.retransmission import Retransmitter
 from actors.protocols.messages import Accept, Votes
-from actors.protocols.relays.compartmentalized import CompartmentalizedReplica
-from actors.protocols.relays.pigpaxos import PigPaxosReplica, RelayedPropose
+from actors.protocols.relays.compartmentalized import ProxyRoutes
+from actors.protocols.relays.pigpaxos import RelayedPropose, RelayRoutes
 from actors.protocols.types import Instance, NodeId, ReplicaId, View
 
 
-@mutant(PigPaxosReplica._collect, protocols=PIGPAXOS)
-def votes_invented(self: PigPaxosReplica, voter: ReplicaId, vote: Accept) -> None:
+@mutant(RelayRoutes._collect, protocols=PIGPAXOS)
+def votes_invented(self: RelayRoutes, voter: ReplicaId, vote: Accept, _now: float) -> None:
     """A relay reports votes that it has not received."""
     collection = self._collections.pop((vote.view, vote.instance), None)
     missing = collection.missing if collection else ()
     self.send_votes(vote, [voter, *missing])
 
 
-@mutant(PigPaxosReplica._on_votes, protocols=PIGPAXOS)
-def relay_speaks_for_all(self: PigPaxosReplica, sender: NodeId, message: Votes, now: float) -> None:
+@mutant(RelayRoutes.on_votes, protocols=PIGPAXOS)
+def relay_speaks_for_all(self: RelayRoutes, sender: NodeId, message: Votes, now: float) -> None:
     """The leader takes the votes of a relay for those of its whole group."""
-    awaited = self._awaited.get((message.view, message.instance, sender.number))
-    members = [each.number for each in awaited.instead] if awaited else []
+    members = [each.number for group in self._groups if sender in group for each in group]
     voters = sorted({*message.voters, *members})
     relay_speaks_for_all.original(self, sender, replace(message, voters=voters), now)
 
 
-@mutant(RoutedReplica.send_votes, protocols=PIGPAXOS)
-def votes_for_a_later_view(self: RoutedReplica, vote: Accept, voters: Sequence[ReplicaId]) -> None:
+@mutant(RelayRoutes.send_votes, protocols=PIGPAXOS)
+def votes_for_a_later_view(self: RelayRoutes, vote: Accept, voters: Sequence[ReplicaId]) -> None:
     """A relay reports votes to the current leader, as if they were of its view."""
-    if self._leader_of(self.ordering.view).number != self._me:
-        vote = replace(vote, view=self.ordering.view)
+    if self._log.leader != self._me:
+        vote = replace(vote, view=self._log.view)
     votes_for_a_later_view.original(self, vote, voters)
 
 
-@mutant(PigPaxosReplica._on_routed, protocols=PIGPAXOS)
+@mutant(RelayRoutes.on_proposal, protocols=PIGPAXOS)
 def old_proposal_relayed(
-    self: PigPaxosReplica, sender: NodeId, message: RoutedPropose, now: float
+    self: RelayRoutes, sender: NodeId, message: RoutedPropose, now: float
 ) -> None:
     """A member takes a relayed proposal of a former leader for one of the current view."""
-    leads = self._leader_of(self.ordering.view).number == self._me
-    if isinstance(message, RelayedPropose) and not leads:
-        view = max(message.proposal.view, self.ordering.view)
+    if isinstance(message, RelayedPropose) and self._log.leader != self._me:
+        view = max(message.proposal.view, self._log.view)
         message = RelayedPropose(replace(message.proposal, view=view))
     old_proposal_relayed.original(self, sender, message, now)
 
 
-@mutant(PigPaxosReplica._send_late_votes, protocols=PIGPAXOS)
-def late_votes_counted(self: PigPaxosReplica) -> None:
+@mutant(RelayRoutes.on_timer, protocols=PIGPAXOS)
+def late_votes_counted(self: RelayRoutes, name: str, now: float) -> None:
     """A relay reports silent members of its group as voters, too."""
     for collection in self._collections.values():
-        if self._now >= collection.due_at:
+        if now >= collection.due_at:
             collection.voters.extend(collection.missing)
-    late_votes_counted.original(self)
+    late_votes_counted.original(self, name, now)
 
 
-@mutant(PigPaxosReplica._send_late_votes, "crash", protocols=PIGPAXOS)
-def collections_kept(self: PigPaxosReplica) -> None:
+@mutant(RelayRoutes.on_timer, "crash", protocols=PIGPAXOS)
+def collections_kept(self: RelayRoutes, name: str, now: float) -> None:
     """A relay never drops the collection of a group with a silent member."""
-    for key, collection in self._collections.items():
-        if self._now >= collection.due_at and not collection.is_reported:
-            collection.is_reported = True
-            self._report(Accept(*key), collection)
+    late = {key: each for key, each in self._collections.items() if now >= each.due_at}
+    collections_kept.original(self, name, now)
+    self._collections |= {key: dataclasses.replace(each, due_at=inf) for key, each in late.items()}
 
 
-@mutant(PigPaxosReplica._replace_late_relays, "crash", protocols=PIGPAXOS)
-def awaited_relays_kept(self: PigPaxosReplica) -> None:
+@mutant(Retransmitter.complete, "crash", protocols=PIGPAXOS)
+def awaited_relays_kept(self: Retransmitter[Any], key: object, _now: float) -> None:
     """A leader never drops what it has sent to a relay that does not answer."""
-    for awaited in self._awaited.values():
-        if awaited.due_at <= self._now < awaited.due_at + self._retransmit_s:
-            self._send_directly(awaited)
+    if key in self.unanswered:
+        self.unanswered[key].sent_at.clear()
 
 
 # --- Compartmentalized ----------------------------------------------------------------------------
@@ -108,12 +108,8 @@ def majority_promises(self: Grid, replicas: int) -> bool:
     return replicas.bit_count() >= self._rows[0].bit_count()
 
 
-@mutant(CompartmentalizedReplica._decides, protocols=COMPARTMENTALIZED, replicas=(5, 9))
-def decided_without_votes(
-    self: CompartmentalizedReplica,  # noqa: ARG001
-    leader: ReplicaId,  # noqa: ARG001
-    voters: Sequence[ReplicaId],
-) -> bool:
+@mutant(ProxyRoutes._decides, protocols=COMPARTMENTALIZED, replicas=(5, 9))
+def decided_without_votes(_self: ProxyRoutes, _vote: Accept, voters: Sequence[ReplicaId]) -> bool:
     """A proxy announces a decision although members of the column have not voted."""
     return bool(voters)
 

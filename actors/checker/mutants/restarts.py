@@ -226,7 +226,8 @@ def snapshot_cut_short(
 def source_never_given_up(self: SnapshotTransfer, now: float) -> None:
     """A replica that has a part of a snapshot waits for its source forever."""
     if self._parts:
-        self._attempts = 0
+        for query in self._queries.unanswered.values():
+            query.retransmissions = 0
     source_never_given_up.original(self, now)
 
 

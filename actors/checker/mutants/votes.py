@@ -5,10 +5,11 @@
 from collections.abc import Iterable, Iterator
 
 from actors.checker.mutant import BOTH, mutant
-from actors.protocols.log.backoff import ExponentialBackoff
 from actors.protocols.log.failure_detector import FailureDetector
 from actors.protocols.log.log import Entry, Log, VoteSet
+from actors.protocols.log.peers import Peers
 from actors.protocols.log.quorums import Quorums
+from actors.protocols.log.retransmission import RetransmissionTimeout
 from actors.protocols.messages import (
     Accept,
     Accepted,
@@ -216,7 +217,8 @@ def leader_replaced_by_one(
     self: FailureDetector, view: View, now: float, *, is_behind: bool
 ) -> bool:
     """A replica that suspects the leader replaces it, although the others do not."""
-    self._leaderless_in = [view] * self._replicas
+    for peer in self._peers:
+        peer.leaderless_in = view
     return bool(leader_replaced_by_one.original(self, view, now, is_behind=is_behind))
 
 
@@ -230,19 +232,20 @@ def lost_leader_remembered(
     has_leader: bool,
 ) -> bool:
     """A replica that has lost the leader counts as leaderless for the rest of the view."""
-    is_led = has_leader and self._leaderless_in[replica] != view
+    is_led = has_leader and self._peers[replica].leaderless_in != view
     return bool(lost_leader_remembered.original(self, replica, view, silent, has_leader=is_led))
 
 
-@mutant(ExponentialBackoff.record_attempt, "outages", protocols=BOTH)
-def backoff_without_limit(self: ExponentialBackoff, *, between_ticks: bool = False) -> None:
+@mutant(RetransmissionTimeout.back_off, "outages", protocols=BOTH)
+def backoff_without_limit(self: RetransmissionTimeout, expired_s: float) -> float:
     """The time between two queries doubles without a limit."""
-    self._ticks_left = 2**self.attempts + between_ticks
-    self.attempts += 1
+    self.current_s = 2 * expired_s
+    return self.current_s
 
 
-@mutant(FailureDetector.record_message, "outages", protocols=BOTH)
-def timeout_never_reset(self: FailureDetector, replica: ReplicaId, now: float) -> None:
+@mutant(Peers.suspects, "outages", protocols=BOTH)
+def timeout_never_reset(self: Peers, now: float) -> list[ReplicaId]:
     """The suspicion timeout grows to the longest silence so far, and stays there."""
-    self._suspect_s = max(self._suspect_s, now - self._heard_at[replica])
-    timeout_never_reset.original(self, replica, now)
+    suspects: list[ReplicaId] = timeout_never_reset.original(self, now)
+    self.suspect_s = max(self.suspect_s, *(now - peer.heard_at for peer in self))
+    return suspects

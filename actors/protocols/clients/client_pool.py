@@ -26,7 +26,7 @@ from actors.protocols.clients.latency_histogram import LatencyTable, LatencyTime
 from actors.protocols.clients.leader_choice import LeaderChoice
 from actors.protocols.clients.loading import loading_requests
 from actors.protocols.clients.operation_latency import OperationLatencies, operation_latencies
-from actors.protocols.clients.retry_timeouts import RETRIES_MIN, RetryTimeouts
+from actors.protocols.clients.retry_timeouts import CHECKS_PER_TIMEOUT, RETRIES_MIN, RetryTimeouts
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.execution.service import CheckedWorkload, ReadableWorkload, Workload
 from actors.protocols.messages import Message, Reads, Redirect, Replies, Requests
@@ -345,7 +345,7 @@ class ClientPool:
         self._send(rows, are_copies=True)
 
     def _set_timer(self) -> None:
-        self._retry_at = self._now + self._timeouts.shortest_s / 4
+        self._retry_at = self._now + self._timeouts.shortest_s / CHECKS_PER_TIMEOUT
         self._out.set_timer(RETRY, self._retry_at)
 
     def drain(self) -> Sequence[Effect]:

@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from actors.protocols.clients.regions import parse
 from actors.protocols.config import WorkloadConfig
+from actors.protocols.log.retransmission import BACKOFF_MAX
 from actors.protocols.request_batch import U32, U32s
 
 
@@ -39,7 +40,9 @@ class HostChoice:
         """
         for host in self._failed:
             self._failed[host] += 1
-        return [host for host, calls in self._failed.items() if calls in (1, 2, 4) or not calls % 8]
+        return [
+            host for host, n in self._failed.items() if n.bit_count() == 1 or not n % BACKOFF_MAX
+        ]
 
     def leave(self, clients: U32s, since: float, retried: NDArray[np.bool_]) -> None:
         """Have clients use the next host if theirs has not replied to anyone since.

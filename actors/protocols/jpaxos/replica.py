@@ -5,7 +5,7 @@ to it. Multi-Paxos is the same with one request per instance.
 """
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import get_args
+from typing import Any, get_args
 
 from msgspec.structs import replace
 
@@ -14,33 +14,47 @@ from actors.protocols.execution.batcher import Batcher
 from actors.protocols.execution.client_sessions import ClientSessions
 from actors.protocols.execution.executor import Executor
 from actors.protocols.execution.service import Service
-from actors.protocols.jpaxos.routes import RoutedReplica
+from actors.protocols.jpaxos.routes import OwnRoutes, Routes, add_voters
 from actors.protocols.log.durable_state import DurableState
 from actors.protocols.log.quorums import Majority, Quorums
+from actors.protocols.log.replica import LogReplica
 from actors.protocols.log.replicated_log import ReplicatedLog
-from actors.protocols.messages import Message, Requests
-from actors.protocols.node import Effect
+from actors.protocols.messages import Accept, Message, Propose, Requests
+from actors.protocols.node import Effect, EffectBuffer
 from actors.protocols.paxos.paxos import NO_OP
 from actors.protocols.presentation import Paper
 from actors.protocols.registry import LEADER, Formula, Protocol, Round, order
 from actors.protocols.request_batch import RequestBatch
-from actors.protocols.types import Instance, NodeId, ReplicaId
+from actors.protocols.types import Instance, NodeId, ReplicaId, other_replicas
 
 BATCH = "batch"
 
 
-class JPaxosReplica(RoutedReplica):
+class JPaxosReplica(LogReplica):
     """A replica of JPaxos. A protocol that overrides `replicate` chooses its own routes."""
 
     _requests_per_instance_max = 0  # As many as fit a batch.
     _quorums: Callable[[int], Quorums] = Majority
     _log_type: type[ReplicatedLog] = ReplicatedLog
+    _routes_type: type[Routes] = Routes
+
+    def __init_subclass__(cls) -> None:
+        if cls.replicate is not JPaxosReplica.replicate:
+            cls._routes_type = OwnRoutes
 
     def __init__(
         self, me: ReplicaId, config: Config, service: Service, records: Sequence[bytes] = ()
     ) -> None:
-        super().__init__(me, config)
-        if self._has_own_ways:
+        self._me = me
+        self._out = EffectBuffer()
+        # Own protocols may use these names in another way. So only their routes read them.
+        self.me = me
+        """The number of this replica, from 0."""
+        self.others: Sequence[NodeId] = other_replicas(me, config.replicas)
+        """The other replicas that answer. The log sends silent ones what they miss."""
+        self.out = self._out
+        """Collects the messages to send."""
+        if not self._routes_type.is_direct:
             config = replace(config, accept_to="leader")
         self.executor = Executor(service, config.clients)
         journal = DurableState(config, self._out, records)
@@ -48,35 +62,68 @@ class JPaxosReplica(RoutedReplica):
         self.ordering = self._log_type(
             me, config, journal, self._out, self.executor, quorums=quorums
         )
+        self._routes = self._routes_type(self, config, self._out)
         self._sessions = ClientSessions(config, self._out)
         self._batcher = Batcher(
             config.batch_bytes_max, config.batch_delay_ms / 1e3, self._requests_per_instance_max
         )
         self._has_lease = config.reads_from == "leader"
         self._admitting_view = 0  # The view in which requests were last admitted.
-        self._batch_timer_at: float | None = None
 
     def _create_quorums(self, config: Config) -> Quorums:
         return type(self)._quorums(config.replicas)
 
+    # --- Routes that a protocol may choose ---
+
+    def replicate(self, proposal: Propose) -> None:
+        """Send a new proposal to the other replicas. Only the leader calls this.
+
+        A protocol sends it to `self.others` in messages of its own.
+        """
+        self._out.broadcast(self.others, proposal)
+
+    def pass_on(self, message: Any) -> None:
+        """Send the proposal in `message`, a `PassedPropose`, to the next replicas.
+
+        This replica has accepted it. If it sends the proposal to nobody, all votes so far go to the
+        leader.
+        """
+        raise NotImplementedError(f"{type(self).__name__} must define `pass_on`")
+
+    def send_vote(self, vote: Accept, sender: NodeId, message: Any) -> None:  # noqa: ARG002 - for subclasses.
+        """Send this replica's vote for the proposal that `sender` has sent in `message`.
+
+        By default it travels on with the proposal. A protocol whose replicas collect votes
+        overrides this.
+        """
+        voters = [*message.voters, self._me]
+        self.pass_on(message)
+        if not add_voters(self._out, message.proposal, voters):
+            self.send_votes(vote, voters)
+
+    def send_votes(self, vote: Accept, voters: Sequence[ReplicaId]) -> None:
+        """Send the same vote of several replicas to the leader, which counts them."""
+        self._routes.send_votes(vote, voters)
+
+    # --- Events ---
+
     def on_message(self, sender: NodeId, message: Message, now: float) -> None:
         """Handle a message of a replica or a client actor."""
+        self._now = now
         if type(message) is Requests:
-            self._now = now
             self._sessions.on_requests(sender, message)
-        else:
+        elif not self._routes.on_message(sender, message, now):
             super().on_message(sender, message, now)
 
     def on_timer(self, name: str, now: float) -> None:
         """Handle a timer."""
         super().on_timer(name, now)
-        if name == BATCH:
-            self._batch_timer_at = None
+        self._routes.on_timer(name, now)
 
     def drain(self) -> Sequence[Effect]:
         """Admit and propose requests. Execute decided ones if there is nothing to send."""
         while effects := self._take_step():
-            if routed := self._route(effects):
+            if routed := self._routes.route(effects, self._now):
                 return routed
         return ()
 
@@ -111,9 +158,8 @@ class JPaxosReplica(RoutedReplica):
         while self.ordering.can_propose and self._batcher.is_due(self._now):
             self.ordering.propose(self._batcher.take().encode(), self._now)
         due_at = self._batcher.due_at
-        if due_at is not None and due_at > self._now and due_at != self._batch_timer_at:
-            self._batch_timer_at = due_at
-            self._out.set_timer(BATCH, due_at)
+        if due_at is not None and due_at > self._now:
+            self._out.wake_by(BATCH, due_at)
 
     def _execute(self) -> None:
         for instance, value in self.ordering.take_decided():

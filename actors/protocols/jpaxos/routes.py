@@ -1,13 +1,12 @@
 """The routes of phase 2: who sends proposals and votes to whom.
 
-By default the leader sends each proposal to all other replicas, and they send their votes back. A
-protocol that overrides `replicate` chooses other routes, such as a chain or relays.
-
-It changes only which replicas a message passes. The rest is up to the replicated log:
+By default the leader sends each proposal to all other replicas, and they send their votes back.
+Other routes, such as a chain or relays, change only which replicas a message passes. The rest is up
+to the replicated log:
 
 - A replica votes if its log accepts the proposal, by whichever route it has come.
 - Only new proposals take other routes. If votes are missing, the leader retransmits the proposal
-  directly. It also sends new ones directly for a while, since a link between others may be broken.
+  directly. It then sends new ones directly, too, until the table of peers shows what has failed.
 - A relayed proposal is no evidence that the leader is up.
 - Votes go to the leader, whatever `accept_to` says.
 """
@@ -19,9 +18,11 @@ from msgspec import field
 from msgspec.structs import replace
 
 from actors.protocols.config import Config
+from actors.protocols.log.peers import Peers
 from actors.protocols.log.quorums import bits
-from actors.protocols.log.replica import LogReplica
-from actors.protocols.messages import Accept, Alive, Message, Propose, Votes
+from actors.protocols.log.replicated_log import ReplicatedLog
+from actors.protocols.log.retransmission import RetransmissionTimeout
+from actors.protocols.messages import Accept, Message, Propose, Votes
 from actors.protocols.node import Effect, EffectBuffer, Send
 from actors.protocols.types import (
     Instance,
@@ -49,201 +50,178 @@ class PassedPropose(RoutedPropose, frozen=True, kw_only=True):
 
 Proposal = tuple[View, Instance]
 
-PAUSE_MIN, PAUSE_MAX = 4, 64
-"""How long a leader avoids routes that have failed, in multiples of `retransmit_timeout_ms`.
 
-The pause doubles each time, until they work again.
-"""
+class Routes:
+    """Direct routes: the messages of the log leave as they are."""
 
+    is_direct = True
 
-class RoutedReplica(LogReplica):
-    """Sends proposals and votes by the routes that a protocol chooses."""
+    def __init__(self, replica: Any, config: Config, out: EffectBuffer) -> None:
+        self._replica = replica
+        self._log: ReplicatedLog = replica.ordering
+        self._peers: Peers = self._log.peers
+        self._me = self._peers.me
+        self._others = other_replicas(self._me, config.replicas)
+        self._out = out
 
-    def __init__(self, me: ReplicaId, config: Config) -> None:
-        self._me = me
-        self._replicas = config.replicas
-        self._others = other_replicas(me, config.replicas)
-        self._out = EffectBuffer()
-        self._has_own_ways = type(self).replicate is not RoutedReplica.replicate
-        self._last_proposal: Proposal = -1, -1
-        """The last proposal of this leader. Earlier ones are retransmitted directly."""
-        self._silent: set[ReplicaId] = set()
-        """Replicas that have not voted in time, or that suspect this leader."""
-        self._retransmit_s = config.retransmit_timeout_ms / 1e3
-        self._pause = PAUSE_MIN
-        self._paused_until = 0.0
-        self._received: dict[Proposal, tuple[NodeId, RoutedPropose]] = {}
-        """How proposals have come for which this replica has not sent its vote."""
-        self._received_max = max(16, 2 * config.window)
-        # Own protocols may use these names in another way. So nothing here reads them.
-        self.me = me
-        """The number of this replica, from 0."""
-        self.others: Sequence[NodeId] = self._others
-        """The other replicas that answer. The log sends silent ones what they miss."""
-        self.out = self._out
-        """Collects the messages to send."""
+    def on_message(self, sender: NodeId, message: Message, now: float) -> bool:  # noqa: ARG002 - none.
+        """Handle a message that belongs to these routes. Return whether it does."""
+        return False
 
-    # --- Routes that a protocol may choose ---
+    def on_timer(self, name: str, now: float) -> None:
+        """Handle a timer."""
 
-    def replicate(self, proposal: Propose) -> None:
-        """Send a new proposal to the other replicas. Only the leader calls this.
-
-        A protocol sends it to `self.others` in messages of its own.
-        """
-        self._out.broadcast(self._others, proposal)
-
-    def pass_on(self, message: Any) -> None:
-        """Send the proposal in `message`, a `PassedPropose`, to the next replicas.
-
-        This replica has accepted it. If it sends the proposal to nobody, all votes so far go to the
-        leader.
-        """
-        raise NotImplementedError(f"{type(self).__name__} must define `pass_on`")
-
-    def send_vote(self, vote: Accept, sender: NodeId, message: Any) -> None:  # noqa: ARG002
-        """Send this replica's vote for the proposal that `sender` has sent in `message`.
-
-        By default it travels on with the proposal. A protocol whose replicas collect votes
-        overrides this.
-        """
-        voters = [*message.voters, self._me]
-        self.pass_on(message)
-        if not self._add_voters(message.proposal, voters):
-            self.send_votes(vote, voters)
+    def route(self, effects: Sequence[Effect], now: float) -> Sequence[Effect]:  # noqa: ARG002 - direct.
+        """Return what leaves in place of the log's effects, which may be nothing."""
+        return effects
 
     def send_votes(self, vote: Accept, voters: Sequence[ReplicaId]) -> None:
         """Send the same vote of several replicas to the leader, which counts them."""
         self._out.send(self._leader_of(vote.view), Votes(vote.view, vote.instance, [*voters]))
 
+    def _leader_of(self, view: View) -> NodeId:
+        return NodeId("replica", leader_of(view, len(self._peers)))
+
+    def _usable(self, now: float) -> int:
+        """Return the replicas that this one is connected to, unless they have probably crashed."""
+        crashed = bits(number for number, peer in enumerate(self._peers) if peer.is_disconnected)
+        return self._peers.connected(now) & ~crashed
+
+
+class IndirectRoutes(Routes):
+    """Routes through other replicas. A subclass defines `replicate` and `send_vote`."""
+
+    is_direct = False
+
+    def __init__(self, replica: Any, config: Config, out: EffectBuffer) -> None:
+        super().__init__(replica, config, out)
+        self._last_proposal: Proposal = -1, -1
+        self._first_routed: Proposal | None = None
+        """The first proposal that has taken these routes since they last failed."""
+        self._pause = RetransmissionTimeout(self._peers.suspect_s + self._peers.busy_s)
+        self._paused_until = 0.0
+        self._received: dict[Proposal, tuple[NodeId, RoutedPropose]] = {}
+        """How proposals have come for which this replica has not sent its vote."""
+        self._received_max = 2 * (config.window + config.replicas)
+
+    def replicate(self, proposal: Propose, now: float) -> bool:
+        """Send a new proposal of this leader. Return false if there is no route."""
+        raise NotImplementedError
+
+    def send_vote(self, vote: Accept, sender: NodeId, message: RoutedPropose, now: float) -> None:
+        """Send this replica's vote for the proposal that `sender` has sent in `message`."""
+        raise NotImplementedError
+
     # --- Messages ---
 
-    def on_message(self, sender: NodeId, message: Message, now: float) -> None:
-        """Handle a message of another replica, or reads of clients."""
-        if not self._has_own_ways:
-            super().on_message(sender, message, now)
-            return
-        if isinstance(message, RoutedPropose | Votes | Accept) and sender not in self._others:
+    def on_message(self, sender: NodeId, message: Message, now: float) -> bool:
+        """Handle a routed proposal or votes. Return whether the message is one of these."""
+        if isinstance(message, Propose):  # Its vote returns directly.
+            self._received.pop((message.view, message.instance), None)
+        if not isinstance(message, RoutedPropose | Votes | Accept):
+            return False
+        if sender not in self._others:
             raise RemoteProtocolError(f"{sender} is not another replica")
-        self._now = now
-        match message:
-            case RoutedPropose():
-                self._on_routed(sender, message, now)
-            case Votes():
-                self._on_votes(sender, message, now)
-            case Accept():
-                self._silent.discard(sender.number)
-                self._on_vote(sender, message, now)
-            case _:
-                super().on_message(sender, message, now)
-                if isinstance(message, Propose):
-                    self._received.pop((message.view, message.instance), None)
-                elif isinstance(message, Alive) and self.ordering.leader == self._me:
-                    self._on_alive(sender.number, message)
+        if isinstance(message, RoutedPropose):
+            self.on_proposal(sender, message, now)
+        elif isinstance(message, Votes):
+            self.on_votes(sender, message, now)
+        else:
+            self.on_vote(sender, message, now)
+        return True
 
-    def _on_routed(self, sender: NodeId, message: RoutedPropose, now: float) -> None:
+    def on_proposal(self, sender: NodeId, message: RoutedPropose, now: float) -> None:
         """Accept a proposal. Its vote may leave in a later step, if the log must wait."""
         proposal = message.proposal
         leader = self._leader_of(proposal.view)
-        self.ordering.on_message(leader, proposal, now, is_relayed=sender != leader)
+        self._log.on_message(leader, proposal, now, is_relayed=sender != leader)
         self._received[proposal.view, proposal.instance] = sender, message
         if len(self._received) > self._received_max:  # The log has refused the first one.
             del self._received[next(iter(self._received))]
 
-    def _on_votes(self, sender: NodeId, message: Votes, now: float) -> None:
+    def on_vote(self, voter: NodeId, vote: Accept, now: float) -> None:
+        """Count a vote."""
+        self._log.on_message(voter, vote, now)
+
+    def on_votes(self, sender: NodeId, message: Votes, now: float) -> None:
         """Count votes that another replica has collected. So the routes work."""
         if self._leader_of(message.view).number != self._me:
             raise RemoteProtocolError(f"{sender} sends votes to a replica that does not lead")
-        self._pause = PAUSE_MIN
+        self._pause.current_s = self._pause.base_s
         self._count(sender.number, message, now)
 
     def _count(self, sender: ReplicaId, votes: Votes, now: float) -> None:
         vote = Accept(votes.view, votes.instance)
         for voter in votes.voters:
             if voter != self._me:
-                is_relayed = voter != sender
-                self.ordering.on_message(NodeId("replica", voter), vote, now, is_relayed=is_relayed)
-
-    def _on_vote(self, voter: NodeId, vote: Accept, now: float) -> None:
-        self.ordering.on_message(voter, vote, now)
-
-    def _on_alive(self, replica: ReplicaId, message: Alive) -> None:
-        """Rely on a replica only if it does not suspect this leader."""
-        if message.has_leader:  # A silent replica gets no proposal by which it could prove itself.
-            self._silent.discard(replica)
-        else:
-            self._silent.add(replica)
-
-    def on_disconnect(self, peer: NodeId, now: float) -> None:
-        """Do not rely on a replica that has probably crashed. Suspect a leader that has."""
-        super().on_disconnect(peer, now)
-        if peer in self._others:
-            self._silent.add(peer.number)
-
-    def _leader_of(self, view: View) -> NodeId:
-        return NodeId("replica", leader_of(view, self._replicas))
+                self._log.on_message(
+                    NodeId("replica", voter), vote, now, is_relayed=voter != sender
+                )
 
     # --- Effects ---
 
-    def _route(self, effects: Sequence[Effect]) -> Sequence[Effect]:
+    def route(self, effects: Sequence[Effect], now: float) -> Sequence[Effect]:
         """Return what leaves in place of the log's effects, which may be nothing."""
-        if not self._has_own_ways:
-            return effects
         routed: list[Effect] = []
         for effect in effects:
             match effect:
-                case Send(to, Propose(view, instance)) if (view, instance) <= self._last_proposal:
-                    self._on_missing_votes(to)
-                    routed.append(effect)
-                case Send(_, Propose(view, instance) as proposal):
-                    self._last_proposal = view, instance
-                    if self._now < self._paused_until:
-                        routed.append(effect)
-                    else:
-                        self._replicate(proposal)
-                case Send(_, Accept(view, instance) as vote) if received := self._received.pop(
-                    (view, instance), None
-                ):
-                    self.send_vote(vote, *received)
+                case Send(_, Propose() as proposal) if self._route_proposal(proposal, now):
+                    pass
+                case Send(_, Accept(view, instance) as vote) if (view, instance) in self._received:
+                    self.send_vote(vote, *self._received.pop((view, instance)), now)
                 case _:
                     routed.append(effect)
             routed += self._out.drain()
         return routed
 
-    def _replicate(self, proposal: Propose) -> None:
-        """Send a new proposal by the routes of the protocol."""
-        self.others = self._answering()
-        self.replicate(proposal)
+    def _route_proposal(self, proposal: Propose, now: float) -> bool:
+        """Send a proposal by these routes if it is new and they work. Return if it is sent."""
+        key = proposal.view, proposal.instance
+        if key <= self._last_proposal:
+            if self._first_routed is not None and key >= self._first_routed:
+                self._first_routed, self._paused_until = None, now + self._pause.current_s
+                self._pause.back_off(self._pause.current_s)
+            return False
+        self._last_proposal = key
+        if now < self._paused_until or not self.replicate(proposal, now):
+            return False
+        self._first_routed = self._first_routed or key
+        self._log.proposals.record_routed(proposal.instance, now)
+        return True
+
+
+class OwnRoutes(IndirectRoutes):
+    """The routes of a replica that defines `replicate`, and `pass_on` or `send_vote`."""
+
+    def replicate(self, proposal: Propose, now: float) -> bool:
+        """Have the replica send a proposal to those that answer, or to all if these are too few."""
+        usable = self._usable(now)
+        is_enough = self._log.quorums.can_decide(usable)
+        self._replica.others = [r for r in self._others if usable >> r.number & 1 or not is_enough]
+        self._replica.replicate(proposal)
         if not self._out:
             raise LocalProtocolError("`replicate` sends the proposal to nobody")
-        self._add_voters(proposal, [])
+        add_voters(self._out, proposal, [])
+        return True
 
-    def _add_voters(self, proposal: Propose, voters: list[ReplicaId]) -> bool:
-        """Add those who have accepted a proposal to the messages that pass it on, if there are any.
+    def send_vote(self, vote: Accept, sender: NodeId, message: RoutedPropose, now: float) -> None:  # noqa: ARG002 - timeless.
+        """Have the replica send its vote."""
+        self._replica.send_vote(vote, sender, message)
 
-        Whatever the protocol has written there, only JPaxos says who has accepted which proposal.
-        """
-        is_passed_on = False
-        for effect in self._out.drain():
-            match effect:
-                case Send(to, PassedPropose(Propose(view, instance)) as message) if (
-                    view == proposal.view and instance == proposal.instance
-                ):
-                    is_passed_on = True
-                    message = replace(message, proposal=proposal, voters=voters)
-                    self._out.add(Send(to, message))
-                case _:
-                    self._out.add(effect)
-        return is_passed_on
 
-    def _on_missing_votes(self, replicas: Sequence[NodeId]) -> None:
-        """Avoid replicas that have not voted for a proposal, and for a while all routes."""
-        self._silent.update(replica.number for replica in replicas)
-        if self._now >= self._paused_until:
-            self._paused_until = self._now + self._pause * self._retransmit_s
-            self._pause = min(2 * self._pause, PAUSE_MAX)
+def add_voters(out: EffectBuffer, proposal: Propose, voters: list[ReplicaId]) -> bool:
+    """Add those who have accepted a proposal to the messages that pass it on, if there are any.
 
-    def _answering(self) -> Sequence[NodeId]:
-        """Return the other replicas without silent ones, or all if too few are left to decide."""
-        answering = [each for each in self._others if each.number not in self._silent]
-        deciding = bits((self._me, *(each.number for each in answering)))
-        return answering if self.ordering.quorums.can_decide(deciding) else self._others
+    Whatever the protocol has written there, only JPaxos says who has accepted which proposal.
+    """
+    is_passed_on = False
+    for effect in out.drain():
+        match effect:
+            case Send(to, PassedPropose(Propose(view, instance)) as message) if (
+                view == proposal.view and instance == proposal.instance
+            ):
+                is_passed_on = True
+                out.add(Send(to, replace(message, proposal=proposal, voters=voters)))
+            case _:
+                out.add(effect)
+    return is_passed_on

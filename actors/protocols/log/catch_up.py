@@ -1,14 +1,14 @@
 """Fetches missed decisions from another replica, preferably not from the leader.
 
-Every replica is behind for short times, so it waits for `catch_up_delay_ms` first. It sends a query
-only if it has made no progress by then. On a slow network it waits longer: three times as long as
-decisions are usually apart. At most one query is in flight.
+Every replica is behind for short times. So it sends a query only if it has made no progress for
+`catch_up_delay_ms`, and the decisions are no longer in flight. At most one query is in flight.
 """
 
 from actors.protocols.config import Config
-from actors.protocols.log.backoff import MAX_BACKOFF_TICKS, ExponentialBackoff
 from actors.protocols.log.durable_state import DurableState
 from actors.protocols.log.log import Log
+from actors.protocols.log.peers import Peers
+from actors.protocols.log.retransmission import Retransmitter
 from actors.protocols.messages import CatchUpQuery, CatchUpResponse, LogTruncated
 from actors.protocols.node import EffectBuffer
 from actors.protocols.types import Instance, NodeId, ReplicaId, View
@@ -20,74 +20,60 @@ class CatchUp:
     """Requests missed decisions, and answers such requests."""
 
     def __init__(
-        self, me: ReplicaId, config: Config, log: Log, journal: DurableState, out: EffectBuffer
+        self, peers: Peers, config: Config, log: Log, journal: DurableState, out: EffectBuffer
     ) -> None:
-        self._me = me
+        self._peers = peers
         self._log = log
         self._journal = journal
         self._out = out
-        self._delay_s = config.catch_up_delay_ms / 1e3
         self._response_bytes_max = config.response_bytes_max
-        self._peer_progress: list[Instance] = [0] * config.replicas
+        self._queries = Retransmitter[str](CATCH_UP, config.catch_up_delay_ms, peers, out)
+        self._missing: Instance = 0
+        """The first undecided instance when this replica began to wait, or sent its last query."""
         self._target: Instance = 0
-        self._progress_at_last_check: Instance = 0
-        self._timer_set = False
-        self._backoff = ExponentialBackoff()
-        self._progress: Instance = 0
-        self._progress_at = 0.0  # When there was progress, or the timer was set.
-        self._gap_s = 0.0  # From one decision to the next while this replica is behind, on average.
+        """What others had decided when it began to wait. Later decisions may be in flight."""
 
     def record_peer_progress(self, replica: ReplicaId, undecided: Instance, now: float) -> None:
         """Record that `replica` knows all decisions below `undecided`."""
-        self._peer_progress[replica] = max(self._peer_progress[replica], undecided)
-        if self._timer_set:
-            self._measure_gap(now)
-        elif undecided > self._log.first_undecided:
-            self._progress, self._progress_at = self._log.first_undecided, now
-            self._start_timer(now)
+        peer = self._peers[replica]
+        peer.undecided = max(peer.undecided, undecided)
+        if undecided > self._log.first_undecided and not self._queries.unanswered:
+            self._wait(now)
 
-    def _measure_gap(self, now: float) -> None:
-        if self._log.first_undecided > self._progress:
-            gap_s = min(now - self._progress_at, self._wait_s)  # It may have been isolated.
-            self._gap_s += 0.1 * (gap_s - self._gap_s)
-            self._progress, self._progress_at = self._log.first_undecided, now
-
-    @property
-    def _wait_s(self) -> float:
-        """After how long without progress to send a query."""
-        return min(max(self._delay_s, 3 * self._gap_s), MAX_BACKOFF_TICKS * self._delay_s)
+    def _wait(self, now: float) -> None:
+        self._missing = self._log.first_undecided
+        self._target = max(peer.undecided for peer in self._peers)
+        self._queries.cancel(CATCH_UP)
+        if self._missing < self._target:  # Relays that know no decision may pass the proposal on.
+            others = [each for each in range(len(self._peers)) if each != self._peers.me]
+            self._queries.expect(CATCH_UP, others, now)
 
     def on_timer(self, leader: ReplicaId, now: float) -> None:
         """Send a query, unless decisions arrive without one."""
-        self._timer_set = False
-        if self._log.first_undecided > self._progress_at_last_check:
-            self._backoff.reset()
-        elif self._backoff.tick():
-            self._request(self._choose_peer(leader))
-        if self._log.first_undecided < max(self._peer_progress):
-            self._start_timer(now)
+        if self._log.first_undecided > self._missing:
+            self._wait(now)
+        elif self._queries.due(now):
+            self._request(self._ahead(leader), now)
 
-    def _choose_peer(self, leader: ReplicaId) -> ReplicaId:
-        """Return the next replica in the ring that knows more, another one after each attempt.
+    def _ahead(self, leader: ReplicaId) -> list[ReplicaId]:
+        """Return the replicas that know more, in the order of the ring, but the leader last."""
+        peers = self._peers
+        ahead = [r for r, peer in enumerate(peers) if peer.undecided > self._log.first_undecided]
+        return sorted(ahead, key=lambda r: (r == leader, (r - peers.me) % len(peers)))
 
-        The leader comes last. It is included because no other replica that knows more may be up.
-        """
-        ahead = [
-            r for r, known in enumerate(self._peer_progress) if known > self._log.first_undecided
-        ]
-        ahead.sort(key=lambda r: (r == leader, (r - self._me) % len(self._peer_progress)))
-        return ahead[self._backoff.attempts % len(ahead)]
+    def _request(self, holders: list[ReplicaId], now: float) -> None:
+        self._missing = self._log.first_undecided
+        receiver = self._queries.choose_receiver(CATCH_UP, holders, now)
+        self._out.send(
+            receiver, CatchUpQuery(self._missing, self._peers[receiver.number].undecided)
+        )
 
-    def _request(self, replica: ReplicaId, *, between_ticks: bool = False) -> None:
-        query = CatchUpQuery(self._log.first_undecided, self._peer_progress[replica])
-        self._out.send(NodeId("replica", replica), query)
-        self._backoff.record_attempt(between_ticks=between_ticks)
-
-    def request_now(self, replica: ReplicaId) -> None:
+    def request_now(self, replica: ReplicaId, now: float) -> None:
         """Send a query to `replica` without delay, unless one is in flight."""
-        self._target = max(self._peer_progress)
-        if not self._backoff.attempts and self._peer_progress[replica] > self._log.first_undecided:
-            self._request(replica, between_ticks=True)
+        self._target = max(peer.undecided for peer in self._peers)
+        is_ahead = self._peers[replica].undecided > self._log.first_undecided
+        if is_ahead and not self._queries.is_queried(CATCH_UP):
+            self._request([replica], now)
 
     def on_query(self, sender: ReplicaId, message: CatchUpQuery, view: View) -> None:
         """Send decided values, as many as fit one response, or refer the sender to a snapshot.
@@ -105,7 +91,9 @@ class CatchUp:
                     NodeId("replica", sender), CatchUpResponse(view, message.first, values)
                 )
 
-    def on_response(self, sender: ReplicaId, message: CatchUpResponse, leader: ReplicaId) -> None:
+    def on_response(
+        self, sender: ReplicaId, message: CatchUpResponse, leader: ReplicaId, now: float
+    ) -> None:
         """Record the decisions, and request more if the sender knows more."""
         before = self._log.first_undecided
         if message.first > before:
@@ -115,18 +103,14 @@ class CatchUp:
                 self._log.decide(instance, value)
                 self._journal.learn(instance, value)
         if before < self._log.first_undecided:
-            self.on_progress(sender, leader)
+            if self._queries.is_queried(CATCH_UP):
+                self._queries.complete(CATCH_UP, now)
+            self.on_progress(sender, leader, now)
 
-    def on_progress(self, sender: ReplicaId, leader: ReplicaId) -> None:
+    def on_progress(self, sender: ReplicaId, leader: ReplicaId, now: float) -> None:
         """Continue at once if this replica is still behind. `sender` has sent the last response."""
-        self._backoff.reset()
+        self._queries.cancel(CATCH_UP)
         if self._log.first_undecided < self._target:
-            knows_more = self._peer_progress[sender] > self._log.first_undecided
-            replica = sender if knows_more else self._choose_peer(leader)
-            self._request(replica, between_ticks=True)
-
-    def _start_timer(self, now: float) -> None:
-        self._timer_set = True
-        self._target = max(self._peer_progress)
-        self._progress_at_last_check = self._log.first_undecided
-        self._out.set_timer(CATCH_UP, now + self._wait_s)
+            self._request(sorted(self._ahead(leader), key=lambda each: each != sender), now)
+        else:
+            self._wait(now)

@@ -15,19 +15,19 @@ A subclass says what a promise contains, what a new leader does with it, and whi
 replica accepts.
 """
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 
 from actors.protocols.config import Config
-from actors.protocols.log.backoff import ExponentialBackoff, ResendDelay, Transmission
 from actors.protocols.log.durable_state import DurableState
 from actors.protocols.log.log import Entry, Log
+from actors.protocols.log.peers import Peers
 from actors.protocols.log.quorums import Quorums, bits
 from actors.protocols.log.recovery import IncarnationVector
-from actors.protocols.messages import Accept, Decide, Prepare, PrepareOk, Propose
+from actors.protocols.log.retransmission import Retransmitter
+from actors.protocols.messages import Accept, Decide, Message, Prepare, PrepareOk, Propose
 from actors.protocols.node import EffectBuffer
 from actors.protocols.types import (
     Instance,
-    NodeId,
     RemoteProtocolError,
     ReplicaId,
     View,
@@ -39,6 +39,9 @@ NO_OP = b""
 """The value that fills a gap. Protocols never propose it."""
 
 RETRANSMIT = "retransmit"
+
+PHASE_1: Instance = -1
+"""Stands for `Prepare` among the instances whose proposals are retransmitted."""
 
 ACCEPTED_BYTES = 64
 """Upper bound for the size of an `Accepted`, not counting its value."""
@@ -59,6 +62,7 @@ class Consensus:
         log: Log,
         out: EffectBuffer,
         *,
+        peers: Peers,
         journal: DurableState,
         epochs: IncarnationVector,
         quorums: Quorums,
@@ -87,18 +91,14 @@ class Consensus:
         self._accepts_to_all = config.accept_to == "all"
         self._announce_at_once = announce_at_once and not self._accepts_to_all
         self._announced: Instance = 0
-        self._proposals: dict[Instance, Transmission] = {}
-        """The last proposal of each open instance."""
-        self._retransmit_s = config.retransmit_timeout_ms / 1e3
-        self._resend_delay = ResendDelay(self._retransmit_s)
-        self._last_votes: list[tuple[Instance, float]] = [(-1, 0.0)] * config.replicas
-        """The instance of each replica's latest vote, and when it has arrived."""
-        self._retransmit_set = False
-        self._backoff = ExponentialBackoff()  # Of Prepare.
+        self._last_decide = Decide(-1, 0)
+        self._numbers = [other.number for other in self._others]
+        self.retransmitter = Retransmitter[Instance](
+            RETRANSMIT, config.retransmit_timeout_ms, peers, out
+        )
+        """Knows the `Prepare` of a candidate, or the open proposals of a leader."""
         self.views_started = 0
         """Views that this replica has started."""
-        self.is_isolated = False
-        """Whether this leader has lost contact with a majority. It then stops retransmitting."""
 
     # --- What a protocol defines ---
 
@@ -197,29 +197,19 @@ class Consensus:
         self.views_started += 1
         self._advance_view(self.next_own_view)
         self._promises = {self._me: PrepareOk(self.view, self._log.first_undecided, [], [])}
-        self._out.broadcast(self._others, self._prepare())
-        self._backoff.reset()
-        self._backoff.record_attempt(between_ticks=self._retransmit_set)
-        self._set_retransmit(now)
+        self._request_promises(now)
         self.try_become_leader(now)
+
+    def _request_promises(self, now: float) -> None:
+        self._out.broadcast(self._others, self._prepare())
+        self.retransmitter.record_sent(PHASE_1, self._numbers, now)
 
     def on_prepare_ok(self, sender: ReplicaId, message: PrepareOk, now: float) -> None:
         """Collect promises."""
         self._epochs.learn_all(sender, message.epochs)
         if message.view == self.view and self._promises is not None:
-            if sender not in self._promises:
-                self._backoff.reset()
             self._promises[sender] = message
             self.try_become_leader(now)
-
-    def on_view_joined(self, replica: ReplicaId, view: View) -> None:
-        """Record that `replica` is in `view`.
-
-        If it is the candidate's view and the promise is missing, a message was lost. So the backoff
-        is reset.
-        """
-        if self._promises is not None and view == self.view and replica not in self._promises:
-            self._backoff.reset()
 
     def try_become_leader(self, now: float) -> None:
         """Lead, if this candidate knows all decisions that a quorum of its promises knew.
@@ -238,6 +228,7 @@ class Consensus:
         if not self._quorums.can_promise(known):
             return
         self._promises = None
+        self.retransmitter.cancel(PHASE_1)
         self.is_leader = True
         self._take_over(promises, now)
         self.first_of_view = self._next
@@ -255,15 +246,9 @@ class Consensus:
     def _open(self, instance: Instance, value: bytes, now: float) -> None:
         """Send a proposal that this leader has accepted, and count its vote."""
         self._next = instance + 1
-        self._proposals[instance] = self._resend_delay.send(now)
+        self.retransmitter.record_sent(instance, self._numbers, now)
         self._out.broadcast(self._others, self._proposal(instance, value))
-        self._set_retransmit(now)
         self._record_votes(instance, self.view, (self._me,), now)
-
-    def record_resent(self, instance: Instance, now: float) -> None:
-        """Record that an open proposal was retransmitted by another route."""
-        if (proposal := self._proposals.get(instance)) is not None:
-            self._proposals[instance] = self._resend_delay.resend(proposal, now)
 
     def is_too_far_ahead(self, instance: Instance, value: bytes) -> bool:
         """Return whether the values up to this instance might not fit a promise."""
@@ -276,12 +261,13 @@ class Consensus:
         if message.view < self.view:
             return  # A newer leader has learned of the values that these votes could decide.
         self._advance_view(message.view)
-        self._last_votes[sender] = message.instance, now
+        self.retransmitter.record_answer(message.instance, sender, now)
         self._record_votes(message.instance, message.view, (sender,), now)
 
     def on_decide(self, sender: ReplicaId, message: Decide) -> None:
         """Learn decisions that the leader has announced (`accept_to = "leader"`)."""
         if self._follow(sender, message.view):
+            self._last_decide = message
             self.learn_decided_below(message.view, message.undecided)
 
     def _record_votes(
@@ -299,8 +285,7 @@ class Consensus:
 
     def _decide(self, instance: Instance, entry: Entry, now: float) -> None:
         self._log.decide(instance, entry.value)
-        if (proposal := self._proposals.pop(instance, None)) is not None:
-            self._resend_delay.record_answer(proposal, now)
+        self.retransmitter.complete(instance, now)
 
     def broadcast_commit(self) -> None:
         """Announce new decisions, if the other replicas do not count the votes."""
@@ -340,54 +325,26 @@ class Consensus:
             self.leader = leader_of(view, self._replicas)
             self.is_leader = False
             self._promises = None
-            self._proposals.clear()
+            self.retransmitter.unanswered.clear()
 
     def on_retransmit(self, now: float) -> None:
-        """Retransmit messages that may have been lost to the replicas that have not answered."""
-        self._retransmit_set = False
-        if self._promises is not None:
-            if self._backoff.tick():
+        """Send `Prepare` or proposals again to the replicas for which they are due."""
+        for instance, receivers in self.retransmitter.due(now):
+            entry = self._log.find(instance)
+            if instance == PHASE_1 and self._promises is not None:
                 # A restart may undo decisions that this candidate waits for. Then it asks again.
                 enough = {r for r, each in self._promises.items() if self._has_decisions_of(each)}
-                missing = [other for other in self._others if other.number not in enough]
-                self._out.broadcast(missing, self._prepare())
-                self._backoff.record_attempt()
-        elif self.is_leader and not self.is_isolated:
-            self._retransmit_proposals(now)
-        if self._promises is not None or self._proposals:
-            self._set_retransmit(now)
+                self._resend(instance, self._prepare(), {*receivers} - enough, now)
+            elif entry is not None and not entry.decided:
+                self._resend(instance, self._proposal(instance, entry.value), receivers, now)
+            else:
+                self.retransmitter.cancel(instance)  # Phase 1 is over, or catch-up has decided it.
 
-    def _retransmit_proposals(self, now: float) -> None:
-        for instance, proposal in list(self._proposals.items()):
-            entry = self._log.find(instance)
-            if entry is None or entry.decided:
-                del self._proposals[instance]  # Catch-up has fetched it.
-            elif proposal.is_due(now):
-                missing = self._missing_voters(instance, entry, now - proposal.delay_s)
-                if missing:
-                    self._out.broadcast(missing, self._proposal(instance, entry.value))
-                    self._proposals[instance] = self._resend_delay.resend(proposal, now)
-
-    def _missing_voters(self, instance: Instance, entry: Entry, sent_at: float) -> list[NodeId]:
-        """Return the replicas that have probably not received an open proposal.
-
-        Links keep the order of messages. So if a replica has voted for an earlier proposal after
-        `sent_at`, this one may still arrive.
-        """
-        missing = []
-        for other in self._others:
-            voted, voted_at = self._last_votes[other.number]
-            is_in_flight = voted < instance and voted_at > sent_at
-            if other.number not in entry.votes and not is_in_flight:
-                missing.append(other)
-        return missing
-
-    @property
-    def retransmit_s(self) -> float:
-        """The current retransmission timeout."""
-        return self._resend_delay.next_s
-
-    def _set_retransmit(self, now: float) -> None:
-        if not self._retransmit_set and self._others:
-            self._retransmit_set = True
-            self._out.set_timer(RETRANSMIT, now + self._retransmit_s)
+    def _resend(
+        self, instance: Instance, message: Message, receivers: Collection[ReplicaId], now: float
+    ) -> None:
+        if receivers:
+            self._out.broadcast(
+                [each for each in self._others if each.number in receivers], message
+            )
+            self.retransmitter.record_resent(instance, receivers, now)

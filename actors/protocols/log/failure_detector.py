@@ -1,21 +1,19 @@
-"""The failure detector: suspects replicas by timeout, and decides who replaces a leader.
+"""The failure detector: decides from the table of peers when a leader is replaced, and by whom.
 
-- A replica suspects those from which it has received nothing for `suspect_timeout_ms`, and lists
-  them in each heartbeat. So every replica knows its *links*: the replicas that it is connected to
-  in both directions.
-- A leader whose links are not a quorum reports that, like CheckQuorum in Raft.
+- A leader that is not connected to a quorum reports that, like CheckQuorum in Raft.
 - A replica has lost its leader if it suspects it, or if the leader has no quorum. It reports that
   at once.
 - It starts its own next view only if a phase 1 quorum has lost the leader, like PreVote in Raft,
-  and if its own links are a phase 2 quorum.
+  and if it is connected to a phase 2 quorum.
 
 docs/protocols/failure-detection.md shows that no broken link replaces a leader that can
 decide, and that one that cannot is replaced.
 """
 
-from collections.abc import Collection, Iterable
+from collections.abc import Iterable
 
 from actors.protocols.config import Config
+from actors.protocols.log.peers import EARLY_S, Peers
 from actors.protocols.log.quorums import Quorums, bits
 from actors.protocols.node import EffectBuffer
 from actors.protocols.types import ReplicaId, View, leader_of
@@ -26,34 +24,27 @@ SUSPECT = "suspect"
 LAST_TURN = 0.5
 """How long the last replica in the rotation waits at most, as a share of `suspect_timeout_ms`.
 
-One that is behind waits up to 1.4 times as long.
+Even its view then starts before a second timeout. One that is behind waits 1.4 times as long.
 """
-
-EARLY_S = 0.001
-"""How much too early a timer may expire."""
 
 
 class FailureDetector:
-    """Knows the links of this replica, and who has lost the leader."""
+    """Knows who has lost the leader, and whose turn it is to replace it."""
 
-    def __init__(self, me: ReplicaId, config: Config, quorums: Quorums, out: EffectBuffer) -> None:
-        self._me = me
+    def __init__(self, peers: Peers, config: Config, quorums: Quorums, out: EffectBuffer) -> None:
+        self._peers = peers
+        self._me = peers.me
         self._replicas = config.replicas
         self._heartbeat_s = config.heartbeat_interval_ms / 1e3
-        self._suspect_s = config.suspect_timeout_ms / 1e3
+        self._suspect_s = peers.suspect_s
         self._out = out
         self._quorums = quorums
-        self._heard_at = [0.0] * config.replicas
-        self._silent_for: list[Collection[ReplicaId]] = [frozenset()] * config.replicas
-        """The replicas that each one suspects, by its latest report."""
-        self._leaderless_in: list[View] = [-1] * config.replicas
-        """The view in which each replica has no leader, by its latest report; -1 if it has one."""
         self._turn: tuple[View, float] = (-1, 0.0)
         """When this replica may replace the leader of a view."""
 
     def start(self, now: float) -> None:
         """Start the timers."""
-        self._heard_at = [now] * self._replicas
+        self._peers.start(now)
         if self._replicas > 1:
             self._out.set_timer(SUSPECT, now + self._suspect_s)
         self.schedule_heartbeat(now)
@@ -64,14 +55,10 @@ class FailureDetector:
 
     def schedule_suspicion(self, view: View, now: float) -> None:
         """Set SUSPECT to when the leader of `view` is lost, unless it sends a message."""
-        lost_at = self._heard_at[leader_of(view, self._replicas)] + self._suspect_s
+        lost_at = self._peers[leader_of(view, self._replicas)].heard_at + self._suspect_s
         self._out.set_timer(SUSPECT, lost_at if lost_at > now else now + self._suspect_s)
 
     # --- Messages ---
-
-    def record_message(self, replica: ReplicaId, now: float) -> None:
-        """Record a message of a replica that votes."""
-        self._heard_at[replica] = now
 
     def record_report(
         self, replica: ReplicaId, view: View, silent: Iterable[ReplicaId], *, has_leader: bool
@@ -80,9 +67,9 @@ class FailureDetector:
 
         The replica may be this one.
         """
-        report = frozenset(silent), -1 if has_leader else view
-        is_new = report != (self._silent_for[replica], self._leaderless_in[replica])
-        self._silent_for[replica], self._leaderless_in[replica] = report
+        peer, leaderless_in = self._peers[replica], -1 if has_leader else view
+        is_new = self._peers.record_suspects(replica, silent) or leaderless_in != peer.leaderless_in
+        peer.leaderless_in = leaderless_in
         if replica == self._me and has_leader:
             self._turn = -1, 0.0  # If the leader is lost again, others have their turn again.
         return is_new
@@ -92,39 +79,27 @@ class FailureDetector:
 
         If it has not, its next heartbeat restores the full timeout.
         """
-        lost_at = min(self._heard_at[leader] + self._suspect_s, now + 2 * self._heartbeat_s)
-        self._heard_at[leader] = lost_at - self._suspect_s
+        peer = self._peers[leader]
+        lost_at = min(peer.heard_at + self._suspect_s, now + self._peers.busy_s)
+        peer.heard_at = lost_at - self._suspect_s
         self._out.set_timer(SUSPECT, max(now, lost_at))
-
-    # --- Links ---
-
-    def silent(self, now: float) -> list[ReplicaId]:
-        """Return the replicas that this one suspects."""
-        self._heard_at[self._me] = now
-        late = now - self._suspect_s + EARLY_S
-        return [replica for replica, at in enumerate(self._heard_at) if at <= late]
-
-    def _links(self, now: float) -> int:
-        """Return the replicas that this one is connected to in both directions, and itself."""
-        trusting = bits(r for r, silent in enumerate(self._silent_for) if self._me not in silent)
-        return trusting & ~bits(self.silent(now))
 
     # --- Leaders ---
 
     def can_lead(self, now: float, *, is_candidate: bool) -> bool:
         """Return whether the links are enough to decide and, for a candidate, to get promises."""
-        links = self._links(now)
+        links = self._peers.connected(now)
         has_promises = not is_candidate or self._quorums.can_promise(links)
         return has_promises and self._quorums.can_decide(links)
 
     def trusts_leader(self, view: View, now: float) -> bool:
         """Return whether the leader of `view` is not suspected, and has a quorum."""
         leader = leader_of(view, self._replicas)
-        return self._leaderless_in[leader] != view and leader not in self.silent(now)
+        return self._peers[leader].leaderless_in != view and leader not in self._peers.suspects(now)
 
     def leaderless(self, view: View) -> list[ReplicaId]:
         """Return the replicas that have no leader in `view`, by their latest reports."""
-        return [replica for replica, lost_in in enumerate(self._leaderless_in) if lost_in == view]
+        return [replica for replica, peer in enumerate(self._peers) if peer.leaderless_in == view]
 
     def should_start_view(self, view: View, now: float, *, is_behind: bool) -> bool:
         """Return whether to replace the leader of `view` now, or set SUSPECT to this one's turn.
@@ -132,7 +107,7 @@ class FailureDetector:
         A replica that `is_behind` the others comes last. As a leader it would first have to fetch
         what it has missed.
         """
-        links = self._links(now)
+        links = self._peers.connected(now)
         is_lost = self._quorums.can_promise(bits(self.leaderless(view)) & links)
         if not (is_lost and self._quorums.can_decide(links)):
             return False

@@ -45,8 +45,9 @@ class Leadership:
         self._lease = lease
         self._recovery = recovery
         self._stored = stored
+        self._peers = stored.peers
         self._window = config.window
-        self._failure_detector = FailureDetector(me, config, quorums, out)
+        self._failure_detector = FailureDetector(stored.peers, config, quorums, out)
 
     def start(self, now: float) -> None:
         """Start the timers, as soon as this replica votes."""
@@ -60,10 +61,6 @@ class Leadership:
             self.check(now)
 
     # --- Events ---
-
-    def record_message(self, sender: ReplicaId, now: float) -> None:
-        """Record a message of a replica that votes."""
-        self._failure_detector.record_message(sender, now)
 
     def on_alive(self, sender: ReplicaId, message: Alive, now: float) -> None:
         """Record whom another replica suspects, and whether it has a leader."""
@@ -109,7 +106,6 @@ class Leadership:
             return
         view = self._consensus.view
         self.has_leader = self._finds_leader(now)
-        self._consensus.is_isolated = self._consensus.leader == self._me and not self.has_leader
         is_new = self._failure_detector.record_report(
             self._me, view, (), has_leader=self.has_leader
         )
@@ -117,7 +113,9 @@ class Leadership:
             self._send_alive(self._others, now)
         if self.has_leader:
             return
-        is_behind = self._stored.executed + self._window < max(self._stored.executed_by)
+        is_behind = self._stored.executed + self._window < max(
+            peer.executed for peer in self._peers
+        )
         if self._failure_detector.should_start_view(view, now, is_behind=is_behind):
             self.suspect_leader(now)
 
@@ -138,6 +136,6 @@ class Leadership:
 
     def _send_alive(self, to: Sequence[NodeId], now: float) -> None:
         undecided, executed = self._stored.log.first_undecided, self._stored.executed
-        silent = self._failure_detector.silent(now)
+        silent = self._peers.suspects(now)
         alive = Alive(self._consensus.view, undecided, executed, self.has_leader, silent)
         self._out.broadcast(to, alive)

@@ -19,9 +19,11 @@ from actors.protocols.log.consensus import RETRANSMIT, Consensus
 from actors.protocols.log.durable_state import DurableState
 from actors.protocols.log.failure_detector import HEARTBEAT, SUSPECT
 from actors.protocols.log.leadership import Leadership
+from actors.protocols.log.peers import Peers
 from actors.protocols.log.quorums import Majority, Quorums
 from actors.protocols.log.reads import LeaderLease, LocalReads
 from actors.protocols.log.recovery import RECOVER, IncarnationVector, Recovery
+from actors.protocols.log.retransmission import on_probe_reply, send_probe
 from actors.protocols.log.snapshot_transfer import SNAPSHOT, SnapshotTransfer
 from actors.protocols.log.stored_log import PayloadStore, StoredLog
 from actors.protocols.messages import (
@@ -35,6 +37,8 @@ from actors.protocols.messages import (
     Message,
     Prepare,
     PrepareOk,
+    Probe,
+    ProbeReply,
     Propose,
     ReadIndex,
     ReadIndexQuery,
@@ -60,11 +64,11 @@ Handler = Callable[[ReplicaId, Any, float], None]
 class ReplicatedLog(StoredLog):
     """One replica's copy of the log.
 
-    It takes snapshots of `executor`, and restores snapshots into it. `payloads` and the `epochs`
-    that it uses are required only if values contain ids of payloads. By default majorities decide.
+    It takes snapshots of `executor`, and restores snapshots into it. Only if values contain ids, it
+    needs `payloads`, with the `epochs` and `peers` that they use. By default majorities decide.
 
     With `accept_to = "leader"`, the leader announces decisions with its next message, or
-    immediately if `announce_at_once`.
+    immediately if `announce_at_once` or if reads at other replicas wait for them.
     """
 
     _consensus_type: type[Consensus] = Paxos
@@ -79,10 +83,11 @@ class ReplicatedLog(StoredLog):
         *,
         payloads: PayloadStore | None = None,
         epochs: IncarnationVector | None = None,
+        peers: Peers | None = None,
         quorums: Quorums | None = None,
         announce_at_once: bool = False,
     ) -> None:
-        super().__init__(config, journal, executor, payloads)
+        super().__init__(config, peers or Peers(me, config), journal, executor, payloads)
         self.quorums = quorums or Majority(config.replicas)
         self._me = me
         self._epochs = epochs or IncarnationVector(me, config, journal.epoch)
@@ -93,13 +98,16 @@ class ReplicatedLog(StoredLog):
             config,
             self.log,
             out,
+            peers=self.peers,
             journal=journal,
             epochs=self._epochs,
             quorums=self.quorums,
-            announce_at_once=announce_at_once,
+            announce_at_once=announce_at_once or config.reads_from == "any_replica",
         )
-        self._catch_up = CatchUp(me, config, self.log, journal, out)
-        self._snapshots = SnapshotTransfer(config, out)
+        self.proposals = self._consensus.retransmitter
+        """Decides when open proposals are retransmitted."""
+        self._catch_up = CatchUp(self.peers, config, self.log, journal, out)
+        self._snapshots = SnapshotTransfer(self.peers, config, out)
         self._recovery = Recovery(me, config, self._epochs, out)
         self._answers_reads = config.reads_from != "log"
         self._lease = LeaderLease(me, config, self.quorums, out)
@@ -133,6 +141,8 @@ class ReplicatedLog(StoredLog):
             Accept: self._consensus.on_accept,
             Decide: self._on_decide,
             Alive: self._on_alive,
+            Probe: self._on_probe,
+            ProbeReply: self._on_probe_reply,
             CatchUpQuery: self._on_catch_up_query,
             CatchUpResponse: self._on_catch_up_response,
             LogTruncated: self._on_log_truncated,
@@ -187,11 +197,6 @@ class ReplicatedLog(StoredLog):
         return self._consensus.open_instances
 
     @property
-    def retransmit_s(self) -> float:
-        """How long a leader waits for an answer before it sends again."""
-        return self._consensus.retransmit_s
-
-    @property
     def is_idle(self) -> bool:
         """Whether this replica knows of no undecided instance."""
         return self.log.first_undecided - self.log.first_retained == len(self.log)
@@ -199,10 +204,6 @@ class ReplicatedLog(StoredLog):
     def propose(self, value: bytes, now: float) -> None:
         """Propose `value` in the next instance. Requires `can_propose`."""
         self._consensus.propose(value, now)
-
-    def record_resent(self, instance: Instance, now: float) -> None:
-        """Record that a protocol has sent an open proposal again by itself."""
-        self._consensus.record_resent(instance, now)
 
     def proposed_values(self) -> list[bytes]:
         """Return the undecided values that this leader has proposed."""
@@ -307,17 +308,20 @@ class ReplicatedLog(StoredLog):
             return
         view = self._consensus.view
         if not is_relayed and type(message) not in _SENT_WHILE_RECOVERING:
-            self._leadership.record_message(sender.number, now)
+            self.peers[sender.number].heard_at = now
         self._handlers[type(message)](sender.number, message, now)
         if self._consensus.view > view:
             self._leadership.check(now)
 
     def on_disconnect(self, peer: NodeId, now: float) -> None:
-        """Suspect the leader soon if its connection has broken."""
+        """Do not rely on a replica whose connection has broken. Suspect such a leader soon."""
+        if peer in self._others:
+            self.peers[peer.number].is_disconnected = True
         self._leadership.on_disconnect(peer, now)
 
     def on_timer(self, name: str, now: float) -> bool:
         """Handle a timer; return whether it is one of the log's timers."""
+        self._out.record_expiry(name)
         handler = self._timers.get(name)
         if handler is not None:
             handler(now)
@@ -330,12 +334,12 @@ class ReplicatedLog(StoredLog):
     def _on_prepare_ok(self, sender: ReplicaId, message: PrepareOk, now: float) -> None:
         self._catch_up.record_peer_progress(sender, message.undecided, now)
         self._consensus.on_prepare_ok(sender, message, now)
-        self._catch_up_now(sender)
+        self._catch_up_now(sender, now)
 
-    def _catch_up_now(self, sender: ReplicaId) -> None:
+    def _catch_up_now(self, sender: ReplicaId, now: float) -> None:
         """Catch up without delay if no leader will send the missing decisions."""
         if self._consensus.is_candidate or not self._leadership.has_leader:
-            self._catch_up.request_now(sender)
+            self._catch_up.request_now(sender, now)
 
     def _on_propose(self, sender: ReplicaId, message: Propose, now: float) -> None:
         self._consensus.on_propose(sender, message, now)
@@ -347,19 +351,23 @@ class ReplicatedLog(StoredLog):
 
     def _on_alive(self, sender: ReplicaId, message: Alive, now: float) -> None:
         self._consensus.observe_view(message.view)
-        self._consensus.on_view_joined(sender, message.view)
         if sender == self.leader and message.view == self.view:
             self._consensus.learn_decided_below(message.view, message.undecided)
         self._catch_up.record_peer_progress(sender, message.undecided, now)
-        self._catch_up_now(sender)
-        self.executed_by[sender] = max(self.executed_by[sender], message.executed)
+        self._catch_up_now(sender, now)
+        peer = self.peers[sender]
+        peer.executed, peer.is_disconnected = max(peer.executed, message.executed), False
+        if peer.is_probed:  # The link works at this moment.
+            send_probe(self.peers, sender, self._out, now)
         self._snapshots.release(sender, message.executed)
         self._truncate()
         self._leadership.on_alive(sender, message, now)
 
-    def _truncate(self) -> None:
-        self.executed_by[self._me] = self.executed
-        self._truncate_below(min(self.executed_by))
+    def _on_probe(self, sender: ReplicaId, message: Probe, _: float) -> None:
+        self._out.send(NodeId("replica", sender), ProbeReply(message.sent_s))
+
+    def _on_probe_reply(self, sender: ReplicaId, message: ProbeReply, now: float) -> None:
+        on_probe_reply(self.peers, sender, message, self._out, now)
 
     def _on_catch_up_query(self, sender: ReplicaId, message: CatchUpQuery, _: float) -> None:
         self._catch_up.on_query(sender, message, self.view)
@@ -369,7 +377,7 @@ class ReplicatedLog(StoredLog):
     ) -> None:
         # Enter the view first: "Why announced decisions are safe" in docs/protocols/log.md.
         self._consensus.observe_view(message.view)
-        self._catch_up.on_response(sender, message, self.leader)
+        self._catch_up.on_response(sender, message, self.leader, now)
         self._consensus.try_become_leader(now)
 
     def _on_heartbeat(self, now: float) -> None:
@@ -404,7 +412,7 @@ class ReplicatedLog(StoredLog):
             self._snapshots_installed += 1
             if self.journal.persists_votes:
                 self._write_checkpoint()  # Before later votes, which do not fit the old journal.
-            self._catch_up.on_progress(sender, self.leader)
+            self._catch_up.on_progress(sender, self.leader, now)
             self._consensus.try_become_leader(now)
 
     # --- Recovery ---
@@ -433,6 +441,13 @@ class ReplicatedLog(StoredLog):
             self._leadership.start(now)
 
 
-_SENT_WHILE_RECOVERING = {RecoveryQuery, CatchUpQuery, SnapshotQuery}
+_SENT_WHILE_RECOVERING = {RecoveryQuery, CatchUpQuery, SnapshotQuery, Probe}
 """A replica sends these even if it has restarted and does not vote yet."""
-_ALLOWED_WHILE_RECOVERING = {Alive, CatchUpResponse, LogTruncated, SnapshotChunk, RecoveryResponse}
+_ALLOWED_WHILE_RECOVERING = {
+    Alive,
+    ProbeReply,
+    CatchUpResponse,
+    LogTruncated,
+    SnapshotChunk,
+    RecoveryResponse,
+}

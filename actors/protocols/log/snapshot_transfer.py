@@ -2,11 +2,9 @@
 
 - The source takes a snapshot on request and sends it in chunks. The receiver requests one chunk
   after the other.
-- A missing answer may mean that the source has failed, or that the network is slow. So the receiver
-  learns how long answers take, and retransmits a query after a multiple of that.
 - Retransmitted queries for the first chunk go to the latest replica that has offered a snapshot.
   The first answer counts, however late.
-- After `MAX_ATTEMPTS` without an answer, the receiver gives up on the source.
+- When its backoff has reached `BACKOFF_MAX`, the receiver gives up on the source.
 - The source drops a snapshot with its last chunk. A query for a dropped one gets the first chunk of
   a new one.
 - Each receiver gets a snapshot of its own. With a shared one, a receiver would have to start again
@@ -17,15 +15,14 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from actors.protocols.config import Config
-from actors.protocols.log.backoff import RESEND_FACTOR_MAX, ResendDelay, Transmission
+from actors.protocols.log.peers import Peers
+from actors.protocols.log.retransmission import BACKOFF_MAX, Retransmitter
 from actors.protocols.messages import SnapshotChunk, SnapshotQuery
 from actors.protocols.node import EffectBuffer
 from actors.protocols.types import Instance, NodeId, RemoteProtocolError, ReplicaId, View
 
 SNAPSHOT = "snapshot"
 
-MAX_ATTEMPTS = 3
-"""Queries for one chunk before the source is given up."""
 SNAPSHOT_BYTES_MAX = 1 << 34
 
 
@@ -40,7 +37,7 @@ class StateSnapshot(NamedTuple):
 class SnapshotTransfer:
     """Both sides of the transfer: sends snapshots to others, and receives one."""
 
-    def __init__(self, config: Config, out: EffectBuffer) -> None:
+    def __init__(self, peers: Peers, config: Config, out: EffectBuffer) -> None:
         self.sent_count = 0
         """Snapshots sent completely."""
         self._out = out
@@ -51,10 +48,9 @@ class SnapshotTransfer:
         self._incoming_instance: Instance = 0
         self._parts: list[bytes] = []
         self._received_bytes = 0
-        self._retransmit_s = config.retransmit_timeout_ms / 1e3
-        self._delay = ResendDelay(self._retransmit_s, RESEND_FACTOR_MAX)
-        self._query = self._delay.send(0.0)
-        self._attempts = 0  # Queries for the next chunk.
+        self._queries = Retransmitter[str](SNAPSHOT, config.retransmit_timeout_ms, peers, out)
+        # Peers suspect a recovering replica. So only backoff keeps copies from filling its link.
+        self._queries.direct.longest_s *= BACKOFF_MAX
         self._queried: set[ReplicaId] = set()  # Since the last snapshot.
 
     # --- Source ---
@@ -98,9 +94,7 @@ class SnapshotTransfer:
         """Request a snapshot from `source`, which offers one, unless a transfer is in progress."""
         if self._source is None:
             self._source = source
-            # The last query may still be answered. Many retransmissions would delay that.
-            delay, last = self._delay, self._query
-            self._request_chunk(delay.resend(last, now) if self._queried else delay.send(now))
+            self._request_chunk(source, now)
         elif not self._parts:
             self._source = source
 
@@ -118,7 +112,7 @@ class SnapshotTransfer:
             self._reset(message.batches)
         if message.offset != self._received_bytes:
             return None  # A repeated chunk, or one of another snapshot.
-        self._delay.record_answer(self._query, now)
+        self._queries.complete(SNAPSHOT, now)
         if not self._parts:
             # The source may take an equal snapshot after a no-op. Raft's begins with the
             # view of the last entry, which belongs to the instance in the same chunk.
@@ -126,7 +120,7 @@ class SnapshotTransfer:
         self._parts.append(message.part)
         self._received_bytes += len(message.part)
         if self._received_bytes < message.total_bytes:
-            self._request_chunk(self._delay.send(now))
+            self._request_chunk(sender, now)
             return None
         state = b"".join(self._parts)
         snapshot = StateSnapshot(self._incoming_instance, message.batches, state)
@@ -140,26 +134,17 @@ class SnapshotTransfer:
 
     def on_timer(self, now: float) -> None:
         """Repeat the query, or give the source up."""
-        if self._source is None:
+        if self._source is None or not self._queries.due(now):
             return
-        if self._attempts == MAX_ATTEMPTS:
+        if 2 ** self._queries.unanswered[SNAPSHOT].retransmissions < BACKOFF_MAX:
+            self._request_chunk(self._source, now)
+        else:
             self._stop()  # Catch-up continues and finds another source.
-            return
-        self._query = self._delay.resend(self._query, now)
-        self._send_query(self._source)
 
-    def _request_chunk(self, query: Transmission) -> None:
-        assert self._source is not None
-        self._query = query
-        self._attempts = 0
-        self._send_query(self._source)
-
-    def _send_query(self, source: ReplicaId) -> None:
-        self._attempts += 1
+    def _request_chunk(self, source: ReplicaId, now: float) -> None:
         self._queried.add(source)
         query = SnapshotQuery(self._incoming_id, self._received_bytes)
-        self._out.send(NodeId("replica", source), query)
-        self._out.set_timer(SNAPSHOT, self._query.sent_at + self._query.delay_s)
+        self._out.send(self._queries.choose_receiver(SNAPSHOT, [source], now), query)
 
     def _reset(self, batches: int) -> None:
         self._incoming_id = batches
@@ -167,11 +152,10 @@ class SnapshotTransfer:
         self._received_bytes = 0
 
     def _finish(self) -> None:
-        """Forget all sources, and how slow they were: the network may be faster next time."""
         self._queried.clear()
-        self._delay = ResendDelay(self._retransmit_s, RESEND_FACTOR_MAX)
         self._stop()
 
     def _stop(self) -> None:
         self._source = None
+        self._queries.cancel(SNAPSHOT)
         self._reset(0)

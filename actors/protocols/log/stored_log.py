@@ -19,6 +19,7 @@ from actors.protocols.log.durable_state import (
     PromiseRecord,
 )
 from actors.protocols.log.log import Log
+from actors.protocols.log.peers import Peers
 from actors.protocols.log.snapshot_transfer import StateSnapshot
 from actors.protocols.types import Instance, View
 
@@ -41,14 +42,15 @@ class StoredLog:
     def __init__(
         self,
         config: Config,
+        peers: Peers,
         journal: DurableState,
         executor: Executor,
         payloads: PayloadStore | None,
     ) -> None:
         self.executed: Instance = 0
         """The first instance that this replica has not executed."""
-        self.executed_by: list[Instance] = [0] * config.replicas
-        """The same of each replica, as far as this one knows."""
+        self.peers = peers
+        """What this replica knows of the others."""
         self.log = self._entries_type()
         self.journal = journal
         """Stores the promises, votes and decisions of this replica."""
@@ -132,7 +134,8 @@ class StoredLog:
         self.log.skip_to(snapshot.instance)
         self.executed = snapshot.instance
 
-    def _truncate_below(self, instance: Instance) -> None:
-        """Drop the instances below `instance`, which all replicas have executed, and old ones."""
-        self.log.truncate(instance)
+    def _truncate(self) -> None:
+        """Drop the instances that all replicas have executed, and old ones."""
+        self.peers[self.peers.me].executed = self.executed
+        self.log.truncate(min(peer.executed for peer in self.peers))
         self.log.truncate_to_size(self._retained_log_bytes_max, self.executed)

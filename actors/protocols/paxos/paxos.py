@@ -69,6 +69,9 @@ class Paxos(Consensus):
         else:
             self._out.send(NodeId("replica", sender), accept)
         self._record_votes(message.instance, message.view, (sender, self._me), now)
+        decide = self._last_decide
+        if decide.view == message.view and message.instance < decide.undecided:
+            self.learn_decided_below(decide.view, decide.undecided)  # It has overtaken a relay.
 
     def _accept(self, instance: Instance, view: View, value: bytes) -> None:
         entry = self._log.entry(instance)

@@ -11,11 +11,14 @@ The rules follow the paper (VLDB 2021):
 In the paper each task has machines of its own. Here the hosts take turns, so that all protocols can
 be compared on the same hosts. The leader takes its turn only to answer.
 
-Proxies are relays of PigPaxos whose group is a column. If one fails, the leader sends the proposal
-to all replicas, as in Multi-Paxos. Proxies keep no state that safety needs.
+Proxies are relays of PigPaxos whose group is a column. If one fails, or none is connected to all
+replicas, the leader sends proposals to all, as in Multi-Paxos. Safety needs no state of proxies.
 """
 
+import math
+from collections import deque
 from collections.abc import Sequence
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -24,20 +27,15 @@ from actors.protocols.clients.client_pool import client_actors
 from actors.protocols.clients.regions import parse
 from actors.protocols.config import Config, WorkloadConfig
 from actors.protocols.execution.service import Service
-from actors.protocols.jpaxos.replica import cost
+from actors.protocols.jpaxos.replica import JPaxosReplica, cost
+from actors.protocols.jpaxos.routes import RoutedPropose
 from actors.protocols.log.failure_detector import HEARTBEAT
 from actors.protocols.log.quorums import Grid, bits
-from actors.protocols.messages import Accept, Alive, Message, Propose, Votes
+from actors.protocols.messages import Accept, Message, Propose, Votes
+from actors.protocols.node import EffectBuffer
 from actors.protocols.presentation import Paper
 from actors.protocols.registry import LEADER, NUMBER, Protocol, Round
-from actors.protocols.relays.pigpaxos import (
-    SET_ASIDE_S,
-    Awaited,
-    Collection,
-    PigPaxosReplica,
-    Relay,
-    RelayedPropose,
-)
+from actors.protocols.relays.pigpaxos import Collection, Relay, RelayedPropose, RelayRoutes
 from actors.protocols.request_batch import RequestBatch
 from actors.protocols.types import Instance, NodeId, RemoteProtocolError, ReplicaId, View
 
@@ -70,144 +68,132 @@ def _grid(config: Config) -> Grid:
     return RegionalGrid(config) if config.regions else Grid(config.replicas)
 
 
-class CompartmentalizedReplica(PigPaxosReplica):
-    """A replica: leader, proxy, or member of a column."""
+class ProxyRoutes(RelayRoutes):
+    """The routes of a leader, a proxy or a member of a column."""
 
-    _avoids_late_relays = False  # Proxies send the decisions, too. So good ones are often late.
-
-    def __init__(
-        self, me: ReplicaId, config: WorkloadConfig, service: Service, records: Sequence[bytes] = ()
-    ) -> None:
-        super().__init__(me, config, service, records)
-        self._grid = _grid(config)
-        nearest = parse(config.regions).by_distance(me, (each.number for each in self._others))
-        self._proxies = [NodeId("replica", each) for each in nearest]
-        self._sessions.client_actors[:] = client_actors(config)
-        self._repliers: dict[Instance, ReplicaId] = {}
+    def __init__(self, replica: Any, config: Config, out: EffectBuffer) -> None:
+        super().__init__(replica, config, out)
+        self.repliers: dict[Instance, ReplicaId] = {}
         """The proxies that answer the requests of instances which are not executed here."""
-        self._answered_by: NDArray[np.int16] = np.full(config.clients, -1, np.int16)
-        """The proxy that has answered the last request of each client, if this host led."""
-        self._lag_s = 2 * config.heartbeat_interval_ms / 1e3
-        self._executed_before: tuple[Instance, Instance] = 0, 0
-        """What was executed here two heartbeats ago, and one. Who lags more becomes no proxy."""
+        self._columns = [(bits(each), each) for each in _grid(config).columns]
+        nearest = parse(config.regions).by_distance(self._me, (r.number for r in self._others))
+        self._proxies = [NodeId("replica", each) for each in nearest]
+        heartbeats = math.ceil(config.suspect_timeout_ms / config.heartbeat_interval_ms)
+        self._executed_before = deque([0], maxlen=heartbeats + 1)
+        """What was executed here at each heartbeat of a timeout. Who lags more would reply late."""
 
-    def _create_quorums(self, config: Config) -> Grid:
-        return _grid(config)
+    def replicate(self, proposal: Propose, now: float) -> bool:
+        """Send a new proposal to the next proxy, for a column whose members answer."""
+        usable, fast = self._usable(now), ~self._slow(now)
+        proxies = usable & self._connected_to_all(self._proxies, usable)
+        columns = [each for each in self._columns if not each[0] & ~usable]
+        if not (proxies and columns):
+            return False
+        self._turn += 1
+        columns = [each for each in columns if not each[0] & ~fast] or columns
+        # Each proxy gets another column in its next turn.
+        _, column = columns[sum(divmod(self._turn, len(self._others))) % len(columns)]
+        old = self._executed_before[0]
+        current = bits(number for number, peer in enumerate(self._peers) if peer.executed >= old)
+        proxy = self._next_of(self._proxies, proxies, fast, current)
+        members = [each for each in column if each not in (self._me, proxy.number)]
+        # Some votes of a column are of no use. So the proxy waits longer than the leader.
+        wait_s = self._log.proposals.routed.current_s + self._peers.suspect_s
+        self._out.send(proxy, Relay(proposal, members, wait_s))
+        return True
 
-    def on_message(self, sender: NodeId, message: Message, now: float) -> None:
-        """Handle a message of a replica or a client actor."""
-        if type(message) is Decision:
-            if sender not in self._others:
-                raise RemoteProtocolError(f"{sender} is not another replica")
-            self._now = now
-            self.ordering.learn(message.view, message.instance, message.value, now)
+    def on_message(self, sender: NodeId, message: Message, now: float) -> bool:
+        """Handle a message that belongs to these routes. Return whether it does."""
+        if type(message) is not Decision:
+            return super().on_message(sender, message, now)
+        if sender not in self._others:
+            raise RemoteProtocolError(f"{sender} is not another replica")
+        self._log.learn(message.view, message.instance, message.value, now)
+        return True
+
+    def on_proposal(self, sender: NodeId, message: RoutedPropose, now: float) -> None:
+        """Accept a proposal. As its proxy, pass it on and answer its clients later."""
+        if isinstance(message, Relay) and message.proposal.view >= self._log.view:
+            self._set_replier(message.proposal.instance, self._me)
+        super().on_proposal(sender, message, now)
+
+    def on_votes(self, sender: NodeId, message: Votes, now: float) -> None:
+        """Learn a decision from the votes that a proxy has collected."""
+        if self._leader_of(message.view).number != self._me:
+            self._count(sender.number, message, now)
             return
-        super().on_message(sender, message, now)
+        super().on_votes(sender, message, now)
+        if self._decides(message, message.voters):
+            self._set_replier(message.instance, sender.number)
 
-    def _on_alive(self, replica: ReplicaId, message: Alive) -> None:
-        super()._on_alive(replica, message)
-        if message.executed < self._executed_before[0]:
-            # As a proxy it would reply late. It may still do so after it has caught up.
-            self._silent.add(replica)
-            self._vote_s[replica] = max(self._lag_s, self._vote_s.get(replica, SET_ASIDE_S))
+    def is_complete(self, vote: Accept, collection: Collection) -> bool:  # noqa: ARG002 - any vote.
+        """Return whether the whole column has voted. It has no replica too many."""
+        return not collection.missing
+
+    def report(self, vote: Accept, collection: Collection, now: float) -> None:
+        """Send a decision to all replicas: the votes to those that have accepted the value."""
+        if not self._decides(vote, collection.voters):
+            self.send_votes(vote, collection.voters)
+            return
+        votes = Votes(vote.view, vote.instance, collection.voters)
+        self._count(self._me, votes, now)
+        informed = {self._leader_of(vote.view).number, *collection.voters}
+        others = [each for each in self._others if each.number not in informed]
+        self._out.broadcast([each for each in self._others if each.number in informed], votes)
+        self._out.broadcast(others, Decision(vote.view, vote.instance, collection.value))
 
     def on_timer(self, name: str, now: float) -> None:
         """Handle a timer."""
         super().on_timer(name, now)
         if name == HEARTBEAT:
-            executed = self.ordering.executed
-            self._repliers = {i: each for i, each in self._repliers.items() if i >= executed}
-            self._executed_before = self._executed_before[1], executed
+            executed = self._log.executed
+            self.repliers = {i: each for i, each in self.repliers.items() if i >= executed}
+            self._executed_before.append(executed)
+
+    def _set_replier(self, instance: Instance, proxy: ReplicaId) -> None:
+        """Have the proxy answer the requests of an instance, unless it is the leader's turn."""
+        if instance >= self._log.executed and instance % len(self._peers):
+            self.repliers[instance] = proxy
+
+
+class CompartmentalizedReplica(JPaxosReplica):
+    """A replica of JPaxos with grid quorums and proxies, which also reply."""
+
+    _routes_type = ProxyRoutes
+    _routes: ProxyRoutes
+
+    def __init__(
+        self, me: ReplicaId, config: WorkloadConfig, service: Service, records: Sequence[bytes] = ()
+    ) -> None:
+        super().__init__(me, config, service, records)
+        self._sessions.client_actors[:] = client_actors(config)
+        self._answered_by: NDArray[np.int16] = np.full(config.clients, -1, np.int16)
+        """The proxy that has answered the last request of each client, if this host led."""
+
+    def _create_quorums(self, config: Config) -> Grid:
+        return _grid(config)
 
     def on_disconnect(self, peer: NodeId, now: float) -> None:
         """Answer the requests of a proxy that has probably crashed. Suspect a leader that has."""
         super().on_disconnect(peer, now)
-        if peer in self._others:
-            self._repliers = {i: each for i, each in self._repliers.items() if each != peer.number}
+        if peer.role == "replica":
+            routes = self._routes
+            routes.repliers = {
+                i: each for i, each in routes.repliers.items() if each != peer.number
+            }
             replies = self.executor.last_replies()
             self._sessions.answer(replies.take(self._answered_by[replies.clients] == peer.number))
             self._answered_by[self._answered_by == peer.number] = -1
 
-    # --- Leader ---
-
-    def replicate(self, proposal: Propose) -> None:
-        """Send a new proposal to the next proxy, for a column whose members answer."""
-        self._turn += 1
-        slow, columns = self._slow_replicas(), self._grid.columns
-        for avoided in (self._silent, slow):
-            columns = [each for each in columns if avoided.isdisjoint(each)] or columns
-        # Each proxy gets another column in its next turn.
-        turn = sum(divmod(self._turn, len(self._others)))
-        column = [NodeId("replica", i) for i in columns[turn % len(columns)]]
-        proxy = self._next_relay(self._proxies, slow)
-        members = [each for each in column if each.number not in (self._me, proxy.number)]
-        self._send_relay(proxy, members, proposal, instead=self._others)
-
-    def _on_votes(self, sender: NodeId, message: Votes, now: float) -> None:
-        """Learn a decision from the votes that a proxy has collected."""
-        leader = self._leader_of(message.view).number
-        if leader != self._me:
-            self._count(sender.number, message, now)
-            return
-        super()._on_votes(sender, message, now)
-        if self._decides(leader, message.voters):
-            self._set_replier(message.instance, sender.number)
-
-    def _replace_missing_votes(self, awaited: Awaited, voters: Sequence[ReplicaId]) -> None:
-        if not self._decides(self._me, voters):  # Some of the column are silent.
-            self._silent |= {each.number for each in awaited.members} - {*voters}
-            self._send_directly(awaited)
-
-    def _record_times(self, awaited: Awaited, voters: Sequence[ReplicaId], now: float) -> None:
-        super()._record_times(awaited, voters, now)
-        missing = {each.number for each in awaited.members} - {*voters}
-        self._vote_s |= dict.fromkeys(missing, now - awaited.sent_at)  # The proxy waited for them.
-
-    # --- Proxy ---
-
-    def _is_complete(self, _: View, collection: Collection) -> bool:
-        return not collection.missing  # A column has no replica too many.
-
-    def _on_relay(self, leader: NodeId, message: Relay) -> None:
-        """Pass a proposal on, and answer its clients once it is executed."""
-        super()._on_relay(leader, message)
-        if message.proposal.view >= self.ordering.view:
-            self._set_replier(message.proposal.instance, self._me)
-
-    def _report(self, vote: Accept, collection: Collection) -> None:
-        """Send a decision to all replicas: the votes to those that have accepted the value."""
-        leader, voters = self._leader_of(vote.view).number, collection.voters
-        if not self._decides(leader, voters):
-            super()._report(vote, collection)
-            return
-        votes = Votes(vote.view, vote.instance, voters)
-        self._count(self._me, votes, self._now)
-        informed = {leader, *voters}
-        members = [each for each in self._others if each.number in informed]
-        others = [each for each in self._others if each.number not in informed]
-        self._out.broadcast(members, votes)
-        self._out.broadcast(others, Decision(vote.view, vote.instance, collection.value))
-
-    def _decides(self, leader: ReplicaId, voters: Sequence[ReplicaId]) -> bool:
-        """Return whether these votes decide. The leader has voted by its proposal."""
-        return self._grid.can_decide(bits({leader, *voters}))
-
-    # --- Replies ---
-
-    def _set_replier(self, instance: Instance, proxy: ReplicaId) -> None:
-        """Have the proxy answer the requests of an instance, unless it is the leader's turn."""
-        if instance >= self.ordering.executed and instance % self._replicas:
-            self._repliers[instance] = proxy
-
     def _reply_after_restore(self, replies: RequestBatch) -> None:
         """Reply to all clients if this proxy had to answer requests that the snapshot may cover."""
-        if self._me in self._repliers.values():
+        if self._me in self._routes.repliers.values():
             self._sessions.answer(replies)
         else:
             super()._reply_after_restore(replies)
 
     def _reply(self, instance: Instance, replies: RequestBatch) -> None:
-        replier = self._repliers.pop(instance, None)
+        replier = self._routes.repliers.pop(instance, None)
         if replier is None:
             super()._reply(instance, replies)
             return

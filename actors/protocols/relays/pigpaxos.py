@@ -7,18 +7,18 @@ The rules follow the PigPaxos paper (SIGMOD 2021):
   collects the votes of the group and sends them to the leader in one message.
 - In several regions, replicas that are near each other form a group.
 - A relay answers as soon as the votes decide. It does not wait long for others, and not at all for
-  members that were silent before. Late votes go to the leader one by one.
-- If a relay does not answer in time, the leader sends the proposal directly to the members of its
-  group, even if it is decided by then. It uses no replica as a relay that is slow, or that suspects
-  it.
+  members that it suspects. Late votes go to the leader one by one.
+- The leader prefers relays that are connected to their whole group and are not slow. It sends the
+  proposal directly to the members that their relay does not reach.
 
 Votes go to the leader, whatever `accept_to` says. Without groups, the leader sends its proposals to
 all replicas, as in JPaxos.
 """
 
 import math
-from collections.abc import Iterable, Sequence
-from typing import Annotated, NamedTuple, get_args
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import Annotated, Any, get_args
 
 import msgspec
 from msgspec import Meta
@@ -26,22 +26,15 @@ from msgspec.structs import replace
 
 from actors.protocols.clients.regions import Regions, parse
 from actors.protocols.config import Config, ReadsFrom, WorkloadConfig
-from actors.protocols.execution.service import Service
 from actors.protocols.jpaxos.replica import JPaxosReplica, cost
-from actors.protocols.jpaxos.routes import Proposal, RoutedPropose
+from actors.protocols.jpaxos.routes import IndirectRoutes, Proposal, RoutedPropose, Routes
 from actors.protocols.log.quorums import bits
+from actors.protocols.log.retransmission import BACKOFF_MAX
 from actors.protocols.messages import Accept, Propose, Votes
+from actors.protocols.node import EffectBuffer
 from actors.protocols.presentation import Paper
 from actors.protocols.registry import LEADER, NUMBER, Formula, Protocol, Round, parse_options
-from actors.protocols.types import (
-    Instance,
-    NodeId,
-    RemoteProtocolError,
-    ReplicaId,
-    View,
-    leader_of,
-    other_replicas,
-)
+from actors.protocols.types import NodeId, RemoteProtocolError, ReplicaId, other_replicas
 
 
 class Relay(RoutedPropose, frozen=True, tag=50):
@@ -68,17 +61,11 @@ class PigPaxosOptions(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 COLLECT = "collect"
 
-RELAY_WAIT_SHARE = 0.25
-"""How long a relay waits for votes, as a share of the leader's retransmission timeout."""
-
-LEADER_WAIT_FACTOR = 3
-"""How many times as long the leader waits. A relay is late by up to one tick of its timer."""
+RELAY_MARGIN = 0.75
+"""A relay gives up by this share of `retransmit_timeout_ms` before the leader would retransmit."""
 
 SLOW = 5
-"""A replica is slow if it takes more than this many times as long as the fastest."""
-
-SET_ASIDE_S = 10.0
-"""How often slow replicas are tried again."""
+"""A replica is slow if it takes this many times as long as the fastest. Less may be a queue."""
 
 
 def split(leader: ReplicaId, config: Config, groups: int) -> list[Sequence[NodeId]]:
@@ -116,93 +103,106 @@ def _fastest_group(
     return min((regions.by_distance(each, hosts)[:size] for each in centres), key=total_delay_ms)
 
 
-class Awaited(NamedTuple):
-    """A relay that the leader has sent a proposal to."""
-
-    proposal: Propose
-    members: Sequence[NodeId]
-    """Whom the relay passes the proposal on to."""
-    instead: Sequence[NodeId]
-    """Who gets the proposal if the relay does not answer in time."""
-    sent_at: float
-    due_at: float
-
-
+@dataclass(slots=True)
 class Collection:
     """The votes of a group for one proposal, and its value."""
 
-    __slots__ = ("due_at", "is_reported", "missing", "value", "voters")
-
-    def __init__(self, members: Iterable[ReplicaId], due_at: float, value: bytes) -> None:
-        self.missing = set(members)
-        self.voters: list[ReplicaId] = []
-        self.due_at = due_at
-        self.value = value
-        self.is_reported = False
+    missing: set[ReplicaId]
+    due_at: float
+    value: bytes
+    voters: list[ReplicaId] = field(default_factory=list)
+    is_reported: bool = False
 
 
-class PigPaxosReplica(JPaxosReplica):
-    """A replica of PigPaxos: leader, relay or member of a group."""
+class RelayRoutes(IndirectRoutes):
+    """The routes of a leader, a relay or a member of a group."""
 
-    _options_type: type[PigPaxosOptions] = PigPaxosOptions
+    options_type: type[PigPaxosOptions] = PigPaxosOptions
     # A log whose proposals have more fields needs messages that contain them.
-    _relay_type: type[Relay] = Relay
-    _relayed_type: type[RelayedPropose] = RelayedPropose
-    _avoids_late_relays = True
-    """Whether a relay that was late is avoided for `SET_ASIDE_S`, not only until its next Alive."""
+    relay_type: type[Relay] = Relay
+    relayed_type: type[RelayedPropose] = RelayedPropose
 
-    def __init__(
-        self, me: ReplicaId, config: Config, service: Service, records: Sequence[bytes] = ()
-    ) -> None:
-        super().__init__(me, config, service, records)
-        options = parse_options(config.protocol_options, self._options_type)
-        self._groups = split(me, config, options.relay_groups)
+    def __init__(self, replica: Any, config: Config, out: EffectBuffer) -> None:
+        super().__init__(replica, config, out)
+        options = parse_options(config.protocol_options, self.options_type)
+        self._groups = split(self._me, config, options.relay_groups)
+        self._margin_s = RELAY_MARGIN * config.retransmit_timeout_ms / 1e3
         self._turn = 0  # Number of relayed proposals, so that members take turns.
-        self._awaited: dict[tuple[View, Instance, ReplicaId], Awaited] = {}
-        """Relays that have not answered, by proposal and relay."""
-        self._timer_set = False
-        self._vote_s: dict[ReplicaId, float] = {}
-        """The time that each replica needed lately to vote, if this host led; inf if too long."""
-        self._forget_at = 0.0
         self._collections: dict[Proposal, Collection] = {}
+
+    # --- Leader ---
+
+    def replicate(self, proposal: Propose, now: float) -> bool:
+        """Send a new proposal to a relay of each group."""
+        self._turn += 1
+        usable, fast = self._usable(now), ~self._slow(now)
+        wait_s = self._log.proposals.routed.current_s - self._margin_s
+        for group in self._groups:
+            needed = usable & bits(each.number for each in group)
+            relay = self._next_of(group, usable, self._connected_to_all(group, needed), fast)
+            unreached = needed & ~self._peers.connected_to(relay.number)
+            members = [r.number for r in group if r != relay and not unreached >> r.number & 1]
+            self._out.send(relay, self.relay_type(proposal, members, wait_s))
+            self._out.broadcast([r for r in group if unreached >> r.number & 1], proposal)
+        return bool(self._groups)
+
+    def _connected_to_all(self, candidates: Sequence[NodeId], needed: int) -> int:
+        return bits(
+            r.number for r in candidates if not needed & ~self._peers.connected_to(r.number)
+        )
+
+    def _next_of(self, candidates: Sequence[NodeId], *preferred: int) -> NodeId:
+        """Return the candidate whose turn it is, of those in as many `preferred` sets as can be."""
+        for each in preferred:
+            candidates = [r for r in candidates if each >> r.number & 1] or candidates
+        return candidates[self._turn % len(candidates)]
+
+    def _slow(self, now: float) -> int:
+        """Return the replicas whose votes were slow lately, or whose probes still are."""
+        since = now - BACKOFF_MAX * self._peers.suspect_s
+        times = {r: p.round_trip_s for r, p in enumerate(self._peers) if p.measured_at > since}
+        slow_s, slow = SLOW * min(times.values(), default=math.inf), 0
+        for number, peer in enumerate(self._peers):
+            if max(times.get(number, 0.0), peer.probe_s) > slow_s:
+                peer.is_probed = True  # A proposal that tried it would delay clients.
+                slow |= 1 << number
+        return slow
 
     # --- Relays and members ---
 
-    def _on_routed(self, sender: NodeId, message: RoutedPropose, now: float) -> None:
+    def on_proposal(self, sender: NodeId, message: RoutedPropose, now: float) -> None:
+        """Accept a proposal. As its relay, pass it on and begin to collect the votes."""
         if isinstance(message, Relay):
-            self._on_relay(sender, message)
-        super()._on_routed(sender, message, now)
+            proposal, members = message.proposal, message.members
+            if sender != self._leader_of(proposal.view):
+                raise RemoteProtocolError(f"{sender} is not the leader of view {proposal.view}")
+            if not set(members) <= {other.number for other in self._others} - {sender.number}:
+                raise RemoteProtocolError(f"{sender} names the group {members}")
+            addresses = [NodeId("replica", number) for number in members]
+            self._out.broadcast(addresses, self.relayed_type(proposal))
+            usable = self._usable(now)
+            expected = {each for each in (self._me, *members) if usable >> each & 1}
+            collection = Collection(expected, now + message.wait_s, proposal.value)
+            self._collections[proposal.view, proposal.instance] = collection
+            self._out.wake_by(COLLECT, collection.due_at)
+        super().on_proposal(sender, message, now)
 
-    def _on_relay(self, leader: NodeId, message: Relay) -> None:
-        """Pass a proposal on, and collect the votes. Silent members must not hold it up."""
-        proposal, members = message.proposal, message.members
-        if leader != self._leader_of(proposal.view):
-            raise RemoteProtocolError(f"{leader} is not the leader of view {proposal.view}")
-        if not set(members) <= {other.number for other in self._others} - {leader.number}:
-            raise RemoteProtocolError(f"{leader} names the group {members}")
-        addresses = [NodeId("replica", number) for number in members]
-        self._out.broadcast(addresses, self._relayed_type(proposal))
-        expected = {self._me, *members} - self._silent
-        due_at = self._now + message.wait_s
-        key = proposal.view, proposal.instance
-        self._collections[key] = Collection(expected, due_at, proposal.value)
-        self._set_timer()
-
-    def send_vote(self, vote: Accept, sender: NodeId, message: RoutedPropose) -> None:
+    def send_vote(self, vote: Accept, sender: NodeId, message: RoutedPropose, now: float) -> None:
         """Send a vote to the relay, which adds its own."""
         if isinstance(message, Relay):
-            self._collect(self._me, vote)
+            self._collect(self._me, vote, now)
         else:
             self._out.send(sender, vote)
 
-    def _on_vote(self, voter: NodeId, vote: Accept, now: float) -> None:
+    def on_vote(self, voter: NodeId, vote: Accept, now: float) -> None:
+        """Count a vote as the leader, or collect it as a relay."""
         if self._leader_of(vote.view).number == self._me:
-            super()._on_vote(voter, vote, now)
+            super().on_vote(voter, vote, now)
         else:
-            self._collect(voter.number, vote)
+            self._collect(voter.number, vote, now)
 
-    def _collect(self, voter: ReplicaId, vote: Accept) -> None:
-        """Add a vote. Report the votes of the group if none is missing."""
+    def _collect(self, voter: ReplicaId, vote: Accept, now: float) -> None:
+        """Add a vote. Report the votes of the group if the leader needs no more."""
         key = vote.view, vote.instance
         collection = self._collections.get(key)
         if collection is None:
@@ -212,145 +212,38 @@ class PigPaxosReplica(JPaxosReplica):
         collection.voters.append(voter)
         if not collection.missing:
             del self._collections[key]
-        if not collection.is_reported and self._is_complete(vote.view, collection):
+        if not collection.is_reported and self.is_complete(vote, collection):
             collection.is_reported = True
-            self._report(vote, collection)
+            self.report(vote, collection, now)
 
-    def _is_complete(self, view: View, collection: Collection) -> bool:
+    def _decides(self, vote: Accept | Votes, voters: Sequence[ReplicaId]) -> bool:
+        """Return whether these votes decide. The leader has voted by its proposal."""
+        return self._log.quorums.can_decide(bits({self._leader_of(vote.view).number, *voters}))
+
+    def is_complete(self, vote: Accept, collection: Collection) -> bool:
         """Return whether the leader needs no more votes of this group."""
-        voters = bits({leader_of(view, self._replicas), *collection.voters})
-        return not collection.missing or self.ordering.quorums.can_decide(voters)
+        return not collection.missing or self._decides(vote, collection.voters)
 
-    def _report(self, vote: Accept, collection: Collection) -> None:
+    def report(self, vote: Accept, collection: Collection, now: float) -> None:  # noqa: ARG002 - for proxies.
         """Send the votes of a group."""
         self.send_votes(vote, collection.voters)
 
-    # --- Time ---
-
     def on_timer(self, name: str, now: float) -> None:
-        """Give up what is late, or handle a timer of JPaxos."""
-        if name != COLLECT:
-            super().on_timer(name, now)
-            return
-        self._now = now
-        self._timer_set = False
-        self._send_late_votes()
-        self._replace_late_relays()
-        self._set_timer()
-
-    def _set_timer(self) -> None:
-        if not self._timer_set and (self._collections or self._awaited):
-            self._timer_set = True
-            self._out.set_timer(COLLECT, self._now + RELAY_WAIT_SHARE * self._retransmit_s)
-
-    def _send_late_votes(self) -> None:
         """Send the votes that a relay has, without those of silent members."""
-        for key, collection in list(self._collections.items()):
-            if self._now >= collection.due_at:
+        if name == COLLECT:
+            for key, collection in list(self._collections.items()):
+                if now < collection.due_at:
+                    self._out.wake_by(COLLECT, collection.due_at)
+                    continue
                 del self._collections[key]
-                if key[0] == self.ordering.view:  # Nobody votes in a view that has ended.
-                    self._silent |= collection.missing - {self._me}
                 if collection.voters and not collection.is_reported:
-                    self._report(Accept(*key), collection)
+                    self.report(Accept(*key), collection, now)
 
-    def _replace_late_relays(self) -> None:
-        """Send proposals directly if their relays have not answered."""
-        for key, awaited in list(self._awaited.items()):
-            if self._now >= awaited.due_at:
-                del self._awaited[key]
-                if awaited.proposal.view == self.ordering.view:
-                    self._silent.add(key[2])
-                    if self._avoids_late_relays:
-                        self._vote_s[key[2]] = math.inf
-                    self._send_directly(awaited)
 
-    def _send_directly(self, awaited: Awaited) -> None:
-        """Send a proposal to the replicas that should have got it from a relay."""
-        proposal = awaited.proposal
-        self.ordering.record_resent(proposal.instance, self._now)
-        self._out.broadcast(awaited.instead, proposal)
+class PigPaxosReplica(JPaxosReplica):
+    """A replica of JPaxos with relays."""
 
-    def _record_times(self, awaited: Awaited, voters: Sequence[ReplicaId], now: float) -> None:
-        """Record how long replicas took. The slowest one determines the time of all."""
-        if now >= self._forget_at:
-            self._forget_at = now + SET_ASIDE_S
-            self._vote_s.clear()
-        took_s = now - awaited.sent_at
-        # So a replica that was only waiting for a slow one is soon fast again.
-        self._vote_s |= {each: min(took_s, 2 * self._vote_s.get(each, took_s)) for each in voters}
-
-    def _slow_replicas(self) -> set[ReplicaId]:
-        slow_s = SLOW * min(self._vote_s.values(), default=0.0)
-        return {replica for replica, took_s in self._vote_s.items() if took_s > slow_s}
-
-    # --- Leader ---
-
-    def replicate(self, proposal: Propose) -> None:
-        """Send a new proposal to a relay of each group, or to all replicas without groups."""
-        if not self._groups:
-            super().replicate(proposal)
-            return
-        self._turn += 1
-        slow = self._slow_replicas()
-        for group in self._groups:
-            relay = self._next_relay(group, slow)
-            members = [each for each in group if each != relay]
-            self._send_relay(relay, members, proposal, instead=members)
-
-    def _on_votes(self, sender: NodeId, message: Votes, now: float) -> None:
-        awaited = self._awaited.pop((message.view, message.instance, sender.number), None)
-        if awaited is not None:
-            self._record_times(awaited, message.voters, now)
-        super()._on_votes(sender, message, now)
-        if awaited is not None:
-            self._replace_missing_votes(awaited, message.voters)
-
-    def _replace_missing_votes(self, awaited: Awaited, _: Sequence[ReplicaId]) -> None:
-        """Ask the others directly if no relay can still bring the votes that are missing.
-
-        This includes replicas that have just voted for earlier proposals. Those may have come
-        directly, so the votes say nothing about the links of a relay.
-        """
-        view, instance = awaited.proposal.view, awaited.proposal.instance
-        entry = self.ordering.log.find(instance)
-        if entry is None or entry.decided or view != self.ordering.view:
-            return
-        relays = {each[2] for each in self._awaited if each[:2] == (view, instance)}
-        if relays <= self._silent:  # These have probably failed.
-            missing = [
-                each
-                for each in self._others
-                if each.number not in entry.votes and each.number not in self._silent
-            ]
-            if missing:
-                self._send_directly(awaited._replace(instead=missing))
-
-    def _on_missing_votes(self, replicas: Sequence[NodeId]) -> None:
-        """Do nothing, because their relay may be to blame."""
-
-    def _next_relay(self, group: Sequence[NodeId], slow: set[ReplicaId]) -> NodeId:
-        """Return the next relay of a group, one that answers soon if there is one."""
-        late = {replica for replica, took_s in self._vote_s.items() if took_s == math.inf}
-        for avoided in (self._silent, late, slow):
-            group = [each for each in group if each.number not in avoided] or group
-        return group[self._turn % len(group)]
-
-    def _send_relay(
-        self,
-        relay: NodeId,
-        members: Sequence[NodeId],
-        proposal: Propose,
-        *,
-        instead: Sequence[NodeId],
-    ) -> None:
-        """Send a proposal to a relay. If it does not answer in time, `instead` get the proposal."""
-        wait_s = RELAY_WAIT_SHARE * self.ordering.retransmit_s
-        due_at = self._now + LEADER_WAIT_FACTOR * wait_s
-        key = proposal.view, proposal.instance, relay.number
-        self._awaited[key] = Awaited(proposal, members, instead, self._now, due_at)
-        numbers = [each.number for each in members]
-        self._out.send(relay, self._relay_type(proposal, numbers, wait_s))
-        self._set_timer()
+    _routes_type: type[Routes] = RelayRoutes
 
 
 def _cost(round_: Round, config: WorkloadConfig) -> None:

@@ -4,30 +4,25 @@ It sends each batch to every replica. Until the batch is stable, it retransmits 
 its host, from which the others fetch what they lack. It closes a batch when fewer than
 `dissemination_window` of its batches are unstable. The replica of its host executes the batch and
 returns the replies.
-
-Retransmissions back off, and do not start before most batches would have become stable. Otherwise
-they would saturate a slow network, so that nothing becomes stable any more.
 """
 
 from collections.abc import Sequence
-from typing import NamedTuple
 
 from actors.protocols.config import Config
 from actors.protocols.execution.batcher import Batcher
 from actors.protocols.execution.client_sessions import ClientSessions
-from actors.protocols.log.backoff import ResendDelay, Transmission
 from actors.protocols.log.durable_state import DurableState
 from actors.protocols.messages import Message, Requests
 from actors.protocols.node import Effect, EffectBuffer
 from actors.protocols.paxos.paxos import RETRANSMIT
 from actors.protocols.request_batch import RequestBatch
-from actors.protocols.spaxos.dissemination import stable_up_to
 from actors.protocols.spaxos.messages import (
     BatchPayload,
     BatchReplies,
     BatchStatus,
     ReplyQuery,
 )
+from actors.protocols.spaxos.stability import stable_up_to
 from actors.protocols.types import (
     MAX_RESTARTS,
     NodeId,
@@ -38,13 +33,6 @@ from actors.protocols.types import (
 )
 
 BATCH = "batch"
-
-
-class UnstableBatch(NamedTuple):
-    """A batch that too few replicas store."""
-
-    payload: BatchPayload
-    last: Transmission
 
 
 class SPaxosCoordinator:
@@ -68,11 +56,7 @@ class SPaxosCoordinator:
         self._retransmit_s = config.retransmit_timeout_ms / 1e3
         self._sequence = 0
         self._stable = 0
-        self._held = [0] * config.replicas
-        self._unstable: dict[int, UnstableBatch] = {}  # By sequence.
-        self._resend_delay = ResendDelay(self._retransmit_s)
-        self._batch_timer_at: float | None = None
-        self._retransmit_set = False
+        self._unstable: dict[int, tuple[BatchPayload, float]] = {}  # By sequence, with when due.
         self._now = 0.0
 
     def start(self, now: float) -> None:
@@ -98,9 +82,8 @@ class SPaxosCoordinator:
     def on_timer(self, name: str, now: float) -> None:
         """Handle a timer."""
         self._now = now
-        if name == BATCH:
-            self._batch_timer_at = None
-        elif name == RETRANSMIT:
+        self._out.record_expiry(name)
+        if name == RETRANSMIT:
             self._retransmit()
 
     def drain(self) -> Sequence[Effect]:
@@ -119,52 +102,38 @@ class SPaxosCoordinator:
         while len(self._unstable) < self._window and self._batcher.is_due(self._now):
             self._disseminate(self._sessions.select_pending(self._batcher.take()))
         due_at = self._batcher.due_at
-        if due_at is not None and due_at > self._now and due_at != self._batch_timer_at:
-            self._batch_timer_at = due_at
-            self._out.set_timer(BATCH, due_at)
+        if due_at is not None and due_at > self._now:
+            self._out.wake_by(BATCH, due_at)
 
     def _disseminate(self, requests: RequestBatch) -> None:
         if not len(requests):
             return
         self._sequence += 1
         payload = BatchPayload(self._origin, self._sequence, requests.encode())
-        self._unstable[self._sequence] = UnstableBatch(payload, self._resend_delay.send(self._now))
+        due_at = self._now + self._retransmit_s
+        self._unstable[self._sequence] = payload, due_at
         self._out.broadcast(self._replicas, payload)
-        self._set_retransmit()
+        self._out.wake_by(RETRANSMIT, due_at)
 
     def _on_batch_status(self, message: BatchStatus) -> None:
         if len(message.held) != len(self._replicas):
             raise RemoteProtocolError(f"a batch status of {len(message.held)} replicas")
         if message.origin != self._origin:
             return  # For a former incarnation.
-        self._held = message.held
         stable = min(stable_up_to(message.held, self._stability_quorum), self._sequence)
         for sequence in range(self._stable + 1, stable + 1):
-            self._resend_delay.record_answer(self._unstable.pop(sequence).last, self._now)
+            del self._unstable[sequence]
         self._stable = max(self._stable, stable)
 
-    def _receivers(self, sequence: int) -> Sequence[NodeId]:  # noqa: ARG002 - for Mandator.
-        """Return to whom an unstable batch is retransmitted: the replica of this host.
+    def _retransmit(self) -> None:
+        """Send unstable batches again to the replica of this host, which costs no bandwidth.
 
         If it has restarted, it also learns from this the origin of its coordinator.
         """
-        return (self._replicas[self._me],)
-
-    def _retransmit(self) -> None:
-        """Retransmit unstable batches."""
-        self._retransmit_set = False
-        for sequence, (payload, last) in self._unstable.items():
-            if last.is_due(self._now):
-                self._out.broadcast(self._receivers(sequence), payload)
-                transmission = self._resend_delay.resend(last, self._now)
-                self._unstable[sequence] = UnstableBatch(payload, transmission)
-        if self._unstable:
-            self._set_retransmit()
-
-    def _set_retransmit(self) -> None:
-        if not self._retransmit_set:
-            self._retransmit_set = True
-            self._out.set_timer(RETRANSMIT, self._now + self._retransmit_s)
+        for payload, due_at in self._unstable.values():
+            if self._now >= due_at:
+                self._out.send(self._replicas[self._me], payload)
+            self._out.wake_by(RETRANSMIT, self._now + self._retransmit_s)
 
     def gauges(self) -> dict[str, float]:
         """Return the numbers of pending and queued requests and unstable batches."""

@@ -22,7 +22,7 @@ class BatchExecutor(Executor):
 
     def snapshot(self) -> bytes:
         """Return the state, and which batches are executed."""
-        executed = [sequences.to_ranges() for sequences in self._dissemination.executed]
+        executed = [sequences.to_ranges() for sequences in self._dissemination.executed_by_origin()]
         while executed and executed[-1] == (0, []):
             executed.pop()  # Replicas that have executed the same may know more or fewer origins.
         return msgspec.msgpack.encode((super().snapshot(), executed))
@@ -35,10 +35,5 @@ class BatchExecutor(Executor):
             )
         except msgspec.DecodeError as error:
             raise RemoteProtocolError(f"not a snapshot: {error}") from error
-        self._dissemination.ensure_origin(len(executed) - 1)
+        self._dissemination.restore([SequenceSet.from_ranges(*each) for each in executed])
         super().restore(state)
-        self._dissemination.drop_executed_payloads()
-        for origin, (upto, beyond) in enumerate(executed):
-            self._dissemination.mark_executed_by_snapshot(
-                origin, SequenceSet.from_ranges(upto, beyond)
-            )

@@ -17,12 +17,11 @@ Mandator does not support the crash model `epoch`.
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from typing import Any
 
-from actors.protocols.config import Config, WorkloadConfig
-from actors.protocols.log.durable_state import DurableState
-from actors.protocols.log.recovery import IncarnationVector
+from actors.protocols.config import WorkloadConfig
 from actors.protocols.messages import Message
-from actors.protocols.node import Effect, EffectBuffer
+from actors.protocols.node import Effect
 from actors.protocols.presentation import Paper
 from actors.protocols.registry import LEADER, NUMBER, Formula, Protocol, Round
 from actors.protocols.spaxos.batch_ids import SequenceSet, decode_ids
@@ -46,15 +45,8 @@ class LaneDissemination(Dissemination):
     Who stores the batches of a lane, only its host and the leader know at once.
     """
 
-    def __init__(
-        self,
-        me: ReplicaId,
-        config: Config,
-        journal: DurableState,
-        epochs: IncarnationVector,
-        out: EffectBuffer,
-    ) -> None:
-        super().__init__(me, config, journal, epochs, out)
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
         self._leader: ReplicaId = 0
         self._unacknowledged: set[ReplicaId] = set()
         """Hosts whose batches have arrived since the last acknowledgement."""
@@ -63,7 +55,7 @@ class LaneDissemination(Dissemination):
         """Report to a new leader which replicas store the batches of this host."""
         if leader != self._leader:
             self._leader = leader
-            self._coordinator_update_due = True
+            self._is_status_due = True
 
     def on_payload(self, sender: NodeId, message: BatchPayload, now: float) -> None:
         """Store a payload, and schedule its acknowledgement."""
@@ -89,14 +81,8 @@ class LaneDissemination(Dissemination):
 
     def on_status(self, message: BatchStatus, now: float) -> None:
         """Record which replicas store the batches of another host."""
-        self.ensure_origin(message.origin)
-        for replica, sequence in enumerate(message.held):
-            if replica != self._me:
-                known = self._held[replica]
-                known[message.origin] = max(known[message.origin], sequence)
-        self._update_stable(message.origin)
-        if self.stable[message.origin] > self._held[self._me][message.origin]:
-            self._set_fetch_timer(now)
+        self.stability.record_holders(message.origin, message.held)
+        self.fetcher.on_known(message.origin, self.stability.stable[message.origin], now)
 
 
 class MandatorReplica(SPaxosReplica):
@@ -125,7 +111,7 @@ class MandatorReplica(SPaxosReplica):
 
     def _iter_stable_unproposed(self, proposed: defaultdict[int, SequenceSet]) -> Iterator[BatchId]:
         """Yield the last stable batch of each lane that has new ones."""
-        stable = self._dissemination.stable
+        stable = self._stability.stable
         for origin in (*range(self._first_origin, len(stable)), *range(self._first_origin)):
             if proposed[origin].contiguous_up_to < stable[origin]:
                 yield BatchId(origin, stable[origin])
@@ -141,19 +127,15 @@ class MandatorReplica(SPaxosReplica):
             _add_cut(proposed, decode_ids(value))
         return proposed
 
-    def _enqueue_decided(self) -> None:
-        """Queue, lane by lane, the batches that a cut adds."""
-        for instance, value in self.ordering.take_decided():
-            cut = decode_ids(value)
-            for origin, last in cut:
-                self._repeated += last in self._ordered[origin]
-                for sequence in self._ordered[origin].missing(last):
-                    batch = BatchId(origin, sequence)
-                    self._queue.append((instance, batch))
-                    if self._dissemination.find(batch) is None:
-                        self._dissemination.mark_missing(batch, self._now)
-            _add_cut(self._ordered, cut)
-            self._queue.append((instance, None))
+    def _newly_ordered(self, value: bytes) -> list[BatchId]:
+        """Return, lane by lane, the batches that a cut adds."""
+        cut, ordered = decode_ids(value), self._ordered
+        self._repeated += sum(last in ordered[origin] for origin, last in cut)
+        new = [
+            BatchId(origin, each) for origin, last in cut for each in ordered[origin].missing(last)
+        ]
+        _add_cut(ordered, cut)
+        return new
 
 
 def _add_cut(lanes: defaultdict[int, SequenceSet], cut: Iterable[BatchId]) -> None:
@@ -173,26 +155,11 @@ def _cost(round_: Round, config: WorkloadConfig) -> None:
     order_ids(round_, config, per_host=1)
 
 
-class LaneCoordinator(SPaxosCoordinator):
-    """The coordinator of a lane.
-
-    Replicas fetch a batch only after it is ordered. So it retransmits an unstable one to all that
-    lack it.
-    """
-
-    def _receivers(self, sequence: int) -> Sequence[NodeId]:
-        return [
-            replica
-            for replica in self._replicas
-            if replica.number == self._me or self._held[replica.number] < sequence
-        ]
-
-
 PROTOCOL = Protocol(
     "mandator",
     "Mandator over Multi-Paxos: S-Paxos with fewer acks, and one id for many batches",
     MandatorReplica,
-    LaneCoordinator,
+    SPaxosCoordinator,
     messages=MESSAGES,
     crash_models=("crash_stop", "full"),
     reads_from=("log", "any_replica"),

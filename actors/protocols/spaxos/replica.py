@@ -16,6 +16,7 @@ from actors.protocols.execution.executor import Executor
 from actors.protocols.execution.service import Service
 from actors.protocols.log.durable_state import DurableState
 from actors.protocols.log.failure_detector import HEARTBEAT
+from actors.protocols.log.peers import Peers
 from actors.protocols.log.recovery import IncarnationVector
 from actors.protocols.log.replica import LogReplica
 from actors.protocols.log.replicated_log import ReplicatedLog
@@ -23,8 +24,9 @@ from actors.protocols.messages import Message, Reads
 from actors.protocols.node import Effect, EffectBuffer
 from actors.protocols.request_batch import RequestBatch
 from actors.protocols.spaxos.batch_ids import ID_BYTES, SequenceSet, decode_ids, encode_ids
-from actors.protocols.spaxos.dissemination import ACK, FETCH, Dissemination
+from actors.protocols.spaxos.dissemination import Dissemination
 from actors.protocols.spaxos.executor import BatchExecutor
+from actors.protocols.spaxos.fetching import FETCH
 from actors.protocols.spaxos.messages import (
     BatchAck,
     BatchPayload,
@@ -58,7 +60,15 @@ class SPaxosReplica(LogReplica):
         self._out = EffectBuffer()
         journal = DurableState(config, self._out, records)
         self._epochs = IncarnationVector(me, config, journal.epoch)
-        self._dissemination = self._dissemination_type(me, config, journal, self._epochs, self._out)
+        peers = Peers(me, config)
+        self._dissemination = self._dissemination_type(
+            peers, config, journal, self._epochs, self._out
+        )
+        self._payloads, self._stability = (
+            self._dissemination.payloads,
+            self._dissemination.stability,
+        )
+        self._fetcher = self._dissemination.fetcher
         self.executor: Executor = BatchExecutor(service, config.clients, self._dissemination)
         self.ordering = self._log_type(
             me,
@@ -68,6 +78,7 @@ class SPaxosReplica(LogReplica):
             self.executor,
             payloads=self._dissemination,
             epochs=self._epochs,
+            peers=peers,
             announce_at_once=True,
         )
         self._log = self.ordering.log
@@ -97,7 +108,7 @@ class SPaxosReplica(LogReplica):
             if is_current:
                 self._dissemination.on_ack(sender.number, message, now)
         elif type(message) is BatchQuery and sender.role == "replica":
-            if self._dissemination.on_query(sender.number, message):
+            if self._fetcher.on_query(sender.number, message):
                 self.ordering.send_log_truncated(sender.number)
         elif type(message) is ReplyQuery and sender == NodeId("coordinator", self._me):
             RequestBatch.validate(message.requests, self._clients)
@@ -107,15 +118,13 @@ class SPaxosReplica(LogReplica):
 
     def _reset_restarted_replicas(self) -> None:
         for replica in self._epochs.drain_restarted():
-            self._dissemination.reset_replica(replica)
+            self._stability.reset_replica(replica)
 
     def on_timer(self, name: str, now: float) -> None:
         """Handle a timer."""
         super().on_timer(name, now)
         if name == FETCH:
-            self._dissemination.on_fetch_timer(now)
-        elif name == ACK:
-            self._dissemination.on_ack_timer()
+            self._fetcher.on_timer(now)
         elif name == HEARTBEAT:
             self._dissemination.on_heartbeat()
 
@@ -174,12 +183,12 @@ class SPaxosReplica(LogReplica):
         for batch in batches:
             proposed[batch.origin].add(batch.sequence)
         if batches:
-            self._first_origin = (batches[-1].origin + 1) % len(self._dissemination.stable)
+            self._first_origin = (batches[-1].origin + 1) % len(self._stability.stable)
         return batches
 
     def _iter_stable_unproposed(self, proposed: defaultdict[int, SequenceSet]) -> Iterator[BatchId]:
         """Yield ids by origin, starting after the last one proposed so that none starves."""
-        stable = self._dissemination.stable
+        stable = self._stability.stable
         for origin in (*range(self._first_origin, len(stable)), *range(self._first_origin)):
             if proposed[origin].contiguous_up_to < stable[origin]:
                 for sequence in proposed[origin].missing(stable[origin]):
@@ -189,27 +198,31 @@ class SPaxosReplica(LogReplica):
 
     def _skip_restored(self) -> None:
         """Skip the batches that a restored snapshot covers, and reply to their clients."""
-        for origin, sequences in enumerate(self._dissemination.executed):
+        for origin, sequences in self._payloads.executed.items():
             self._ordered[origin].update(sequences)
         self._queue = deque(
             (instance, batch)
             for instance, batch in self._queue
             if instance >= self.ordering.executed
-            and (batch is None or not self._dissemination.is_executed(batch))
+            and (batch is None or not self._payloads.is_executed(batch))
         )
         self._reply(self.executor.last_replies())
 
     def _enqueue_decided(self) -> None:
         """Queue newly decided batches for execution."""
         for instance, value in self.ordering.take_decided():
-            for batch in decode_ids(value):
-                if not self._ordered[batch.origin].add(batch.sequence):
-                    self._repeated += 1
-                    continue
+            for batch in self._newly_ordered(value):
                 self._queue.append((instance, batch))
-                if self._dissemination.find(batch) is None:
-                    self._dissemination.mark_missing(batch, self._now)
+                if self._payloads.find(batch) is None:
+                    self._fetcher.on_decided(batch, self._now)
             self._queue.append((instance, None))
+
+    def _newly_ordered(self, value: bytes) -> list[BatchId]:
+        """Return the batches of a decided value that no earlier one has ordered."""
+        ids = decode_ids(value)
+        new = [batch for batch in ids if self._ordered[batch.origin].add(batch.sequence)]
+        self._repeated += len(ids) - len(new)
+        return new
 
     def _execute(self) -> None:
         """Execute queued batches in order, up to the first missing payload."""
@@ -219,14 +232,14 @@ class SPaxosReplica(LogReplica):
             if batch is None:
                 self.ordering.mark_executed(instance)
             else:
-                requests = self._dissemination.find(batch)
+                requests = self._payloads.find(batch)
                 if requests is None:
                     break
                 self._execute_batch(batch, requests)
                 executed.append(batch)
             self._queue.popleft()
         if executed:
-            self._dissemination.mark_executed(executed)
+            self._payloads.mark_executed(executed)
 
     def _execute_batch(self, batch: BatchId, requests: bytes) -> None:
         replies = self.executor.execute(requests)
@@ -240,20 +253,20 @@ class SPaxosReplica(LogReplica):
 
     def has_payload(self, batch: BatchId) -> bool:
         """Return whether this replica stores or has executed a batch."""
-        return self._dissemination.find(batch) is not None or self._dissemination.is_executed(batch)
+        return self._payloads.find(batch) is not None or self._payloads.is_executed(batch)
 
     def gauges(self) -> dict[str, float]:
         """Return the state of the log and the queues."""
         return {
             **super().gauges(),
             "execution_backlog": len(self._queue),
-            "stored_batches": self._dissemination.stored_batches,
+            "stored_batches": len(self._payloads),
         }
 
     def counts(self) -> dict[str, float]:
         """Return the numbers of decided, executed and fetched batches."""
         return {
             **super().counts(),
-            "payloads_fetched": self._dissemination.fetched,
+            "payloads_fetched": self._fetcher.fetched,
             "ids_repeated": self._repeated,
         }

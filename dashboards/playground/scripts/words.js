@@ -38,13 +38,15 @@ const SENTENCES = {
               (m.instance === null ? "." : `, and ${m.are("reports", "report")} a value accepted in instance ${m.instance}.`),
     CatchUpQuery: (m) => `${m.from} ${m.are("lags", "lag")} behind and ${m.are("asks", "ask")} ${m.to} for missed decisions.`,
     CatchUpResponse: (m) => `${m.from} ${m.are("sends", "send")} missed decisions to ${m.to}.`,
+    Probe: (m) => `${m.from} has no answer yet, and probes the link to ${m.to}.`,
+    ProbeReply: (m) => `${m.from} ${m.are("answers", "answer")} the probe, so earlier messages have arrived or were lost.`,
     Alive: (m) => `${m.from} sends a heartbeat to ${m.to}.`,
 };
 
 // These messages of several hosts share a sentence. Other sentences have one sender.
 const SHARED = new Set([
     ...["BatchPayload", "BatchAck", "BatchStatus", "Accept", "Votes", "PrepareOk"],
-    ...["Replies", "CatchUpQuery", "CatchUpResponse"],
+    ...["Replies", "CatchUpQuery", "CatchUpResponse", "ProbeReply"],
 ]);
 
 // Describe the messages that left their hosts last. Messages of the same kind share a sentence.

@@ -45,9 +45,7 @@ class GuidedPaxos(Paxos):
         """Start phase 1: send `Prepare` to all replicas."""
         self._advance_view(view)
         self._promises = {}
-        self._out.broadcast(self._others, self._prepare())
-        self._backoff.reset()
-        self._set_retransmit(now)
+        self._request_promises(now)
         undecided = self._log.first_undecided
         accepted = self._log.accepted_from(undecided)
         own = PrepareOk(self.view, undecided, accepted, self._epochs.vector())

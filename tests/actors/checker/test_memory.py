@@ -57,10 +57,10 @@ def test_a_deposed_leader_may_keep_its_open_instances_if_nobody_writes_any_more(
 def test_the_collections_of_a_node_and_its_parts_must_not_grow() -> None:
     replica = JPaxosReplica(1, WorkloadConfig(), NullService())
     assert memory({REPLICA: replica}, LIMITED) == []
-    replica.ordering.executed_by += range(COLLECTION_MAX)
+    replica.ordering.reads._arrived += [(REPLICA, b"")] * (COLLECTION_MAX + 3)
     (violation,) = memory({REPLICA: replica}, LIMITED)
     assert violation == (
-        f"memory: replica-1 has {COLLECTION_MAX + 3} entries in ordering.executed_by, "
+        f"memory: replica-1 has {COLLECTION_MAX + 3} entries in ordering.reads._arrived, "
         f"more than {COLLECTION_MAX}"
     )
 

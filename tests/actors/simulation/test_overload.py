@@ -6,8 +6,10 @@ import pytest
 
 from actors.host_limits.profiles import PROFILES
 from actors.protocols.config import WorkloadConfig
+from actors.protocols.messages import Propose
 from actors.simulation.host_simulator import HostSimulator
 from actors.simulation.system import System
+from experiments.results.capacity import capacity
 
 
 def overloaded(**settings: Any) -> System:
@@ -57,16 +59,25 @@ def test_a_large_window_is_no_slower_on_a_slow_network(protocol: str, replicas: 
     assert throughput_rps(system, warmup_s=15, duration_s=10) > 0.9 * capacity_rps
 
 
-def test_proxies_more_than_double_the_throughput_on_a_slow_network() -> None:
-    """They reach about 630 requests/s, and a leader without them at most 203."""
-    system = overloaded(protocol="compartmentalized", replicas=7, clients=1000, window=10)
-    assert throughput_rps(system, warmup_s=10, duration_s=40) > 550
+@pytest.mark.parametrize(("replicas", "clients", "window"), [(7, 4000, 30), (9, 4000, 30)])
+def test_proxies_stay_near_their_capacity_on_a_slow_network(
+    replicas: int, clients: int, window: int
+) -> None:
+    """Proposals that wait in the queues of proxies must not be retransmitted."""
+    settings = {"replicas": replicas, "clients": clients, "window": window}
+    system = overloaded(protocol="compartmentalized", **settings)
+    limit_rps = capacity(system.config).throughput_rps
+    assert throughput_rps(system, warmup_s=10, duration_s=15) > 0.9 * limit_rps
+    assert system.world.sent[Propose] == 0
 
 
 @pytest.mark.slow
-def test_a_leader_stays_and_saturates_its_uplink_if_one_batch_takes_seconds_to_send() -> None:
+@pytest.mark.parametrize("window", [2, 10])
+def test_a_leader_stays_and_saturates_its_uplink_if_one_batch_takes_seconds_to_send(
+    window: int,
+) -> None:
     """A batch for 14 followers takes 3.7 s, which is longer than all timeouts."""
-    system = overloaded(replicas=15, clients=1000, egress_mbit_s=2, ingress_mbit_s=2)
+    system = overloaded(replicas=15, clients=1000, egress_mbit_s=2, ingress_mbit_s=2, window=window)
     capacity_rps = leader_capacity_rps(system.config)
-    assert throughput_rps(system, warmup_s=30, duration_s=30) > 0.8 * capacity_rps
+    assert throughput_rps(system, warmup_s=45, duration_s=20) > 0.8 * capacity_rps
     assert {replica.ordering.view for replica in system.replicas.values()} == {0}

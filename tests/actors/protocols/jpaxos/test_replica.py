@@ -1,5 +1,7 @@
 """JPaxos: the leader batches, proposes and replies. The others execute and redirect."""
 
+from itertools import permutations
+
 import pytest
 
 from actors.protocols.config import AcceptTo, WorkloadConfig
@@ -7,6 +9,7 @@ from actors.protocols.jpaxos.replica import BATCH, JPaxosReplica
 from actors.protocols.log.catch_up import CATCH_UP
 from actors.protocols.messages import (
     Accept,
+    Alive,
     CatchUpResponse,
     Message,
     Prepare,
@@ -43,6 +46,13 @@ class JPaxosCluster(ManualNetwork):
             assert isinstance(node, JPaxosReplica)
             self.replicas.append(node)
         super().__init__({replica(me): node for me, node in enumerate(self.replicas)})
+
+    def hear_all(self, *, but: NodeId | None = None) -> None:
+        """Give each replica a heartbeat of all others."""
+        for sender, receiver in permutations(self.nodes, 2):
+            if sender != but:
+                log = self.replicas[sender.number].ordering
+                self.give(sender, receiver, Alive(0, log.log.first_undecided, log.executed))
 
     def ask(self, host: NodeId, *asked: tuple[int, int]) -> None:
         self.give(CLIENT_ACTOR, host, Requests(requests(*asked)))

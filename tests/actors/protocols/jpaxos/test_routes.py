@@ -111,7 +111,7 @@ def test_a_replica_forgets_the_ways_of_proposals_that_its_log_refuses() -> None:
     nodes = Cluster()
     for instance in range(1, 1000):
         nodes.give(R1, R2, Passed(Propose(0, instance, b"value", 0)))
-    assert len(nodes.replicas[2]._received) < 20
+    assert len(nodes.replicas[2]._routes._received) < 20
 
 
 def test_only_a_proposal_from_the_leader_itself_shows_that_it_is_up() -> None:
@@ -149,10 +149,10 @@ def test_silent_replicas_get_no_new_proposals_until_they_answer() -> None:
 
     leader.on_disconnect(R1, nodes.now)
     assert others(1) == [R2, R3, R4]
-    nodes.give(R3, R0, Alive(0, 1, 1, has_leader=False))
+    nodes.give(R3, R0, Alive(0, 1, 1, has_leader=False, silent=[0]))
     assert others(2) == [R2, R4]
     nodes.give(R1, R0, Alive(0, 1, 1))
-    nodes.give(R3, R0, Accept(0, 1))
+    nodes.give(R3, R0, Alive(0, 1, 1))
     assert others(3) == [R1, R2, R3, R4]
 
 

@@ -33,19 +33,19 @@ def lagging(n: int = 3, lagging_replica: int = 2, **settings: int) -> OrderingCl
     return nodes
 
 
-def query_ticks(nodes: OrderingCluster, number: int) -> dict[int, int]:
-    """Return the receiver of each query by timer tick. No query is answered."""
-    found = {}
-    for tick in range(1, number + 1):
+def queries(nodes: OrderingCluster, seconds: float) -> dict[float, int]:
+    """Return the receiver of each query by its time from now. No query is answered."""
+    start, found = nodes.now, {}
+    while nodes.timers[R2, CATCH_UP] <= start + seconds:
         nodes.expire(R2, CATCH_UP)
         for envelope in nodes.lose(CatchUpQuery):
-            found[tick] = envelope.receiver.number
+            found[round(nodes.now - start, 6)] = envelope.receiver.number
     return found
 
 
 def query_receivers(nodes: OrderingCluster) -> list[int]:
     """Return the receivers of the queries in order. No query is answered."""
-    return list(query_ticks(nodes, 20).values())
+    return list(queries(nodes, 3).values())
 
 
 def test_a_lagging_replica_catches_up() -> None:
@@ -69,22 +69,17 @@ def test_a_replica_that_has_caught_up_sends_no_query() -> None:
     assert (R2, CATCH_UP) not in nodes.timers
 
 
-def test_a_replica_waits_longer_if_decisions_arrive_slowly() -> None:
-    """Otherwise it requests what is on its way, and the responses fill a slow network."""
-    nodes = OrderingCluster(Config(replicas=3, window=100))
+def test_a_replica_requests_no_decisions_that_may_be_queued() -> None:
+    """Otherwise the responses fill a slow network."""
+    nodes = lagging()
+    alive = nodes.lose(Alive, to=R2)
     nodes.lose()
-    nodes.propose(0, *[b"%d" % i for i in range(1, 100)])
-    late = nodes.lose(Propose, to=R2)
+    for _ in range(30):
+        nodes.arrive(alive)
+        assert queries(nodes, 0.06) == {}
+        nodes.now += 0.06
     nodes.settle()
-    nodes.expire(R0, "heartbeat")
-    (alive,) = nodes.lose(Alive, to=R2)
-    nodes.arrive([alive])
-    for proposal in late[:50]:
-        nodes.now += 0.09
-        nodes.arrive([proposal, alive])
-    nodes.expire(R2, CATCH_UP)
-    assert nodes.on_wire(CatchUpQuery) == []
-    assert nodes.timers[R2, CATCH_UP] - nodes.now == pytest.approx(0.27, rel=0.02)
+    assert queries(nodes, 1)
 
 
 def test_the_first_query_does_not_go_to_the_leader() -> None:
@@ -133,18 +128,7 @@ def test_unanswered_queries_back_off() -> None:
     """The response may be queued behind other messages."""
     nodes = lagging()
     nodes.deliver(Alive, to=R2)
-    assert list(query_ticks(nodes, 40)) == [1, 2, 4, 8, 16, 24, 32, 40]
-
-
-def test_a_response_resets_the_backoff() -> None:
-    nodes = lagging(frame_bytes_max=16)
-    nodes.deliver(Alive, to=R2)
-    query_ticks(nodes, 7)
-    nodes.expire(R2, CATCH_UP)
-    nodes.deliver(CatchUpQuery)
-    nodes.deliver(CatchUpResponse)
-    assert len(nodes.lose(CatchUpQuery)) == 1, "the rest is requested immediately"
-    assert list(query_ticks(nodes, 9)) == [2, 3, 5, 9], "the first look may come right after that"
+    assert list(queries(nodes, 3)) == [0.1, 0.2, 0.4, 0.8, 1.6, 2.6]
 
 
 def test_the_next_query_goes_to_the_replica_that_responded() -> None:
@@ -152,7 +136,7 @@ def test_the_next_query_goes_to_the_replica_that_responded() -> None:
     nodes = lagging(frame_bytes_max=16)
     nodes.deliver(Alive, to=R2)
     nodes.crash(R1)
-    for _ in range(2):
+    while not nodes.ordered(2):
         nodes.expire(R2, CATCH_UP)
         nodes.settle()
     assert nodes.ordered(2) == VALUES

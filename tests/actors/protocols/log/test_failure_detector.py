@@ -14,7 +14,6 @@ from actors.protocols.messages import (
     Propose,
     RecoveryQuery,
 )
-from actors.protocols.paxos.paxos import RETRANSMIT
 from actors.protocols.types import NodeId
 from tests.actors.protocols.manual_network import Envelope, OrderingCluster, replica
 
@@ -186,7 +185,7 @@ def reports(nodes: OrderingCluster, sender: NodeId) -> list[bool]:
     return [envelope.message.has_leader for envelope in nodes.lose(Alive, sender=sender)]
 
 
-def test_an_isolated_leader_says_so_and_resends_nothing() -> None:
+def test_an_isolated_leader_says_so() -> None:
     """Otherwise replicas that receive its messages would never replace it."""
     nodes = OrderingCluster(CONFIG)
     nodes.propose(0, b"a")
@@ -194,14 +193,10 @@ def test_an_isolated_leader_says_so_and_resends_nothing() -> None:
     nodes.now = 1.1
     nodes.give(R1, R0, Alive(0, 0, 0))
     nodes.expire(R0, HEARTBEAT)
-    nodes.expire(R0, RETRANSMIT)
     assert reports(nodes, R0) == [False] * 4, "two of five"
-    assert nodes.on_wire(Propose) == []
     nodes.give(R2, R0, Alive(0, 0, 0))
     nodes.expire(R0, HEARTBEAT)
     assert reports(nodes, R0) == [True] * 4
-    nodes.expire(R0, RETRANSMIT)
-    assert nodes.on_wire(Propose, sender=R0)
 
 
 def test_a_leader_counts_only_replicas_that_hear_it() -> None:

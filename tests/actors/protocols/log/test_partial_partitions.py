@@ -203,7 +203,7 @@ def cost_of_cut(
     ("protocol", "share_min", "silence_max_s"),
     [
         *((protocol, 0.98, 0.1) for protocol in ("jpaxos", "multipaxos", "raft")),
-        *((protocol, 0.9, 0.3) for protocol in ("pigpaxos", "pigraft")),
+        *((protocol, 0.9, 0.3) for protocol in ("pigpaxos", "pigraft", "compartmentalized")),
         *((protocol, 0.65, 0.3) for protocol in ("spaxos", "mandator", "sraft")),
     ],
 )
@@ -217,14 +217,9 @@ def test_one_broken_link_has_a_bounded_cost(
     assert silence_s < silence_max_s
 
 
-@pytest.mark.parametrize(
-    ("replicas", "link", "share_min", "silence_max_s"),
-    [(3, (0, 2), 0.9, 0.3), (3, (1, 2), 0.8, 1.2), (5, (0, 2), 0.9, 0.3), (5, (1, 2), 0.9, 0.3)],
-)
-def test_one_broken_link_has_a_bounded_cost_with_proxies(
-    replicas: int, link: tuple[int, int], share_min: float, silence_max_s: float
-) -> None:
-    """The leader tries disconnected proxies again, so the cost shows only in a long run."""
-    share, silence_s = cost_of_cut("compartmentalized", replicas, link, seconds=30)
-    assert share > share_min
-    assert silence_s < silence_max_s
+@pytest.mark.parametrize("replicas", [3, 5])
+def test_proxies_without_a_link_to_each_other_cost_one_pause(replicas: int) -> None:
+    """Each attempt to use them again would cost more, which shows only in a long run."""
+    share, silence_s = cost_of_cut("compartmentalized", replicas, (1, 2), seconds=20)
+    assert share > 0.95
+    assert silence_s < 0.3

@@ -7,6 +7,7 @@ import pytest
 
 from actors.protocols.config import Config
 from actors.protocols.log.log import ENTRY_BYTES
+from actors.protocols.log.peers import Peers
 from actors.protocols.log.snapshot_transfer import (
     SNAPSHOT,
     SNAPSHOT_BYTES_MAX,
@@ -17,13 +18,13 @@ from actors.protocols.messages import (
     Accept,
     LogTruncated,
     Message,
+    Probe,
     Propose,
     SnapshotChunk,
     SnapshotQuery,
 )
 from actors.protocols.node import EffectBuffer, Send, SetTimer
 from actors.protocols.spaxos.batch_ids import encode_ids
-from actors.protocols.spaxos.dissemination import KEPT_BYTES
 from actors.protocols.spaxos.messages import BatchPayload, BatchQuery
 from actors.protocols.types import MAX_RESTARTS, BatchId, Instance, RemoteProtocolError
 from tests.actors.protocols.manual_network import coordinator, replica, replied, requests
@@ -45,7 +46,7 @@ class Endpoint:
         self.state = StateSnapshot(instance, batches, state)
         self.out = EffectBuffer()
         config = Config(retransmit_timeout_ms=100, frame_bytes_max=16 * PART_BYTES)
-        self.snapshots = SnapshotTransfer(config, self.out)
+        self.snapshots = SnapshotTransfer(Peers(2, config), config, self.out)
         self.timer_at: float | None = None
 
     def sent(self) -> list[Message]:
@@ -54,8 +55,7 @@ class Endpoint:
             if isinstance(effect, SetTimer):
                 assert effect.name == SNAPSHOT
                 self.timer_at = effect.at
-            else:
-                assert isinstance(effect, Send)
+            elif isinstance(effect, Send) and not isinstance(effect.message, Probe):
                 found.append(effect.message)
         return found
 
@@ -77,6 +77,7 @@ class Endpoint:
     def expire(self) -> list[Message]:
         assert self.timer_at is not None
         self.now, self.timer_at = self.timer_at, None
+        self.out.record_expiry(SNAPSHOT)
         self.snapshots.on_timer(self.now)
         return self.sent()
 
@@ -186,7 +187,7 @@ def test_each_chunk_has_its_own_time() -> None:
     target.now = 0.06
     target.take(source.give(query))
     target.sent()
-    assert target.timer_at == 0.06 + 0.1, "the time for the next one has only begun"
+    assert target.expire() == [], "the time for the next one has only begun"
 
 
 def test_a_repeated_chunk_counts_once() -> None:
@@ -225,8 +226,7 @@ def test_queries_back_off_before_the_receiver_gives_up() -> None:
     while target.timer_at is not None:
         if target.expire():
             queried_at_s.append(round(target.now, 3))
-    assert queried_at_s == [0.1, 0.3]
-    assert round(target.now, 3) == 0.7
+    assert queried_at_s == [0.1, 0.3, 0.7]
 
 
 def test_a_repeated_query_goes_to_the_latest_replica_that_has_offered_a_snapshot() -> None:
@@ -270,18 +270,6 @@ def test_a_snapshot_arrives_however_slow_the_network_is(chunk_s: float) -> None:
             queries = target.sent()
     assert taken == source.state
     assert target.now < 40 * chunk_s
-
-
-def test_a_slow_snapshot_does_not_slow_down_the_next_one() -> None:
-    source, target = Endpoint(), Endpoint()
-    (query,) = target.fetch()
-    while (taken := target.take(source.give(query))) is None:
-        target.now += 20.0
-        (query,) = target.sent()
-    assert taken == source.state
-    target.sent()
-    target.fetch()
-    assert target.timer_at == target.now + 0.1
 
 
 def test_chunks_of_another_source_are_ignored() -> None:
@@ -436,7 +424,7 @@ def test_log_and_payloads_stay_bounded_while_a_replica_is_disconnected(protocol:
             instances = max(instances, gauges["log_instances"])
             batches = max(batches, gauges.get("stored_batches", 0))
     assert 1 < instances <= retained_log_bytes_max / ENTRY_BYTES + 2
-    assert batches <= retained_log_bytes_max / KEPT_BYTES + 2
+    assert batches <= retained_log_bytes_max / ENTRY_BYTES + 2
 
 
 @BOTH

@@ -5,6 +5,7 @@ from collections import Counter
 
 import pytest
 
+from actors.protocols.log.consensus import RETRANSMIT
 from actors.protocols.log.failure_detector import HEARTBEAT, SUSPECT
 from actors.protocols.log.quorums import Grid
 from actors.protocols.messages import Accept, Alive, Propose, Requests, Votes
@@ -12,7 +13,7 @@ from actors.protocols.relays.compartmentalized import (
     CompartmentalizedReplica,
     Decision,
 )
-from actors.protocols.relays.pigpaxos import COLLECT, SET_ASIDE_S, Relay, RelayedPropose
+from actors.protocols.relays.pigpaxos import Relay, RelayedPropose
 from actors.protocols.types import NodeId, RemoteProtocolError
 from tests.actors.protocols.jpaxos.test_replica import JPaxosCluster
 from tests.actors.protocols.manual_network import CLIENT_ACTOR, Envelope, replica, replied, requests
@@ -80,34 +81,18 @@ def test_all_hosts_take_turns_to_reply_to_all_clients() -> None:
     assert all(node.gauges()["pending_requests"] == 0 for node in nodes.replicas)
 
 
-def test_the_leader_no_longer_uses_a_failed_proxy() -> None:
-    nodes = cluster(5)
-    nodes.ask(R0, (1, 1))
-    failed = proxy(nodes)
-    nodes.crash(failed)
-    nodes.deliver(Relay)
-    while not nodes.on_wire(Propose):
-        nodes.expire(R0, COLLECT)
-    assert len(nodes.on_wire(Propose, sender=R0)) == 4
-    assert replied(nodes.settle_for_clients()) == [(1, 1)]
-    for sequence in range(2, 6):
-        nodes.ask(R0, (1, sequence))
-        assert proxy(nodes) != failed
-        nodes.settle()
-
-
 def test_a_silent_column_member_does_not_delay_later_proposals() -> None:
     nodes = cluster(9)
     nodes.ask(R0, (1, 1))
-    first = proxy(nodes)
     nodes.deliver(Relay)
     silent = nodes.on_wire(RelayedPropose)[0].receiver
     nodes.crash(silent)
     nodes.settle()
-    nodes.expire(first, COLLECT)
-    nodes.deliver(Votes)
+    nodes.expire(R0, RETRANSMIT)
     assert len(nodes.on_wire(Propose, sender=R0)) == 8  # To all other replicas.
     assert replied(nodes.settle_for_clients()) == [(1, 1)]
+    nodes.now += 2
+    nodes.hear_all()
     for sequence in range(2, 12):
         nodes.ask(R0, (1, sequence))
         assert proxy(nodes) != silent
@@ -116,14 +101,15 @@ def test_a_silent_column_member_does_not_delay_later_proposals() -> None:
         nodes.settle()
 
 
-def test_silent_replicas_are_used_again_after_a_heartbeat() -> None:
-    nodes = cluster(5)
-    leader = nodes.replicas[0]
-    assert isinstance(leader, CompartmentalizedReplica)
-    leader._silent.update(range(1, 5))
-    for host in range(1, 5):
-        nodes.give(replica(host), R0, Alive(0, 0, 0))
-    assert not leader._silent
+def test_only_a_host_that_is_connected_to_all_is_a_proxy() -> None:
+    """Others would miss its decisions, and then reply late when they are proxies."""
+    nodes, proxies = cluster(5), set()
+    nodes.give(replica(1), R0, Alive(0, 0, 0, silent=[2]))
+    for sequence in range(1, 9):
+        nodes.ask(R0, (1, sequence))
+        proxies.add(proxy(nodes).number)
+        nodes.settle()
+    assert proxies == {3, 4}
 
 
 @pytest.mark.parametrize("replicas", [3, 5, 9])
@@ -143,7 +129,8 @@ def test_a_slow_host_is_set_aside_for_a_while(replicas: int) -> None:
 
     assert True in [asks_slow_host() for _ in range(30)]
     assert True not in [asks_slow_host() for _ in range(30)]
-    nodes.now += SET_ASIDE_S
+    nodes.now += 10
+    nodes.hear_all()
     assert True in [asks_slow_host() for _ in range(30)]
 
 
@@ -151,8 +138,9 @@ def test_a_slow_proxy_is_better_than_one_that_has_crashed() -> None:
     nodes = cluster(3, window=3)
     leader = nodes.replicas[0]
     assert isinstance(leader, CompartmentalizedReplica)
-    leader._silent.add(2)
-    leader._vote_s.update({1: 0.02, 2: 0.001})
+    leader.on_disconnect(replica(2), nodes.now)
+    leader.ordering.peers[1].record_round_trip(0.02, nodes.now)
+    leader.ordering.peers[2].record_round_trip(0.001, nodes.now)
     for sequence in range(1, 4):
         nodes.ask(R0, (1, sequence))
         assert proxy(nodes) == replica(1)
@@ -215,6 +203,8 @@ def restarted_without_log() -> RestartableSystem:
     )
     back = replica(2)
     nodes.crash(back)
+    for each in nodes.replicas.values():
+        each.on_disconnect(back, nodes.now)
     for sequence in range(1, 12):
         nodes.ask(0, (1, sequence))
         nodes.pass_time(0.3)

@@ -1,14 +1,16 @@
 """PigPaxos: relays forward proposals and collect votes, without delays by silent replicas."""
 
+import math
+
 import pytest
 
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.log.backoff import RESEND_FACTOR_MAX
+from actors.protocols.log.consensus import RETRANSMIT
+from actors.protocols.log.retransmission import BACKOFF_MAX
 from actors.protocols.messages import Accept, Alive, Message, Propose, Votes
 from actors.protocols.node import Send, Store
 from actors.protocols.relays.pigpaxos import (
     COLLECT,
-    SET_ASIDE_S,
     Relay,
     RelayedPropose,
 )
@@ -79,7 +81,7 @@ def _partner(member: int) -> int:
     return {1: 3, 3: 1, 2: 4, 4: 2}[member]
 
 
-def test_a_relay_does_not_wait_for_a_silent_member_twice() -> None:
+def test_a_relay_waits_for_a_silent_member_only_until_it_suspects_it() -> None:
     nodes = cluster(5)
     nodes.ask(R0, (1, 1))
     relay, other_relay = relays(nodes)
@@ -92,48 +94,49 @@ def test_a_relay_does_not_wait_for_a_silent_member_twice() -> None:
     nodes.expire(relay, COLLECT)
     (votes,) = nodes.on_wire(Votes)
     assert votes.message == Votes(0, 0, [relay.number])
+    nodes.now += 1
     nodes.give(R0, relay, Relay(Propose(0, 1, b"next", 0), [silent], 0.05))
     assert Votes(0, 1, [relay.number]) in [each.message for each in nodes.on_wire(Votes)]
     nodes.give(replica(silent), relay, Accept(0, 1))
     assert Votes(0, 1, [silent]) in [each.message for each in nodes.on_wire(Votes)]
 
 
-def test_the_leader_no_longer_uses_a_failed_relay() -> None:
-    nodes = cluster(3)
+@pytest.mark.parametrize("protocol", ["pigpaxos", "pigraft", "compartmentalized"])
+def test_after_a_relay_fails_the_leader_sends_directly_and_then_avoids_it(
+    protocol: str,
+) -> None:
+    nodes = JPaxosCluster(protocol, replicas=3)
     nodes.ask(R0, (1, 1))
-    (failed,) = relays(nodes)
+    ((_, failed, _),) = nodes.lose(sender=R0)
     nodes.crash(failed)
-    nodes.deliver(Relay)
-    while not nodes.on_wire(Propose):
-        nodes.expire(R0, COLLECT)
+    nodes.expire(R0, RETRANSMIT)
     assert replied(nodes.settle_for_clients()) == [(1, 1)]
-    for sequence in range(2, 6):
-        nodes.ask(R0, (1, sequence))
-        assert failed not in relays(nodes)
-        nodes.settle()
-
-
-def test_a_failed_relay_is_replaced_even_if_the_others_form_a_majority() -> None:
-    nodes = cluster(5)
-    nodes.ask(R0, (1, 1))
-    failed, _ = relays(nodes)
-    nodes.crash(failed)
-    assert replied(nodes.settle_for_clients()) == [(1, 1)]
-    while (R0, COLLECT) in nodes.timers:
-        nodes.expire(R0, COLLECT)
+    nodes.ask(R0, (1, 2))
+    assert all(isinstance(each.message, Propose) for each in nodes.on_wire(sender=R0))
     nodes.settle()
-    accepted = [node.ordering.log.find(0) for node in nodes.replicas]
-    assert sum(entry is not None and entry.accepted_view == 0 for entry in accepted) == 4
-    for sequence in range(2, 6):
+    nodes.now += 2
+    nodes.hear_all()
+    for sequence in range(3, 7):
         nodes.ask(R0, (1, sequence))
-        assert failed not in relays(nodes)
+        ((_, relay, message),) = nodes.on_wire(sender=R0)
+        assert isinstance(message, Relay)
+        assert relay != failed
         nodes.settle()
+
+
+def test_a_member_that_no_relay_reaches_gets_proposals_from_the_leader() -> None:
+    nodes = cluster(3)
+    nodes.give(R1, R0, Alive(0, 0, 0, silent=[2]))
+    nodes.ask(R0, (1, 1))
+    relay, direct = nodes.on_wire(sender=R0)
+    assert (relay.message.members, type(direct.message)) == ([], Propose)
+    assert {relay.receiver, direct.receiver} == {R1, replica(2)}
 
 
 def test_a_replica_that_does_not_hear_the_leader_is_no_relay() -> None:
     """Its votes arrive by way of the other relay, and prove nothing."""
     nodes = cluster(3)
-    nodes.give(R1, R0, Alive(0, 0, 0, has_leader=False))
+    nodes.give(R1, R0, Alive(0, 0, 0, has_leader=False, silent=[0]))
     for sequence in range(1, 6):
         nodes.ask(R0, (1, sequence))
         assert relays(nodes) == [replica(2)]
@@ -145,7 +148,6 @@ def test_a_replica_that_does_not_hear_the_leader_is_no_relay() -> None:
 
 
 def test_the_leader_asks_members_that_their_relay_does_not_reach() -> None:
-    """Its next copy may be due much later, because answers were slow before."""
     nodes = cluster(5, protocol_options="relay_groups=1")
     nodes.ask(R0, (1, 1))
     (relay,) = relays(nodes)
@@ -153,6 +155,8 @@ def test_the_leader_asks_members_that_their_relay_does_not_reach() -> None:
     nodes.lose(RelayedPropose)
     nodes.expire(relay, COLLECT)
     nodes.deliver(Votes)
+    while not nodes.on_wire(Propose):
+        nodes.expire(R0, RETRANSMIT)
     others = {replica(number) for number in range(1, 5)} - {relay}
     assert {each.receiver for each in nodes.on_wire(Propose, sender=R0)} == others
 
@@ -176,7 +180,8 @@ def test_a_slow_relay_is_set_aside() -> None:
         nodes.now += 0.02 if relay == R1 else 0.001
         nodes.settle()
     assert relay == replica(2)
-    nodes.now += SET_ASIDE_S
+    nodes.now += 10
+    nodes.hear_all()
     seen = set()
     for sequence in range(8, 12):
         nodes.ask(R0, (1, sequence))
@@ -226,7 +231,7 @@ def test_who_replaces_a_failed_relay_is_not_taken_for_silent() -> None:
     nodes.crash(failed)
     nodes.deliver(Relay)
     while not nodes.on_wire(Propose):
-        nodes.expire(R0, COLLECT)
+        nodes.expire(R0, RETRANSMIT)
     for client in range(2, 6):
         nodes.ask(R0, (client, 1))
     assert failed not in relays(nodes)
@@ -240,16 +245,15 @@ def test_relays_have_more_time_on_a_busy_network(protocol: str) -> None:
         nodes.ask(R0, (1, sequence))
         nodes.now += 0.4
         nodes.settle()
+        nodes.hear_all()
     nodes.ask(R0, (1, 30))
     relay, *_ = relays(nodes)
     nodes.deliver(Relay)
     asked_at = nodes.now
-    while nodes.now < asked_at + 0.2 and (relay, COLLECT) in nodes.timers:
-        nodes.expire(relay, COLLECT)
-    assert not nodes.on_wire(Votes, sender=relay)
-    while nodes.now < asked_at + 0.4 and (R0, COLLECT) in nodes.timers:
-        nodes.expire(R0, COLLECT)
-    assert not nodes.on_wire(Propose)
+    for address, timer in ((relay, COLLECT), (R0, RETRANSMIT)):
+        while nodes.timers.get((address, timer), math.inf) < asked_at + 0.4:
+            nodes.expire(address, timer)
+    assert not nodes.on_wire(Votes, Propose)
 
 
 @pytest.mark.parametrize("protocol", ["pigpaxos", "compartmentalized"])
@@ -261,8 +265,8 @@ def test_lost_proposals_make_the_leader_wait_longer_only_up_to_a_limit(protocol:
         asked_at = nodes.now
         nodes.lose(Relay)
         while not nodes.on_wire(Propose):
-            nodes.expire(R0, COLLECT)
-        assert nodes.now <= asked_at + RESEND_FACTOR_MAX * 0.25
+            nodes.expire(R0, RETRANSMIT)
+        assert nodes.now <= asked_at + BACKOFF_MAX * 0.25
         nodes.settle()
 
 

@@ -4,7 +4,6 @@ import pytest
 
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.messages import Votes
-from actors.protocols.relays.pigpaxos import SET_ASIDE_S
 from actors.protocols.relays.pigraft import PROTOCOL, RelayedAppend, RelayEntry
 from actors.simulation.network import Network
 from actors.simulation.recording import Recording
@@ -67,14 +66,14 @@ def recorded(replicas: int) -> tuple[System, Recording]:
     return System(config, world=world), recording
 
 
-def test_relays_take_turns_only_while_they_hear_each_other() -> None:
-    system, recording = recorded(3)
+def test_relays_take_turns_again_once_their_link_is_back() -> None:
+    system, recording = recorded(5)
     system.cut(1, 2)
-    system.world.run(1.5)
-    assert len(relays_in(system, recording, 0.5)) == 1
+    system.world.run(2.5)
+    assert relays_in(system, recording, 0.5) == {3, 4}
     system.reconnect()
-    system.world.run(SET_ASIDE_S)
-    assert relays_in(system, recording, 0.5) == {1, 2}
+    system.world.run(0.5)
+    assert relays_in(system, recording, 0.5) == {1, 2, 3, 4}
 
 
 def test_the_other_members_take_turns_if_one_has_crashed() -> None:

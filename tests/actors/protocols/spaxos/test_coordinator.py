@@ -1,7 +1,5 @@
 """The coordinator batches, disseminates and resends requests, and replies."""
 
-from itertools import pairwise
-
 import msgspec
 import pytest
 
@@ -109,21 +107,6 @@ def test_an_unstable_batch_is_resent_at_the_first_expiry(tenths: int) -> None:
     nodes.lose()
     nodes.expire(ME, RETRANSMIT)
     assert payloads(nodes) == [(ME.number, 1, [0])]
-
-
-def test_an_unstable_batch_is_resent_ever_more_rarely() -> None:
-    """On a slow network, its copies would otherwise hold up each other."""
-    nodes = only_coordinator()
-    ask(nodes, (0, 1))
-    nodes.lose()
-    resent_at = []
-    for expiry in range(1, 21):
-        nodes.expire(ME, RETRANSMIT)
-        if payloads(nodes):
-            resent_at.append(expiry)
-    gaps = [later - earlier for earlier, later in pairwise(resent_at)]
-    assert (resent_at[0], gaps[0], len(gaps)) == (1, 2, 3)
-    assert gaps == sorted(gaps)
 
 
 def test_a_stable_batch_is_not_resent() -> None:

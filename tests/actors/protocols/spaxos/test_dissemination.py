@@ -6,19 +6,16 @@ from hypothesis import strategies as st
 
 from actors.protocols.config import Config
 from actors.protocols.log.durable_state import DurableState
+from actors.protocols.log.log import ENTRY_BYTES
+from actors.protocols.log.peers import Peers
 from actors.protocols.log.recovery import IncarnationVector
-from actors.protocols.messages import Message
+from actors.protocols.messages import Message, Probe
 from actors.protocols.node import EffectBuffer, Send, SetTimer
 from actors.protocols.spaxos.batch_ids import SequenceSet
-from actors.protocols.spaxos.dissemination import (
-    ACK,
-    FETCH,
-    FETCH_BATCHES_MAX,
-    KEPT_BYTES,
-    Dissemination,
-    stable_up_to,
-)
+from actors.protocols.spaxos.dissemination import ACK, Dissemination
+from actors.protocols.spaxos.fetching import FETCH, FETCH_BATCHES_MAX
 from actors.protocols.spaxos.messages import BatchAck, BatchPayload, BatchQuery, BatchStatus
+from actors.protocols.spaxos.stability import stable_up_to
 from actors.protocols.types import MAX_RESTARTS, BatchId, NodeId, RemoteProtocolError
 from tests.actors.protocols.manual_network import CLIENT_ACTOR, coordinator, replica, requests
 
@@ -38,7 +35,10 @@ class LocalReplica:
         self.out = EffectBuffer()
         me = ME if n > 1 else 0
         journal, epochs = DurableState(config, self.out, ()), IncarnationVector(me, config, 1)
-        self.dissemination = Dissemination(me, config, journal, epochs, self.out)
+        self.peers = Peers(me, config)
+        self.dissemination = Dissemination(self.peers, config, journal, epochs, self.out)
+        self.payloads, self.stability = self.dissemination.payloads, self.dissemination.stability
+        self.fetcher = self.dissemination.fetcher
 
     def payload(self, origin: int, *sequences: int) -> list[tuple[NodeId, Message]]:
         """Deliver payloads; return the sent messages."""
@@ -60,17 +60,15 @@ class LocalReplica:
         for effect in self.out.drain():
             if isinstance(effect, SetTimer):
                 self.timers[effect.name] = effect.at
-            else:
-                assert isinstance(effect, Send)
+            elif isinstance(effect, Send) and not isinstance(effect.message, Probe):
                 sends += [(to, effect.message) for to in effect.to]
         return sends
 
     def expire(self, name: str) -> list[tuple[NodeId, Message]]:
         self.now = max(self.now, self.timers.pop(name))
+        self.out.record_expiry(name)
         if name == FETCH:
-            self.dissemination.on_fetch_timer(self.now)
-        else:
-            self.dissemination.on_ack_timer()
+            self.fetcher.on_timer(self.now)
         return self.flush(piggyback=False)
 
 
@@ -115,7 +113,7 @@ def test_a_repeated_payload_repeats_the_ack() -> None:
     local = LocalReplica()
     local.payload(0, 1)
     assert acks(local.payload(0, 1)) == [[1, 0, 0]] * 2
-    assert local.dissemination.stored_batches == 1
+    assert len(local.payloads) == 1
 
 
 def test_a_first_payload_is_not_replaced() -> None:
@@ -123,7 +121,7 @@ def test_a_first_payload_is_not_replaced() -> None:
     local.payload(0, 1)
     other = BatchPayload(0, 1, requests((9, 9)))
     local.dissemination.on_payload(replica(0), other, local.now)
-    assert local.dissemination.find(BatchId(0, 1)) == requests((0, 1))
+    assert local.payloads.find(BatchId(0, 1)) == requests((0, 1))
 
 
 def test_without_a_delay_acks_leave_immediately() -> None:
@@ -178,10 +176,10 @@ def test_a_batch_is_stable_when_f_plus_one_replicas_store_it(n: int, holders: in
     held[origin] = 1
     others = [i for i in range(n) if i != ME]
     for count, other in enumerate(others[: holders - 1], 2):
-        assert local.dissemination.stable[origin] == 0
+        assert local.stability.stable[origin] == 0
         local.ack(other, *held)
-        assert (local.dissemination.stable[origin] == 1) == (count == holders)
-    assert local.dissemination.stable[origin] == 1
+        assert (local.stability.stable[origin] == 1) == (count == holders)
+    assert local.stability.stable[origin] == 1
 
 
 def test_repeated_acks_count_once() -> None:
@@ -189,15 +187,15 @@ def test_repeated_acks_count_once() -> None:
     local.payload(0, 1)
     for _ in range(3):
         local.ack(0, 1, 0, 0, 0, 0)
-    assert local.dissemination.stable == [0] * 5
+    assert local.stability.stable == [0] * 5
 
 
 def test_a_batch_can_be_stable_without_the_local_replica() -> None:
     local = LocalReplica(3)
     local.ack(0, 2, 0, 0)
     local.ack(2, 1, 0, 0)
-    assert local.dissemination.stable == [1, 0, 0]
-    assert local.dissemination.find(BatchId(0, 1)) is None
+    assert local.stability.stable == [1, 0, 0]
+    assert local.payloads.find(BatchId(0, 1)) is None
 
 
 def test_a_late_ack_has_no_effect() -> None:
@@ -205,7 +203,7 @@ def test_a_late_ack_has_no_effect() -> None:
     local.ack(0, 3, 3, 3)
     local.ack(2, 2, 2, 2)
     local.ack(0, 1, 1, 1)
-    assert local.dissemination.stable == [2, 2, 2]
+    assert local.stability.stable == [2, 2, 2]
 
 
 def test_the_coordinator_gets_the_status_of_its_own_batches_only() -> None:
@@ -249,9 +247,9 @@ def test_stability_does_not_depend_on_the_order_of_messages(
             local.payload(0, sequence)
             known[ME] = local.dissemination.held_up_to()[0]
         else:
-            local.dissemination.reset_replica(sender)
+            local.stability.reset_replica(sender)
             known[sender] = 0
-        assert local.dissemination.stable[0] == stable_up_to(known, 3)
+        assert local.stability.stable[0] == stable_up_to(known, 3)
 
 
 # --- Fetching -------------------------------------------------------------------------------------
@@ -259,15 +257,13 @@ def test_stability_does_not_depend_on_the_order_of_messages(
 
 def test_a_batch_known_from_an_ack_is_fetched_if_it_does_not_arrive() -> None:
     local = LocalReplica()
-    local.ack(2, 1, 0, 0)
-    assert fetches(local.expire(FETCH)) == [], "it may be on its way"
+    assert fetches(local.ack(2, 1, 0, 0)) == [], "it may be on its way"
     assert fetches(local.expire(FETCH)) == [(2, 0, [1])]
 
 
 def test_a_batch_that_arrives_in_time_is_not_fetched() -> None:
     local = LocalReplica()
     local.ack(2, 1, 0, 0)
-    local.expire(FETCH)
     local.payload(0, 1)
     assert fetches(local.expire(FETCH)) == []
     assert FETCH not in local.timers
@@ -276,39 +272,28 @@ def test_a_batch_that_arrives_in_time_is_not_fetched() -> None:
 def test_a_gap_is_fetched() -> None:
     local = LocalReplica()
     local.payload(0, 1, 4)
-    local.expire(FETCH)
     assert [(origin, lacking) for _, origin, lacking in fetches(local.expire(FETCH))] == [
         (0, [2, 3])
     ]
 
 
-def test_batches_of_a_silent_coordinator_are_fetched_at_once() -> None:
+def test_batches_of_a_suspected_host_are_fetched_at_once() -> None:
     """The link to it may be broken. Then all of its batches come from others."""
     node = LocalReplica(suspect_timeout_ms=1000)
+    node.now = node.peers[2].heard_at = 1.1
+    assert fetches(node.ack(2, 3, 0, 0)) == [(2, 0, [1, 2, 3])]
+    assert fetches(node.ack(2, 4, 0, 0)) == []
+
+
+def test_a_payload_is_not_fetched_while_it_may_be_queued_at_its_host() -> None:
+    """Otherwise others send it again, and fill a slow network."""
+    node = LocalReplica()
     node.ack(2, 1, 0, 0)
-    node.now = 0.9
-    assert not [each for _, each in node.ack(2, 2, 0, 0) if isinstance(each, BatchQuery)]
-    node.now = 1.1
-    assert (replica(2), BatchQuery(0, [1, 2, 3])) in node.ack(2, 3, 0, 0)
-    node.payload(0, 1)
-    assert not [each for _, each in node.ack(2, 4, 0, 0) if isinstance(each, BatchQuery)]
-
-
-def test_a_replica_waits_longer_if_payloads_arrive_slowly() -> None:
-    """Otherwise others send it again what is on its way, and fill a slow network."""
-    node = LocalReplica(suspect_timeout_ms=1000, fetch_delay_ms=100)
-    queries = []
-    for sequence in range(1, 40):
-        node.ack(2, sequence, 0, 0)
-        for _ in range(9):
-            node.now += 0.1
-            queries += fetches(node.ack(2, sequence, 0, 0))
-            if node.timers.get(FETCH, node.now + 1) <= node.now:
-                queries += fetches(node.expire(FETCH))
-        node.payload(0, sequence)
-        if sequence == 20:
-            queries.clear()
-    assert queries == []
+    while node.now < 5:
+        node.peers[0].heard_at = node.timers[FETCH]
+        assert fetches(node.expire(FETCH)) == []
+    node.peers[0].confirmed_at = 0.1
+    assert fetches(node.expire(FETCH)) == [(2, 0, [1])]
 
 
 def test_lost_payloads_are_fetched_soon_even_if_the_next_ones_come_late() -> None:
@@ -324,9 +309,8 @@ def test_lost_payloads_are_fetched_soon_even_if_the_next_ones_come_late() -> Non
 
 def test_a_decided_batch_is_fetched() -> None:
     local = LocalReplica()
-    local.dissemination.mark_missing(BatchId(2, 1), local.now)
+    local.fetcher.on_decided(BatchId(2, 1), local.now)
     local.sent()
-    local.expire(FETCH)
     assert [(origin, lacking) for _, origin, lacking in fetches(local.expire(FETCH))] == [(2, [1])]
 
 
@@ -335,7 +319,6 @@ def test_unanswered_queries_rotate_through_the_replicas_that_store_the_batch() -
     local = LocalReplica(3)
     local.ack(0, 1, 0, 1)
     local.ack(2, 1, 0, 1)
-    local.expire(FETCH)
     asked: dict[int, set[int]] = {0: set(), 2: set()}
     for _ in range(4):
         for source, origin, _ in fetches(local.expire(FETCH)):
@@ -352,14 +335,18 @@ def test_a_query_requests_as_many_batches_as_fit_a_response(
 ) -> None:
     local = LocalReplica(dissemination_batch_bytes_max=batch_bytes_max)
     local.ack(2, 10 * FETCH_BATCHES_MAX, 0, 0)
-    local.expire(FETCH)
     ((_, _, lacking),) = fetches(local.expire(FETCH))
     assert lacking == list(range(1, batches + 1))
 
 
-def fetch_expiries(local: LocalReplica, number: int) -> list[int]:
-    """Return the timer expiries at which batches are fetched. No query is answered."""
-    return [expiry for expiry in range(1, number + 1) if fetches(local.expire(FETCH))]
+def fetch_times(local: LocalReplica, seconds: float) -> list[float]:
+    """Return after which times batches are fetched. No query is answered."""
+    start, found = local.now, []
+    while local.timers[FETCH] <= start + seconds:
+        if fetches(local.expire(FETCH)):
+            found.append(round(local.now - start, 6))
+    local.now = start + seconds
+    return found
 
 
 def answer(
@@ -375,43 +362,36 @@ def answer(
 def test_unanswered_queries_back_off() -> None:
     local = LocalReplica()
     local.ack(2, 1, 0, 0)
-    local.expire(FETCH)
-    assert fetch_expiries(local, 32) == [1, 2, 4, 8, 16, 24, 32]
+    assert fetch_times(local, 3) == [0.1, 0.2, 0.4, 0.8, 1.6, 2.6]
 
 
 def test_nothing_is_fetched_while_missing_batches_arrive() -> None:
     """Delayed payloads arrive one after the other."""
     local = LocalReplica()
     local.ack(2, 100, 0, 0)
-    local.expire(FETCH)
     for sequence in range(1, 10):
         local.payload(0, sequence)
-        assert fetches(local.expire(FETCH)) == []
-    assert fetch_expiries(local, 1) == [1]
+        assert fetch_times(local, 0.09) == []
+    assert fetch_times(local, 0.05) == [0.01]
 
 
-def test_each_origin_has_its_own_backoff() -> None:
-    """Progress of one origin does not reset the backoff of another."""
+def test_progress_of_one_origin_does_not_delay_the_query_for_another() -> None:
     local = LocalReplica()
     local.ack(2, 100, 0, 100)
-    local.expire(FETCH)
-    for sequence in range(1, 5):
-        local.payload(0, sequence)
-        asked = {origin for _, origin, _ in fetches(local.expire(FETCH))}
-        assert asked == ({2} if sequence in (1, 2, 4) else set())
+    local.now = 0.09
+    local.payload(0, 1)
+    assert [origin for _, origin, _ in fetches(local.expire(FETCH))] == [2]
 
 
 def test_the_next_query_follows_a_complete_response_immediately() -> None:
     local = LocalReplica(dissemination_batch_bytes_max=ANSWER_BYTES // 2)
     local.ack(0, 5, 0, 0)
     local.ack(2, 5, 0, 0)
-    local.expire(FETCH)
     ((source, _, lacking),) = fetches(local.expire(FETCH))
     assert lacking == [1, 2]
     assert fetches(answer(local, source, 0, 1)) == []
-    assert fetches(answer(local, source, 0, 2)) == [(source, 0, [3, 4])]
-    assert fetches(answer(local, source, 0, 3, 4)) == [(source, 0, [5])]
-    assert fetches(answer(local, source, 0, 5)) == []
+    assert fetches(answer(local, source, 0, 2)) == [(source, 0, [3, 4, 5])], "they are small"
+    assert fetches(answer(local, source, 0, 3, 4, 5)) == []
     local.expire(FETCH)
     assert FETCH not in local.timers
 
@@ -421,7 +401,6 @@ def test_the_host_of_a_batch_is_asked_last() -> None:
     local = LocalReplica()
     for host in (0, 2):
         local.ack(host, 1, 0, 0)
-    local.expire(FETCH)
     asked = [source for _ in range(4) for source, _, _ in fetches(local.expire(FETCH))]
     assert asked[:2] == [2, 0]
 
@@ -431,7 +410,6 @@ def test_more_small_batches_than_large_ones_are_fetched_together() -> None:
     for sequence in range(1, 60):
         local.payload(2, sequence)
     local.ack(2, 9, 0, 0)
-    local.expire(FETCH)
     ((_, _, lacking),) = fetches(local.expire(FETCH))
     assert len(lacking) > 1
 
@@ -440,7 +418,6 @@ def test_recently_missing_batches_are_not_fetched_immediately() -> None:
     """They may be in flight."""
     local = LocalReplica(dissemination_batch_bytes_max=ANSWER_BYTES)
     local.ack(2, 2, 0, 0)
-    local.expire(FETCH)
     local.expire(FETCH)
     local.ack(2, 9, 0, 0)
     assert fetches(answer(local, 2, 0, 1)) == [(2, 0, [2])]
@@ -451,7 +428,6 @@ def test_late_batches_of_a_coordinator_do_not_continue_the_fetch() -> None:
     """The coordinator sends the rest too."""
     local = LocalReplica(dissemination_batch_bytes_max=ANSWER_BYTES)
     local.ack(2, 9, 0, 0)
-    local.expire(FETCH)
     assert fetches(local.expire(FETCH)) == [(2, 0, [1])]
     assert fetches(local.payload(0, 1)) == []
     assert fetches(answer(local, 2, 0, 1)) == []
@@ -461,7 +437,6 @@ def test_responses_to_a_former_incarnation_do_not_continue_the_fetch() -> None:
     """This one has not requested anything yet."""
     local = LocalReplica()
     local.ack(2, 9, 0, 0)
-    local.expire(FETCH)
     assert fetches(answer(local, 2, 0, 1)) == []
     assert fetches(answer(local, 2, 2, 1)) == []
 
@@ -469,7 +444,7 @@ def test_responses_to_a_former_incarnation_do_not_continue_the_fetch() -> None:
 def test_a_replica_sends_requested_batches_that_it_stores() -> None:
     local = LocalReplica()
     local.payload(0, 1, 3)
-    local.dissemination.on_query(2, BatchQuery(0, [1, 2, 3]))
+    local.fetcher.on_query(2, BatchQuery(0, [1, 2, 3]))
     assert local.sent() == [(replica(2), BatchPayload(0, s, requests((0, s)))) for s in (1, 3)]
 
 
@@ -495,8 +470,8 @@ def store_on_all_replicas(local: LocalReplica, origin: int, last: int) -> None:
 def test_a_payload_is_dropped_when_it_is_executed_and_all_replicas_store_it() -> None:
     local = LocalReplica()
     store_on_all_replicas(local, 0, 3)
-    local.dissemination.mark_executed([BatchId(0, 1), BatchId(0, 2)])
-    assert [local.dissemination.find(BatchId(0, s)) is None for s in (1, 2, 3)] == [
+    local.payloads.mark_executed([BatchId(0, 1), BatchId(0, 2)])
+    assert [local.payloads.find(BatchId(0, s)) is None for s in (1, 2, 3)] == [
         True,
         True,
         False,
@@ -508,19 +483,19 @@ def test_a_payload_that_one_replica_lacks_is_kept() -> None:
     local.payload(0, 1)
     for other in (0, 2, 3):
         local.ack(other, 1, 0, 0, 0, 0)
-    local.dissemination.mark_executed([BatchId(0, 1)])
-    assert local.dissemination.find(BatchId(0, 1)) is not None
+    local.payloads.mark_executed([BatchId(0, 1)])
+    assert local.payloads.find(BatchId(0, 1)) is not None
     local.ack(4, 1, 0, 0, 0, 0)
     local.dissemination.on_heartbeat()
-    assert local.dissemination.find(BatchId(0, 1)) is None
+    assert local.payloads.find(BatchId(0, 1)) is None
 
 
 def test_a_dropped_payload_that_arrives_again_is_acknowledged_but_not_stored() -> None:
     local = LocalReplica()
     store_on_all_replicas(local, 0, 1)
-    local.dissemination.mark_executed([BatchId(0, 1)])
+    local.payloads.mark_executed([BatchId(0, 1)])
     assert acks(local.payload(0, 1)) == [[1, 0, 0]] * 2
-    assert local.dissemination.stored_batches == 0
+    assert len(local.payloads) == 0
 
 
 # --- Invalid messages -----------------------------------------------------------------------------
@@ -543,7 +518,7 @@ def test_invalid_payloads_are_rejected(sender: NodeId, message: BatchPayload) ->
     local = LocalReplica()
     with pytest.raises(RemoteProtocolError):
         local.dissemination.on_payload(sender, message, 0.0)
-    assert local.dissemination.stored_batches == 0
+    assert len(local.payloads) == 0
 
 
 @pytest.mark.parametrize("held", [[], [1], [1] * (3 * MAX_RESTARTS + 1)])
@@ -555,55 +530,55 @@ def test_an_ack_of_an_invalid_length_is_rejected(held: list[int]) -> None:
 @pytest.mark.parametrize("origin", [-1, 3 * MAX_RESTARTS])
 def test_a_query_for_an_invalid_origin_is_rejected(origin: int) -> None:
     with pytest.raises(RemoteProtocolError):
-        LocalReplica().dissemination.on_query(0, BatchQuery(origin, [1]))
+        LocalReplica().fetcher.on_query(0, BatchQuery(origin, [1]))
 
 
 # --- Size limit, snapshots and restarts -----------------------------------------------------------
 
 
 def test_executed_payloads_stay_within_their_limit_while_a_replica_lags() -> None:
-    size = len(requests((0, 1))) + KEPT_BYTES
+    size = len(requests((0, 1))) + ENTRY_BYTES
     local = LocalReplica(retained_log_bytes_max=3 * size)
     local.payload(0, *range(1, 7))
     local.ack(2, 2, 0, 0)
-    local.dissemination.mark_executed([BatchId(0, s) for s in range(1, 6)])
-    held = [s for s in range(1, 7) if local.dissemination.find(BatchId(0, s)) is not None]
+    local.payloads.mark_executed([BatchId(0, s) for s in range(1, 6)])
+    held = [s for s in range(1, 7) if local.payloads.find(BatchId(0, s)) is not None]
     assert held == [3, 4, 5, 6], "the oldest executed payloads are dropped"
 
 
 def test_unexecuted_payloads_are_kept_regardless_of_their_size() -> None:
     local = LocalReplica(retained_log_bytes_max=1)
     store_on_all_replicas(local, 0, 5)
-    local.dissemination.mark_executed([])
-    assert local.dissemination.stored_batches == 5
+    local.payloads.mark_executed([])
+    assert len(local.payloads) == 5
 
 
 def test_a_query_for_a_dropped_payload_requires_a_snapshot() -> None:
     local = LocalReplica(retained_log_bytes_max=1)
     local.payload(0, 1, 2)
-    local.dissemination.mark_executed([BatchId(0, 1)])
-    assert local.dissemination.on_query(2, BatchQuery(0, [1, 2]))
+    local.payloads.mark_executed([BatchId(0, 1)])
+    assert local.fetcher.on_query(2, BatchQuery(0, [1, 2]))
     assert local.sent() == [(replica(2), BatchPayload(0, 2, requests((0, 2))))]
-    assert not local.dissemination.on_query(2, BatchQuery(0, [2, 3])), "the third is not known here"
+    assert not local.fetcher.on_query(2, BatchQuery(0, [2, 3])), "the third is not known here"
 
 
 def test_a_late_query_for_a_dropped_payload_requires_no_snapshot() -> None:
     """Its sender has received the payload meanwhile."""
     local = LocalReplica(retained_log_bytes_max=1)
     local.payload(0, 1)
-    local.dissemination.mark_executed([BatchId(0, 1)])
+    local.payloads.mark_executed([BatchId(0, 1)])
     local.ack(2, 1, 0, 0)
-    assert not local.dissemination.on_query(2, BatchQuery(0, [1]))
+    assert not local.fetcher.on_query(2, BatchQuery(0, [1]))
 
 
 def test_batches_covered_by_a_snapshot_count_as_stored() -> None:
     local = LocalReplica()
     local.payload(0, 2, 5)
-    local.dissemination.mark_missing(BatchId(0, 3), local.now)
+    local.fetcher.on_decided(BatchId(0, 3), local.now)
     local.sent()
-    local.dissemination.mark_executed_by_snapshot(0, SequenceSet.from_ranges(3, [6]))
+    local.dissemination.restore([SequenceSet.from_ranges(3, [6])])
     assert local.dissemination.held_up_to() == [3, 0, 0]
-    assert local.dissemination.find(BatchId(0, 2)) is None
+    assert local.payloads.find(BatchId(0, 2)) is None
     local.payload(0, 4)
     assert local.dissemination.held_up_to() == [6, 0, 0]
     assert fetches(local.expire(FETCH)) == []
@@ -614,37 +589,37 @@ def test_executed_payloads_are_dropped_once_when_a_snapshot_is_restored() -> Non
     """They were kept for a replica that lagged."""
     local = LocalReplica()
     local.payload(0, 1, 2)
-    local.dissemination.mark_executed([BatchId(0, 1)])
-    local.dissemination.drop_executed_payloads()
-    assert local.dissemination.stored_batches == 1
+    local.payloads.mark_executed([BatchId(0, 1)])
+    local.dissemination.restore([])
+    assert len(local.payloads) == 1
     store_on_all_replicas(local, 0, 2)
-    local.dissemination.mark_executed([BatchId(0, 2)])
-    assert local.dissemination.stored_batches == 0
+    local.payloads.mark_executed([BatchId(0, 2)])
+    assert len(local.payloads) == 0
 
 
 def test_a_payload_covered_by_a_snapshot_is_acknowledged_but_not_stored() -> None:
     local = LocalReplica()
-    local.dissemination.mark_executed_by_snapshot(0, SequenceSet.from_ranges(3, []))
+    local.dissemination.restore([SequenceSet.from_ranges(3, [])])
     assert acks(local.payload(0, 2)) == [[3, 0, 0]] * 2
-    assert local.dissemination.stored_batches == 0
+    assert len(local.payloads) == 0
 
 
 def test_a_payload_covered_by_a_snapshot_after_a_gap_is_not_stored() -> None:
     local = LocalReplica()
-    local.dissemination.mark_executed_by_snapshot(0, SequenceSet.from_ranges(0, [2]))
+    local.dissemination.restore([SequenceSet.from_ranges(0, [2])])
     local.payload(0, 2)
-    assert local.dissemination.stored_batches == 0
+    assert len(local.payloads) == 0
 
 
 def test_a_restarted_replica_no_longer_counts_as_storing_batches() -> None:
     local = LocalReplica()
     local.payload(0, 1, 2)
     local.ack(2, 2, 0, 0)
-    assert local.dissemination.stable == [2, 0, 0]
-    local.dissemination.reset_replica(2)
-    assert local.dissemination.stable == [0, 0, 0]
+    assert local.stability.stable == [2, 0, 0]
+    local.stability.reset_replica(2)
+    assert local.stability.stable == [0, 0, 0]
     local.ack(2, 1, 0, 0)
-    assert local.dissemination.stable == [1, 0, 0]
+    assert local.stability.stable == [1, 0, 0]
 
 
 def test_batches_of_later_incarnations_are_accepted() -> None:
@@ -652,7 +627,7 @@ def test_batches_of_later_incarnations_are_accepted() -> None:
     local.dissemination.on_payload(coordinator(2), BatchPayload(5, 1, requests((1, 1))), local.now)
     assert acks(local.flush()) == [[0, 0, 0, 0, 0, 1]] * 2
     local.ack(0, 0, 0, 0, 0, 0, 1)
-    assert local.dissemination.stable == [0, 0, 0, 0, 0, 1]
+    assert local.stability.stable == [0, 0, 0, 0, 0, 1]
 
 
 def test_the_coordinator_gets_the_status_of_its_latest_incarnation() -> None:

@@ -18,7 +18,7 @@ from actors.protocols.messages import (
 from actors.protocols.paxos.paxos import NO_OP
 from actors.protocols.spaxos.batch_ids import decode_ids, encode_ids
 from actors.protocols.spaxos.coordinator import SPaxosCoordinator
-from actors.protocols.spaxos.dissemination import FETCH
+from actors.protocols.spaxos.fetching import FETCH
 from actors.protocols.spaxos.messages import (
     BatchAck,
     BatchPayload,
@@ -271,7 +271,7 @@ def test_an_id_ordered_twice_is_ignored_after_its_payload_was_dropped() -> None:
     for client in range(3):
         nodes.ask(1, (client, 1))
         nodes.settle()
-    assert nodes.replicas[0]._dissemination.find(BatchId(1, 1)) is None, "pruned"
+    assert nodes.replicas[0]._payloads.find(BatchId(1, 1)) is None, "pruned"
     order_again(nodes, BatchId(1, 1))
     nodes.ask(1, (8, 1))
     nodes.settle()

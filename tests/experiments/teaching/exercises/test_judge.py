@@ -19,7 +19,7 @@ PROMISED = {
     "small_quorum": r"executes instance \d+ .*quorum",
     "hasty_leader": r"view \d+ .*phase 1",
     "wrong_choice": r"proposes .*instance \d+.* chosen",
-    "late_message": r"accepts .*view 0 .*view 3",
+    "late_message": r"accepts .*view \d+ .*promising view \d+",
     "early_answer": r"executes instance \d+ .*quorum",
     "busy_leader": "Replica 0 .* 4 times",
 }

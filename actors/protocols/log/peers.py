@@ -1,0 +1,109 @@
+"""All that a replica knows of the others: last contact, progress and round trip.
+
+Failure detection, retransmission, routes, catch-up and fetching keep no second opinion.
+
+- A replica *suspects* a peer from which it has received nothing for `suspect_timeout_ms`, and lists
+  its suspects in each heartbeat.
+- Two replicas are *connected* if neither suspects the other. Sets of replicas are integers with one
+  bit for each.
+"""
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from math import inf
+
+from actors.protocols.config import Config
+from actors.protocols.log.quorums import bits
+from actors.protocols.types import Instance, ReplicaId, View
+
+EARLY_S = 0.001
+"""How much too early the timers of a runtime may expire."""
+
+MISSED_HEARTBEATS = 2
+"""After so many intervals without a message, a peer is not merely busy. One may just be late."""
+
+
+@dataclass(slots=True)
+class Peer:
+    """The record of one replica."""
+
+    heard_at: float = 0.0
+    """When its last message arrived."""
+    is_disconnected: bool = False
+    """Whether its connection has broken since its last heartbeat."""
+    suspects: int = 0
+    """Whom it suspects, by its latest report."""
+    suspected_by: int = 0
+    """Who suspects it, by their latest reports."""
+    leaderless_in: View = -1
+    """The view in which it has no leader, by its latest report; -1 if it has one."""
+    undecided: Instance = 0
+    """It knows all decisions below this instance."""
+    executed: Instance = 0
+    """It has executed all instances below this one."""
+    round_trip_s: float = 0.0
+    """How long its answers take."""
+    measured_at: float = -inf
+    """When that was last measured."""
+    is_probed: bool = False
+    """Whether a `Probe` to it is unanswered."""
+    confirmed_at: float = -inf
+    """When the last `Probe` that it has answered was sent. No earlier message is in flight."""
+    probe_s: float = 0.0
+    """How long that answer took."""
+
+    def record_round_trip(self, sample_s: float, now: float) -> None:
+        """Record how long an answer took.
+
+        A relayed vote also waits for slower peers. So the estimate falls at once, but only doubles.
+        """
+        self.round_trip_s = min(sample_s, 2 * self.round_trip_s or sample_s)
+        self.measured_at = now
+
+
+class Peers(list[Peer]):
+    """The records of all replicas, by number. That of this replica holds what it has reported."""
+
+    def __init__(self, me: ReplicaId, config: Config) -> None:
+        super().__init__(Peer() for _ in range(config.replicas))
+        self.me = me
+        self.suspect_s = config.suspect_timeout_ms / 1e3
+        self.busy_s = MISSED_HEARTBEATS * config.heartbeat_interval_ms / 1e3
+        """How long a peer that is only busy may be silent."""
+        self.timers: set[str] = set()
+        """The timers of retransmissions, which expire when a `Probe` is answered."""
+
+    def start(self, now: float) -> None:
+        """Give each peer the full timeout."""
+        for peer in self:
+            peer.heard_at = now
+
+    def record_suspects(self, replica: ReplicaId, suspects: Iterable[ReplicaId]) -> bool:
+        """Record whom a replica suspects. Return whether that has changed."""
+        reported = bits(each for each in {*suspects} if 0 <= each < len(self))
+        if changed := reported ^ self[replica].suspects:
+            self[replica].suspects = reported
+            for number, peer in enumerate(self):
+                peer.suspected_by ^= (changed >> number & 1) << replica
+        return bool(changed)
+
+    def suspects(self, now: float) -> list[ReplicaId]:
+        """Return the replicas that this one suspects."""
+        self[self.me].heard_at = now
+        late = now - self.suspect_s + EARLY_S
+        return [replica for replica, peer in enumerate(self) if peer.heard_at <= late]
+
+    def connected(self, now: float) -> int:
+        """Return the replicas that this one is connected to, and itself."""
+        return self.connected_to(self.me) & ~bits(self.suspects(now))
+
+    def is_connected(self, replica: ReplicaId, now: float) -> bool:
+        """Return whether this replica is connected to another one, or is that one."""
+        peer = self[replica]
+        is_heard = peer.heard_at > now - self.suspect_s + EARLY_S
+        return replica == self.me or (is_heard and not peer.suspects >> self.me & 1)
+
+    def connected_to(self, replica: ReplicaId) -> int:
+        """Return the replicas that a peer is connected to by the latest reports, and itself."""
+        peer = self[replica]
+        return (1 << len(self)) - 1 & ~(peer.suspects | peer.suspected_by)

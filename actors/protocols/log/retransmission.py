@@ -1,0 +1,216 @@
+"""When a message is sent again, and to whom.
+
+A missing answer may be lost, or only queued behind other traffic. A retransmission repairs a loss,
+but makes a queue longer. So a sender finds out which it is:
+
+1. When the retransmission timeout expires, it sends a `Probe` to each receiver that has not
+   answered, and another one whenever a heartbeat of that receiver arrives.
+2. Links keep the order of messages. So if the receiver answers the probe but not the message, that
+   was lost. It is sent again at once, however long the link was down.
+3. Until then, the message may be queued as long as the receiver's heartbeats arrive. Nothing is
+   sent again, unless the receiver reports that it suspects the sender.
+4. Without such evidence the timeout decides, and doubles with each retransmission.
+
+`Prepare` and proposals go again to the same replicas, always directly. Queries for decisions and
+payloads go to the next replica that has them.
+
+A *routed* message passes other replicas, so a probe may overtake it, and any of them may have it in
+a queue. It is due only after its timeout, and when it is due for all receivers.
+"""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from math import inf
+from typing import Generic, TypeVar
+
+from actors.protocols.log.peers import Peers
+from actors.protocols.messages import Probe, ProbeReply
+from actors.protocols.node import EffectBuffer
+from actors.protocols.types import NodeId, ReplicaId
+
+BACKOFF_MAX = 8
+"""How much longer backoff makes a wait at most. More would prolong an outage after its cause."""
+
+RELAY_HOPS = 4
+"""To a relay, to its group, and back. Each hop may be queued as long as a probe was."""
+
+Key = TypeVar("Key")
+
+
+class RetransmissionTimeout:
+    """The timeout of RFC 6298. As in Linux, `min_s` bounds the margin above the round trip."""
+
+    def __init__(self, min_s: float, longest_s: float = 0.0) -> None:
+        self.base_s = min_s
+        """The timeout without backoff."""
+        self.current_s = min_s
+        """The timeout of the next message."""
+        self.longest_s = longest_s
+        """Backoff may go on up to this time, however short the round trip is."""
+        self._min_s = min_s
+        self._smoothed_s: float | None = None
+        self._variation_s = 0.0
+
+    def measure(self, sample_s: float) -> None:
+        """Learn from a round trip (section 2).
+
+        Karn's first rule: pass none of a retransmitted message, whose answer is ambiguous.
+        """
+        if self._smoothed_s is None:
+            self._smoothed_s, self._variation_s = sample_s, sample_s / 2
+        else:
+            self._variation_s += (abs(self._smoothed_s - sample_s) - self._variation_s) / 4
+            self._smoothed_s += (sample_s - self._smoothed_s) / 8
+        self.current_s = self.base_s = self._smoothed_s + max(self._min_s, 4 * self._variation_s)
+
+    def back_off(self, expired_s: float) -> float:
+        """Return twice the timeout that has expired (section 5.5).
+
+        Karn's second rule: later messages keep it until a round trip is measured.
+        """
+        doubled_s = min(2 * expired_s, max(BACKOFF_MAX * self.base_s, self.longest_s))
+        self.current_s = max(self.current_s, doubled_s)
+        return doubled_s
+
+
+@dataclass(slots=True)
+class Unanswered:
+    """A message that waits for answers."""
+
+    sent_at: dict[ReplicaId, float]
+    """When it was last sent to each receiver that has not answered."""
+    first_sent_at: float
+    timeout_s: float
+    is_routed: bool
+    retransmissions: int = 0
+    is_probed: bool = False
+
+
+class Retransmitter(Generic[Key]):
+    """Decides when messages of one kind are due. Call `due` when the `timer` expires."""
+
+    def __init__(self, timer: str, min_ms: float, peers: Peers, out: EffectBuffer) -> None:
+        # A first round trip may take many times `min_ms`, but not longer than suspicion.
+        self.direct = RetransmissionTimeout(min_ms / 1e3, peers.suspect_s)
+        self.routed = RetransmissionTimeout(min_ms / 1e3, peers.suspect_s)
+        self.unanswered: dict[Key, Unanswered] = {}
+        self._timer = timer
+        self._peers = peers
+        self._out = out
+        peers.timers.add(timer)
+
+    def record_sent(
+        self, key: Key, receivers: Iterable[ReplicaId], now: float, *, is_routed: bool = False
+    ) -> None:
+        """Record the first transmission of a message."""
+        timeout = self.routed if is_routed else self.direct
+        sent_at = dict.fromkeys(receivers, now)
+        self.unanswered[key] = Unanswered(sent_at, now, timeout.current_s, is_routed)
+        self._out.wake_by(self._timer, now + timeout.base_s)
+
+    def record_routed(self, key: Key, now: float) -> None:
+        """Record that the first transmission of a message has taken another route."""
+        if (message := self.unanswered.get(key)) is not None:
+            self.record_sent(key, message.sent_at, now, is_routed=True)
+
+    def record_resent(self, key: Key, receivers: Iterable[ReplicaId], now: float) -> None:
+        """Record a retransmission, and back off."""
+        message = self.unanswered[key]
+        message.timeout_s = self._timeout(message).back_off(message.timeout_s)
+        message.is_routed = False
+        message.retransmissions += 1
+        for receiver in receivers:
+            message.sent_at[receiver] = now
+            self._peers[receiver].is_probed = True  # The link may fail again.
+
+    def record_answer(self, key: Key, sender: ReplicaId, now: float) -> None:
+        """Record the answer of one receiver."""
+        message = self.unanswered.get(key)
+        is_awaited = message and message.sent_at.pop(sender, None) is not None
+        if message and is_awaited and not message.retransmissions:
+            self._peers[sender].record_round_trip(now - message.first_sent_at, now)
+
+    def complete(self, key: Key, now: float) -> None:
+        """Record that a message has got all the answers that it needs."""
+        message = self.unanswered.pop(key, None)
+        if message and not message.retransmissions:
+            # If it has outlasted its timeout without a probe, this replica itself was paused.
+            longest_s = inf if message.is_probed else message.timeout_s
+            self._timeout(message).measure(min(now - message.first_sent_at, longest_s))
+
+    def cancel(self, key: Key) -> None:
+        """Forget a message whose answer is no longer needed."""
+        self.unanswered.pop(key, None)
+
+    def due(self, now: float) -> list[tuple[Key, list[ReplicaId]]]:
+        """Return the messages to send again, each with its receivers, and probe late receivers."""
+        due = []
+        for key, message in self.unanswered.items():
+            late = [each for each in message.sent_at if self._is_due(message, each, now)]
+            if late and (not message.is_routed or len(late) == len(message.sent_at)):
+                due.append((key, late))
+        return due
+
+    def _timeout(self, message: Unanswered) -> RetransmissionTimeout:
+        return self.routed if message.is_routed else self.direct
+
+    def _is_due(self, message: Unanswered, receiver: ReplicaId, now: float) -> bool:
+        peer, sent_at = self._peers[receiver], message.sent_at[receiver]
+        base_s = self._timeout(message).base_s
+        is_confirmed = peer.confirmed_at > sent_at
+        if is_confirmed and message.is_routed:
+            queued_s = min(RELAY_HOPS * peer.probe_s, BACKOFF_MAX * base_s)
+            message.timeout_s = max(message.timeout_s, queued_s)
+        due_at, probe_at = sent_at + message.timeout_s, sent_at + min(message.timeout_s, base_s)
+        if is_confirmed:
+            due_at = due_at if message.is_routed else now
+        elif now >= probe_at and receiver != self._peers.me:
+            message.is_probed = True
+            if not peer.is_probed:
+                send_probe(self._peers, receiver, self._out, now)
+            if peer.heard_at > sent_at and self._peers.is_connected(receiver, now):
+                due_at = max(due_at, peer.heard_at + self._peers.busy_s)
+        later = [at for at in (due_at, probe_at) if at > now]
+        self._out.wake_by(self._timer, min(later, default=now + self.direct.base_s))
+        return now >= due_at
+
+    # --- Queries for what should have arrived without one ---
+
+    def expect(self, key: Key, senders: Iterable[ReplicaId], now: float) -> None:
+        """Wait for data that one of `senders` may have sent, as for a routed message."""
+        self.record_sent(key, senders, now, is_routed=True)
+
+    def is_queried(self, key: Key) -> bool:
+        """Return whether a query is in flight."""
+        return key in self.unanswered and not self.unanswered[key].is_routed
+
+    def choose_receiver(self, key: Key, holders: Sequence[ReplicaId], now: float) -> NodeId:
+        """Record a query, and return its receiver: the next of the `holders` that may be up."""
+        suspects = self._peers.suspects(now)
+        holders = [each for each in holders if each not in suspects] or holders
+        if not self.is_queried(key):
+            self.record_sent(key, holders[:1], now)
+            return NodeId("replica", holders[0])
+        last = self.unanswered[key]
+        receiver = holders[(last.retransmissions + 1) % len(holders)]
+        last.sent_at.clear()
+        self.record_resent(key, (receiver,), now)
+        return NodeId("replica", receiver)
+
+
+def send_probe(peers: Peers, receiver: ReplicaId, out: EffectBuffer, now: float) -> None:
+    """Send a probe, which follows all earlier messages to the receiver."""
+    peers[receiver].is_probed = True
+    out.send(NodeId("replica", receiver), Probe(now))
+
+
+def on_probe_reply(
+    peers: Peers, sender: ReplicaId, message: ProbeReply, out: EffectBuffer, now: float
+) -> None:
+    """Record that no message from before the probe is in flight, and have lost ones sent again."""
+    peer = peers[sender]
+    if peer.confirmed_at < message.sent_s <= now:  # A former incarnation may have another clock.
+        peer.confirmed_at, peer.probe_s = message.sent_s, now - message.sent_s
+        peer.is_probed = False
+        for timer in sorted(peers.timers):
+            out.wake_by(timer, now)

@@ -1,0 +1,140 @@
+"""Fetches the payloads that a replica lacks from replicas that store them.
+
+A replica first waits for `fetch_delay_ms`, and while the payloads may be in flight from the host of
+their coordinator. It does not wait if it is not connected to that host. At most one query for each
+origin is in flight.
+"""
+
+from collections import defaultdict
+from typing import NamedTuple
+
+from actors.protocols.config import Config
+from actors.protocols.log.peers import Peers
+from actors.protocols.log.retransmission import Retransmitter
+from actors.protocols.node import EffectBuffer
+from actors.protocols.spaxos.messages import BatchPayload, BatchQuery
+from actors.protocols.spaxos.payloads import Payloads
+from actors.protocols.spaxos.stability import Stability
+from actors.protocols.types import BatchId, NodeId, RemoteProtocolError, ReplicaId, host_of_origin
+
+FETCH = "fetch"
+
+FETCH_BATCHES_MAX = 64
+"""Batches in one query. It bounds the response if they are much larger than the latest one."""
+
+
+class Gap(NamedTuple):
+    """The missing batches of an origin."""
+
+    awaited: int
+    """The sequence whose arrival is progress: the first missing one, or the last requested one."""
+    last: int
+    """The highest sequence that was known when the wait began. Later ones may be in flight."""
+
+
+class Fetcher:
+    """Requests missing payloads, and answers such requests."""
+
+    def __init__(
+        self,
+        peers: Peers,
+        config: Config,
+        payloads: Payloads,
+        stability: Stability,
+        out: EffectBuffer,
+    ) -> None:
+        self.fetched = 0
+        """Payloads requested from other replicas."""
+        self._peers = peers
+        self._payloads = payloads
+        self._stability = stability
+        self._held = stability.held[peers.me]
+        self._out = out
+        self._response_bytes_max = config.response_bytes_max
+        self._frame_bytes_max = config.frame_bytes_max
+        self._known: defaultdict[int, int] = defaultdict(int)  # The highest sequence, by origin.
+        self._gaps: dict[int, Gap] = {}  # By origin.
+        self._queries = Retransmitter[int](FETCH, config.fetch_delay_ms, peers, out)
+
+    def on_decided(self, batch: BatchId, now: float) -> None:
+        """Record that the payload of a decided batch is missing."""
+        self._stability.ensure_origin(batch.origin)
+        self.on_known(batch.origin, batch.sequence, now)
+
+    def on_known(self, origin: int, sequence: int, now: float) -> None:
+        """Record that a batch exists, and so all earlier ones of its origin."""
+        self._known[origin] = max(self._known[origin], sequence)
+        if sequence > self._held[origin] and origin not in self._gaps:
+            self._wait(origin, now)
+
+    def on_stored(self, sender: NodeId, origin: int, sequence: int, now: float) -> None:
+        """Record that a payload has arrived. Continue at once if it completes a response."""
+        gap = self._gaps.get(origin)
+        if gap is not None and sequence == gap.awaited:
+            is_response = sender.role == "replica" and self._queries.is_queried(origin)
+            if is_response:
+                self._queries.complete(origin, now)
+            if is_response and self._held[origin] < gap.last:
+                self._fetch(origin, gap.last, now, first=sender.number)
+            else:
+                self._wait(origin, now)
+        self.on_known(origin, sequence, now)
+
+    def on_timer(self, now: float) -> None:
+        """Request the batches that are overdue."""
+        for origin, gap in list(self._gaps.items()):
+            if self._held[origin] >= gap.awaited:  # A snapshot covers it.
+                self._wait(origin, now)
+        for origin, _ in self._queries.due(now):
+            self._fetch(origin, self._known[origin], now)
+
+    def _wait(self, origin: int, now: float) -> None:
+        self._queries.cancel(origin)
+        self._gaps.pop(origin, None)
+        if self._held[origin] < self._known[origin] and len(self._peers) > 1:
+            host = host_of_origin(origin, len(self._peers))
+            if self._peers.is_connected(host, now):
+                self._gaps[origin] = Gap(self._held[origin] + 1, self._known[origin])
+                self._queries.expect(origin, (host,), now)
+            else:
+                self._fetch(origin, self._known[origin], now)
+
+    def _fetch(self, origin: int, last: int, now: float, first: ReplicaId = -1) -> None:
+        """Request as many batches as fit a response. Their coordinator's host is asked last."""
+        start, held, replicas = (
+            self._held[origin] + 1,
+            self._stability.holders(origin),
+            len(self._peers),
+        )
+        ring = [(origin + step) % replicas for step in range(1, replicas + 1)]
+        others = sorted((r for r in ring if r != self._peers.me), key=lambda each: each != first)
+        holders = [each for each in others if held[each] >= start] or others
+        receiver = self._queries.choose_receiver(origin, holders, now)
+        fitting = min(self._response_bytes_max // self._payloads.last_bytes, FETCH_BATCHES_MAX)
+        available = min(last, held[receiver.number]) if held[receiver.number] >= start else last
+        end = min(available, start + max(1, fitting) - 1)
+        sequences = [each for each in range(start, end + 1) if not self._payloads.has(origin, each)]
+        assert sequences[0] == start, (origin, start, sequences)
+        self._gaps[origin] = Gap(sequences[-1], last)
+        self.fetched += len(sequences)
+        self._out.send(receiver, BatchQuery(origin, sequences))
+
+    def on_query(self, sender: ReplicaId, message: BatchQuery) -> bool:
+        """Send the requested payloads that this replica stores, up to the size of a frame.
+
+        Return whether one of them is executed and dropped, so that the sender needs a snapshot.
+        """
+        origin, is_dropped, room_bytes = message.origin, False, self._frame_bytes_max
+        if origin < 0:
+            raise RemoteProtocolError(f"invalid origin {origin}")
+        self._stability.ensure_origin(origin)
+        for sequence in message.sequences[:FETCH_BATCHES_MAX]:
+            requests = self._payloads.find((origin, sequence))
+            if requests is None:
+                # A query may come late: its sender has acknowledged the batch meanwhile.
+                is_needed = sequence > self._stability.held[sender][origin]
+                is_dropped |= is_needed and self._payloads.has(origin, sequence)
+            elif room_bytes > 0:
+                room_bytes -= len(requests)
+                self._out.send(NodeId("replica", sender), BatchPayload(origin, sequence, requests))
+        return is_dropped

@@ -1,0 +1,81 @@
+"""The payloads that a replica stores.
+
+It keeps a payload until it has executed it, and then until all replicas store it. It also drops
+executed payloads that exceed `retained_log_bytes_max`. Lagging replicas then fetch a snapshot.
+"""
+
+from collections import defaultdict, deque
+from collections.abc import Iterable, Iterator
+
+from actors.protocols.config import Config
+from actors.protocols.log.durable_state import PayloadRecord
+from actors.protocols.log.log import ENTRY_BYTES
+from actors.protocols.spaxos.batch_ids import SequenceSet
+from actors.protocols.spaxos.stability import Stability
+from actors.protocols.types import BatchId
+
+
+class Payloads:
+    """The requests of batches, by id, and which batches are executed."""
+
+    def __init__(self, config: Config, stability: Stability) -> None:
+        self.executed: defaultdict[int, SequenceSet] = defaultdict(SequenceSet)
+        """For each origin, the batches that this replica has executed."""
+        self.last_bytes = config.dissemination_batch_bytes_max
+        """The size of the latest payload."""
+        self._stability = stability
+        self._entries: dict[tuple[int, int], bytes] = {}
+        self._executed_payloads: deque[BatchId] = deque()  # In order of execution.
+        self._kept_bytes = 0
+        self._kept_bytes_max = config.retained_log_bytes_max
+
+    def __len__(self) -> int:
+        return len(self._entries)
+
+    def find(self, batch: tuple[int, int]) -> bytes | None:
+        """Return the payload of a batch, or None."""
+        return self._entries.get(batch)
+
+    def is_executed(self, batch: BatchId) -> bool:
+        """Return whether a batch is executed. Its payload may be dropped."""
+        return batch.sequence in self.executed[batch.origin]
+
+    def has(self, origin: int, sequence: int) -> bool:
+        """Return whether a batch is stored or executed."""
+        return (origin, sequence) in self._entries or sequence in self.executed[origin]
+
+    def unexecuted(self) -> Iterator[PayloadRecord]:
+        """Yield the payloads that a checkpoint must include."""
+        for (origin, sequence), requests in self._entries.items():
+            if sequence not in self.executed[origin]:
+                yield PayloadRecord(origin, sequence, requests)
+
+    def add(self, origin: int, sequence: int, requests: bytes) -> None:
+        """Store a payload."""
+        self._entries[origin, sequence] = requests
+        self.last_bytes = len(requests)
+
+    def mark_executed(self, batches: Iterable[BatchId]) -> None:
+        """Record that batches were executed, and drop payloads that nobody needs."""
+        for batch in batches:
+            is_new = self.executed[batch.origin].add(batch.sequence)
+            assert is_new, f"{batch} is executed twice"
+            self._executed_payloads.append(batch)
+            self._kept_bytes += len(self._entries[batch]) + ENTRY_BYTES
+        self.prune()
+
+    def prune(self) -> None:
+        """Drop executed payloads that all replicas store, or that exceed the limit."""
+        kept = self._executed_payloads
+        while kept and (
+            self._kept_bytes > self._kept_bytes_max or self._stability.is_everywhere(kept[0])
+        ):
+            self._kept_bytes -= len(self._entries.pop(kept.popleft())) + ENTRY_BYTES
+
+    def restore(self, executed: Iterable[SequenceSet]) -> None:
+        """Drop the payloads that a snapshot covers. It names the executed batches by origin."""
+        for origin, sequences in enumerate(executed):
+            self.executed[origin].update(sequences)
+        self._entries = {(each.origin, each.sequence): each.requests for each in self.unexecuted()}
+        self._executed_payloads.clear()
+        self._kept_bytes = 0
