@@ -98,7 +98,7 @@ def specification(history: History) -> Iterator[str]:
     """
     is_raft = issubclass(history.log_type, RaftLog)
     rules = RaftSpecification if is_raft else ReplicatedLogSpecification
-    log = rules(history.replicas, history.quorums, history.lease_s)
+    log = rules(history.replicas, history.quorums, history.lease_s, history.views_per_term)
     for step in history.steps:
         if what := log.broken_by(step.host, step.record, step.at_s):
             yield f"at {step.at_s:.6f} s, replica {step.host} {what}"

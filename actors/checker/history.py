@@ -230,6 +230,7 @@ class History:
     lease_s: float = 0.0
     log_type: type[ReplicatedLog] = ReplicatedLog
     """Determines which steps are allowed."""
+    views_per_term: int = 1
 
     @cached_property
     def calls(self) -> dict[Request, ClientOperation]:
@@ -438,6 +439,7 @@ class Recorder:
         self._synced_payloads: list[set[BatchId]] = [set() for _ in range(config.replicas)]
         self._steps: list[LogStep] = []
         self._log_type = ReplicatedLog
+        self._views_per_term = 1
 
     # --- Clients ---
 
@@ -464,6 +466,9 @@ class Recorder:
         recorded = self._replicas[host][-1]
         recorded.node = node
         self._log_type = type(node.ordering)
+        self._views_per_term = node.ordering.views_per_term
+        if self._views_per_term > 1:
+            self._forget_unsent_votes(host, node.ordering.term)
         journal = node.ordering.journal
         if journal.persists_votes:
             process.disk.observer = lambda record: self._note_step(host, node, *decode([record]))
@@ -474,6 +479,16 @@ class Recorder:
         elif not (process.has_sent or process.disk.records):  # Nothing before has left a trace.
             self._steps = [step for step in self._steps if step.host != host]
         return partial(self._observe, host, recorded, node.ordering)
+
+    def _forget_unsent_votes(self, host: ReplicaId, stored_term: int) -> None:
+        """Forget the votes that were waiting for the sync of their term when a replica crashed."""
+        self._steps = [
+            step
+            for step in self._steps
+            if step.host != host
+            or not isinstance(step.record, Prepare | PrepareOk)
+            or step.record.view // self._views_per_term <= stored_term
+        ]
 
     def _note_step(self, host: ReplicaId, node: ReplicaNode, record: AnyRecord) -> None:
         if isinstance(record, PayloadRecord):
@@ -572,6 +587,7 @@ class Recorder:
             self.reads,
             self._lease_s,
             self._log_type,
+            self._views_per_term,
         )
 
     def _orders(self, settled: Collection[ReplicaId]) -> Iterator[ExecutionLog]:

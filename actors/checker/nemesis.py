@@ -69,6 +69,7 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks):
             "rivals": lambda: self._attacks(1, self._rival_values),
             "unsynced": lambda: self._long_attack(self._announcement_outlived),
             "promises": lambda: self._long_attack(self._promise_outlived),
+            "split-votes": lambda: self._attacks(1, self._voter_between_rivals),
         }
 
     def _some(self, least: int, most: int, *kinds: Draw) -> Iterator[Fault]:
@@ -229,6 +230,8 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks):
         """
         quorums = self._system.replicas[0].ordering.quorums
         leader, *others = self._shuffled()
+        if self.can_split_votes and leader != 0:  # Entries of the first leader would defeat it.
+            yield self._division([0], self._others(0), one_way=True)
         yield self._suspicion(leader)
         self.leader_stays_from_s = LEADER_S
         self.faults_s = 3 * LEADER_S

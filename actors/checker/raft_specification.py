@@ -1,7 +1,8 @@
-"""The specification of the replicated log under Raft's rules, whose terms are views here.
+"""The specification of the replicated log under Raft's rules.
 
 It knows the log of each replica, entry by entry. Names and messages are those of the specification
-of Paxos, which this one refines.
+of Paxos, which this one refines. A term has a view for each candidate, or only one view if replicas
+take turns.
 """
 
 from collections import defaultdict
@@ -10,7 +11,7 @@ from typing import Any
 
 from actors.checker.specification import ReplicatedLogSpecification
 from actors.protocols.log.durable_state import AnyRecord, LearnRecord
-from actors.protocols.messages import PrepareOk
+from actors.protocols.messages import Message, Prepare, PrepareOk
 from actors.protocols.raft.entries import view_of
 from actors.protocols.types import Instance, ReplicaId, View, leader_of
 
@@ -29,6 +30,8 @@ class RaftSpecification(ReplicatedLogSpecification):
         self._previous: dict[EntryId, View | None] = {}
         """The view of the entry before each one, if that is known."""
         self._first_of_view: dict[View, Instance] = {0: 0}
+        self._votes: dict[tuple[ReplicaId, int], View] = {}
+        """The view for which each replica has voted, by term."""
 
     def _take(self, replica: ReplicaId, record: AnyRecord) -> Iterator[str]:
         yield from super()._take(replica, record)
@@ -36,6 +39,14 @@ class RaftSpecification(ReplicatedLogSpecification):
             yield from self._append(
                 replica, record.instance, view_of(record.value), is_decided=True
             )
+
+    def _send(self, replica: ReplicaId, message: Message, at_s: float) -> Iterator[str]:
+        """Send a message. A candidate votes for itself."""
+        if isinstance(message, Prepare | PrepareOk):
+            term = message.view // self._views_per_term
+            if self._votes.setdefault((replica, term), message.view) != message.view:
+                yield f"votes for two candidates in term {term}"
+        yield from super()._send(replica, message, at_s)
 
     def _end_of_votes(self, replica: ReplicaId) -> Instance:
         """Count only decided entries, because a replica may have dropped others."""
@@ -75,8 +86,11 @@ class RaftSpecification(ReplicatedLogSpecification):
         """Create an entry. Before the first one of a view, the leader's log must be complete."""
         if view in self._first_of_view:
             return
+        term = view // self._views_per_term
+        if any(other // self._views_per_term == term for other in self._first_of_view):
+            yield f"is the second leader of term {term}"
         self._first_of_view[view] = instance
-        if self._quorums.can_decide(self._able_to_vote(view - 1)):
+        if self._quorums.can_decide(self._able_to_vote(view - self._views_per_term)):
             yield f"leads view {view}, although a quorum can still commit in a lower one"
         for (other, lower), voters in self._voters.items():
             if lower < view and self._quorums.can_decide(voters | self._able_to_vote(lower)):
@@ -117,9 +131,8 @@ class RaftSpecification(ReplicatedLogSpecification):
 
         In a lower view than that of the decision, the replica may still follow another leader.
         """
-        return (
-            self._is_decided(instance, self._logs[replica][instance])
-            and self._decided_in[instance] <= self._promised[replica]
+        return self._is_decided(instance, self._logs[replica][instance]) and not self._is_later(
+            self._decided_in[instance], self._promised[replica]
         )
 
     def _is_decided(self, instance: Instance, view: View) -> bool:

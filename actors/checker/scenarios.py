@@ -39,6 +39,8 @@ RECOVERY_DEADLINE_S = 10.0
 """Virtual time that a system has to recover after the faults. The longest seen is 2 s."""
 LEADER_TIMEOUTS = 4
 """Timeouts after which a quorum must have a new leader."""
+RANDOM_LEADER_TIMEOUTS = 40
+"""The same if votes can split. On the slowest network, a third of the terms have no leader."""
 PROGRESS = 2
 """Number of replies that each client must get after the faults."""
 ANSWER_S = 0.2
@@ -72,10 +74,11 @@ SCENARIOS = {
     "rivals": "leaders propose different values in an instance, and the next must pick one",
     "unsynced": "a replica crashes before it syncs decisions that it has announced (full)",
     "promises": "a replica restarts after a promise that only the candidate knows (epoch)",
+    "split-votes": "two candidates compete, and a voter restarts between their requests (full)",
 }
 """Kinds of faults, by name."""
 
-EXTRA_SCENARIOS = ("unsynced", "promises")
+EXTRA_SCENARIOS = ("unsynced", "promises", "split-votes")
 """Scenarios that the last seed of each rotation runs in addition to its own.
 
 A new scenario belongs here. In the rotation, it would change the case of every seed.
@@ -195,6 +198,8 @@ class _Run:
         healed_at_s = self._world.now
         if self._scenario == "outages":
             yield from self._late_leader()
+            if self._fault_generator.can_split_votes:
+                healed_at_s = self._world.now
         self._fault_generator.isolate()
         # Ignore replies that were sent before the network recovered.
         expect_answers = partial(self._recorder.silent.update, self._hosts)
@@ -251,7 +256,9 @@ class _Run:
             leader = self._system.leader
             return leader != instead_of and self._system.replicas[leader].ordering.is_leader
 
-        bound_s = LEADER_TIMEOUTS * self._config.suspect_timeout_ms / 1e3
+        can_split = self._fault_generator.can_split_votes
+        timeouts = RANDOM_LEADER_TIMEOUTS if can_split else LEADER_TIMEOUTS
+        bound_s = timeouts * self._config.suspect_timeout_ms / 1e3
         if not self._world.wait(is_led, bound_s, STEP_S):
             yield f"liveness: no leader after {bound_s:g} s: {self._unsettled()}"
 

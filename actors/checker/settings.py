@@ -139,6 +139,12 @@ def draw_config(
                 "suspect_timeout_ms": 400,  # Only the attack changes the view.
                 "heartbeat_interval_ms": 15,
             }
+        case "split-votes":
+            changes = {
+                "crash_model": "full",
+                "suspect_timeout_ms": 120,
+                "retransmit_timeout_ms": 20,
+            }
         case "plots-reads":
             changes = {
                 "crash_model": rng.choice(("crash_stop", "epoch", "full")),

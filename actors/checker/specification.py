@@ -37,7 +37,10 @@ NEVER = 1 << 62
 class ReplicatedLogSpecification:
     """The state that the steps of all replicas lead to."""
 
-    def __init__(self, replicas: int, quorums: Quorums, lease_s: float = 0.0) -> None:
+    def __init__(
+        self, replicas: int, quorums: Quorums, lease_s: float = 0.0, views_per_term: int = 1
+    ) -> None:
+        self._views_per_term = views_per_term
         self._quorums = quorums
         self._lease_s = lease_s
         self._leased_until_s = [0.0] * replicas
@@ -67,7 +70,10 @@ class ReplicatedLogSpecification:
                 self._promised[replica] = NEVER
                 self._last_votes[replica].clear()
             case PromiseRecord(view):
-                if view < self._promised[replica] < NEVER:
+                if (
+                    self._is_later(self._promised[replica], view)
+                    and self._promised[replica] < NEVER
+                ):
                     yield f"returns from view {self._promised[replica]} to view {view}"
                 if self._promised[replica] == NEVER and view < (last := self._helped_in(replica)):
                     yield f"rejoins in view {view}, but was in a quorum of view {last}"
@@ -94,7 +100,7 @@ class ReplicatedLogSpecification:
                 if self._promised[replica] == NEVER or end < self._end_of_votes(replica):
                     yield f"reports that its log ends at instance {end}, but has voted beyond it"
             case Lease(view) if replica != leader_of(view, len(self._promised)):
-                if self._promised[replica] > view:
+                if self._is_later(self._promised[replica], view):
                     yield f"grants a lease to the leader of view {view}, but has left that view"
                 self._leased_until_s[replica] = at_s + LEASE_SHARE * self._lease_s
             case Prepare(view) | PrepareOk(view):
@@ -115,7 +121,7 @@ class ReplicatedLogSpecification:
 
     def _know(self, replica: ReplicaId, instance: Instance) -> Iterator[str]:
         """Know a decision. Whoever does has joined the view in which it was made."""
-        if self._decided_in[instance] > self._promised[replica]:
+        if self._is_later(self._decided_in[instance], self._promised[replica]):
             yield (
                 f"learns a decision of view {self._decided_in[instance]}, but stays in "
                 f"view {self._promised[replica]}"
@@ -185,6 +191,10 @@ class ReplicatedLogSpecification:
         )
         return max(decided, default=0)
 
+    def _is_later(self, view: View, other: View) -> bool:
+        """Return whether a view has a higher ballot or term than another."""
+        return view // self._views_per_term > other // self._views_per_term
+
     def _able_to_vote(self, view: View) -> int:
         """Return the replicas that have not promised a view above this one."""
-        return bits(r for r, promised in enumerate(self._promised) if promised <= view)
+        return bits(r for r, each in enumerate(self._promised) if not self._is_later(each, view))

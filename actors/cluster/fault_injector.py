@@ -102,7 +102,8 @@ class FaultInjector:
             view = await self._group.call(replica, "wait_for_leadership", self._view, self._left_s)
             if view is not None and view > self._view:
                 self._view, self._leader = view, replica.number
-                self._record_event("view", str(replica), f"view {view}")
+                name = find_protocol(self.config.protocol).name_view(self.config, view)
+                self._record_event("view", str(replica), name)
 
     # --- Actions ---
 

@@ -149,6 +149,20 @@ class RequestVote(Prepare, frozen=True, tag=18):
     end: Instance
 
 
+class PreVote(Message, frozen=True, tag=57):
+    """A replica of Raft asks who would vote for it in `view`. Its log is as in `RequestVote`."""
+
+    view: View
+    last_view: View
+    end: Instance
+
+
+class PreVoteOk(Message, frozen=True, tag=58):
+    """The sender would vote for the candidate of `view`, but promises nothing."""
+
+    view: View
+
+
 class Append(Propose, frozen=True, tag=19):
     """The leader of Raft proposes an entry to append to one that was created in `previous_view`."""
 

@@ -21,7 +21,7 @@ from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import SHARED_MESSAGES, Accept, Message, Propose
 from actors.protocols.node import Node
 from actors.protocols.presentation import Paper, format_validation_error, presentation_of
-from actors.protocols.types import ReplicaId, Role
+from actors.protocols.types import ReplicaId, Role, View
 
 Records = Sequence[bytes]
 
@@ -129,6 +129,8 @@ class Protocol(NamedTuple):
     """For shipped ones: its place in the palette and in menus. By default, the last."""
     comparisons: tuple[tuple[str, ...], ...] = ()
     """For shipped ones: what the playground shows side by side. By default, JPaxos and it."""
+    name_view: Callable[[WorkloadConfig, View], str] = lambda _, view: f"view {view}"
+    """Returns what users call a view, such as "term 2"."""
 
     @property
     def client_facing_role(self) -> Role:
@@ -157,6 +159,12 @@ def parse_options(text: str, options: type[Options]) -> Options:
         return msgspec.convert(given, options, strict=False)
     except msgspec.ValidationError as error:
         raise ValueError(format_validation_error(error)) from error
+
+
+def select_options(text: str, options: type[msgspec.Struct]) -> str:
+    """Return the part of `protocol_options` that concerns one part of a combined protocol."""
+    known = options.__struct_fields__
+    return " ".join(pair for pair in text.split() if pair.partition("=")[0] in known)
 
 
 def _check(protocol: Protocol) -> None:

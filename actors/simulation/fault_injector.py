@@ -77,7 +77,9 @@ class FaultInjector:
         for host, replica in self._system.replicas.items():
             if replica.ordering.is_leader and replica.ordering.view > self._view:
                 self._view = replica.ordering.view
-                self._record_event("view", f"replica-{host}", f"view {self._view}")
+                config = self._system.config
+                name = PROTOCOLS.find(config.protocol).name_view(config, self._view)
+                self._record_event("view", f"replica-{host}", name)
         if self._world.now < self._end_at:
             self._world.schedule(self._world.now + POLL_S, self._track_leader)
 

@@ -48,6 +48,7 @@ class ReplicaState(NamedTuple):
     """What a replica knows."""
 
     view: View
+    """Its ballot or term."""
     is_leader: bool
     first_undecided: Instance
     accepted: tuple[OpenInstance, ...]
@@ -79,6 +80,8 @@ class Recording:
         self.states: list[StateChange] = []
         self.completed: list[tuple[float, int]] = []
         """Times at which clients got replies, and the number of replies by then."""
+        self.views_per_term = 1
+        """States name terms. Messages name views, of which a term of Raft has several."""
         self._late_s = late_s or {}
         self._messages_max = messages_max
         self._answered: dict[NodeId, int] = {}  # By client actor.
@@ -112,13 +115,14 @@ class Recording:
     def _record_state(self, address: NodeId, replica: ReplicaNode, now: float) -> None:
         ordering = replica.ordering
         undecided = ordering.log.first_undecided
+        self.views_per_term = ordering.views_per_term
         accepted = tuple(
-            OpenInstance(instance, entry.accepted_view, entry.voters)
+            OpenInstance(instance, entry.accepted_view // self.views_per_term, entry.voters)
             for instance, entry in ordering.log.entries_from(undecided)
             if entry.accepted_view >= 0
         )
         state = ReplicaState(
-            ordering.view, ordering.is_leader, undecided, accepted, ordering.promises
+            ordering.term, ordering.is_leader, undecided, accepted, ordering.promises
         )
         if state != self._known.get(address):
             self._known[address] = state

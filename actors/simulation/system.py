@@ -11,7 +11,7 @@ from actors.protocols.execution.service import Service
 from actors.protocols.node import ConnectionObserver, Node
 from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.request_batch import U32s
-from actors.protocols.types import NodeId, ReplicaId, RestartError, is_host_local, leader_of
+from actors.protocols.types import NodeId, ReplicaId, RestartError, is_host_local
 from actors.protocols.verdict.safety_check import ExecutionSummary, check_safety
 from actors.services.registry import SERVICES
 from actors.simulation.network import Network
@@ -103,9 +103,9 @@ class System:
 
     @property
     def leader(self) -> ReplicaId:
-        """Leader of the highest view that a running replica has joined."""
-        views = [replica.ordering.view for replica in self.replicas.values()]
-        return leader_of(max(views, default=0), self.config.replicas)
+        """Leader of the highest term that a running replica has joined, or a candidate in it."""
+        logs = [replica.ordering for replica in self.replicas.values()]
+        return max(((log.term, log.is_leader, log.leader) for log in logs), default=(0,))[-1]
 
     @property
     def completed(self) -> int:

@@ -15,6 +15,7 @@ from experiments.results import store
 from experiments.results.peaks import CHOSEN, as_asked
 from experiments.results.statistics import POINT
 from experiments.suite import AUTO, Suite
+from experiments.suite.revisions import options_today
 from experiments.suite.run_config import NAMES, config_of, has_peak
 
 
@@ -57,4 +58,7 @@ def _values(suite: Suite, case: str, *names: str) -> Mapping[str, Sequence[objec
     chosen = [CHOSEN, AUTO] if suite.peak else []
     several = {key: values for key, values in suite.axes.items() if key not in cases[case]}
     unset = {key: [value, *chosen] for key, value in defaults(*names).items()}
-    return unset | {key: [value] for key, value in given.items()} | several
+    values = unset | {key: [value] for key, value in given.items()} | several
+    written = values.get("protocol_options", [])
+    meant = [options_today("raft", str(each), suite.revision) for each in written]
+    return values | {"protocol_options": [*written, *meant]}

@@ -19,6 +19,7 @@ from dashboards.paper.wording import count, values
 from dashboards.style import theme
 from dashboards.style.setting_labels import defaults
 from experiments.results.statistics import is_valid
+from experiments.suite.revisions import RAFT_PROTOCOLS
 from experiments.suite.run_config import IMPLIED
 
 _KEY_SETTINGS = ("window", "batch_bytes_max")
@@ -61,6 +62,13 @@ def _systems(runs: pd.DataFrame) -> Iterator[str]:
     )
 
 
+def _former_elections(runs: pd.DataFrame) -> Iterator[str]:
+    former = runs[runs["protocol"].isin(RAFT_PROTOCOLS) & (runs["revision"] == 0)]
+    if len(former):
+        names = listed(map(theme.protocol_name, sorted(former["protocol"].unique())))
+        yield f"In {names}, replicas became candidates in turn, and not after random timeouts."
+
+
 def _other_settings(runs: pd.DataFrame) -> Iterator[str]:
     changed = {
         key
@@ -90,6 +98,7 @@ SUBJECTS: Sequence[Callable[[pd.DataFrame], Iterator[str]]] = (
     about_hosts.storage,
     about_hosts.faults,
     about_hosts.timeouts,
+    _former_elections,
     _other_settings,
     about_measurement.peaks,
     about_measurement.durations,

@@ -80,13 +80,13 @@ LESSONS = (
         "Raft and Paxos",
         "What does a new leader do with old entries?",
         "The last request reaches all hosts but host 1. Then the leader crashes, and host 1 starts "
-        "an election. As published, Raft would not elect it, because its log is out of date. Here "
-        "its voters send it the missing entry.",
+        "an election. Paxos elects it, and the promises report the missing value. Raft refuses it, "
+        "because its log is out of date, so another host must time out.",
         {
             **_BASICS,
             "protocols": "raft,jpaxos",
             "hosts": 5,
-            "duration_ms": 50,
+            "duration_ms": 75,
             "faults": "0.0045 cut host 0 from host 1; 0.0055 kill host 0; 0.03 suspect replica 1",
         },
     ),

@@ -38,6 +38,13 @@ from experiments.results.peaks import found_by_searches
 from experiments.results.statistics import METRICS, OPERATIONS, PERCENTILES, is_valid, varying
 from experiments.results.table_files import digest, parse, read_file
 from experiments.suite import Suite
+from experiments.suite.revisions import (
+    RAFT_PROTOCOLS,
+    REVISION,
+    SUITE_DIGEST,
+    options_today,
+    unless_stated,
+)
 from experiments.suite.run_config import ADDED_SETTINGS, RunConfig
 
 ResultsError = table_files.ResultsError
@@ -105,6 +112,7 @@ ADDED_COLUMNS = {
     **dict.fromkeys(("unanswered", "lower_bound_percentile", "overloaded"), math.nan),
     **dict.fromkeys(("filling_share", "filling_requests"), math.nan),
     "precision": 0.0,
+    "revision": 0,
     "checksums": "",
     "own_digests": "",
     "system_version": "",
@@ -121,7 +129,7 @@ _IGNORED = ("desktop.ini", "thumbs.db", "lost+found", "$recycle.bin", JOURNAL_FI
 _KNOWN_BY = ("run_id", "checksums")
 """The columns by which a run knows its tables."""
 
-_SUITE_DIGEST = b"# digest of all lines above: "
+_SUITE_DIGEST = SUITE_DIGEST.encode()
 
 
 class FolderInUse(ResultsError):  # noqa: N818 # The world's state, not an error of the program.
@@ -191,7 +199,7 @@ def _in_normal_form(table: pd.DataFrame) -> pd.DataFrame:
     empty, so that it can be compared with shipped protocols.
     """
     regions = {text: _normal_regions(text) for text in table["regions"].unique()}
-    table = table.assign(regions=table["regions"].map(regions))
+    table = table.assign(regions=table["regions"].map(regions), protocol_options=_options(table))
     if not table["own_digests"].any():
         return table
     first = table.groupby("own_digests")["kv_trace"].transform("first")
@@ -202,6 +210,21 @@ def _in_normal_form(table: pd.DataFrame) -> pd.DataFrame:
     latest = digests.transform("nunique")
     names = "version " + number.astype(str) + " of " + latest.astype(str)
     return table.assign(own_files=names.where(number < latest, ""))
+
+
+def _options(table: pd.DataFrame) -> list[str]:
+    """Return the options of runs in today's words, as far as they could be mistaken.
+
+    Without newer runs of Raft, older ones keep their default options. So they are still compared
+    with those of other protocols.
+    """
+    is_mixed = table.loc[table["protocol"].isin(RAFT_PROTOCOLS), "revision"].any()
+    return [
+        options_today(protocol, options, revision) if is_mixed or options else options
+        for protocol, options, revision in table[
+            ["protocol", "protocol_options", "revision"]
+        ].values
+    ]
 
 
 def _normal_regions(text: str) -> str:
@@ -289,7 +312,7 @@ def read_suite(folder: str | Path) -> dict[str, Any]:
         lines, mark, known = path.read_bytes().rpartition(_SUITE_DIGEST)
         if mark and known.decode().strip() != digest(lines):
             raise ValueError("damaged, or changed since the suite was run; run the suite again")
-        return tomllib.loads((lines or known).decode())
+        return unless_stated(mark.decode()) | tomllib.loads((lines or known).decode())
     except (OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or error
         raise ResultsError(f"{path}: cannot be read: {reason}") from error
@@ -378,7 +401,8 @@ class ResultsWriter:
                 self._journal.follow(path.read_bytes())
             else:  # Or a sweep was killed.
                 self._merge(())
-        suite = self._suite.to_toml().encode()
+        stated = f"revision = {REVISION}\n" * (self._suite.revision == REVISION)  # The default.
+        suite = (stated + self._suite.to_toml()).encode()
         replace_file(
             self.folder / SUITE_FILE, suite + _SUITE_DIGEST + f"{digest(suite)}\n".encode()
         )

@@ -32,6 +32,7 @@ from experiments.runner.peak_search import at_peaks, peak_plan
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.signals import signals_deferred
 from experiments.suite import RunSpec, Suite, expand, run_id_of
+from experiments.suite.revisions import REVISION
 from experiments.suite.run_config import RunConfig, digest_own_files
 
 is_valid = tables.is_valid
@@ -215,6 +216,7 @@ def row_of(suite: Suite, run: RunSpec, measured: RunResult, provenance: Row) -> 
         "system_version": known_version(run.config),
         "own_digests": run.config.own_files,
         "results_format": RESULTS_FORMAT,
+        "revision": REVISION,
         **provenance,
     }
     facts |= _limit_columns(run.config, measured, facts)

@@ -11,6 +11,7 @@ import msgspec
 import tomli_w
 from msgspec.structs import replace
 
+from experiments.suite.revisions import REVISION, with_defaults_of
 from experiments.suite.run_config import (
     WINDOW_ERROR_MAX,
     RunConfig,
@@ -42,6 +43,8 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """How many smaller numbers of clients are measured with the settings of each peak."""
     p99_ms_max: float = math.inf
     """The highest 99th percentile of the latency that `paxoscope tune` accepts."""
+    revision: int = REVISION
+    """What its settings mean. Only suites in older result folders have another revision."""
     base: dict[str, Value] = {}
     axes: dict[str, list[Value]] = {}
     cases: dict[str, dict[str, Value]] = {}
@@ -82,6 +85,8 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
                 may_end_early = self.precision >= 100 * WINDOW_ERROR_MAX and can_end_early(config)
                 if may_end_early and "run_length" not in settings:
                     config = replace(config, run_length="as_needed")
+                options = with_defaults_of(self.revision, config.protocol, config.protocol_options)
+                config = replace(config, protocol_options=options)
                 own_files = digest_own_files(config)
                 yield replace(config, own_files=own_files), frozenset(settings)
 

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from actors.protocols.clients.regions import normal_form
 from experiments.suite.definition import Suite
+from experiments.suite.revisions import options_today
 from experiments.suite.run_config import (
     SEEDS,
     RunConfig,
@@ -67,7 +68,8 @@ def run_of(suite: Suite, point: RunConfig, repeat: int = 0) -> RunSpec:
 def run_id_of(row: Mapping[str, Any]) -> str:
     """Return the id that the run of a row has today."""
     config = replace(config_of(row), regions=normal_form(row["regions"]))
-    config = replace(config, own_files=row["own_digests"])
+    options = options_today(config.protocol, config.protocol_options, row["revision"])
+    config = replace(config, own_files=row["own_digests"], protocol_options=options)
     return _digest([row["suite"], identity(config), row["repeat"]])
 
 

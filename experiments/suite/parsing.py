@@ -24,6 +24,7 @@ from experiments.errors import InputError
 from experiments.suite.cases import Cases, override
 from experiments.suite.definition import AUTO, Suite
 from experiments.suite.overrides import Overrides, as_list, from_texts
+from experiments.suite.revisions import REVISION, unless_stated
 from experiments.suite.run_config import (
     KINDS,
     check_setting,
@@ -73,7 +74,8 @@ def _load(path_or_name: str, overrides: Overrides | Sequence[str]) -> tuple[Suit
     shipped = shipped_suites()
     path = shipped.get(path_or_name, Path(path_or_name))
     try:
-        suite = parse({"name": path.stem, **read_toml(_decode(path.read_bytes()))}, overrides)
+        text = _decode(path.read_bytes())
+        suite = parse({"name": path.stem, **unless_stated(text), **read_toml(text)}, overrides)
         return suite, {case: f"{path_or_name}: {why}" for case, why in _conflicts(suite).items()}
     except FileNotFoundError as error:
         hint = f"{did_you_mean(path_or_name, shipped)}; `paxoscope list` shows the shipped suites"
@@ -168,6 +170,7 @@ _PARTS: Mapping[str, tuple[Any, Any, str]] = MappingProxyType(
         "repeats_max": (Annotated[int, Meta(ge=1, le=1000)], 30, "a whole number from 1 to 1,000"),
         "peak": (bool, False, "true or false"),
         "loads_below_peak": (Annotated[int, Meta(ge=0, le=100)], 4, "a whole number from 0 to 100"),
+        "revision": (Annotated[int, Meta(ge=0, le=REVISION)], REVISION, f"0 to {REVISION}"),
         "p99_ms_max": (Annotated[float, Meta(gt=0)], math.inf, "a positive number"),
         "base": (dict[str, Any], {}, "a table of settings"),
         "axes": (dict[str, Any], {}, "a table of settings"),

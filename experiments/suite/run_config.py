@@ -25,6 +25,7 @@ from actors.systems.registry import SYSTEMS, find_protocol, is_system, known_ver
 from actors.transport.codec import FrameDecoder
 from experiments.errors import InputError
 from experiments.suite import profile_file, region_file
+from experiments.suite.revisions import identifying_options
 from experiments.suite.system_conflicts import system_conflicts
 
 SEEDS = 1 << 63
@@ -161,9 +162,10 @@ def identity(config: RunConfig) -> dict[str, object]:
     A trace counts by its content, wherever it is.
     """
     default = RunConfig()
+    options = identifying_options(config.protocol, config.protocol_options)
     return {
         key: value
-        for key, value in msgspec.structs.asdict(config).items()
+        for key, value in (msgspec.structs.asdict(config) | {"protocol_options": options}).items()
         if (key not in ADDED_SETTINGS or value != getattr(default, key))
         and not (key == "kv_trace" and config.own_files)
     }

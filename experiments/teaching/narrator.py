@@ -188,6 +188,8 @@ class _Narrator:
             if state.is_leader and (host, state.view) not in self._led:
                 self._led.add((host, state.view))
                 yield self._elected(host, before, at)
+            elif before and before.is_leader and not state.is_leader and before.view == state.view:
+                yield f"Host {host} is not connected to a majority, so it steps down (CheckQuorum)."
             elif before and before.is_leader and not state.is_leader and self.leader is not None:
                 yield f"Host {host} learns of the higher {self._ballot(host)} and steps down."
             elif state.is_leader and self._taken_over.get(host, math.inf) < state.first_undecided:
@@ -209,10 +211,15 @@ class _Narrator:
             rival = max(rivals, key=lambda each: states[each].view)
             order = "higher" if states[host].view > states[rival].view else "lower"
             than = f"host {rival}'s {self._ballot(rival)}"
-            yield f"Host {host} {sends}, which is {order} than {than}."
+            if states[host].view == states[rival].view:
+                yield f"Host {host} also {sends}, so the votes may split."
+            else:
+                yield f"Host {host} {sends}, which is {order} than {than}."
         elif self._attempts == 1:
             # A restarted host may replace its own former incarnation.
-            has_followed = before and leader_of(before.view, self._hosts.count) != host
+            has_followed = before and (
+                self._is_raft or leader_of(before.view, self._hosts.count) != host
+            )
             suspects = "suspects the leader and " if has_followed else ""
             phase = "an election" if self._is_raft else "phase 1"
             yield f"Host {host} {suspects}starts {phase}: it {sends}."
@@ -255,8 +262,7 @@ class _Narrator:
         own = [each.instance for each in state.accepted if each.view < state.view]
         found = self._taken_over[host] = min(promised or own, default=math.inf)
         if self._is_raft and own:
-            source = "Its voters have sent it" if promised else "Its log has"
-            yield f"{source} entry {found}, which may be committed."
+            yield f"Its log has entry {found}, which may be committed."
             yield "It may count replicas only for entries of its own term, so it appends a no-op."
         elif self._is_raft:
             yield "It begins its term with a no-op entry."

@@ -56,17 +56,25 @@ def cut_out(recording: Recording, start: Position, end: Position) -> dict[str, A
         for each in recording.messages
         if isinstance(each.message, Accept)
     }
+    promised = {
+        (each.sender, each.message.view)
+        for each in recording.messages
+        if isinstance(each.message, PrepareOk)
+    }
     answered = max(
         (each for time_s, each in recording.completed if time_s <= start.time_s), default=0
     )
     return {
         "duration_ms": ms(end.time_s),
         "first": start.messages,
-        "messages": [_row(record, ms) for record in messages],
+        "messages": [_row(record, ms, recording.views_per_term) for record in messages],
         "refused": [
             number
             for number, record in enumerate(messages, start.messages)
-            if _is_refused(record, views, end.time_s)
+            if (
+                _is_refused(record, views, end.time_s, recording.views_per_term)
+                or _is_denied(record, promised, end.time_s)
+            )
             # A wrong protocol may vote all the same, and its disk may delay that vote.
             and voted_at.get(_vote(record, record.receiver), -1.0) < (record.arrived_s or 0.0)
         ],
@@ -96,7 +104,10 @@ BEFORE_MS = -1.0
 """The time at which a play begins."""
 
 
-def _row(record: MessageRecord, ms: Callable[[float], float]) -> tuple[Any, ...]:
+def _row(
+    record: MessageRecord, ms: Callable[[float], float], views_per_term: int
+) -> tuple[Any, ...]:
+    view = getattr(_proposal(record), "view", None)
     message, left_s, arrived_s = record.message, record.left_s, record.arrived_s
     return (
         str(record.sender),
@@ -107,7 +118,7 @@ def _row(record: MessageRecord, ms: Callable[[float], float]) -> tuple[Any, ...]
         None if left_s is None else ms(left_s),
         None if arrived_s is None else ms(arrived_s),
         _instance(message),
-        getattr(_proposal(record), "view", None),
+        None if view is None else view // views_per_term,
     )
 
 
@@ -140,7 +151,7 @@ def _vote(record: MessageRecord, voter: NodeId) -> tuple[Any, ...]:
     return ()
 
 
-def _is_refused(record: MessageRecord, views: Views, end_s: float) -> bool:
+def _is_refused(record: MessageRecord, views: Views, end_s: float, views_per_term: int) -> bool:
     """Return whether a message asked for something that its receiver had promised not to do."""
     message = _proposal(record)
     if not isinstance(message, Prepare | Propose):
@@ -149,7 +160,18 @@ def _is_refused(record: MessageRecord, views: Views, end_s: float) -> bool:
         return False
     times, joined = views[record.receiver.number]
     before = bisect_left(times, record.arrived_s)
-    return before > 0 and message.view < joined[before - 1]
+    return before > 0 and message.view // views_per_term < joined[before - 1]
+
+
+def _is_denied(record: MessageRecord, promised: set[tuple[NodeId, View]], end_s: float) -> bool:
+    """Return whether a candidate of Raft does not get the vote of the receiver."""
+    message, arrived_s = record.message, record.arrived_s
+    has_arrived = arrived_s is not None and arrived_s <= end_s
+    return (
+        has_arrived
+        and isinstance(message, RequestVote)
+        and (record.receiver, message.view) not in promised
+    )
 
 
 def _is_empty(record: MessageRecord) -> bool:

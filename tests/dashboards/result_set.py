@@ -18,6 +18,7 @@ from experiments.results.store import (
     RESULTS_FORMAT,
     TIMELINE_COLUMNS,
 )
+from experiments.suite.revisions import REVISION
 from experiments.suite.run_config import RunConfig
 
 BIN_S = 0.1
@@ -305,6 +306,7 @@ def _run(protocol: str, replicas: int, clients: int, repeat: int, noise: float) 
         "started_at": f"2026-03-0{1 + repeat}T10:00:00+00:00",
         "wall_s": 6.5,
         "results_format": RESULTS_FORMAT,
+        "revision": REVISION,
         "cpu_model": "Synthetic CPU @ 2.00 GHz",
         "cores": 2,
         "memory_bytes": 8_000_000_000,

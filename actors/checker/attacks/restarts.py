@@ -23,6 +23,21 @@ class RestartAttacks(AttackSteps):
         yield self._suspicion(voter, self._short_delay(0.01))
         yield from self._restart(candidate, self._short_delay(0.03))
 
+    def _voter_between_rivals(self) -> Iterator[Fault]:
+        """Let two candidates start at once. A voter reaches one, restarts and reaches the other."""
+        first, second, voter, *rest = self._shuffled()
+        yield self._lost_clients(self._hosts)  # So the logs are equal, and either can win.
+        yield self._division([second], self._others(second), after_s=0.02)
+        yield self._division([first, voter], rest)
+        yield self._suspicion(first)
+        yield self._suspicion(second)
+        yield self._division([first], [voter], one_way=True, when=self._is_sent(PrepareOk))
+        yield self._crash(NodeId("replica", voter), self._short_delay(0.01))
+        yield self._reconnection()
+        yield self._division([first], self._others(first))
+        yield from self._restart(voter, self._short_delay(0.005))
+        yield self._reconnection(self._rng.uniform(0.04, 0.08))
+
     def _snapshot_breaks_off(self) -> Iterator[Fault]:
         """Crash a lagging host, or the host that it asks, during a snapshot transfer."""
         host, other, *_ = self._shuffled()

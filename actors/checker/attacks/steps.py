@@ -26,6 +26,8 @@ class AttackSteps:
         self._down_max = system.replicas[0].ordering.quorums.crashes_tolerated
         self._majority = system.config.replicas - self._down_max
         self._any_may_crash = system.config.crash_model == "full"
+        self.can_split_votes = system.replicas[0].ordering.views_per_term > 1
+        """Whether elections are those of Raft, which a candidate with an older log loses."""
 
     def _short_delay(self, within_s: float) -> float:
         """Draw a delay, which is often 0."""
@@ -42,7 +44,8 @@ class AttackSteps:
 
     def _make_leader(self, host: ReplicaId) -> Fault:
         """Begin an attack by making a host lead."""
-        return self._suspicion(host, self._rng.uniform(0.0, FAULTS_S / 4))
+        can_win = self._is_up_to_date(host) if self.can_split_votes else always
+        return self._suspicion(host, self._rng.uniform(0.0, FAULTS_S / 4), can_win)
 
     def _wait(self, words: str, until: Condition) -> Fault:
         return Fault(0.0, f"wait until {words}", lambda: None, until)
@@ -210,6 +213,13 @@ class AttackSteps:
         """Wait until a replica knows of an instance that no other one knows."""
         return self._when(
             lambda one, *others: one.log.end > max(other.log.end for other in others),
+            *(host, *self._others(host)),
+        )
+
+    def _is_up_to_date(self, host: ReplicaId) -> Condition:
+        """Wait until no replica has a longer log than this one."""
+        return self._when(
+            lambda one, *others: all(one.log.end >= other.log.end for other in others),
             *(host, *self._others(host)),
         )
 

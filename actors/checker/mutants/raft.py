@@ -3,17 +3,81 @@
 # ruff: noqa: D401 - the docstrings of mutants describe bugs.
 
 from collections.abc import Mapping
+from math import inf
 
 from msgspec.structs import replace
 
 from actors.checker.mutant import RAFT, mutant
 from actors.protocols.log.failure_detector import FailureDetector
-from actors.protocols.messages import PrepareOk, RequestVote
+from actors.protocols.messages import Alive, PrepareOk, PreVote, RequestVote
+from actors.protocols.raft.elections import Elections
 from actors.protocols.raft.entries import RaftEntries, encode_entry, value_of
+from actors.protocols.raft.published import PublishedRaft
 from actors.protocols.raft.raft import Raft
 from actors.protocols.types import Instance, ReplicaId, View, leader_of
 
-# --- Elections ------------------------------------------------------------------------------------
+# --- Elections as published -----------------------------------------------------------------------
+
+
+@mutant(PublishedRaft.may_vote_for, protocols=RAFT)
+def two_votes_in_a_term(self: PublishedRaft, _candidate: ReplicaId, view: View) -> bool:
+    """A replica votes for every candidate of its term."""
+    return self.term_of(view) == self.term_of(self.view)
+
+
+@mutant(PublishedRaft.restore, "split-votes", protocols=RAFT)
+def vote_not_stored(self: PublishedRaft, view: View) -> None:
+    """A replica that restarts knows its term, but not that it has voted in it."""
+    vote_not_stored.original(self, view)
+    self._voted_for = None
+
+
+@mutant(PublishedRaft.start_view, protocols=RAFT)
+def own_vote_not_recorded(self: PublishedRaft, now: float) -> None:
+    """A candidate counts its own vote, and also gives it to a rival."""
+    own_vote_not_recorded.original(self, now)
+    self._voted_for = None
+
+
+@mutant(Elections._is_up_to_date, protocols=RAFT)
+def logs_not_compared(_self: Elections, _candidate: RequestVote) -> bool:
+    """A replica grants votes and pre-votes whatever the candidate's log is."""
+    return True
+
+
+@mutant(Elections._is_up_to_date, "rivals", "plots", "views", protocols=RAFT)
+def longer_log_preferred(self: Elections, candidate: RequestVote) -> bool:
+    """A voter compares the lengths of the logs, but not the terms of their last entries."""
+    return candidate.end >= self._log.end
+
+
+@mutant(Elections._has_quorum, "isolated", protocols=RAFT, replicas=(5,))
+def pre_vote_without_check_quorum(_self: Elections, _now: float) -> bool:
+    """A leader without a majority stays, so its followers refuse every pre-vote."""
+    return True
+
+
+@mutant(Elections.on_alive, "views", "crash", protocols=RAFT)
+def former_leader_trusted(self: Elections, sender: ReplicaId, message: Alive, now: float) -> None:
+    """Heartbeats of a leader that has stepped down, or of a candidate, postpone elections."""
+    former_leader_trusted.original(self, sender, replace(message, has_leader=True), now)
+
+
+@mutant(Elections.on_pre_vote, "links", protocols=RAFT)
+def pre_vote_despite_a_leader(
+    self: Elections, sender: ReplicaId, message: PreVote, _now: float
+) -> None:
+    """A replica that has a leader grants pre-votes, so one broken link replaces the leader."""
+    pre_vote_despite_a_leader.original(self, sender, message, inf)
+
+
+@mutant(Elections._draw_timeout_s, "outages", protocols=RAFT)
+def timeout_without_randomness(self: Elections) -> float:
+    """All replicas have the same election timeout, so their votes split again and again."""
+    return self._timeout_min_s
+
+
+# --- Elections in turn ----------------------------------------------------------------------------
 
 
 @mutant(Raft.on_prepare, protocols=RAFT)
@@ -93,7 +157,7 @@ def decided_without_a_match(self: Raft, view: View, undecided: Instance) -> None
     decided_without_a_match.original(self, view, undecided)
 
 
-@mutant(Raft._advance_view, protocols=RAFT)
+@mutant(Raft._enter_view, protocols=RAFT)
 def match_of_an_earlier_view(self: Raft, view: View) -> None:
     """A replica that has compared its log with one leader's trusts the next one, too."""
     matching = self._matching

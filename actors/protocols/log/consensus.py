@@ -54,6 +54,8 @@ class Consensus:
     """The message that requests a promise."""
     propose_type: type[Propose] = Propose
     """The message that proposes a value."""
+    views_per_term = 1
+    """How many candidates may compete in a term. Their views differ, but only one may lead."""
 
     def __init__(
         self,
@@ -131,6 +133,10 @@ class Consensus:
         return Propose(self.view, instance, value, self._log.first_undecided)
 
     # --- State ---
+
+    def term_of(self, view: View) -> int:
+        """Return the ballot or term of a view."""
+        return view // self.views_per_term
 
     @property
     def is_candidate(self) -> bool:
@@ -320,12 +326,15 @@ class Consensus:
 
     def _advance_view(self, view: View) -> None:
         if view > self.view:
-            self._journal.promise(view)
-            self.view = view
-            self.leader = leader_of(view, self._replicas)
-            self.is_leader = False
-            self._promises = None
-            self.retransmitter.unanswered.clear()
+            self._enter_view(view)
+
+    def _enter_view(self, view: View) -> None:
+        self._journal.promise(view)
+        self.view = view
+        self.leader = leader_of(view, self._replicas)
+        self.is_leader = False
+        self._promises = None
+        self.retransmitter.unanswered.clear()
 
     def on_retransmit(self, now: float) -> None:
         """Send `Prepare` or proposals again to the replicas for which they are due."""

@@ -15,7 +15,7 @@ from actors.protocols.log.recovery import Recovery
 from actors.protocols.log.stored_log import StoredLog
 from actors.protocols.messages import Alive
 from actors.protocols.node import EffectBuffer
-from actors.protocols.types import NodeId, ReplicaId, other_replicas
+from actors.protocols.types import Instance, NodeId, ReplicaId, other_replicas
 
 
 class Leadership:
@@ -134,8 +134,12 @@ class Leadership:
         if leaderless and self._consensus.leader != self._me and not self._recovery.in_progress:
             self._send_alive([other for other in self._others if other.number in leaderless], now)
 
+    def _offered(self) -> Instance:
+        """Return the instance below which others may fetch decisions from this replica."""
+        return self._stored.log.first_undecided
+
     def _send_alive(self, to: Sequence[NodeId], now: float) -> None:
-        undecided, executed = self._stored.log.first_undecided, self._stored.executed
+        undecided, executed = self._offered(), self._stored.executed
         silent = self._peers.suspects(now)
         alive = Alive(self._consensus.view, undecided, executed, self.has_leader, silent)
         self._out.broadcast(to, alive)

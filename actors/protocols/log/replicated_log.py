@@ -72,6 +72,7 @@ class ReplicatedLog(StoredLog):
     """
 
     _consensus_type: type[Consensus] = Paxos
+    _leadership_type: type[Leadership] = Leadership
 
     def __init__(
         self,
@@ -111,7 +112,7 @@ class ReplicatedLog(StoredLog):
         self._recovery = Recovery(me, config, self._epochs, out)
         self._answers_reads = config.reads_from != "log"
         self._lease = LeaderLease(me, config, self.quorums, out)
-        self._leadership = Leadership(
+        self._leadership = self._leadership_type(
             me,
             config,
             out,
@@ -170,6 +171,16 @@ class ReplicatedLog(StoredLog):
     def view(self) -> int:
         """The current view."""
         return self._consensus.view
+
+    @property
+    def views_per_term(self) -> int:
+        """How many candidates may compete in a term, each with a view of its own."""
+        return self._consensus.views_per_term
+
+    @property
+    def term(self) -> int:
+        """The current ballot or term, which users see instead of the view."""
+        return self._consensus.term_of(self.view)
 
     @property
     def leader(self) -> ReplicaId:
@@ -276,7 +287,7 @@ class ReplicatedLog(StoredLog):
     def gauges(self) -> dict[str, float]:
         """Return the view, leadership, open instances and length of the log."""
         return {
-            "view": self.view,
+            "view": self.term,
             "leads": float(self.is_leader),
             "open_instances": self.open_instances,
             "log_instances": len(self.log),

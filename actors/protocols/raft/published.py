@@ -1,73 +1,70 @@
-"""Elections as in the Raft paper: a replica refuses its vote to a candidate with an older log.
+"""Terms and votes as in figure 2 of the Raft paper. `elections` decides when they are used.
 
-Another candidate must win then, because only leaders send missing entries. If links are broken,
-there may be none that both reaches a majority and has a log that is new enough. Then there is no
-leader until the links heal.
+Any replica may be a candidate in any term. The view of candidate c in term t is t * n + c, so a
+view still names its leader, but only terms are ordered. A replica is in the view of the leader of
+its term or, until it knows one, in that of a candidate.
 """
 
 from typing import Any
 
-from actors.protocols.messages import CatchUpQuery, Message, Prepare, PrepareOk, RequestVote
+from actors.protocols.messages import PrepareOk
 from actors.protocols.raft.raft import Raft
-from actors.protocols.raft.replicated_log import RaftLog
 from actors.protocols.types import NodeId, ReplicaId, View
 
 
-class VoteRefused(Message, frozen=True, tag=56):
-    """The log of the candidate that has started `view` is older than that of the sender."""
-
-    view: View
-
-
 class PublishedRaft(Raft):
-    """Raft without help for candidates."""
+    """Raft whose replicas vote once in a term."""
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
-        self._willing = self._everyone = (1 << self._replicas) - 1
-        """The replicas that have not refused this candidate, with one bit for each."""
+        self.views_per_term = self._replicas
+        self._voted_for: ReplicaId | None = self._me
+        """The only candidate that may still get the vote of this term; None if any may."""
+
+    @property
+    def next_own_view(self) -> View:
+        """The view of this replica in the next term."""
+        return (self.term_of(self.view) + 1) * self._replicas + self._me
 
     def start_view(self, now: float) -> None:
-        """Start this replica's own next view."""
-        self._willing = self._everyone
+        """Increment the term, vote for this replica, and request the votes of the others."""
         super().start_view(now)
+        self._voted_for = self._me
 
-    def on_prepare(self, sender: ReplicaId, message: Prepare) -> None:
-        """Join the view of a candidate, but vote for it only if its log is as new."""
-        assert isinstance(message, RequestVote)
-        if self._log.last <= (message.last_view, message.end):
-            super().on_prepare(sender, message)
-        elif self._follow(sender, message.view):
-            self._out.send(NodeId("replica", sender), VoteRefused(message.view))
+    def may_vote_for(self, candidate: ReplicaId, view: View) -> bool:
+        """Return whether the candidate is in this term, and no other one has got the vote."""
+        is_current = self.term_of(view) == self.term_of(self.view)
+        return is_current and self._voted_for in (None, candidate)
 
-    def _has_decisions_of(self, promise: PrepareOk) -> bool:  # noqa: ARG002 - whatever it says.
-        """Return true: a replica votes only for a candidate that has all its entries."""
+    def vote_for(self, candidate: ReplicaId, view: View) -> None:
+        """Vote. The message waits until the view, which names term and candidate, is stored."""
+        if view != self.view:
+            self._enter_view(view)
+        self._voted_for = candidate
+        self._out.send(NodeId("replica", candidate), PrepareOk(view, 0, [], []))
+
+    def follow_leader(self, view: View) -> bool:
+        """Follow an elected leader, whoever has got the vote. Return false if its term is over."""
+        if view != self.view:
+            if self.term_of(view) < self.term_of(self.view):
+                return False
+            self._enter_view(view)
+        self._voted_for = self._me
         return True
 
-    def on_refused(self, sender: ReplicaId, message: VoteRefused, _: float) -> None:
-        """Give up if too few replicas are left, so that the next one has its turn."""
-        if message.view == self.view and self._promises is not None:
-            self._willing &= ~(1 << sender)
-            if not self._quorums.can_promise(self._willing):
-                self._promises = None
+    def step_down(self) -> None:
+        """Stop leading, but stay in the term."""
+        self._enter_view(self.view)
 
-    def on_retransmit(self, now: float) -> None:
-        """Give up if one replica has refused, and too few others answer."""
-        if self._willing != self._everyone:
-            self._promises = None
-        super().on_retransmit(now)
+    def restore(self, view: View) -> None:
+        """Continue in the last stored view, and cast no further vote in its term."""
+        self.view = view
+        super().restore(view)
 
+    def _follow(self, leader: ReplicaId, view: View) -> bool:
+        return self.follow_leader(view) and super()._follow(leader, view)
 
-class PublishedRaftLog(RaftLog):
-    """The replicated log with the elections of the paper. Only leaders send what others lack."""
-
-    _consensus_type = PublishedRaft
-    _consensus: PublishedRaft
-
-    def __init__(self, *arguments: Any, **options: Any) -> None:
-        super().__init__(*arguments, **options)
-        self._handlers[VoteRefused] = self._consensus.on_refused
-
-    def _on_catch_up_query(self, sender: ReplicaId, message: CatchUpQuery, now: float) -> None:
-        if self.is_leader:
-            super()._on_catch_up_query(sender, message, now)
+    def _advance_view(self, view: View) -> None:
+        if self.term_of(view) > self.term_of(self.view):
+            self._enter_view(view)
+            self._voted_for = None

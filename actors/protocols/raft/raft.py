@@ -8,7 +8,8 @@ The rules are those of the paper (Ongaro and Ousterhout, USENIX ATC 2014). Its t
 - A leader counts only the votes for entries of its own view, which decide all earlier ones. So it
   begins its view with a no-op entry.
 
-Two things differ from the paper. docs/protocols/raft.md explains them:
+By itself, this class elects as `elections=helped` says, which differs from the paper in two ways.
+`published` and `elections` replace both:
 
 - Views belong to replicas in turn. So two candidates never split the votes of a view.
 - A replica whose log is newer than that of a candidate sends what the candidate lacks.
@@ -152,12 +153,11 @@ class Raft(Consensus):
         for instance in range(self._log.first_undecided, min(self._decided_below, self._matching)):
             self._log.decide(instance, self._log.entry(instance).value)
 
-    def _advance_view(self, view: View) -> None:
-        if view > self.view:
-            self._matching = self._decided_below = 0
-            self._early.clear()
-            self._early_instances.clear()
-        super()._advance_view(view)
+    def _enter_view(self, view: View) -> None:
+        self._matching = self._decided_below = 0
+        self._early.clear()
+        self._early_instances.clear()
+        super()._enter_view(view)
 
 
 def _end_of(entries: list[Accepted]) -> tuple[View, Instance]:

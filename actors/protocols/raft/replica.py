@@ -1,46 +1,21 @@
 """The Raft replica: that of JPaxos, with Raft's leader election and log replication."""
 
-from collections.abc import Sequence
-from typing import Annotated, Literal, get_args
+from typing import get_args
 
-import msgspec
-from msgspec import Meta
 from msgspec.structs import replace
 
-from actors.protocols.config import Config, ReadsFrom, WorkloadConfig
-from actors.protocols.execution.service import Service
+from actors.protocols.config import ReadsFrom, WorkloadConfig
 from actors.protocols.jpaxos.replica import FORMULAS, JPaxosReplica, cost
-from actors.protocols.messages import Append, RequestVote
 from actors.protocols.presentation import Paper
-from actors.protocols.raft.published import PublishedRaftLog, VoteRefused
-from actors.protocols.raft.replicated_log import RaftLog
-from actors.protocols.registry import Protocol, Round, parse_options
-from actors.protocols.types import ReplicaId
-
-
-class RaftOptions(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The settings of Raft."""
-
-    elections: Annotated[
-        Literal["helped", "published"],
-        Meta(
-            description="voters send a candidate the entries that it lacks (helped), or refuse "
-            "their vote as in the paper (published)"
-        ),
-    ] = "helped"
+from actors.protocols.raft.options import RaftOptions, name_term
+from actors.protocols.raft.replicated_log import MESSAGES, RaftLog
+from actors.protocols.registry import Protocol, Round
 
 
 class RaftReplica(JPaxosReplica):
     """A replica of Raft."""
 
     _log_type = RaftLog
-
-    def __init__(
-        self, me: ReplicaId, config: Config, service: Service, records: Sequence[bytes] = ()
-    ) -> None:
-        if parse_options(config.protocol_options, RaftOptions).elections == "published":
-            self._log_type = PublishedRaftLog
-        super().__init__(me, config, service, records)
 
 
 def _cost(round_: Round, config: WorkloadConfig) -> None:
@@ -51,12 +26,14 @@ PROTOCOL = Protocol(
     "raft",
     "Raft, batched and pipelined: clients talk to the leader",
     RaftReplica,
-    messages=(RequestVote, Append, VoteRefused),
+    messages=MESSAGES,
     crash_models=("crash_stop", "full"),
     cost=_cost,
     options=RaftOptions,
+    checked_options=("", "elections=helped"),
     formulas={"leader": FORMULAS["leader"]},
     reads_from=get_args(ReadsFrom),
+    name_view=name_term,
     label="Raft",
     colour="#1E8A99",
     paper=Paper(

@@ -3,8 +3,8 @@
 from msgspec.structs import replace
 
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.messages import Append, RequestVote
-from actors.protocols.raft.replicated_log import RaftLog
+from actors.protocols.raft.options import RaftOptions, name_term
+from actors.protocols.raft.replicated_log import MESSAGES, RaftLog
 from actors.protocols.registry import Round
 from actors.protocols.spaxos.protocol import PROTOCOL as SPAXOS
 from actors.protocols.spaxos.protocol import cost
@@ -25,10 +25,13 @@ PROTOCOL = SPAXOS._replace(
     name="sraft",
     description="S-Paxos over Raft: every host disseminates, the leader of Raft orders ids",
     replica=SRaftReplica,
-    messages=(*SPAXOS.messages, RequestVote, Append),
+    messages=(*SPAXOS.messages, *MESSAGES),
     crash_models=("crash_stop", "full"),
     cost=_cost,
+    options=RaftOptions,
+    checked_options=("", "elections=helped"),
     formulas={"leader": SPAXOS.formulas["leader"]},
+    name_view=name_term,
     label="S-Raft",
     colour="#5E8C31",
     paper=None,

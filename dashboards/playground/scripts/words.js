@@ -29,11 +29,12 @@ const SENTENCES = {
     Decision: (m) => `${m.from} sends the chosen value of instance ${m.instance} to ${m.to}.`,
     Replies: (m) => `${m.from} ${m.are("has", "have")} executed the requests and ${m.are("replies", "reply")} to the clients.`,
     Prepare: (m) => `Phase 1a: ${m.from} sends Prepare with ballot ${m.view} to ${m.to}.`,
+    PreVote: (m) => `${m.from} has timed out, and asks ${m.to} for pre-votes for term ${m.view}.`,
+    PreVoteOk: (m) => `${m.from} ${m.are("grants", "grant")} ${m.to} a pre-vote for term ${m.view}.`,
     RequestVote: (m) => `${m.from} sends RequestVote for term ${m.view} to ${m.to}.`,
     PrepareOk: (m, play) =>
         play.is_raft
-            ? `${m.from} ${m.are("votes", "vote")} for ${m.to} in term ${m.view}` +
-              (m.instance === null ? "." : `, and ${m.are("sends", "send")} it the log from entry ${m.instance} on.`)
+            ? `${m.from} ${m.are("votes", "vote")} for ${m.to} in term ${m.view}.`
             : `Phase 1b: ${m.from} ${m.are("promises", "promise")} ballot ${m.view} to ${m.to}` +
               (m.instance === null ? "." : `, and ${m.are("reports", "report")} a value accepted in instance ${m.instance}.`),
     CatchUpQuery: (m) => `${m.from} ${m.are("lags", "lag")} behind and ${m.are("asks", "ask")} ${m.to} for missed decisions.`,
@@ -46,7 +47,7 @@ const SENTENCES = {
 // These messages of several hosts share a sentence. Other sentences have one sender.
 const SHARED = new Set([
     ...["BatchPayload", "BatchAck", "BatchStatus", "Accept", "Votes", "PrepareOk"],
-    ...["Replies", "CatchUpQuery", "CatchUpResponse", "ProbeReply"],
+    ...["PreVoteOk", "Replies", "CatchUpQuery", "CatchUpResponse", "ProbeReply"],
 ]);
 
 // Describe the messages that left their hosts last. Messages of the same kind share a sentence.

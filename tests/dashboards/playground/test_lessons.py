@@ -132,15 +132,16 @@ def test_a_new_leader_of_raft_counts_votes_only_for_its_own_entry(
     before = states(a_play, crash - 0.1)
     ends = {host: state.accepted[-1].instance for host, state in before.items()}
     assert ends == {0: 2, 1: 1, 2: 2, 3: 2, 4: 2}, "host 1 has missed the last request"
-    elected = elected_ms(a_play, 1)
+    (host,), is_raft = leaders(a_play, a_play["duration_ms"]), protocol == "raft"
+    assert (host == 1) != is_raft, "only Paxos elects a host with an older log"
+    elected = elected_ms(a_play, host)
     assert found in mentions(story(a_play, elected))
-    leader, is_raft = states(a_play, elected)[1], protocol == "raft"
-    assert leader.is_leader
+    leader = states(a_play, elected)[host]
     in_own_view = {each.instance: each.view == leader.view for each in leader.accepted}
     assert in_own_view == ({2: False, 3: True} if is_raft else {2: True})
     end = leader.accepted[-1].instance + 1
     at, told = next(moment for moment in a_play["story"] if moment[0] > elected)
-    assert states(a_play, at)[1].first_undecided == end
+    assert states(a_play, at)[host].first_undecided == end
     assert (mentions(told), decided in told, "no-op" in told) == ({found}, True, is_raft)
     assert len(a_play["empty"]) == (4 if is_raft else 0), "one for each other host"
 

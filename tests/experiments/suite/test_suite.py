@@ -257,7 +257,7 @@ FILE_ERRORS = {
     "replicas = 3": "replicas: belongs under [base]",
     "repeat = 3": (
         "repeat: must be one of name, description, repeats, precision, repeats_max, peak, "
-        "loads_below_peak, p99_ms_max, base, axes, cases; did you mean repeats?"
+        "loads_below_peak, revision, p99_ms_max, base, axes, cases; did you mean repeats?"
     ),
     "[base]\nrepeats = 2": "repeats: belongs at the top of the file, above [base]",
     "[cases.x]\ndescription = 'x'": "description: belongs at the top of the file, above [base]",
@@ -279,7 +279,7 @@ FILE_ERRORS = {
     "[cases.a]\nclients = [5, 6]": "case 'a': clients: must be one value; lists go under [axes]",
     "[case.a]\nclients = 5": (
         "case: must be one of name, description, repeats, precision, repeats_max, peak, "
-        "loads_below_peak, p99_ms_max, base, axes, cases; did you mean cases?"
+        "loads_below_peak, revision, p99_ms_max, base, axes, cases; did you mean cases?"
     ),
     "[base]\nprotocol = jpaxos": (
         "not valid TOML: Invalid value (at line 2, column 12); text needs quotes"
@@ -430,7 +430,10 @@ RENAMED = {
     ("srds12_ablation", "ack_delay_ms=1"): ["neither", "pipelining", "batching", "both, acks ride"],
     ("ycsb", "workload=ycsb-b", "clients=100"): ["YCSB B (95% reads)"],
     ("ycsb", "clients=100", "case=ycsb f (50% reads)"): ["YCSB F (50% reads)"],
-    ("failover", "faults=1 kill host 1"): ["faults = 1 kill host 1"],
+    ("failover", "faults=1 kill host 1"): [
+        "faults = 1 kill host 1",
+        "faults = 1 kill host 1, protocol = raft",
+    ],
     ("transport", "transport=sockets", "protocol=spaxos", "replicas=3", "backend=ray"): [
         "offloaded, sockets"
     ],

@@ -66,7 +66,7 @@ def test_an_election_is_narrated_in_the_terms_of_its_protocol(protocol: str) -> 
     used = {term for term in paxos | raft if term in told}
     assert used - {"chosen", "committed"} != set()
     assert used <= (raft if "raft" in protocol else paxos)
-    assert mentions(told) >= {"host 2", "term 2" if "raft" in protocol else "ballot 2"}
+    assert mentions(told) >= {"host 2", "term 1" if "raft" in protocol else "ballot 2"}
 
 
 @pytest.mark.parametrize("protocol", ["jpaxos", "raft"])

@@ -53,6 +53,7 @@ def system_of(
 ) -> System:
     config = WorkloadConfig(
         protocol=protocol,
+        protocol_options="elections=helped" if "raft" in protocol else "",
         replicas=replicas,
         clients=clients,
         suspect_timeout_ms=SUSPECT_S * 1e3,

@@ -2,7 +2,7 @@
 
 import pytest
 
-from actors.protocols.config import Config
+from actors.protocols.config import Config, CrashModel
 from actors.protocols.log.consensus import NO_OP, RETRANSMIT
 from actors.protocols.log.durable_state import AcceptRecord, decode
 from actors.protocols.messages import Accept, Append, PrepareOk, RequestVote
@@ -37,8 +37,10 @@ class RaftCluster(OrderingCluster):
         self.deliver(PrepareOk)
 
 
-def cluster(n: int = 3) -> RaftCluster:
-    return RaftCluster(Config(replicas=n, accept_to="leader", window=8))
+def cluster(n: int = 3, crash_model: CrashModel = "crash_stop") -> RaftCluster:
+    return RaftCluster(
+        Config(replicas=n, window=8, crash_model=crash_model, protocol_options="elections=helped")
+    )
 
 
 # --- Entries --------------------------------------------------------------------------------------
@@ -143,7 +145,7 @@ def test_a_shorter_log_with_a_later_view_is_newer() -> None:
 
 def test_a_new_leader_never_replaces_a_decided_entry_on_its_way_to_the_newest_log() -> None:
     """The first voter's log is newer than the leader's, but lacks `a`. A crash could keep it."""
-    nodes = RaftCluster(Config(replicas=5, accept_to="leader", window=8, crash_model="full"))
+    nodes = cluster(5, crash_model="full")
     nodes.propose(0, b"a")
     nodes.deliver(Append, to=R2)
     nodes.elect(1, 3, 4)

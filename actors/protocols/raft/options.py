@@ -1,0 +1,44 @@
+"""The options of Raft's elections, which `raft`, `pigraft` and `sraft` share."""
+
+from typing import Annotated, Literal
+
+import msgspec
+from msgspec import Meta
+
+from actors.protocols.config import Config
+from actors.protocols.registry import parse_options, select_options
+from actors.protocols.types import View
+
+ElectionRule = Annotated[
+    Literal["published", "helped"],
+    Meta(
+        description="elections with random timeouts, as in the dissertation (published), or in "
+        "turn, with voters that send a candidate the entries that it lacks (helped)"
+    ),
+]
+TimeoutSpread = Annotated[
+    float,
+    Meta(
+        ge=0,
+        le=100,
+        description="range of the random election timeout above suspect_timeout_ms, as a multiple "
+        "of it (elections=published)",
+    ),
+]
+
+
+class RaftOptions(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The settings of Raft."""
+
+    elections: ElectionRule = "published"
+    timeout_spread: TimeoutSpread = 1.0
+
+
+def options_of(config: Config) -> RaftOptions:
+    """Return Raft's options, among those of a protocol that may have more."""
+    return parse_options(select_options(config.protocol_options, RaftOptions), RaftOptions)
+
+
+def name_term(config: Config, view: View) -> str:
+    """Return the term of a view, for users."""
+    return f"term {view if options_of(config).elections == 'helped' else view // config.replicas}"
