@@ -159,15 +159,16 @@ class ByteStringArray:
 class RequestBatch:
     """Client, sequence and payload of each request (or reply); shapes (count,)."""
 
-    __slots__ = ("clients", "payloads", "sequences")
+    __slots__ = ("clients", "count", "payloads", "sequences")
 
     def __init__(self, clients: U32s, sequences: U32s, payloads: ByteStringArray) -> None:
         self.clients = clients
         self.sequences = sequences
         self.payloads = payloads
+        self.count = len(clients)
 
     def __len__(self) -> int:
-        return len(self.clients)
+        return self.count
 
     @property
     def only(self) -> tuple[int, int]:
@@ -177,13 +178,13 @@ class RequestBatch:
     @property
     def encoded_bytes(self) -> int:
         """The length of `encode()`."""
-        sizes = 0 if self.payloads.sizes is None else 4 * len(self)
-        return HEADER_BYTES + REQUEST_HEADER_BYTES * len(self) + sizes + len(self.payloads.buffer)
+        sizes = 0 if self.payloads.sizes is None else 4 * self.count
+        return HEADER_BYTES + REQUEST_HEADER_BYTES * self.count + sizes + len(self.payloads.buffer)
 
     def encode(self) -> bytes:
         """Return the buffer that this module describes."""
         payloads = self.payloads
-        header = HEADER.pack(len(self), payloads.size)
+        header = HEADER.pack(self.count, payloads.size)
         sizes = b"" if payloads.sizes is None else payloads.sizes.data
         columns = (self.clients.data, self.sequences.data, sizes, payloads.buffer.data)
         return b"".join((header, *columns))
@@ -222,8 +223,7 @@ class RequestBatch:
         """Return the count and the size at the start of a buffer."""
         if len(buffer) < HEADER_BYTES:
             raise RemoteProtocolError(f"a batch of {len(buffer)} bytes has no header")
-        count, size = HEADER.unpack_from(buffer)
-        return count, size
+        return HEADER.unpack_from(buffer)
 
     @classmethod
     def validate(cls, buffer: bytes, clients_max: int) -> None:
@@ -283,7 +283,7 @@ class RequestBatch:
 
     def without_payloads(self) -> "RequestBatch":
         """Return the same rows with empty payloads."""
-        empty = ByteStringArray(len(self), 0, None, np.empty(0, np.uint8))
+        empty = ByteStringArray(self.count, 0, None, np.empty(0, np.uint8))
         return RequestBatch(self.clients, self.sequences, empty)
 
     def where(self, mask: NDArray[np.bool_]) -> "RequestBatch":
@@ -292,21 +292,21 @@ class RequestBatch:
 
     def encode_chunks(self, rows_max: int, bytes_max: int = FRAME_BYTES) -> Iterator[bytes]:
         """Yield buffers of up to `rows_max` rows (0 = any) and about `bytes_max` bytes."""
-        if len(self) == 1:
+        if self.count == 1:
             yield self.encode()
             return
         if rows_max == 1 and self.payloads.sizes is None:
             yield from self._single_rows()
             return
         rest = self
-        while len(rest):
+        while rest.count:
             first, rest = rest.split(rest.count_fitting(bytes_max, rows_max))
             yield first.encode()
 
     def _single_rows(self) -> Iterator[bytes]:
         """Yield a buffer for each row, all encoded at once."""
         length = HEADER_BYTES + REQUEST_HEADER_BYTES + self.payloads.size
-        matrix = np.empty((len(self), length), np.uint8)
+        matrix = np.empty((self.count, length), np.uint8)
         matrix[:, :HEADER_BYTES] = np.frombuffer(HEADER.pack(1, self.payloads.size), np.uint8)
         matrix[:, HEADER_BYTES : HEADER_BYTES + 4] = self.clients.view(np.uint8).reshape(-1, 4)
         matrix[:, HEADER_BYTES + 4 : HEADER_BYTES + 8] = self.sequences.view(np.uint8).reshape(
@@ -329,16 +329,16 @@ class RequestBatch:
 
     def split(self, rows: int) -> tuple["RequestBatch", "RequestBatch"]:
         """Return the first `rows` rows and the rest, without copying them."""
-        if rows == len(self):
+        if rows == self.count:
             return self, EMPTY
-        return self.slice(0, rows), self.slice(rows, len(self))
+        return self.slice(0, rows), self.slice(rows, self.count)
 
     def count_fitting(self, bytes_max: int, rows_max: int = 0) -> int:
         """Return how many leading rows fit `bytes_max` bytes and `rows_max` rows (0 = any).
 
         At least one.
         """
-        if len(self) == 1:
+        if self.count == 1:
             return 1
         capacity = bytes_max - HEADER_BYTES
         if self.payloads.sizes is None:
@@ -348,7 +348,7 @@ class RequestBatch:
                 self.payloads.sizes + np.uint32(REQUEST_HEADER_BYTES + 4), dtype=np.int64
             )
             rows = int(np.searchsorted(ends, capacity, "right"))
-        return max(1, min(rows, rows_max or rows, len(self)))
+        return max(1, min(rows, rows_max or rows, self.count))
 
 
 EMPTY = RequestBatch(

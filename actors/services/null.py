@@ -1,5 +1,7 @@
 """The service of the paper: it ignores requests and replies with eight zero bytes."""
 
+from functools import lru_cache
+
 import numpy as np
 
 from actors.protocols.config import WorkloadConfig
@@ -39,7 +41,14 @@ class NullWorkload:
 
 
 def _zeros(count: int, size: int) -> ByteStringArray:
+    if count == 1:
+        return _one(size)
     return ByteStringArray(count, size, None, np.zeros(count * size, np.uint8))
+
+
+@lru_cache(maxsize=2)  # A command and a reply.
+def _one(size: int) -> ByteStringArray:
+    return ByteStringArray(1, size, None, np.frombuffer(bytes(size), np.uint8))
 
 
 SERVICE = ServiceDefinition(

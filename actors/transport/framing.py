@@ -104,17 +104,20 @@ def frame(body: bytes) -> bytes:
 
 
 def _frame(messages: Sequence[bytes], messages_bytes: int, frame_bytes_max: int) -> bytes:
-    array_head = _array_head(len(messages))
+    count = len(messages)
+    array_head = _SHORT_HEADS[count] if count < len(_SHORT_HEADS) else _long_head(count)
     body_bytes = len(array_head) + messages_bytes
     if body_bytes > frame_bytes_max:
         raise LocalProtocolError(f"message of {body_bytes} bytes, {frame_bytes_max} allowed")
     return b"".join([LENGTH.pack(body_bytes), array_head, *messages])
 
 
-def _array_head(count: int) -> bytes:
+_SHORT_HEADS = [bytes((0x90 | count,)) for count in range(16)]
+"""The heads of msgpack arrays of few elements."""
+
+
+def _long_head(count: int) -> bytes:
     """Return the head of a msgpack array of `count` elements."""
-    if count < 1 << 4:
-        return bytes((0x90 | count,))
     if count < 1 << 16:
         return b"\xdc" + count.to_bytes(2, "big")
     return b"\xdd" + count.to_bytes(4, "big")

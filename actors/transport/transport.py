@@ -207,8 +207,6 @@ class Transport:
             self.counted["frames_dropped"] += len(packed)
             return False
         connection.write(packed)
-        connection.traffic.frames_out += len(packed)
-        connection.traffic.bytes_out += sum(map(len, packed))
         return True
 
     def _send_late(self, to: NodeId, packed: list[bytes], messages: int) -> bool:
@@ -411,7 +409,10 @@ class _Connection(asyncio.BufferedProtocol):
         return self._transport.get_write_buffer_size()
 
     def write(self, packed: list[bytes]) -> None:
-        self._transport.write(b"".join(packed))  # At once: uvloop makes a system call for each.
+        joined = b"".join(packed)  # At once: uvloop makes a system call for each.
+        self._transport.write(joined)
+        self.traffic.frames_out += len(packed)
+        self.traffic.bytes_out += len(joined)
 
     def pause(self, on: bool) -> None:
         if on:

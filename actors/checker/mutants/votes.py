@@ -3,13 +3,15 @@
 # ruff: noqa: D401 - the docstrings of mutants describe bugs.
 
 from collections.abc import Iterable, Iterator
+from typing import Any
 
 from actors.checker.mutant import BOTH, mutant
 from actors.protocols.log.failure_detector import FailureDetector
 from actors.protocols.log.log import Entry, Log, VoteSet
 from actors.protocols.log.peers import Peers
 from actors.protocols.log.quorums import Quorums
-from actors.protocols.log.retransmission import RetransmissionTimeout
+from actors.protocols.log.replicated_log import ReplicatedLog
+from actors.protocols.log.retransmission import Retransmitter, Unanswered
 from actors.protocols.messages import (
     Accept,
     Accepted,
@@ -236,11 +238,19 @@ def lost_leader_remembered(
     return bool(lost_leader_remembered.original(self, replica, view, silent, has_leader=is_led))
 
 
-@mutant(RetransmissionTimeout.back_off, "outages", protocols=BOTH)
-def backoff_without_limit(self: RetransmissionTimeout, expired_s: float) -> float:
-    """The time between two queries doubles without a limit."""
-    self.current_s = 2 * expired_s
-    return self.current_s
+@mutant(Retransmitter._is_due, "outages", protocols=BOTH)
+def backoff_without_limit(
+    self: Retransmitter[Any], message: Unanswered, receiver: ReplicaId, now: float
+) -> bool:
+    """Only a timer retransmits, whose time doubles without a limit."""
+    wait_s = self.direct.base_s * 2.0**message.retransmissions
+    self._out.wake_by(self._timer, now + self.direct.base_s)
+    return now >= message.sent_at[receiver] + wait_s
+
+
+@mutant(ReplicatedLog._on_probe, "network", protocols=BOTH)
+def probe_unanswered(_self: ReplicatedLog, *_: object) -> None:
+    """A replica answers no probe, so that lost messages count as queued for ever."""
 
 
 @mutant(Peers.suspects, "outages", protocols=BOTH)

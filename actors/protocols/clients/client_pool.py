@@ -207,7 +207,7 @@ class ClientPool:
         """Complete the answered requests, of many frames at once."""
         replies = self._select_awaited(RequestBatch.decode_many(self._arrived))
         self._arrived.clear()
-        if not len(replies):
+        if not replies.count:
             return
         rows, found = replies.clients, _index(replies.clients)
         self._outstanding[found] = False
@@ -227,7 +227,7 @@ class ClientPool:
 
     def _select_awaited(self, replies: RequestBatch) -> RequestBatch:
         """Return the replies to outstanding requests, one for each client."""
-        if len(replies) == 1:
+        if replies.count == 1:
             client, sequence = replies.only
             is_awaited = self._is_outstanding[client] and self._sequence_of[client] == sequence
             return replies if is_awaited else EMPTY

@@ -30,12 +30,12 @@ class Batcher:
 
     def add(self, requests: RequestBatch, now: float) -> None:
         """Append requests, if there are any."""
-        if not len(requests):
+        if not requests.count:
             return
         if not self.queued_requests:
             self._oldest_at = now
         self._waiting.append(requests)
-        self.queued_requests += len(requests)
+        self.queued_requests += requests.count
         self._bytes += requests.encoded_bytes
 
     @property
@@ -57,11 +57,11 @@ class Batcher:
         """Return the next batch. Requires a queued request."""
         waiting = RequestBatch.concatenate(self._waiting)
         batch, rest = waiting.split(waiting.count_fitting(self._bytes_max, self._requests_max))
-        self._waiting = [rest] if len(rest) else []
-        self._bytes = rest.encoded_bytes if len(rest) else 0
-        self.queued_requests = len(rest)
+        self._waiting = [rest] if rest.count else []
+        self._bytes = rest.encoded_bytes if rest.count else 0
+        self.queued_requests = rest.count
         self._batches_sent += 1
-        self._taken_requests += len(batch)
+        self._taken_requests += batch.count
         self._taken_bytes += batch.encoded_bytes
         return batch
 

@@ -68,20 +68,20 @@ class ClientSessions:
         if not self._arrived:
             return None
         requests = RequestBatch.decode_many([buffer for _, buffer in self._arrived])
-        if len(requests) == 1:
+        if requests.count == 1:
             requests = self._admit_one(requests)
         else:
             self.client_actors[requests.clients] = self._client_actors_of_arrived()
             requests = requests.where(requests.sequences > self._sequences[requests.clients])
             requests = requests.where(self._last_rows.mask(requests.clients))
             superseded = np.count_nonzero(self._sequences[requests.clients])
-            self.pending += len(requests) - int(superseded)
+            self.pending += requests.count - int(superseded)
             self._sequences[requests.clients] = requests.sequences
         self._arrived.clear()
         self.has_copies, self._copies_arrived = self._copies_arrived, False
-        self._admitted += len(requests)
+        self._admitted += requests.count
         self._throttle()
-        return requests if len(requests) else None
+        return requests if requests.count else None
 
     def _admit_one(self, request: RequestBatch) -> RequestBatch:
         client, sequence = request.only
@@ -104,7 +104,7 @@ class ClientSessions:
 
     def select_pending(self, requests: RequestBatch) -> RequestBatch:
         """Return those of the admitted requests that are still pending."""
-        if len(requests) == 1:
+        if requests.count == 1:
             client, sequence = requests.only
             return requests if self._sequence_of[client] == sequence else EMPTY
         return requests.where(self._sequences[requests.clients] == requests.sequences)
@@ -123,8 +123,8 @@ class ClientSessions:
 
     def answer(self, replies: RequestBatch) -> None:
         """Send replies to all requests, also to those that another host has admitted."""
-        self._answered += len(replies)
-        if len(replies) == 1:
+        self._answered += replies.count
+        if replies.count == 1:
             self._send(self._client_actor_of[replies.clients.item()], replies)
             return
         for client_actor, rows in self._group_by_client_actor(replies):
@@ -136,7 +136,7 @@ class ClientSessions:
         These requests are then no longer pending, and neither are older ones of the same clients,
         which another host has answered.
         """
-        if len(replies) == 1:
+        if replies.count == 1:
             client, sequence = replies.only
             last_admitted = self._sequence_of[client]
             if 0 < last_admitted <= sequence:
@@ -150,7 +150,7 @@ class ClientSessions:
         return replies.where(admitted == replies.sequences)
 
     def _group_by_client_actor(self, replies: RequestBatch) -> Iterator[tuple[int, RequestBatch]]:
-        if not len(replies):
+        if not replies.count:
             return
         client_actors = self.client_actors[replies.clients]
         first = int(client_actors[0])
@@ -158,8 +158,8 @@ class ClientSessions:
             yield first, replies
             return
         # On modelled hosts, the order of pieces must not depend on client actors.
-        for start in range(0, len(replies), self._rows_per_piece):
-            piece = replies.slice(start, min(start + self._rows_per_piece, len(replies)))
+        for start in range(0, replies.count, self._rows_per_piece):
+            piece = replies.slice(start, min(start + self._rows_per_piece, replies.count))
             of_piece = client_actors[start : start + self._rows_per_piece]
             for client_actor in np.unique(of_piece).tolist():
                 yield client_actor, piece.where(of_piece == client_actor)

@@ -77,7 +77,7 @@ class Executor:
 
     def read(self, requests: RequestBatch) -> RequestBatch:
         """Return the replies to requests that change nothing."""
-        self._reads += len(requests)
+        self._reads += requests.count
         replies = cast(ReadableService, self._service).read(requests.payloads)
         return RequestBatch(requests.clients, requests.sequences, replies)
 
@@ -104,7 +104,7 @@ class Executor:
         of_batches, _ = state.digest
         if len(state.executions) != self.execution_count.nbytes or len(of_batches) != DIGEST_BYTES:
             raise RemoteProtocolError(f"not a snapshot of a system with {clients} clients")
-        if len(replies) and int(replies.clients.max()) >= clients:
+        if replies.count and int(replies.clients.max()) >= clients:
             raise RemoteProtocolError(f"the snapshot contains a client above {clients - 1}")
         self._service.restore(state.service)
         self._restored += state.requests - self.requests
@@ -132,7 +132,7 @@ class Executor:
         return {"batches_executed": self.batches, "requests_executed": self.requests}
 
     def _execute(self, requests: RequestBatch) -> RequestBatch:
-        if not len(requests):
+        if not requests.count:
             return requests
         if self._are_new(requests):
             return self._execute_new(requests)
@@ -140,7 +140,7 @@ class Executor:
 
     def _are_new(self, requests: RequestBatch) -> bool:
         """Return whether these are distinct requests that were not executed before."""
-        if len(requests) == 1:
+        if requests.count == 1:
             client, sequence = requests.only
             return sequence > self._sequence_of[client]
         fresh = requests.sequences > self.last_sequence[requests.clients]
@@ -148,16 +148,16 @@ class Executor:
 
     def _execute_new(self, requests: RequestBatch) -> RequestBatch:
         clients = requests.clients
-        if len(requests) == 1:
+        if requests.count == 1:
             client, sequence = requests.only
             self._sequence_of[client] = sequence
             self._count_of[client] += 1
         else:
             self.last_sequence[clients] = requests.sequences
             self.execution_count[clients] += U32.type(1)
-        self.requests += len(requests)
+        self.requests += requests.count
         cells = self._service.execute(requests.payloads)
-        assert cells.count == len(requests), "a service gives one reply per command"
+        assert cells.count == requests.count, "a service gives one reply per command"
         self._replies.store(clients, cells)
         return RequestBatch(clients, requests.sequences, cells)
 
@@ -203,9 +203,10 @@ class ReplyCache:
     def store(self, clients: U32s, replies: ByteStringArray) -> None:
         """Replace the replies to `clients`, which are distinct."""
         if replies.sizes is None and replies.size <= REPLY_BYTES_INLINE:
-            rows = clients.item() if len(clients) == 1 else clients
+            is_one = replies.count == 1
+            rows = clients.item() if is_one else clients
             self._sizes[rows] = replies.size
-            self._short[rows, : replies.size] = replies.matrix
+            self._short[rows, : replies.size] = replies.buffer if is_one else replies.matrix
             return
         for client, reply in zip(clients.tolist(), replies.values(), strict=True):
             self._sizes[client] = VARIABLE_SIZE

@@ -135,7 +135,7 @@ class JPaxosReplica(LogReplica):
         if self._batcher.queued_requests:
             self._propose()
         self.ordering.finish_step(self._now)
-        if not self._out:
+        if self.ordering.log.has_new_decisions and not self._out:
             self._execute()
         return self._out.drain()
 
@@ -177,7 +177,7 @@ class JPaxosReplica(LogReplica):
     def _send_due(self, replies: RequestBatch) -> None:
         # A candidate may know of a decision before the leader, which answers reads. It replies when
         # it leads: the request is still in its queue, and is ordered again.
-        if self.ordering.is_leader or not self._has_lease:
+        if self._sessions.pending and (not self._has_lease or self.ordering.is_leader):
             self._sessions.send_replies(replies)
 
     def gauges(self) -> dict[str, float]:

@@ -279,9 +279,9 @@ class Consensus:
     def _record_votes(
         self, instance: Instance, view: View, voters: tuple[ReplicaId, ...], now: float
     ) -> None:
-        if instance < self._log.first_retained:
-            return  # Every replica has executed it.
-        if self._log.find(instance) is None and self.is_too_far_ahead(instance, b""):
+        if instance < self._log.first_undecided:
+            return
+        if instance >= self._log.end and self.is_too_far_ahead(instance, b""):
             return  # Votes of an unreachable leader's followers would fill the memory.
         entry = self._log.entry(instance)
         for voter in voters:

@@ -130,8 +130,9 @@ class Leadership:
 
     def inform_leaderless(self, now: float) -> None:
         """Announce new decisions to replicas that suspect the leader, so that they fetch them."""
-        leaderless = self._failure_detector.leaderless(self._consensus.view)
-        if leaderless and self._consensus.leader != self._me and not self._recovery.in_progress:
+        if self._consensus.leader == self._me or self._recovery.in_progress:
+            return
+        if leaderless := self._failure_detector.leaderless(self._consensus.view):
             self._send_alive([other for other in self._others if other.number in leaderless], now)
 
     def _offered(self) -> Instance:

@@ -64,7 +64,7 @@ class Entry:
 
     def has_quorum(self, quorums: Quorums) -> bool:
         """Return whether a quorum has accepted this value in the same view."""
-        return quorums.can_decide(self.voters)
+        return self.votes.view == self.accepted_view and quorums.can_decide(self.votes.voters)
 
 
 class Log:

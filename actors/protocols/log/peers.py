@@ -46,7 +46,7 @@ class Peer:
     measured_at: float = -inf
     """When that was last measured."""
     is_probed: bool = False
-    """Whether a `Probe` to it is unanswered."""
+    """Whether each of its heartbeats is answered with a `Probe`, until it replies to one."""
     confirmed_at: float = -inf
     """When the last `Probe` that it has answered was sent. No earlier message is in flight."""
     probe_s: float = 0.0

@@ -35,10 +35,8 @@ class LogReplica:
         self._now = now
         if type(message) is Reads:
             self.ordering.reads.on_reads(sender, message)
-            return
-        if not self.ordering.accepts(message):
-            raise RemoteProtocolError(f"{sender} sends {type(message).__name__} to a replica")
-        self.ordering.on_message(sender, message, now)
+        else:
+            self.ordering.on_message(sender, message, now)
 
     def on_disconnect(self, peer: NodeId, now: float) -> None:
         """Suspect the leader soon if it is `peer`."""

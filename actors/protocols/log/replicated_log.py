@@ -313,14 +313,17 @@ class ReplicatedLog(StoredLog):
         self, sender: NodeId, message: Message, now: float, *, is_relayed: bool = False
     ) -> None:
         """Handle a message of another replica, which `is_relayed` if a third one has sent it."""
+        kind = type(message)
+        if kind not in self._handlers:
+            raise RemoteProtocolError(f"{sender} sends {kind.__name__} to a replica")
         if sender not in self._others:
             raise RemoteProtocolError(f"{sender} is not another replica")
-        if self.is_recovering and type(message) not in _ALLOWED_WHILE_RECOVERING:
+        if self._recovery.in_progress and kind not in _ALLOWED_WHILE_RECOVERING:
             return
         view = self._consensus.view
-        if not is_relayed and type(message) not in _SENT_WHILE_RECOVERING:
+        if not is_relayed and kind not in _SENT_WHILE_RECOVERING:
             self.peers[sender.number].heard_at = now
-        self._handlers[type(message)](sender.number, message, now)
+        self._handlers[kind](sender.number, message, now)
         if self._consensus.view > view:
             self._leadership.check(now)
 

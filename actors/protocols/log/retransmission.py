@@ -90,7 +90,7 @@ class Retransmitter(Generic[Key]):
     """Decides when messages of one kind are due. Call `due` when the `timer` expires."""
 
     def __init__(self, timer: str, min_ms: float, peers: Peers, out: EffectBuffer) -> None:
-        # A first round trip may take many times `min_ms`, but not longer than suspicion.
+        # Backoff must outgrow an unknown round trip, even if `min_ms` is far too short.
         self.direct = RetransmissionTimeout(min_ms / 1e3, peers.suspect_s)
         self.routed = RetransmissionTimeout(min_ms / 1e3, peers.suspect_s)
         self.unanswered: dict[Key, Unanswered] = {}
@@ -155,23 +155,24 @@ class Retransmitter(Generic[Key]):
         return self.routed if message.is_routed else self.direct
 
     def _is_due(self, message: Unanswered, receiver: ReplicaId, now: float) -> bool:
+        """Apply the rules above to one receiver, and set the timer for when they may change."""
         peer, sent_at = self._peers[receiver], message.sent_at[receiver]
         base_s = self._timeout(message).base_s
-        is_confirmed = peer.confirmed_at > sent_at
-        if is_confirmed and message.is_routed:
+        due_at, probe_at = sent_at + message.timeout_s, sent_at + min(message.timeout_s, base_s)
+        if peer.confirmed_at > sent_at and not message.is_routed:  # Rule 2.
+            due_at = now
+        elif peer.confirmed_at > sent_at:
             queued_s = min(RELAY_HOPS * peer.probe_s, BACKOFF_MAX * base_s)
             message.timeout_s = max(message.timeout_s, queued_s)
-        due_at, probe_at = sent_at + message.timeout_s, sent_at + min(message.timeout_s, base_s)
-        if is_confirmed:
-            due_at = due_at if message.is_routed else now
-        elif now >= probe_at and receiver != self._peers.me:
+            due_at = sent_at + message.timeout_s
+        elif now >= probe_at and receiver != self._peers.me:  # Rule 1.
             message.is_probed = True
             if not peer.is_probed:
                 send_probe(self._peers, receiver, self._out, now)
-            if peer.heard_at > sent_at and self._peers.is_connected(receiver, now):
+            if peer.heard_at > sent_at and self._peers.is_connected(receiver, now):  # Rule 3.
                 due_at = max(due_at, peer.heard_at + self._peers.busy_s)
         later = [at for at in (due_at, probe_at) if at > now]
-        self._out.wake_by(self._timer, min(later, default=now + self.direct.base_s))
+        self._out.wake_by(self._timer, min(later, default=now + base_s))
         return now >= due_at
 
     # --- Queries for what should have arrived without one ---
