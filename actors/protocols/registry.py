@@ -13,7 +13,7 @@ import msgspec
 
 import actors.protocols
 from actors.plugins.extensions import Extensions
-from actors.protocols.config import AcceptTo, CrashModel, ReadsFrom, WorkloadConfig
+from actors.protocols.config import AcceptTo, Config, CrashModel, ReadsFrom, WorkloadConfig
 from actors.protocols.execution.executor import Executor
 from actors.protocols.execution.service import Service
 from actors.protocols.log.quorums import Majority, Quorums
@@ -129,7 +129,7 @@ class Protocol(NamedTuple):
     """For shipped ones: its place in the palette and in menus. By default, the last."""
     comparisons: tuple[tuple[str, ...], ...] = ()
     """For shipped ones: what the playground shows side by side. By default, JPaxos and it."""
-    name_view: Callable[[WorkloadConfig, View], str] = lambda _, view: f"view {view}"
+    name_view: Callable[[Config, View], str] = lambda _, view: f"view {view}"
     """Returns what users call a view, such as "term 2"."""
 
     @property

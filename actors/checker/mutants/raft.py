@@ -3,13 +3,12 @@
 # ruff: noqa: D401 - the docstrings of mutants describe bugs.
 
 from collections.abc import Mapping
-from math import inf
 
 from msgspec.structs import replace
 
 from actors.checker.mutant import RAFT, mutant
 from actors.protocols.log.failure_detector import FailureDetector
-from actors.protocols.messages import Alive, PrepareOk, PreVote, RequestVote
+from actors.protocols.messages import Alive, PrepareOk, PreVoteOk, RequestVote
 from actors.protocols.raft.elections import Elections
 from actors.protocols.raft.entries import RaftEntries, encode_entry, value_of
 from actors.protocols.raft.published import PublishedRaft
@@ -63,12 +62,12 @@ def former_leader_trusted(self: Elections, sender: ReplicaId, message: Alive, no
     former_leader_trusted.original(self, sender, replace(message, has_leader=True), now)
 
 
-@mutant(Elections.on_pre_vote, "links", protocols=RAFT)
-def pre_vote_despite_a_leader(
-    self: Elections, sender: ReplicaId, message: PreVote, _now: float
+@mutant(Elections.on_pre_vote_ok, "links", protocols=RAFT)
+def election_without_pre_votes(
+    self: Elections, _sender: ReplicaId, _message: PreVoteOk, now: float
 ) -> None:
-    """A replica that has a leader grants pre-votes, so one broken link replaces the leader."""
-    pre_vote_despite_a_leader.original(self, sender, message, inf)
+    """A replica that times out raises its term at once, so one broken link deposes the leader."""
+    self.suspect_leader(now)
 
 
 @mutant(Elections._draw_timeout_s, "outages", protocols=RAFT)

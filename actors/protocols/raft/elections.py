@@ -51,7 +51,7 @@ class Elections(Leadership):
         """Start the timers, as if the leader had just sent a message."""
         super().start(now)
         self._campaigned_at = now
-        self.on_leader_message(self._consensus.view, now)
+        self._contact = self._consensus.view, now
         self._reset_timer(now)
 
     # --- Followers ---

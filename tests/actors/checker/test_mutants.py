@@ -91,6 +91,12 @@ def test_a_mutant_is_found_and_its_cases_pass_without_it(name: str) -> None:
         ("awaited-relays-kept", "pigpaxos"),
         ("leader-replaced-by-one", "spaxos"),
         ("accepted-told-as-decided", "raft"),
+        ("two-votes-in-a-term", "raft"),
+        ("vote-not-stored", "raft"),
+        ("longer-log-preferred", "raft"),
+        ("pre-vote-without-check-quorum", "raft"),
+        ("election-without-pre-votes", "raft"),
+        ("timeout-without-randomness", "raft"),
         ("former-holder-counted", "spaxos"),
     ],
 )
