@@ -73,7 +73,7 @@ class HostProcess:
             self._process = subprocess.Popen(  # noqa: S603 - the user's choice.
                 command,
                 cwd=self.host.folder,
-                stdin=subprocess.DEVNULL,
+                stdin=subprocess.PIPE,  # Some servers exit at the end of their input.
                 stdout=log,
                 stderr=subprocess.STDOUT,
                 start_new_session=True,
@@ -99,7 +99,7 @@ class HostProcess:
             self.cpu_s()
             self.signal(signal.SIGKILL)
             self._guardian.write(b"\n")  # Another process may get its id.
-            self._process.wait()
+            self._process.communicate()  # Closes its input, and waits.
             self._process, self.members = None, []
 
     def remove(self) -> None:

@@ -1,0 +1,183 @@
+"""What the authors' JPaxos and S-Paxos share: their build, their settings and their clients.
+
+Users bring a clone with its classes in `bin` and its libraries in `lib`. A client has one TCP
+connection, on which all numbers are big-endian:
+
+    client: "T"                          replica: client i64
+    client: 0 i32 | request              in S-Paxos: 0 i32 | request_bytes i32 | request
+    replica: status i32 | size i32 | reply
+
+A request and, with status 0, a reply are `client i64 | sequence i32 | size i32 | bytes`.
+"""
+
+import asyncio
+import hashlib
+import ipaddress
+import os
+import re
+import struct
+import subprocess
+from collections.abc import Mapping
+from pathlib import Path
+from typing import NamedTuple
+
+import msgspec
+
+from actors.systems.system import Deployment, Host, Operation
+
+_CLIENT = struct.Struct(">q")
+_INT = struct.Struct(">i")
+_HEAD = struct.Struct(">qii")
+_STATUS_AND_SIZE = struct.Struct(">ii")
+_NEW_CLIENT, _REQUEST, _OK = b"T", _INT.pack(0), 0
+
+
+class Options(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The options of both systems."""
+
+    build: str = ""
+    """The absolute path of the clone. By default, the value of an environment variable."""
+    main_class: str = ""
+    """The class that starts a replica, given its number. By default, the shipped echo service."""
+    properties: str = ""
+    """Further lines of paxos.properties, separated by commas, such as "Network=NIO"."""
+    listen_on_all: bool = False
+    """Whether it may run on this machine alone, although it listens on all interfaces."""
+
+
+class JavaPaxos(NamedTuple):
+    """One of the two code bases. Its methods are the fields of a `System`."""
+
+    repository: str
+    variable: str
+    """The environment variable with the path of the build."""
+    main_class: str
+    logging_property: str
+    """The system property that names the configuration of its logging library."""
+    logging_file: str
+    logging: str
+    """That configuration. It must show "View prepared", and nothing for each request."""
+    prefixes_size: bool
+    """Whether the size of a request precedes it."""
+
+    @property
+    def installation(self) -> str:
+        """What to do if the build is missing."""
+        return (
+            f"install Java, compile a clone of github.com/{self.repository} into its folder bin, "
+            f"and set {self.variable} to the clone"
+        )
+
+    def version(self, options: Options) -> str:
+        """Return a digest of the classes, and the version of Java."""
+        folder = self._build(options) / "bin"
+        main_class = options.main_class or self.main_class
+        if not (path := folder / f"{main_class.replace('.', '/')}.class").is_file():
+            raise ValueError(f"{path} was not found")
+        classes = b"".join(each.read_bytes() for each in sorted(folder.rglob("*.class")))
+        # Only this spelling of the flag works in all versions.
+        output = subprocess.check_output(["java", "-version"], stderr=subprocess.STDOUT, text=True)  # noqa: S607 - wherever it is installed.
+        java = re.search(r'version "(.*?)"', output)
+        return f"build {hashlib.sha256(classes).hexdigest()[:8]}, Java {java[1] if java else '?'}"
+
+    def command(self, deployment: Deployment, host: Host) -> list[str]:
+        """Write the files of a replica, and return the command that starts it."""
+        options = deployment.options
+        if ipaddress.ip_address(host.ip).is_loopback and not options.listen_on_all:
+            raise ValueError(
+                f"{self.repository} listens on all interfaces, without authentication; use a test "
+                "bed, or allow it with protocol_options=listen_on_all=true"
+            )
+        if not deployment.config.request_bytes:  # JPaxos never replies to an empty request.
+            raise ValueError(f"request_bytes = 0: must be at least 1 for {self.repository}")
+        lines = [f"{name}={value}" for name, value in _properties(deployment).items()]
+        lines += options.properties.split(",")  # The last line of a name counts.
+        (host.folder / "paxos.properties").write_text("\n".join(lines))
+        (host.folder / self.logging_file).write_text(self.logging)
+        build = self._build(options)
+        return [
+            "java",
+            "-XX:-UsePerfData",  # A killed JVM would leave that file behind.
+            f"-D{self.logging_property}={self.logging_file}",
+            "-cp",
+            os.pathsep.join((f"{build}/bin", f"{build}/lib/*")),
+            options.main_class or self.main_class,
+            str(host.number),
+        ]
+
+    async def connect(self, _: Deployment, host: Host) -> "Client":
+        """Return a client with a new id."""
+        reader, writer = await asyncio.open_connection(host.ip, host.client_port)
+        try:
+            writer.write(_NEW_CLIENT)
+            (client,) = _CLIENT.unpack(await reader.readexactly(_CLIENT.size))
+        except BaseException:  # Also a timeout, which cancels this task.
+            writer.close()
+            raise
+        return Client(reader, writer, client, self.prefixes_size)
+
+    async def leads(self, _: Deployment, host: Host) -> int | None:
+        """Return the last view that a replica has prepared. It does not log when it steps down."""
+        views = re.findall(rb"View prepared (\d+)\s", host.log.read_bytes())
+        return int(views[-1]) if views else None
+
+    def _build(self, options: Options) -> Path:
+        if not (build := options.build or os.getenv(self.variable)):
+            raise ValueError(f"{self.variable} is not set")
+        if not os.path.isabs(build):
+            raise ValueError(f"the path of the build must be absolute, not {build}")
+        return Path(build)
+
+
+def _properties(deployment: Deployment) -> Mapping[str, str | int]:
+    """Return the settings of a run by their names in Java. JPaxos ignores those of S-Paxos."""
+    config = deployment.config
+    return {
+        **{
+            f"process.{host.number}": f"{host.ip}:{host.peer_port}:{host.client_port}"
+            for host in deployment.hosts
+        },
+        "CrashModel": "CrashStop",
+        "WindowSize": config.window,
+        "BatchSize": config.batch_bytes_max,
+        "MaxBatchDelay": round(config.batch_delay_ms),
+        "FDSendTimeout": max(1, round(config.heartbeat_interval_ms)),
+        "FDSuspectTimeout": round(config.suspect_timeout_ms),
+        "replica.ForwardMaxBatchSize": config.dissemination_batch_bytes_max,
+        "replica.ForwardMaxBatchDelay": round(config.dissemination_batch_delay_ms),
+        # With 0, the thread that sends acknowledgements would never sleep.
+        "replica.ClientBatchAckTimeout": max(1, round(config.ack_delay_ms)),
+    }
+
+
+class Client:
+    """A client of one replica. It never retransmits: a new connection is a new client."""
+
+    def __init__(
+        self,
+        reader: asyncio.StreamReader,
+        writer: asyncio.StreamWriter,
+        client: int,
+        prefixes_size: bool,
+    ) -> None:
+        self._reader, self._writer = reader, writer
+        self._client, self._sequence = client, 0
+        self._prefixes_size = prefixes_size
+
+    async def perform(self, operation: Operation) -> None:
+        """Send the value of an operation as a request, and wait for its reply."""
+        self._sequence += 1
+        request = _HEAD.pack(self._client, self._sequence, len(operation.value)) + operation.value
+        prefix = _INT.pack(len(request)) if self._prefixes_size else b""
+        self._writer.write(_REQUEST + prefix + request)
+        head = await self._reader.readexactly(_STATUS_AND_SIZE.size)
+        status, size = _STATUS_AND_SIZE.unpack(head)
+        reply = await self._reader.readexactly(size)
+        if status != _OK:  # JPaxos also turns away clients whose requests it will still execute.
+            raise ConnectionError(f"the replica replied with status {status}")
+        if not reply.startswith(request[: _HEAD.size - _INT.size]):
+            raise ValueError(f"client {self._client} received the reply to another request")
+
+    def close(self) -> None:
+        """Close the connection."""
+        self._writer.close()
