@@ -9,14 +9,15 @@ BIN := .venv/bin
 
 # The tests start hundreds of processes. Without bytecode, each would compile the code again.
 test test-fast: export PYTHONDONTWRITEBYTECODE =
+test: export PATH := $(PATH):$(abspath $(BIN))
 
-.PHONY: demo test test-fast check chromium bytecode site bench clean
+.PHONY: demo test test-fast check packages chromium etcd bytecode site bench clean
 
 demo: .venv/ready ## Sweep JPaxos and S-Paxos over the clients; print a table, write the report
 	$(BIN)/paxoscope run demo
 
 test: ## All checks and all tests
-	@$(MAKE) --no-print-directory --jobs=2 check chromium bytecode
+	@$(MAKE) --no-print-directory --jobs=2 check packages bytecode
 	$(BIN)/pytest --numprocesses=2
 
 test-fast: .venv/ready ## For daily work: without Ray, browser and long simulations
@@ -29,10 +30,25 @@ check: .venv/ready ## Style, types, import directions
 	$(BIN)/mypy
 	$(BIN)/lint-imports
 
+packages: ## One after the other, because apt has one lock
+	@$(MAKE) --no-print-directory chromium
+	@$(MAKE) --no-print-directory etcd
+
 chromium: ## For the tests in a browser: installed where it is missing and may be
 	@command -v chromium-headless-shell > /dev/null || command -v chromium > /dev/null || \
 		{ [ "$$(id -u)" = 0 ] && apt-get update -q && apt-get install -yq chromium-headless-shell; } > /dev/null 2>&1 || \
 		echo "There is no chromium, and it cannot be installed here: the tests in a browser are skipped."
+
+# Debian would start etcd as a service. So the package is only unpacked, and its program goes into .venv.
+etcd: .venv/ready ## For the tests of real systems: etcd, and nft to cut links
+	@command -v etcd > /dev/null || [ -x $(BIN)/etcd ] || \
+		{ folder=$$(mktemp -d) && trap 'rm -rf "$$folder"' EXIT && { [ "$$(id -u)" != 0 ] || apt-get update -q; } && \
+		(cd "$$folder" && apt-get download -q etcd-server && dpkg-deb --extract etcd-server_*.deb .) && \
+		mv "$$folder/usr/bin/etcd" $(BIN)/etcd; } > /dev/null 2>&1 || \
+		echo "There is no etcd, and it cannot be installed here: its tests are skipped."
+	@command -v nft > /dev/null || \
+		{ [ "$$(id -u)" = 0 ] && apt-get update -q && apt-get install -yq nftables; } > /dev/null 2>&1 || \
+		echo "There is no nft, and it cannot be installed here: the tests that cut links of etcd are skipped."
 
 bytecode: .venv/ready ## Of all that tests import, while mypy leaves a core idle
 	@$(BIN)/pytest --collect-only > /dev/null 2>&1 || true # The tests themselves report errors.

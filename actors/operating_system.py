@@ -8,12 +8,14 @@ import fcntl
 import os
 import platform
 import signal
+import struct
 import subprocess
 import sys
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
+from typing import NamedTuple
 
 PROCESS = Path("/proc/self")
 """The folder in which Linux describes this process. Other systems have none."""
@@ -188,3 +190,70 @@ def abstract_socket(name: str) -> str:
     limits its path to 104 bytes.
     """
     return f"\0{name}" if is_linux() else ""
+
+
+class TcpCounts(NamedTuple):
+    """The traffic of a TCP connection so far. The bytes are without headers."""
+
+    bytes_out: int = 0
+    bytes_in: int = 0
+    packets_out: int = 0
+    packets_in: int = 0
+
+
+def tcp_connections() -> dict[int, TcpCounts]:
+    """Return the established TCP connections of this machine by the ids of their sockets.
+
+    Any user may ask Linux for them, as `ss` does: see sock_diag(7). Other systems have none.
+    """
+    import socket  # noqa: PLC0415 - browsers need no sockets.
+
+    found: dict[int, TcpCounts] = {}
+    if not is_linux():
+        return found
+    with suppress(OSError), socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, _SOCK_DIAG) as kernel:
+        for family in (socket.AF_INET, socket.AF_INET6):  # Java uses IPv6 sockets for both.
+            kernel.send(_TCP_REQUEST.pack(_TCP_REQUEST.size, *_DUMP, family, *_ESTABLISHED_TCP))
+            while _read_connections(kernel.recv(1 << 16), found):
+                pass
+    return found
+
+
+_SOCK_DIAG = 4
+_TCP_REQUEST = struct.Struct("=IHH8xBBBxI48x")
+_DUMP = 20, 0x301
+"""SOCK_DIAG_BY_FAMILY, with NLM_F_REQUEST and NLM_F_DUMP."""
+_ESTABLISHED_TCP = 6, 1 << 1, 1 << 1
+"""IPPROTO_TCP, the attribute INET_DIAG_INFO, and the state TCP_ESTABLISHED."""
+_MESSAGE, _SOCKET_ID, _ATTRIBUTE = map(struct.Struct, ("=IH", "=84xI", "=HH"))
+_TCP_INFO, _TCP_COUNTS = 2, struct.Struct("=124xQQII")
+
+
+def _read_connections(reply: bytes, found: dict[int, TcpCounts]) -> bool:
+    """Add the connections in a part of the kernel's reply; return whether more parts follow."""
+    start = 0
+    while start < len(reply):
+        size, kind = _MESSAGE.unpack_from(reply, start)
+        if kind != _DUMP[0]:
+            return False
+        at = start + _SOCKET_ID.size
+        while at < start + size:
+            length, attribute = _ATTRIBUTE.unpack_from(reply, at)
+            if attribute == _TCP_INFO and length >= _TCP_COUNTS.size:
+                (socket_id,) = _SOCKET_ID.unpack_from(reply, start)
+                found[socket_id] = TcpCounts(*_TCP_COUNTS.unpack_from(reply, at))
+            at += length + -length % 4
+        start += size
+    found.pop(0, None)  # Connections that nobody has accepted yet.
+    return True
+
+
+def socket_ids(process: int) -> set[int]:
+    """Return the ids of the sockets of a process; none if it has ended, or this is not Linux."""
+    found = set()
+    with suppress(OSError):
+        for descriptor in os.scandir(f"/proc/{process}/fd"):
+            with suppress(OSError):
+                if (target := os.readlink(descriptor)).startswith("socket:["):
+                    found.add(int(target[8:-1]))
+    return found

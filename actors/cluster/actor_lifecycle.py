@@ -50,9 +50,8 @@ class ActorLifecycle:
     """Starts and kills the actors of a run. Use it inside `group.run_supervised`."""
 
     leader: ReplicaId = 0
-    """The leader when the load begins."""
-    first_view: View = 0
-    """The events of a run name the leaders of all higher views."""
+    view: View = 0
+    """The leader when the load begins, and its view."""
 
     def __init__(
         self,

@@ -42,7 +42,7 @@ class FaultInjector:
         self._hosts = range(self.config.replicas)
         self._has_coordinators = find_protocol(self.config.protocol).coordinator is not None
         self._delays_ms: dict[Link, float] = {}
-        self._view, self._leader = self.lifecycle.first_view, self.lifecycle.leader
+        self._view, self._leader = self.lifecycle.view, self.lifecycle.leader
         self._restarts: list[asyncio.Task[None]] = []
         self._began_at = self._end_at = 0.0
 
@@ -53,6 +53,8 @@ class FaultInjector:
         self._began_at = time.monotonic() - ago_s * self.config.dilation
         self._end_at = self._began_at + load_s * self.config.dilation
         self._planned = asyncio.Event()
+        if self._leader != 0:  # Readers of the events assume that host 0 leads at first.
+            self.events.append((0.0, "view", str(NodeId("replica", self._leader)), self._view_name))
         for replica in self._group.with_role("replica"):
             self._group.spawn(self._track_leader, replica)
         while self._left_s > 0:
@@ -102,8 +104,11 @@ class FaultInjector:
             view = await self._group.call(replica, "wait_for_leadership", self._view, self._left_s)
             if view is not None and view > self._view:
                 self._view, self._leader = view, replica.number
-                name = find_protocol(self.config.protocol).name_view(self.config, view)
-                self._record_event("view", str(replica), name)
+                self._record_event("view", str(replica), self._view_name)
+
+    @property
+    def _view_name(self) -> str:
+        return find_protocol(self.config.protocol).name_view(self.config, self._view)
 
     # --- Actions ---
 

@@ -1,5 +1,6 @@
 """The machine of a process: its clock, its memory, and other work on its cores."""
 
+import os
 import time
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -9,6 +10,9 @@ import psutil
 from actors.operating_system import busy_and_idle_s
 from actors.operating_system import clock_id as clock_id  # noqa: PLC0414 - released here.
 from actors.operating_system import machine_id as machine_id  # noqa: PLC0414 - released here.
+
+LINK_VARIABLE = "PAXOSCOPE_LINK_MBIT_S"
+"""The rate of a Ray node's link. A test bed sets it, since its interfaces report another."""
 
 
 class CpuUsed(NamedTuple):
@@ -29,6 +33,11 @@ def resident_bytes() -> int:
     """Return the resident memory of this process."""
     size: int = psutil.Process().memory_info().rss
     return size
+
+
+def declared_link_mbit_s() -> float:
+    """Return the rate of this node's link that `LINK_VARIABLE` declares, or 0."""
+    return float(os.getenv(LINK_VARIABLE) or 0)
 
 
 def cpu_used() -> CpuUsed:

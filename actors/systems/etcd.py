@@ -139,5 +139,6 @@ SYSTEM = System(
     services=("null", "kv"),
     crash_models=("crash_stop", "full"),
     reads_from=("log", "any_replica"),
-    colour="#419EDA",
+    label="etcd",
+    colour="#C0392B",
 )

@@ -35,6 +35,7 @@ def as_protocol(system: System) -> Protocol:
         crash_models=system.crash_models,
         reads_from=system.reads_from,
         options=system.options,
+        name_view=lambda _, term: f"term {term}",
         label=system.label,
         colour=system.colour,
         paper=system.paper,
@@ -84,8 +85,8 @@ def _version(name: str, options: str, *_where: object) -> str:
     try:
         return " ".join(system.version(parse_options(options, system.options)).split()) or "unknown"
     except (OSError, ValueError) as error:
-        is_missing = isinstance(error, FileNotFoundError) and error.filename
-        reason = f"{error.filename} was not found" if is_missing else str(error)  # type: ignore[attr-defined] # It is an OSError.
+        missing = error.filename if isinstance(error, FileNotFoundError) else None
+        reason = f"{missing} was not found" if missing else str(error)
         raise NotInstalledError("; ".join(filter(None, (reason, system.installation)))) from error
     except Exception as error:  # A user's file may raise anything.
         raise NotInstalledError(describe_error(error)) from error

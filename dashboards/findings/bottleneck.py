@@ -14,7 +14,7 @@ from dashboards.style.markup import listed
 from experiments.results import limits
 from experiments.results.statistics import in_window, measured_window, usage_by_host
 
-RESOURCES, capacities = limits.RESOURCE_OF_USAGE, limits.capacities
+RESOURCES, capacities = limits.RESOURCE_OF_USAGE, limits.own_capacities
 
 
 class BottleneckSummary(NamedTuple):
@@ -34,7 +34,8 @@ def explain(run: Mapping[Any, Any], counters: pd.DataFrame) -> BottleneckSummary
     if has:
         # The measured throughput can slightly exceed the computed capacity. An unknown one is nan.
         reached = min(run["throughput_rps"] / run["capacity_rps"], 1.0)
-        sentences = [_computed(run, reached), *_shares(used, has)]
+        computed = [] if run.get("link_mbit_s", math.nan) > 0 else [_computed(run, reached)]
+        sentences = [*computed, *_shares(used, has)]
     else:
         sentences = [*_on_this_machine(run, counters, used)]
     if not run["limited_by"]:

@@ -45,6 +45,11 @@ def how_to_reach_peaks(points: Sequence[Row], folder: Path | None) -> str:
     """Return what to do about those of the points that are no peaks."""
     missed = [each for each in points if not limits.is_peak(each)]
     if all(each["limited_by"] == limits.MACHINE for each in missed):
+        if any(map(limits.is_real, points)):
+            return (
+                "To compare peaks, give each host resources of its own: use a cluster, or a test "
+                "bed with paxoscope testbed run --rate-mbit-s 10."
+            )
         if all(map(has_limits, missed)):
             return (
                 "To compare peaks, run it again on an idle machine, or in virtual time with "

@@ -5,7 +5,8 @@ from collections.abc import Iterator
 import pandas as pd
 
 from dashboards.findings import listed
-from dashboards.paper.wording import count, either, for_each, percent, span, values
+from dashboards.paper.about_systems import is_real
+from dashboards.paper.wording import count, either, for_each, percent, protocol_names, span, values
 from dashboards.plots.world_map import place_name
 from dashboards.style import theme
 from dashboards.style.setting_labels import defaults
@@ -35,7 +36,7 @@ DESCRIBED = (
 
 def backends(runs: pd.DataFrame) -> Iterator[str]:
     """Describe what ran in the simulator, and what on which machines."""
-    yield from for_each(runs, ["backend"], _backend)
+    yield from for_each(runs, ["backend", is_real(runs)], _backend)
     real = runs[runs["backend"] != "simulation"]  # The machine does not change a simulation.
     if real.empty:
         return
@@ -64,6 +65,8 @@ def _backend(runs: pd.DataFrame) -> str:
             return f"the clients called an actor of {ray} that does nothing"
     transports = either(runs["transport"].map(_TRANSPORTS))
     nodes = count(runs["nodes"], "node")
+    if is_real(runs).all():
+        return f"the servers of {protocol_names(runs)} were processes on {nodes} of {ray}"
     return f"the replicas were processes on {nodes} of {ray} and communicated over {transports}"
 
 
@@ -156,10 +159,14 @@ def cpu(runs: pd.DataFrame) -> Iterator[str]:
 
 def storage(runs: pd.DataFrame) -> Iterator[str]:
     """Describe what replicas wrote to stable storage, and what that cost."""
-    return for_each(runs, ["crash_model", "backend", "disk_sync_ms", "disk_mb_s"], _storage)
+    keys = ["crash_model", "backend", "disk_sync_ms", "disk_mb_s"]
+    return for_each(runs, [*keys, is_real(runs)], _storage)
 
 
 def _storage(runs: pd.DataFrame) -> str:
+    if is_real(runs).all():
+        syncs = "synced its" if runs["crash_model"].iloc[0] == "full" else "did not sync a"
+        return f"{protocol_names(runs)} {syncs} log to the disk"
     match runs["crash_model"].iloc[0]:
         case "crash_stop":
             return "replicas kept their state in memory only"

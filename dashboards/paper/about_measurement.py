@@ -6,8 +6,9 @@ from typing import Any
 import pandas as pd
 
 from dashboards.findings import listed
+from dashboards.paper.about_systems import is_real
 from dashboards.paper.references import cite
-from dashboards.paper.wording import for_each, values
+from dashboards.paper.wording import for_each, protocol_names, values
 from experiments.results.limits import RESOURCES, SATURATED_SHARE
 from experiments.results.peaks import AT
 from experiments.results.precision import MEASURES, WIDENING, is_given, why_repeats_cannot_tell
@@ -160,8 +161,10 @@ def _is_wider(points: pd.DataFrame) -> "pd.Series[bool]":
 
 def checks(runs: pd.DataFrame) -> Iterator[str]:
     """Describe what was checked after a run."""
-    if (runs["backend"] != "null_actor").any():
+    if ((runs["backend"] != "null_actor") & ~is_real(runs)).any():
         replicas = "surviving replicas" if runs["faults"].str.contains("kill").any() else "replicas"
+        if is_real(runs).any():
+            replicas += f" of {protocol_names(runs[~is_real(runs)])}"
         ordered = "request" if (runs["reads_from"] == "log").all() else "write"
         yield (
             f"After each run, we checked that the {replicas} had executed the same requests in the "

@@ -6,9 +6,10 @@ from pathlib import PurePath
 import pandas as pd
 
 from dashboards.findings import listed
+from dashboards.paper.about_systems import is_real
 from dashboards.paper.message_sizes import SIZES
 from dashboards.paper.references import cite
-from dashboards.paper.wording import count, either, for_each, percent, span, values
+from dashboards.paper.wording import count, either, for_each, percent, protocol_names, span, values
 from dashboards.style.setting_labels import defaults
 from experiments.results import presentations
 from experiments.results.trace_mix import trace_mix
@@ -205,11 +206,14 @@ def reads(runs: pd.DataFrame) -> Iterator[str]:
     """Describe how reads were served, if there were any."""
     alone = [name for name, each in presentations.shipped().items() if not each.is_replicated]
     runs = runs[~runs["protocol"].isin(alone)]  # They have neither a log nor a leader.
+    whose = f" of {protocol_names(runs[~is_real(runs)])}" if is_real(runs).nunique() > 1 else ""
+    runs = runs[~is_real(runs) | (runs["reads_from"] != "log")]  # They serve reads in their way.
     drawn = _with_drawn_requests(runs)
     has_reads = runs["read_ms_p50"].notna() | (runs["reads_from"] != "log")
     used = {*runs.loc[has_reads, "reads_from"], *drawn.loc[drawn[_MIX[0]] > 0, "reads_from"]}
     if used:
-        yield f"{'Reads' if len(used) == 1 else 'Depending on the run, reads'} were {served(used)}."
+        subject = "Reads" if len(used) == 1 else "Depending on the run, reads"
+        yield f"{subject}{whose if used == {'log'} else ''} were {served(used)}."
 
 
 def served(reads_from: Collection[str]) -> str:

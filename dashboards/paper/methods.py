@@ -12,7 +12,13 @@ from pathlib import Path
 import pandas as pd
 
 from dashboards.findings import listed
-from dashboards.paper import about_hosts, about_measurement, about_workload, references
+from dashboards.paper import (
+    about_hosts,
+    about_measurement,
+    about_systems,
+    about_workload,
+    references,
+)
 from dashboards.paper.message_sizes import with_message_sizes
 from dashboards.paper.references import Language, cite
 from dashboards.paper.wording import count, values
@@ -51,15 +57,19 @@ def _paragraph(runs: pd.DataFrame, folder: Path | None) -> str:
 
 
 def _systems(runs: pd.DataFrame) -> Iterator[str]:
-    names = sorted(runs["protocol"].unique())
-    protocols = listed(f"{theme.protocol_name(name)}{cite(name)}" for name in names)
+    names = sorted(runs.loc[~about_systems.is_real(runs), "protocol"].unique())
+    protocols = names and listed(f"{theme.protocol_name(name)}{cite(name)}" for name in names)
     # The first digits, and the suffix that marks uncommitted changes.
     commits = [f"{commit[:12]}{commit[40:]}" for commit in runs["commit"].unique() if commit]
     source = f" (commit {listed(commits)})" if commits else ""
-    yield (
-        f"We measured {protocols} with {count(runs['replicas'], 'replica')}, as implemented in "
-        f"Paxoscope {values(runs['paxoscope_version'])}{cite('paxoscope')}{source}."
-    )
+    ours = f"Paxoscope {values(runs['paxoscope_version'])}{cite('paxoscope')}{source}"
+    replicas, real = count(runs["replicas"], "replica"), about_systems.versions(runs)
+    if names:
+        yield f"We measured {protocols} with {replicas}, as implemented in {ours}."
+    if real and names:
+        yield f"The same clients drove the real {real}."
+    elif real:
+        yield f"We measured the real {real} with {replicas}, driven by the clients of {ours}."
 
 
 def _former_elections(runs: pd.DataFrame) -> Iterator[str]:
@@ -76,7 +86,10 @@ def _other_settings(runs: pd.DataFrame) -> Iterator[str]:
         for key, default in defaults(*names).items()
         if key in alike and (alike[key] != default).any()
     }
-    keys = [*_KEY_SETTINGS, *sorted(changed - _DESCRIBED)]
+    has_protocols = not about_systems.is_real(runs).all()
+    keys = [*_KEY_SETTINGS * has_protocols, *sorted(changed - _DESCRIBED)]
+    if not keys:
+        return
     settings = listed(f"{key} = {values(runs[key])}" for key in keys)
     yield f"We used {settings}, and the defaults of all other settings."
 
@@ -92,6 +105,8 @@ SUBJECTS: Sequence[Callable[[pd.DataFrame], Iterator[str]]] = (
     about_workload.sizes,
     about_workload.reads,
     about_hosts.backends,
+    about_systems.hosts,
+    about_systems.clients,
     about_hosts.regions,
     about_hosts.network,
     about_hosts.cpu,

@@ -80,7 +80,7 @@ def _split(text: str) -> list[str]:
 
 
 def _entries() -> dict[str, str]:
-    names = (*presentations.shipped(), *presentations.own())
+    names = presentations.names()
     papers = {_key(name): presentations.find(name).paper for name in names}
     return {key: _entry(key, paper) for key, paper in papers.items() if paper} | _ENTRIES
 

@@ -36,6 +36,7 @@ _SETTINGS = ("protocol", *SETTINGS, "clients")
 _VALUES_MAX = 3
 """How many values of a setting are listed for a warning."""
 
+_SYSTEM = "system_version"
 _MACHINE = ("nodes", "cpu_model", "cores", "memory_bytes", "os", "commit")
 
 
@@ -111,8 +112,12 @@ def constant_settings(runs: pd.DataFrame) -> list[tuple[str, str]]:
 
 def environment(runs: pd.DataFrame) -> list[tuple[str, str]]:
     """Return the machines, versions and commits of the runs, each with all its values."""
-    versions = [key for key in runs.columns if key.endswith("_version")]
-    return [(key, _distinct_values(key, runs[key])) for key in [*_MACHINE, *versions]]
+    versions = [key for key in runs.columns if key.endswith("_version") and key != _SYSTEM]
+    systems = runs[runs[_SYSTEM] != ""].groupby("protocol")[_SYSTEM]
+    return [
+        *((key, _distinct_values(key, runs[key])) for key in [*_MACHINE, *versions]),
+        *((f"{name}_version", _distinct_values(_SYSTEM, column)) for name, column in systems),
+    ]
 
 
 def _distinct_values(key: str, column: "pd.Series[Any]") -> str:

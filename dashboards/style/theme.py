@@ -138,7 +138,7 @@ def split_by_protocol(text: str) -> list[tuple[str, str]]:
     Intervals, such as 11.9\u201312.8, stay on one line.
     """
     text = text.replace("\N{EN DASH}", "\N{EN DASH}\N{WORD JOINER}")
-    labels = {presentations.find(name).label: name for name in (*PROTOCOLS, *presentations.own())}
+    labels = {presentations.find(name).label: name for name in presentations.names()}
     colours = {label: text_colour(colour(name)) for label, name in labels.items() if label}
     longest_first = sorted(colours, key=len, reverse=True)
     parts = re.split(rf"(?<!\w)({'|'.join(map(re.escape, longest_first))})(?!\w)", text)

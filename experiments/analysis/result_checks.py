@@ -105,7 +105,7 @@ RULES: Mapping[str, Rule] = {
             "{count} runs violated safety, so their numbers do not count. The first violation "
             "was: {safety.first}",
         ),
-        "Fix the bug in the protocol or the service, then run the command again with another "
+        "Fix the bug in the protocol, system or service, then run the command again with another "
         "--out folder.",
         lambda lost: lost["outcome"] == "ok",
         severity="error",
@@ -298,8 +298,25 @@ RULES: Mapping[str, Rule] = {
         ),
         "Allow longer queues with --set queue_bytes_max=BYTES, or longer timeouts with --set "
         "client_timeout_ms=NUMBER.",
-        lambda runs: (runs["faults"] == "") & ((runs["retried"] > 0) | (runs["dropped"] > 0)),
+        lambda runs: (
+            (runs["faults"] == "")
+            & (runs["system_version"] == "")
+            & ((runs["retried"] > 0) | (runs["dropped"] > 0))
+        ),
         ("latency_ms_p9",),
+    ),
+    "lost-operations": Rule(
+        Wording(
+            "Although no fault was injected, {lost_operations:,.0f} "
+            "{lost_operations:operation|operations} failed or timed out. The tail latency "
+            "therefore includes timeouts",
+            "In each of {count} runs without faults, {lost_operations:,.0f} "
+            "{lost_operations:operation|operations} failed or timed out. The tail latency "
+            "therefore includes timeouts",
+        ),
+        "Use fewer clients, or longer timeouts with --set client_timeout_ms=NUMBER.",
+        lambda runs: (runs["faults"] == "") & (runs["lost_operations"] > 0),
+        ("throughput", "latency"),
     ),
     "changing-leader": Rule(
         Wording(
@@ -434,7 +451,7 @@ def check_results(runs: pd.DataFrame) -> pd.DataFrame:
     """Return the warnings about runs: a row for each run, rule and percentile, with `COLUMNS`."""
     is_counted = is_valid(runs)
     lost, valid = runs[~is_counted], _with_facts(runs[is_counted])
-    lost = lost.assign(percentile="")
+    lost = lost.assign(percentile="", safety=lost["safety"].str.removesuffix("."))
     by_percentile = _by_percentile(valid[valid["faults"] == ""])  # Percentiles show the faults.
     rows = []
     for name, rule in RULES.items():
@@ -510,6 +527,7 @@ def _with_facts(runs: pd.DataFrame) -> pd.DataFrame:
     code = runs["commit"].replace("", "unknown")
     facts: dict[str, Any] = {
         "code": code,
+        "lost_operations": runs["failed"] + runs["unknown"],
         "latest_code": code[runs["started_at"] == runs["started_at"].max()].max(),
         "is_limited": [config.is_limited for config in configs],
         "models_cpu": [config.models_cpu for config in configs],

@@ -8,6 +8,7 @@ from msgspec import Meta
 
 from actors.checker.scenarios import REQUESTS, SCENARIOS, Case
 from actors.protocols.registry import PROTOCOLS, replicated_protocols
+from actors.systems.registry import is_system
 from experiments.errors import ArgumentError, InputError
 
 SEED_MAX = (1 << 63) - 1
@@ -27,6 +28,9 @@ def parse_without(text: str) -> frozenset[int]:
 def check_protocols(protocols: Iterable[str]) -> None:
     """Raise InputError for an unknown protocol, and for one without replicas."""
     for name in protocols:
+        if is_system(name):
+            instead = "use `paxoscope run` with faults and service = kv, which checks its replies"
+            raise ArgumentError("protocol", name, f"is a real system, not simulated; {instead}")
         try:
             protocol = PROTOCOLS.find(name)
         except LookupError as error:

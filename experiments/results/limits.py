@@ -98,13 +98,27 @@ _CPU_MODEL = (
 
 def capacities(run: Row) -> dict[str, float]:
     """Return the limit of each of `RESOURCE_OF_USAGE` on a host of a run, or inf without one."""
-    if run.get("host_cores", math.nan) > 0:  # The supervisors of a real system measure them.
-        link_mbit_s = run["link_mbit_s"] if run["link_mbit_s"] > 0 else math.inf
-        return dict.fromkeys(RESOURCE_OF_USAGE, link_mbit_s) | {"cpu_cores": run["host_cores"]}
     found = {usage: run[each.setting] or math.inf for usage, each in RESOURCE_OF_USAGE.items()}
     if not any(run[key] for key in _CPU_MODEL):
         found["cpu_cores"] = math.inf  # `modelled_cores` limits only modelled CPU.
-    return found
+    link_mbit_s = run.get("link_mbit_s", math.nan)
+    real: dict[str, float] = dict.fromkeys(found, float(link_mbit_s))
+    real["cpu_cores"] = run.get("host_cores", math.nan)
+    return {
+        key: real[key] if most == math.inf and real[key] > 0 else most
+        for key, most in found.items()
+    }
+
+
+def own_capacities(run: Row) -> dict[str, float]:
+    """Return the `capacities` without the cores of a machine that real hosts share."""
+    is_shared = is_real(run) and not (run["link_mbit_s"] > 0 or run["cores_per_host"])
+    return capacities(run) | ({"cpu_cores": math.inf} if is_shared else {})
+
+
+def is_real(run: Row) -> bool:
+    """Return whether a valid run or a point is of a real system."""
+    return bool(run.get("host_cores", math.nan) > 0)
 
 
 def limited_by(run: Row) -> str:
@@ -156,7 +170,7 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Row) -> dict[str, A
     unavoidable = disks["modelled_sync_s"].clip(upper=disks["modelled_write_s"] / WRITES_PER_SYNC)
     real_cores = actors["cpu_s"] / (config.duration_s * config.dilation)
     shares = _shares(run, hosts) | {DISK: disks["modelled_write_s"] + unavoidable}
-    if not (config.is_limited or run.get("host_cores", math.nan) > 0):  # An actor has one thread.
+    if not (config.is_limited or is_real(run)):  # An actor has one thread.
         shares[CPU] = real_cores.groupby(host_of).max().reindex(hosts.index)
     machine = real_cores.sum() / run["cores"] + run["background_cpu_share"]
     if run["nodes"] != 1:

@@ -16,7 +16,7 @@ from actors.systems.registry import SYSTEMS, as_protocol
 from experiments.results.atomic_files import is_inside, replace_file
 from experiments.results.table_files import ResultsError
 
-__all__ = ["FILE", "Paper", "comparisons", "find", "load", "own", "save", "shipped"]
+__all__ = ["FILE", "Paper", "comparisons", "find", "load", "names", "own", "save", "shipped"]
 
 FILE = "protocols.json"
 
@@ -33,6 +33,11 @@ def shipped() -> dict[str, Protocol]:
 def find(name: str) -> Presentation:
     """Return the presentation of a protocol. It is empty if the protocol has none or is unknown."""
     return _of_shipped().get(name) or own().get(name, _NONE)
+
+
+def names() -> list[str]:
+    """Return the names of all protocols and real systems that `find` knows."""
+    return [*_of_shipped(), *own()]
 
 
 def own() -> dict[str, Presentation]:

@@ -48,6 +48,9 @@ METRICS = (
 )  # fmt: skip
 """The metrics of a point, each over its repeats."""
 
+REAL_LIMITS = ("host_cores", "link_mbit_s")
+"""The limits of a host that are not modelled, as far as its actors know them."""
+
 LIMIT = ("limited_by", "busiest_resource", "busiest_share")
 """The columns that record what limited a run (`experiments.results.limits`)."""
 
@@ -101,7 +104,7 @@ def run_metrics(config: RunConfig, tables: Mapping[str, pd.DataFrame]) -> dict[s
         **_errors_of_window(config, latency),
         "retried": float(window["retried"].sum()),
         **{key: float(counts.get(key, math.nan)) for key in ("failed", "unknown")},
-        **samples.reindex(columns=["host_cores", "link_mbit_s"]).astype(float).min().to_dict(),
+        **samples.reindex(columns=[*REAL_LIMITS]).astype(float).min().to_dict(),
         "dropped": float(counts.reindex(["frames_dropped", "modelled_messages_dropped"]).sum()),
         "rejected": float(counts.reindex(["handshakes_rejected", "frames_rejected"]).sum()),
         "unavailability_s": unavailability_s(config, replies, latency),
@@ -550,6 +553,7 @@ def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
     points = valid.groupby(varying(valid, POINT), sort=False, dropna=False)
     # Its capacity follows from the configuration: all repeats have the same.
     of_all = dict.fromkeys(("run_length", "capacity_rps", "bottleneck"), "first")
+    of_all |= {key: "min" for key in REAL_LIMITS if key in valid}
     observed = dict.fromkeys(("latency_ms_p50", "latency_ms_p99"), "median")
     same = points.agg({"dilation": "max"} | of_all | observed)
     same = same.rename(columns=lambda column: column.replace("latency", "observed"))

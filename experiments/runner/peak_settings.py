@@ -19,7 +19,7 @@ from actors.protocols.clients import regions
 from actors.protocols.config import WINDOW_MAX, WorkloadConfig
 from actors.services.kv_filling import filling_requests
 from actors.simulation.host_simulator import DISK_SYNC_MAX_S
-from actors.systems.registry import find_protocol
+from actors.systems.registry import find_protocol, is_system
 from experiments.results import limits
 from experiments.results.capacity import (
     LARGE_BATCH_BYTES,
@@ -59,6 +59,14 @@ TUNED = (
     "journal_bytes_max", "warmup_s", "duration_s", "cooldown_s",
 )  # fmt: skip
 """The settings that a search may choose."""
+
+_OF_SYSTEMS = (
+    "clients", "client_actors", "client_timeout_ms", "warmup_s", "duration_s", "cooldown_s",
+)  # fmt: skip
+"""Those that it may choose for a real system, which is measured as it is configured."""
+
+_SYSTEM_CLIENTS, _SYSTEM_RPS = 32, 1000.0
+"""The first load of a real system, and the throughput that is assumed for it."""
 
 REACHED_SHARE = 0.95
 """Share of the computed capacity at which a search ends."""
@@ -101,7 +109,9 @@ class PeakSettings:
     """Chooses the settings for the peak of one point. Those named in `fixed` stay as `asked`."""
 
     def __init__(self, asked: RunConfig, fixed: Collection[str]) -> None:
-        self._free = [key for key in TUNED if key not in fixed]
+        self._is_system = is_system(asked.protocol)
+        tunable = _OF_SYSTEMS if self._is_system else TUNED
+        self._free = [key for key in tunable if key not in fixed]
         if asked.regions and "client_actors" in self._free:  # They say where the clients are.
             self._free.remove("client_actors")
         self._asked = replace(asked, tuned=" ".join(self._free))
@@ -168,6 +178,9 @@ class PeakSettings:
 
     @cached_property
     def _first_guess(self) -> RunConfig:
+        if self._is_system:
+            few = self._with(self._trial, {"clients": _SYSTEM_CLIENTS})
+            return self._with_room(few, _SYSTEM_RPS)
         config = next(self._other_options(self._trial, 1.0), self._trial)
         voting = self._with(config, {"accept_to": "leader"})
         if self._capacity(voting) > GAIN * self._capacity(config):

@@ -18,7 +18,8 @@ from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from actors.cluster.real_systems.host_node import CORES_VARIABLE, LINK_VARIABLE, TESTBED_VARIABLE
+from actors.cluster.real_systems.host_node import CORES_VARIABLE, TESTBED_VARIABLE
+from actors.runtime.machine import LINK_VARIABLE
 from experiments.errors import InputError, RunFailed
 from experiments.runner.signals import signals_ignored
 from experiments.testbed import cgroups, network, ray_start
@@ -137,8 +138,9 @@ class Testbed:
         start += [f"--{option}={value}" for option, value in options.items()]
         # Jobs run `python3`, which must be the one that has Ray.
         path = os.pathsep.join([str(Path(sys.executable).parent), os.environ.get("PATH", "")])
-        own = {"PATH": path, "TMPDIR": str(folder), LINK_VARIABLE: f"{self._limits.rate_mbit_s:g}"}
-        own[CORES_VARIABLE] = f"{self._limits.cores if cgroups.cgroup_root() else 0:g}"
+        limits = network.UNLIMITED if host == HEAD else self._limits
+        own = {"PATH": path, "TMPDIR": str(folder), LINK_VARIABLE: f"{limits.rate_mbit_s:g}"}
+        own[CORES_VARIABLE] = f"{limits.cores if cgroups.cgroup_root() else 0:g}"
         with self._log(host).open("wb") as log:
             return subprocess.Popen(  # noqa: S603 # No shell, and our own arguments.
                 self.network.command(host, start),

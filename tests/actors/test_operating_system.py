@@ -21,7 +21,7 @@ LINUX_ONLY = re.compile(
     r"""/proc\b|/sys/|/dev/shm|["']\\0\w|boot_id|sched_[gs]et|fdatasync|os\.fsync|posix_fa|prctl"""
     r"|pidfd|memfd|eventfd|timerfd|epoll|pipe2|O_DIRECT\b|O_TMPFILE|RLIMIT_AS|prlimit|RUSAGE_THREAD"
     r"|CLOCK_BOOTTIME|TCP_(CORK|QUICKACK|KEEPIDLE|USER_TIMEOUT|INFO)|SO_PEERCRED|MSG_MORE"
-    r"|cpu_affinity|io_counters|memory_maps|\.iowait|\.guest|sigtimedwait|sigwaitinfo|SIGRTMIN"
+    r"|cpu_affinity|(?<!net_)io_counters|memory_maps|\.iowait|\.guest|sigtimedwait|sigwaitinfo|SIGRTMIN"
     r"""|get_context\(["']fork["']\)"""
 )
 EXEMPT = ("actors/operating_system.py", "experiments/testbed/")

@@ -313,6 +313,8 @@ def _run(protocol: str, replicas: int, clients: int, repeat: int, noise: float) 
         "os": "Linux-6.1",
         "commit": "0123456789abcdef",
         "own_digests": "",
+        "system_version": "",
+        **dict.fromkeys(("host_cores", "link_mbit_s", "failed", "unknown"), np.nan),
         "paxoscope_version": "0.1.0",
         "python_version": "3.11.9",
         "ray_version": "2.60.0",

@@ -180,7 +180,7 @@ class SystemClients(SampledRunner):
 
     async def _closed_loop(self, client: _Client) -> None:
         while self.is_running:
-            await self._request(client, self._clock.now())
+            await self._request(client, next(client.operations), self._clock.now())
 
     def _dispatch(self) -> None:
         """Give the requests that have arrived to free clients."""
@@ -194,23 +194,26 @@ class SystemClients(SampledRunner):
         self._arrival_timer = self._clock.call_at(self._arrivals.next_arrival_at, self._dispatch)
 
     async def _open_request(self, client: _Client, arrived_at: float) -> None:
-        await self._request(client, arrived_at)
+        await self._request(client, next(client.operations), arrived_at)
         self._arrivals.release(np.array([client.number], U32))
         if self._arrivals.queued_requests:
             self._dispatch()
 
     # --- One request ---
 
-    async def _request(self, client: _Client, arrived_at: float) -> None:
+    async def _request(
+        self, client: _Client, numbered: tuple[int, Operation], arrived_at: float
+    ) -> None:
         """Perform operations until one succeeds or the load ends."""
         self.outstanding += 1
         sent_at = self._clock.now()
-        while not await self._operate(client, *next(client.operations)):
+        while not await self._operate(client, *numbered):
             if not self.is_running:
                 self._abandoned_since.append(arrived_at)
                 break
             self._counts["retried"] += 1
             await asyncio.sleep(RETRY_DELAY_S)
+            numbered = next(client.operations)
         else:
             self._record_latency(arrived_at, sent_at)
         self.outstanding -= 1

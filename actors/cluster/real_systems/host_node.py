@@ -11,9 +11,7 @@ import psutil
 from actors.cluster.errors import ClusterError
 from actors.operating_system import allowed_cores
 from actors.runtime.cores import cpu_quota
-
-LINK_VARIABLE = "PAXOSCOPE_LINK_MBIT_S"
-"""The rate of a Ray node's link, if its interface does not report the true one."""
+from actors.runtime.machine import declared_link_mbit_s
 
 CORES_VARIABLE = "PAXOSCOPE_HOST_CORES"
 """The CPU quota of a Ray node, if it cannot see its control group, as on a test bed."""
@@ -73,7 +71,7 @@ class Interface:
     def rate_mbit_s(self) -> float:
         """Return the rate of the link in each direction, or nan if it is not known."""
         reported = getattr(psutil.net_if_stats().get(self._name), "speed", 0)
-        return float(os.getenv(LINK_VARIABLE) or reported) or math.nan
+        return declared_link_mbit_s() or float(reported) or math.nan
 
     def counts(self) -> dict[str, float]:
         """Return the bytes in each direction since this was created."""

@@ -7,6 +7,7 @@ from contextlib import suppress
 from actors.cluster.errors import ClusterError
 from actors.cluster.real_systems.host_node import Interface, host_cores
 from actors.cluster.real_systems.process import HostProcess
+from actors.cluster.real_systems.socket_traffic import SocketTraffic
 from actors.protocols.types import NodeId, View
 from actors.runtime.metrics import BIN_S, ActorMetrics
 from actors.runtime.sampled_runner import SampledRunner
@@ -36,7 +37,7 @@ class Supervisor(SampledRunner):
         self.is_ready = False
         """Whether it has accepted a client since it started."""
         self._system, self._deployment, self._process = system, deployment, process
-        self._interface = interface
+        self._traffic = interface or SocketTraffic(process)
         self._limits = {
             "host_cores": host_cores(),
             "link_mbit_s": interface.rate_mbit_s() if interface else math.nan,
@@ -67,7 +68,7 @@ class Supervisor(SampledRunner):
 
     def counts(self) -> dict[str, float]:
         """Return the traffic of the host."""
-        return {**(self._interface.counts() if self._interface else {}), **super().counts()}
+        return {**self._traffic.counts(), **super().counts()}
 
     async def _watch(self) -> None:
         try:

@@ -24,10 +24,9 @@ SYSTEM_ACTORS: ActorClasses = {
 class SystemLifecycle(ActorLifecycle):
     """The lifecycle of a real system. Faults of client actors and nodes are those of any run."""
 
-    first_view: View = -1
-    """Below all terms, so that the events of a run name its first leader, which may be any host."""
+    view: View = -1
+    """Below all terms, until a host leads."""
 
-    _term: View = -1
     _down: frozenset[NodeId] = frozenset()
     _paused: frozenset[NodeId] = frozenset()
 
@@ -73,9 +72,9 @@ class SystemLifecycle(ActorLifecycle):
     async def _track_leader(self, replica: NodeId) -> None:
         """Have the clients follow a host whenever it wins an election."""
         while True:
-            term = await self.group.call(replica, "wait_for_leadership", self._term, math.inf)
-            if term > self._term:
-                self._term, self.leader = term, replica.number
+            term = await self.group.call(replica, "wait_for_leadership", self.view, math.inf)
+            if term > self.view:
+                self.view, self.leader = term, replica.number
                 self._has_leader.set()
                 for client in self.group.with_role("client_actor"):
                     self.group.members[client].handle.follow.remote(self.leader)

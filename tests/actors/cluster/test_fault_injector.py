@@ -40,7 +40,7 @@ def replica(number: int) -> NodeId:
 class Lifecycle:
     """Replaces `ActorLifecycle`: starts and kills fake actors at once, and logs the calls."""
 
-    leader = first_view = 0
+    leader = view = 0
 
     def __init__(self, addresses: Collection[NodeId]) -> None:
         self.group = ActorGroup()
