@@ -135,6 +135,8 @@ class IndirectRoutes(Routes):
         proposal = message.proposal
         leader = self._leader_of(proposal.view)
         self._log.on_message(leader, proposal, now, is_relayed=sender != leader)
+        if self._received and next(iter(self._received))[0] < proposal.view:
+            self._received.clear()  # Raft drops the proposals that it has buffered in a view.
         self._received[proposal.view, proposal.instance] = sender, message
         if len(self._received) > self._received_max:  # The log has refused the first one.
             del self._received[next(iter(self._received))]
