@@ -11,7 +11,7 @@ from actors.protocols.log.durable_state import (
     PromiseRecord,
 )
 from actors.protocols.log.quorums import Majority
-from actors.protocols.messages import Message, ReadIndex
+from actors.protocols.messages import Message, PrepareOk, ReadIndex, RequestVote
 from actors.protocols.raft.entries import encode_entry
 from actors.protocols.types import Instance, ReplicaId, View
 from tests.actors.checker.test_specification import facts
@@ -30,9 +30,9 @@ def join(*replicas: ReplicaId, view: View) -> list[Step]:
     return [(replica, PromiseRecord(view)) for replica in replicas]
 
 
-def broken(steps: Sequence[Step], replicas: int = 3) -> str:
+def broken(steps: Sequence[Step], replicas: int = 3, views_per_term: int = 1) -> str:
     """Return the violation of the last step. The steps before it must be correct."""
-    log = RaftSpecification(replicas, Majority(replicas))
+    log = RaftSpecification(replicas, Majority(replicas), views_per_term=views_per_term)
     found = [log.broken_by(*step) for step in steps]
     assert not any(found[:-1]), found
     return found[-1]
@@ -116,3 +116,16 @@ def test_an_entry_counts_as_decided_in_the_lowest_view_in_which_a_quorum_stores_
     steps = [*append(0, view=0), *join(0, 1, view=3), *append(1, view=0)]
     steps += [*append(0, 1, view=3, instance=1), *append(2, view=0)]
     assert not broken([*steps, (2, CommitRecord(1))])
+
+
+def test_a_replica_votes_for_one_candidate_in_a_term() -> None:
+    """Views 4 and 5 are those of replicas 1 and 2 in term 1."""
+    votes: list[Step] = [(0, PrepareOk(view, 0, [], [])) for view in (4, 4, 8, 5)]
+    assert "term 1" in broken(votes, views_per_term=3)
+    assert "term 1" in broken([(1, RequestVote(4, 0, 0, 0)), (1, votes[-1][1])], views_per_term=3)
+
+
+def test_a_term_has_one_leader_whom_its_other_candidates_may_follow() -> None:
+    steps = [*join(2, view=5), *join(0, 1, view=4), *append(1, view=4)]
+    assert not broken([*steps, *join(2, view=4), *append(2, view=4)], views_per_term=3)
+    assert "term 1" in broken([*steps, *append(2, view=5)], views_per_term=3)
