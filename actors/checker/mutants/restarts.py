@@ -142,7 +142,7 @@ def payloads_not_recovered(_self: Recovery, _wanted: list[int], _held: list[int]
     return True
 
 
-@mutant(Log.decided_values, "forgotten", replicas=(5,))
+@mutant(Log.decided_values, "forgotten", "unsynced", replicas=(5,))
 def accepted_told_as_decided(
     self: Log, first: Instance, last: Instance, _bytes_max: int
 ) -> list[bytes]:
