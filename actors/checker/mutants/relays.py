@@ -2,7 +2,6 @@
 
 # ruff: noqa: D401 - the docstrings of mutants describe bugs.
 
-import dataclasses
 from collections.abc import Sequence
 from math import inf
 from typing import Any
@@ -16,7 +15,7 @@ from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.log.retransmission import Retransmitter
 from actors.protocols.messages import Accept, Votes
 from actors.protocols.relays.compartmentalized import ProxyRoutes
-from actors.protocols.relays.pigpaxos import RelayedPropose, RelayRoutes
+from actors.protocols.relays.pigpaxos import Relay, RelayedPropose, RelayRoutes
 from actors.protocols.types import Instance, NodeId, ReplicaId, View
 
 
@@ -64,12 +63,14 @@ def late_votes_counted(self: RelayRoutes, name: str, now: float) -> None:
     late_votes_counted.original(self, name, now)
 
 
-@mutant(RelayRoutes.on_timer, "crash", protocols=PIGPAXOS)
-def collections_kept(self: RelayRoutes, name: str, now: float) -> None:
+@mutant(RelayRoutes.on_proposal, "crash", protocols=PIGPAXOS)
+def collections_kept(self: RelayRoutes, sender: NodeId, message: RoutedPropose, now: float) -> None:
     """A relay never drops the collection of a group with a silent member."""
-    late = {key: each for key, each in self._collections.items() if now >= each.due_at}
-    collections_kept.original(self, name, now)
-    self._collections |= {key: dataclasses.replace(each, due_at=inf) for key, each in late.items()}
+    collections_kept.original(self, sender, message, now)
+    collection = self._collections.get((message.proposal.view, message.proposal.instance))
+    if isinstance(message, Relay) and collection is not None:
+        collection.missing.update(message.members)
+        collection.due_at = inf
 
 
 @mutant(Retransmitter.complete, "crash", protocols=PIGPAXOS)

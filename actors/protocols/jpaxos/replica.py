@@ -39,7 +39,7 @@ class JPaxosReplica(LogReplica):
     _routes_type: type[Routes] = Routes
 
     def __init_subclass__(cls) -> None:
-        if cls.replicate is not JPaxosReplica.replicate:
+        if cls.replicate is not JPaxosReplica.replicate and "_routes_type" not in vars(cls):
             cls._routes_type = OwnRoutes
 
     def __init__(

@@ -7,7 +7,7 @@ to the replicated log:
 - A replica votes if its log accepts the proposal, by whichever route it has come.
 - Only new proposals take other routes. If votes are missing, the leader retransmits the proposal
   directly. It then sends new ones directly, too, until the table of peers shows what has failed.
-- A relayed proposal is no evidence that the leader is up.
+- A relayed proposal is no evidence that the link to the leader works.
 - Votes go to the leader, whatever `accept_to` says.
 """
 

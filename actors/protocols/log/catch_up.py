@@ -44,9 +44,8 @@ class CatchUp:
         self._missing = self._log.first_undecided
         self._target = max(peer.undecided for peer in self._peers)
         self._queries.cancel(CATCH_UP)
-        if self._missing < self._target:  # Relays that know no decision may pass the proposal on.
-            others = [each for each in range(len(self._peers)) if each != self._peers.me]
-            self._queries.expect(CATCH_UP, others, now)
+        if self._missing < self._target:
+            self._queries.expect(CATCH_UP, now)
 
     def on_timer(self, leader: ReplicaId, now: float) -> None:
         """Send a query, unless decisions arrive without one."""

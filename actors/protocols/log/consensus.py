@@ -92,6 +92,7 @@ class Consensus:
         self._others = other_replicas(me, config.replicas)
         self._accepts_to_all = config.accept_to == "all"
         self._announce_at_once = announce_at_once and not self._accepts_to_all
+        self._are_reads_waiting = config.reads_from == "any_replica" and not self._accepts_to_all
         self._announced: Instance = 0
         self._last_decide = Decide(-1, 0)
         self._numbers = [other.number for other in self._others]
@@ -294,12 +295,13 @@ class Consensus:
         self.retransmitter.complete(instance, now)
 
     def broadcast_commit(self) -> None:
-        """Announce new decisions, if the other replicas do not count the votes."""
-        if (
-            self._announce_at_once
-            and self.is_leader
-            and self._log.first_undecided > self._announced
-        ):
+        """Announce new decisions, if the other replicas do not count the votes.
+
+        Reads at followers wait for them. While instances are open, the next proposal will do.
+        """
+        if not self.is_leader or self._log.first_undecided <= self._announced:
+            return
+        if self._announce_at_once or (self._are_reads_waiting and not self.open_instances):
             self._announced = self._log.first_undecided
             self._out.broadcast(self._others, Decide(self.view, self._log.first_undecided))
 

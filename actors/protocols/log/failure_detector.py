@@ -35,7 +35,6 @@ class FailureDetector:
         self._peers = peers
         self._me = peers.me
         self._replicas = config.replicas
-        self._heartbeat_s = config.heartbeat_interval_ms / 1e3
         self._suspect_s = peers.suspect_s
         self._out = out
         self._quorums = quorums
@@ -51,7 +50,7 @@ class FailureDetector:
 
     def schedule_heartbeat(self, now: float) -> None:
         """Set the timer of the next heartbeat."""
-        self._out.set_timer(HEARTBEAT, now + self._heartbeat_s)
+        self._out.set_timer(HEARTBEAT, now + self._peers.heartbeat_s)
 
     def schedule_suspicion(self, view: View, now: float) -> None:
         """Set SUSPECT to when the leader of `view` is lost, unless it sends a message."""

@@ -45,8 +45,10 @@ class Peer:
     """How long its answers take."""
     measured_at: float = -inf
     """When that was last measured."""
-    is_probed: bool = False
-    """Whether each of its heartbeats is answered with a `Probe`, until it replies to one."""
+    probes: int = 0
+    """How many `Probe` messages it was sent."""
+    next_probe_at: float = -inf
+    """When it may get the next one."""
     confirmed_at: float = -inf
     """When the last `Probe` that it has answered was sent. No earlier message is in flight."""
     probe_s: float = 0.0
@@ -68,7 +70,8 @@ class Peers(list[Peer]):
         super().__init__(Peer() for _ in range(config.replicas))
         self.me = me
         self.suspect_s = config.suspect_timeout_ms / 1e3
-        self.busy_s = MISSED_HEARTBEATS * config.heartbeat_interval_ms / 1e3
+        self.heartbeat_s = config.heartbeat_interval_ms / 1e3
+        self.busy_s = MISSED_HEARTBEATS * self.heartbeat_s
         """How long a peer that is only busy may be silent."""
         self.timers: set[str] = set()
         """The timers of retransmissions, which expire when a `Probe` is answered."""

@@ -23,7 +23,7 @@ from actors.protocols.log.peers import Peers
 from actors.protocols.log.quorums import Majority, Quorums
 from actors.protocols.log.reads import LeaderLease, LocalReads
 from actors.protocols.log.recovery import RECOVER, IncarnationVector, Recovery
-from actors.protocols.log.retransmission import on_probe_reply, send_probe
+from actors.protocols.log.retransmission import on_probe_reply
 from actors.protocols.log.snapshot_transfer import SNAPSHOT, SnapshotTransfer
 from actors.protocols.log.stored_log import PayloadStore, StoredLog
 from actors.protocols.messages import (
@@ -68,7 +68,7 @@ class ReplicatedLog(StoredLog):
     needs `payloads`, with the `epochs` and `peers` that they use. By default majorities decide.
 
     With `accept_to = "leader"`, the leader announces decisions with its next message, or
-    immediately if `announce_at_once` or if reads at other replicas wait for them.
+    immediately if `announce_at_once`.
     """
 
     _consensus_type: type[Consensus] = Paxos
@@ -103,7 +103,7 @@ class ReplicatedLog(StoredLog):
             journal=journal,
             epochs=self._epochs,
             quorums=self.quorums,
-            announce_at_once=announce_at_once or config.reads_from == "any_replica",
+            announce_at_once=announce_at_once,
         )
         self.proposals = self._consensus.retransmitter
         """Decides when open proposals are retransmitted."""
@@ -371,8 +371,6 @@ class ReplicatedLog(StoredLog):
         self._catch_up_now(sender, now)
         peer = self.peers[sender]
         peer.executed, peer.is_disconnected = max(peer.executed, message.executed), False
-        if peer.is_probed:  # The link works at this moment.
-            send_probe(self.peers, sender, self._out, now)
         self._snapshots.release(sender, message.executed)
         self._truncate()
         self._leadership.on_alive(sender, message, now)

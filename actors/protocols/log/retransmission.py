@@ -4,7 +4,7 @@ A missing answer may be lost, or only queued behind other traffic. A retransmiss
 but makes a queue longer. So a sender finds out which it is:
 
 1. When the retransmission timeout expires, it sends a `Probe` to each receiver that has not
-   answered, and another one whenever a heartbeat of that receiver arrives.
+   answered. It repeats that at irregular intervals, so that no flapping link drops them all.
 2. Links keep the order of messages. So if the receiver answers the probe but not the message, that
    was lost. It is sent again at once, however long the link was down.
 3. Until then, the message may be queued as long as the receiver's heartbeats arrive. Nothing is
@@ -15,7 +15,10 @@ but makes a queue longer. So a sender finds out which it is:
 payloads go to the next replica that has them.
 
 A *routed* message passes other replicas, so a probe may overtake it, and any of them may have it in
-a queue. It is due only after its timeout, and when it is due for all receivers.
+a queue. It is due only after its timeout, and when it is due for all receivers but one: a
+single slow replica or broken link must not hold up the others.
+
+A coordinator of S-Paxos repeats batches only within its host, so it needs none of this.
 """
 
 from collections.abc import Iterable, Sequence
@@ -33,6 +36,8 @@ BACKOFF_MAX = 8
 
 RELAY_HOPS = 4
 """To a relay, to its group, and back. Each hop may be queued as long as a probe was."""
+
+_GOLDEN_RATIO = (1 + 5**0.5) / 2  # Its multiples repeat with no period.
 
 Key = TypeVar("Key")
 
@@ -94,6 +99,7 @@ class Retransmitter(Generic[Key]):
         self.direct = RetransmissionTimeout(min_ms / 1e3, peers.suspect_s)
         self.routed = RetransmissionTimeout(min_ms / 1e3, peers.suspect_s)
         self.unanswered: dict[Key, Unanswered] = {}
+        self._probe_s = min(min_ms / 1e3, peers.heartbeat_s)  # The longest time between probes.
         self._timer = timer
         self._peers = peers
         self._out = out
@@ -119,9 +125,8 @@ class Retransmitter(Generic[Key]):
         message.timeout_s = self._timeout(message).back_off(message.timeout_s)
         message.is_routed = False
         message.retransmissions += 1
-        for receiver in receivers:
-            message.sent_at[receiver] = now
-            self._peers[receiver].is_probed = True  # The link may fail again.
+        message.sent_at.update(dict.fromkeys(receivers, now))
+        self._out.wake_by(self._timer, now + self._probe_s)  # The link may fail again.
 
     def record_answer(self, key: Key, sender: ReplicaId, now: float) -> None:
         """Record the answer of one receiver."""
@@ -147,7 +152,7 @@ class Retransmitter(Generic[Key]):
         due = []
         for key, message in self.unanswered.items():
             late = [each for each in message.sent_at if self._is_due(message, each, now)]
-            if late and (not message.is_routed or len(late) == len(message.sent_at)):
+            if late and (not message.is_routed or len(late) >= len(message.sent_at) - 1):
                 due.append((key, late))
         return due
 
@@ -158,28 +163,38 @@ class Retransmitter(Generic[Key]):
         """Apply the rules above to one receiver, and set the timer for when they may change."""
         peer, sent_at = self._peers[receiver], message.sent_at[receiver]
         base_s = self._timeout(message).base_s
-        due_at, probe_at = sent_at + message.timeout_s, sent_at + min(message.timeout_s, base_s)
+        due_at = sent_at + message.timeout_s
+        probe_at = sent_at if message.retransmissions else min(due_at, sent_at + base_s)
         if peer.confirmed_at > sent_at and not message.is_routed:  # Rule 2.
             due_at = now
         elif peer.confirmed_at > sent_at:
             queued_s = min(RELAY_HOPS * peer.probe_s, BACKOFF_MAX * base_s)
             message.timeout_s = max(message.timeout_s, queued_s)
             due_at = sent_at + message.timeout_s
-        elif now >= probe_at and receiver != self._peers.me:  # Rule 1.
+        elif now >= probe_at:  # Rule 1.
             message.is_probed = True
-            if not peer.is_probed:
-                send_probe(self._peers, receiver, self._out, now)
+            probe_at = self.probe(receiver, now)
             if peer.heard_at > sent_at and self._peers.is_connected(receiver, now):  # Rule 3.
                 due_at = max(due_at, peer.heard_at + self._peers.busy_s)
         later = [at for at in (due_at, probe_at) if at > now]
         self._out.wake_by(self._timer, min(later, default=now + base_s))
         return now >= due_at
 
+    def probe(self, receiver: ReplicaId, now: float) -> float:
+        """Send a probe behind all earlier messages, unless one has just left. Return when next."""
+        peer = self._peers[receiver]
+        if now >= peer.next_probe_at:
+            self._out.send(NodeId("replica", receiver), Probe(now))
+            peer.probes += 1
+            peer.next_probe_at = now + self._probe_s * (1 - peer.probes * _GOLDEN_RATIO % 1 / 2)
+        return peer.next_probe_at
+
     # --- Queries for what should have arrived without one ---
 
-    def expect(self, key: Key, senders: Iterable[ReplicaId], now: float) -> None:
-        """Wait for data that one of `senders` may have sent, as for a routed message."""
-        self.record_sent(key, senders, now, is_routed=True)
+    def expect(self, key: Key, now: float) -> None:
+        """Wait for data that may be on its way through any peer, as for a routed message."""
+        others = (each for each in range(len(self._peers)) if each != self._peers.me)
+        self.record_sent(key, others, now, is_routed=True)
 
     def is_queried(self, key: Key) -> bool:
         """Return whether a query is in flight."""
@@ -199,12 +214,6 @@ class Retransmitter(Generic[Key]):
         return NodeId("replica", receiver)
 
 
-def send_probe(peers: Peers, receiver: ReplicaId, out: EffectBuffer, now: float) -> None:
-    """Send a probe, which follows all earlier messages to the receiver."""
-    peers[receiver].is_probed = True
-    out.send(NodeId("replica", receiver), Probe(now))
-
-
 def on_probe_reply(
     peers: Peers, sender: ReplicaId, message: ProbeReply, out: EffectBuffer, now: float
 ) -> None:
@@ -212,6 +221,5 @@ def on_probe_reply(
     peer = peers[sender]
     if peer.confirmed_at < message.sent_s <= now:  # A former incarnation may have another clock.
         peer.confirmed_at, peer.probe_s = message.sent_s, now - message.sent_s
-        peer.is_probed = False
         for timer in sorted(peers.timers):
             out.wake_by(timer, now)

@@ -110,7 +110,8 @@ class Elections(Leadership):
 
     def on_pre_vote_ok(self, sender: ReplicaId, message: PreVoteOk, now: float) -> None:
         """Start an election once a majority would vote for this replica."""
-        if self._pre_votes and message.view == self._consensus.next_own_view:
+        raft = self._consensus  # A late vote may have elected it meanwhile.
+        if self._pre_votes and message.view == raft.next_own_view and not raft.is_leader:
             self._pre_votes |= 1 << sender
             if self._quorums.can_promise(self._pre_votes):
                 self.suspect_leader(now)

@@ -61,8 +61,11 @@ class PigPaxosOptions(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 COLLECT = "collect"
 
-RELAY_MARGIN = 0.75
-"""A relay gives up by this share of `retransmit_timeout_ms` before the leader would retransmit."""
+RELAY_WAIT_SHARE = 0.25
+"""How long a relay waits for votes, as a share of `retransmit_timeout_ms`: 50 ms by default.
+
+A wait that followed the round trip would prolong it, until the slowest member set the latency.
+"""
 
 SLOW = 5
 """A replica is slow if it takes this many times as long as the fastest. Less may be a queue."""
@@ -126,7 +129,7 @@ class RelayRoutes(IndirectRoutes):
         super().__init__(replica, config, out)
         options = parse_options(config.protocol_options, self.options_type)
         self._groups = split(self._me, config, options.relay_groups)
-        self._margin_s = RELAY_MARGIN * config.retransmit_timeout_ms / 1e3
+        self._wait_s = RELAY_WAIT_SHARE * config.retransmit_timeout_ms / 1e3
         self._turn = 0  # Number of relayed proposals, so that members take turns.
         self._collections: dict[Proposal, Collection] = {}
 
@@ -136,13 +139,12 @@ class RelayRoutes(IndirectRoutes):
         """Send a new proposal to a relay of each group."""
         self._turn += 1
         usable, fast = self._usable(now), ~self._slow(now)
-        wait_s = self._log.proposals.routed.current_s - self._margin_s
         for group in self._groups:
             needed = usable & bits(each.number for each in group)
             relay = self._next_of(group, usable, self._connected_to_all(group, needed), fast)
             unreached = needed & ~self._peers.connected_to(relay.number)
             members = [r.number for r in group if r != relay and not unreached >> r.number & 1]
-            self._out.send(relay, self.relay_type(proposal, members, wait_s))
+            self._out.send(relay, self.relay_type(proposal, members, self._wait_s))
             self._out.broadcast([r for r in group if unreached >> r.number & 1], proposal)
         return bool(self._groups)
 
@@ -164,7 +166,7 @@ class RelayRoutes(IndirectRoutes):
         slow_s, slow = SLOW * min(times.values(), default=math.inf), 0
         for number, peer in enumerate(self._peers):
             if max(times.get(number, 0.0), peer.probe_s) > slow_s:
-                peer.is_probed = True  # A proposal that tried it would delay clients.
+                self._log.proposals.probe(number, now)  # A proposal would delay clients.
                 slow |= 1 << number
         return slow
 

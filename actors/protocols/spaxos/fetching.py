@@ -1,8 +1,7 @@
 """Fetches the payloads that a replica lacks from replicas that store them.
 
-A replica first waits for `fetch_delay_ms`, and while the payloads may be in flight from the host of
-their coordinator. It does not wait if it is not connected to that host. At most one query for each
-origin is in flight.
+A replica first waits for `fetch_delay_ms`, and while the payloads may be in flight. It does not
+wait if it is not connected to their coordinator's host. Each origin has at most one query.
 """
 
 from collections import defaultdict
@@ -95,7 +94,7 @@ class Fetcher:
             host = host_of_origin(origin, len(self._peers))
             if self._peers.is_connected(host, now):
                 self._gaps[origin] = Gap(self._held[origin] + 1, self._known[origin])
-                self._queries.expect(origin, (host,), now)
+                self._queries.expect(origin, now)
             else:
                 self._fetch(origin, self._known[origin], now)
 

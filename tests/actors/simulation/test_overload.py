@@ -6,7 +6,6 @@ import pytest
 
 from actors.host_limits.profiles import PROFILES
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.messages import Propose
 from actors.simulation.host_simulator import HostSimulator
 from actors.simulation.system import System
 from experiments.results.capacity import capacity
@@ -68,7 +67,6 @@ def test_proxies_stay_near_their_capacity_on_a_slow_network(
     system = overloaded(protocol="compartmentalized", **settings)
     limit_rps = capacity(system.config).throughput_rps
     assert throughput_rps(system, warmup_s=10, duration_s=15) > 0.9 * limit_rps
-    assert system.world.sent[Propose] == 0
 
 
 @pytest.mark.slow

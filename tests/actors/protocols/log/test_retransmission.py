@@ -4,9 +4,8 @@ import pytest
 
 from actors.protocols.config import Config, WorkloadConfig
 from actors.protocols.log.consensus import RETRANSMIT
-from actors.protocols.log.failure_detector import HEARTBEAT
 from actors.protocols.log.retransmission import BACKOFF_MAX, RetransmissionTimeout
-from actors.protocols.messages import Alive, Probe, ProbeReply, Propose
+from actors.protocols.messages import Alive, Decide, Probe, ProbeReply, Propose
 from actors.simulation.host_simulator import HostSimulator
 from actors.simulation.system import System
 from tests.actors.protocols.manual_network import OrderingCluster, replica
@@ -83,9 +82,9 @@ def test_a_message_may_be_queued_while_heartbeats_arrive_and_no_probe_is_answere
 def test_an_answered_probe_shows_the_loss_whatever_the_backoff() -> None:
     nodes = lost_proposal()
     pass_time(nodes, 0.65)
-    nodes.expire(R1, HEARTBEAT)
-    nodes.deliver(Alive, sender=R1, to=R0)
-    nodes.deliver(Probe)
+    while not nodes.on_wire(Probe, to=R1):
+        nodes.expire(R0, RETRANSMIT)
+    nodes.deliver(Probe, to=R1)
     nodes.deliver(ProbeReply)
     assert nodes.timers[R0, RETRANSMIT] == nodes.now < 1
     nodes.expire(R0, RETRANSMIT)
@@ -105,22 +104,82 @@ def test_a_network_without_faults_needs_no_probes() -> None:
     assert system.world.sent[Probe] == 0
 
 
-@pytest.mark.parametrize("protocol", ["jpaxos", "raft", "spaxos", "pigpaxos", "compartmentalized"])
-@pytest.mark.parametrize(("down_s", "up_s"), [(0.25, 0.15), (0.05, 0.15), (0.1, 0.1), (0.33, 0.14)])
-def test_flapping_links_of_the_leader_delay_replies_by_less_than_a_second(
-    protocol: str, down_s: float, up_s: float
-) -> None:
-    """Periods that divide the timeout make each retransmission by a timer meet a broken link."""
-    config = WorkloadConfig(protocol=protocol, clients=4, network_delay_ms=5)
+def running(protocol: str, **settings: object) -> System:
+    config = WorkloadConfig(**{"clients": 4, "network_delay_ms": 5, **settings}, protocol=protocol)
     system = System(config, world=HostSimulator(config))
-    for cycle in range(int(6 / (down_s + up_s))):
-        at = 1 + cycle * (down_s + up_s)
+    system.world.run(0.5)
+    return system
+
+
+def longest_wait_s(system: System, seconds: float) -> float:
+    """Return the longest time without a reply."""
+    world, longest_s = system.world, 0.0
+    end = world.now + seconds
+    while world.now < end:
+        since, before = world.now, system.completed
+        world.wait(lambda before=before: system.completed > before, end - since, 0.02)
+        longest_s = max(longest_s, world.now - since)
+    return longest_s
+
+
+@pytest.mark.parametrize("protocol", ["jpaxos", "raft", "spaxos", "pigpaxos", "compartmentalized"])
+@pytest.mark.parametrize(
+    ("down_s", "up_s", "phase_s"),
+    [(0.25, 0.15, 0), (0.05, 0.15, 0), (0.33, 0.14, 0), (0.125, 0.075, 0.01), (0.125, 0.075, 0.05)],
+)
+def test_flapping_links_of_the_leader_delay_replies_by_less_than_a_second(
+    protocol: str, down_s: float, up_s: float, phase_s: float
+) -> None:
+    """A period may divide the timeout and the heartbeat interval, so that timers always miss."""
+    system = running(protocol)
+    for cycle in range(int(5 / (down_s + up_s))):
+        at = 0.5 + phase_s + cycle * (down_s + up_s)
         system.world.schedule(at, lambda: system.cut(0))
         system.world.schedule(at + down_s, system.reconnect)
-    while system.world.now < 6:
-        before = system.completed
-        system.world.run(0.5)
-        assert system.completed > before, system.world.now
+    assert longest_wait_s(system, 4.5) < 1
+
+
+def test_a_lost_probe_is_repeated_although_heartbeats_are_rare() -> None:
+    system = running("jpaxos", heartbeat_interval_ms=5000, suspect_timeout_ms=20_000)
+    system.world.network.partition([R0], [R1, R2], one_way=True)
+    system.world.schedule(0.8, system.reconnect)
+    assert longest_wait_s(system, 2) < 0.6
+
+
+@pytest.mark.parametrize("protocol", ["pigpaxos", "pigraft", "compartmentalized"])
+def test_a_relay_that_receives_nothing_but_sends_heartbeats_costs_one_timeout(
+    protocol: str,
+) -> None:
+    system = running(protocol, suspect_timeout_ms=5000)
+    system.world.network.partition([R0], [R1], one_way=True)
+    assert longest_wait_s(system, 3) < 0.4
+
+
+def test_slow_members_of_all_groups_do_not_set_the_latency() -> None:
+    system = running("pigpaxos", replicas=5, clients=1)
+    for host in (1, 2):
+        system.slow(host, None, 0.6)
+    system.world.run(6)
+    assert longest_wait_s(system, 3) < 0.15
+
+
+def test_a_slow_bystander_does_not_delay_catch_up() -> None:
+    system = running("jpaxos", replicas=5)
+    system.slow(4, None, 4)
+    system.world.run(5)
+    system.cut(1)
+    system.world.run(0.2)
+    system.reconnect()
+    system.slow(4, None, 4)
+    missed = system.replicas[0].ordering.executed
+    assert system.world.wait(lambda: system.replicas[1].ordering.executed >= missed, 0.5, 0.02)
+
+
+def test_a_busy_leader_does_not_announce_decisions_past_its_relays() -> None:
+    settings = {"service": "kv", "kv_get_fraction": 0.05, "reads_from": "any_replica"}
+    system = running("pigpaxos", replicas=9, clients=20, batch_bytes_max=1, **settings)
+    assert system.completed > 20
+    assert system.world.sent[Decide] == 0
 
 
 @pytest.mark.parametrize("protocol", ["raft", "pigraft", "pigpaxos", "multipaxos"])

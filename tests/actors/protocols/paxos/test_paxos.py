@@ -15,6 +15,7 @@ from actors.protocols.messages import (
     Decide,
     Prepare,
     PrepareOk,
+    Probe,
     Propose,
 )
 from actors.protocols.paxos.paxos import ACCEPTED_BYTES, NO_OP, RETRANSMIT
@@ -417,7 +418,7 @@ def test_unanswered_prepares_back_off() -> None:
     nodes, sent_at = cluster(3), []
     nodes.promote(1)
     nodes.lose()
-    while nodes.now < 4.5:
+    while nodes.now < 5:
         nodes.expire(R1, RETRANSMIT)
         if nodes.lose(Prepare):
             sent_at.append(nodes.now)
@@ -430,8 +431,9 @@ def test_a_replica_whose_link_is_back_gets_another_prepare_at_once() -> None:
     while nodes.now < 3.1:
         nodes.expire(R1, RETRANSMIT)
     nodes.lose()
-    nodes.give(R2, R1, Alive(0, 0, 0))
-    nodes.settle()
+    while not nodes.on_wire(Probe, to=R2):
+        nodes.expire(R1, RETRANSMIT)
+    nodes.settle(without=lambda each: R0 in each[:2])
     nodes.expire(R1, RETRANSMIT)
     assert [each.receiver for each in nodes.on_wire(Prepare)] == [R2]
 
@@ -450,7 +452,8 @@ def test_a_proposal_is_resent_until_it_is_decided() -> None:
     nodes.propose(0, b"a")
     for _ in range(3):
         nodes.lose()
-        nodes.expire(R0, RETRANSMIT)
+        while not nodes.on_wire(Propose):
+            nodes.expire(R0, RETRANSMIT)
     nodes.settle()
     assert nodes.ordered(2) == [b"a"]
 

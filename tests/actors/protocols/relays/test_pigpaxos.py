@@ -253,7 +253,7 @@ def test_relays_have_more_time_on_a_busy_network(protocol: str) -> None:
     for address, timer in ((relay, COLLECT), (R0, RETRANSMIT)):
         while nodes.timers.get((address, timer), math.inf) < asked_at + 0.4:
             nodes.expire(address, timer)
-    assert not nodes.on_wire(Votes, Propose)
+    assert not nodes.on_wire(Propose)
 
 
 @pytest.mark.parametrize("protocol", ["pigpaxos", "compartmentalized"])

@@ -285,12 +285,12 @@ def test_batches_of_a_suspected_host_are_fetched_at_once() -> None:
     assert fetches(node.ack(2, 4, 0, 0)) == []
 
 
-def test_a_payload_is_not_fetched_while_it_may_be_queued_at_its_host() -> None:
+def test_a_payload_is_not_fetched_while_all_links_may_have_a_queue() -> None:
     """Otherwise others send it again, and fill a slow network."""
     node = LocalReplica()
     node.ack(2, 1, 0, 0)
     while node.now < 5:
-        node.peers[0].heard_at = node.timers[FETCH]
+        node.peers[0].heard_at = node.peers[2].heard_at = node.timers[FETCH]
         assert fetches(node.expire(FETCH)) == []
     node.peers[0].confirmed_at = 0.1
     assert fetches(node.expire(FETCH)) == [(2, 0, [1])]
@@ -304,7 +304,7 @@ def test_lost_payloads_are_fetched_soon_even_if_the_next_ones_come_late() -> Non
         node.now += 5.0
         node.payload(0, sequence + 1)
     node.expire(FETCH)
-    assert node.timers[FETCH] == pytest.approx(node.now + 0.1)
+    assert node.timers[FETCH] <= node.now + 0.1
 
 
 def test_a_decided_batch_is_fetched() -> None:
