@@ -123,3 +123,5 @@ class System(NamedTuple):
     """Its colour in figures, such as "#D55E00"."""
     paper: Paper | None = None
     """The publication that `paxoscope paper` cites for it."""
+    resembles: str = "raft"
+    """For shipped ones: the protocol that `paxoscope calibrate` simulates in its place."""

@@ -15,6 +15,7 @@ import pandas as pd
 from msgspec.structs import replace
 
 from actors.protocols.registry import PROTOCOLS
+from actors.systems.registry import SYSTEMS
 from experiments.calibration import measured
 from experiments.calibration.disk import fit_disk
 from experiments.calibration.fit import Observation, fit, modelled_usage, values_of, with_cores
@@ -56,8 +57,9 @@ class _Model(NamedTuple):
     def fit(self, points: Sequence[Measured]) -> dict[str, Cost]:
         return fit([*map(self.observe, points)])
 
-    def limits(self, costs: Mapping[str, Cost]) -> dict[str, float]:
-        return {**self.hosts.network, **with_cores(values_of(costs), self.hosts.cores)}
+    def limits(self, costs: Mapping[str, Cost], fitted: Sequence[Measured]) -> dict[str, float]:
+        cores = self.hosts.usable_cores(fitted)
+        return {**self.hosts.network, **with_cores(values_of(costs), cores)}
 
 
 def calibrate(
@@ -97,10 +99,10 @@ def calibrate(
     costs = model.fit(fitted)
     if not costs:
         raise InputError(f"{source}: its runs have no usage of hosts, so there is nothing to fit")
-    costs |= fit_disk(points[~is_held], {**model.limits(costs), "protocol": model.protocol})
+    costs |= fit_disk(points[~is_held], {**model.limits(costs, fitted), "protocol": model.protocol})
 
     folder = out or source.resolve().with_name(f"{source.resolve().name}-calibration")
-    profile = Profile(f"calibrated on {system}", model.limits(costs))
+    profile = Profile(f"calibrated on {system}", model.limits(costs, fitted))
     base: Settings = {"profile": profile.as_setting()}
     if costs.keys() & {"disk_sync_ms", "disk_mb_s"}:
         base = {**base, "crash_model": "full"}
@@ -129,6 +131,8 @@ def _stand_in(system: str, like: str | None) -> str:
     """Return the protocol that stands in for a system; its cost must be known."""
     possible = [name for name, each in PROTOCOLS.shipped().items() if each.cost]
     if like is None:
+        if real := SYSTEMS.known().get(system):  # Results never make us import a user's file.
+            return real.resembles
         return system if system in possible else DEFAULT_STAND_IN
     if like not in possible:
         raise ArgumentError("like", like, one_of(like, possible))
@@ -210,7 +214,7 @@ def _point(
     is_peak, others = limits.is_peak(real.row), [each for each in fitted if each is not real]
     error_if_left_out = None
     if is_peak and 2 <= len(others) < len(fitted):
-        config = replace(model.observe(real).config, **model.limits(model.fit(others)))
+        config = replace(model.observe(real).config, **model.limits(model.fit(others), others))
         error_if_left_out = capacity(config).throughput_rps / real.row["throughput_rps"] - 1
     return replace(
         point,
@@ -246,7 +250,7 @@ def _notes(
             "are left out. Measure with --peak to include them."
         )
     if "cpu_us_per_client_request" in costs:
-        yield from _notes_on_cpu(model.hosts.cores, fitted)
+        yield from _notes_on_cpu(model.hosts.usable_cores(fitted), fitted)
     if "overhead_bytes_per_reply" not in costs:
         yield "The runs have no usage of the network, so the system's own bytes are not modelled."
     if not costs.keys() & {"disk_sync_ms", "disk_mb_s"}:
@@ -274,7 +278,8 @@ def _notes_on_cpu(cores: float, fitted: Sequence[Measured]) -> Iterator[str]:
             "request is probably lower where it does limit."
         )
     if not cores.is_integer():
+        whole = math.ceil(cores)
         yield (
-            f"A host had {cores:g} cores. The profile models this as {math.ceil(cores)} slower "
-            f"ones, so its CPU times are {math.ceil(cores) / cores:.3g} times the fitted ones."
-        ).replace("1 slower ones", "one slower core")
+            f"The system could use {cores:g} cores of a host. The profile has modelled_cores = "
+            f"{whole} instead, and {whole / cores:.3g} times the fitted CPU times."
+        )

@@ -1,9 +1,11 @@
 """Reads from results what a calibration needs: the peaks of one system, and its hosts."""
 
 import math
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from statistics import fmean
 from typing import Any, NamedTuple
 
+import numpy as np
 import pandas as pd
 
 from actors.host_limits.profiles import TCP_HEADER_BYTES
@@ -37,6 +39,19 @@ class Hosts(NamedTuple):
     network: Mapping[str, float]
     """Their settings."""
     cores: float
+    is_real: bool
+
+    def usable_cores(self, points: Sequence["Measured"]) -> float:
+        """Return the cores that the system got where they limited it, or else all of them.
+
+        A real host also works for the operating system and for Ray.
+        """
+        saturated = [each.row for each in points if each.row["limited_by"] == limits.CPU]
+        if not (self.is_real and saturated):
+            return self.cores
+        columns = "cpu_cores_leader_host", "cpu_cores_other_hosts"
+        used = fmean(np.nanmax([row[key] for key in columns]) for row in saturated)
+        return min(self.cores, float(f"{used:.3g}"))
 
 
 class Measured(NamedTuple):
@@ -84,7 +99,7 @@ def runs_of_system(runs: pd.DataFrame, protocol: str | None) -> pd.DataFrame:
 
 def _is_real(run: Row) -> bool:
     """Return whether a run is of a real system. Only these record the cores of their hosts."""
-    return bool(run.get("host_cores", math.nan) > 0)
+    return bool(run["host_cores"] > 0)
 
 
 def highest(points: pd.DataFrame) -> list[Measured]:
@@ -114,7 +129,8 @@ def _hosts_of(row: Row) -> Hosts:
         "packet_header_bytes": (TCP_HEADER_BYTES if _is_real(row) else row["packet_header_bytes"]),
     }
     limited = {key: float(value) for key, value in network.items() if math.isfinite(value)}
-    return Hosts(limited, float(most["cpu_cores"]) if math.isfinite(most["cpu_cores"]) else 1.0)
+    cores = float(most["cpu_cores"]) if math.isfinite(most["cpu_cores"]) else 1.0
+    return Hosts(limited, cores, _is_real(row))
 
 
 def describe(settings: Mapping[str, Value]) -> str:

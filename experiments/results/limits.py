@@ -59,6 +59,9 @@ SATURATED_SHARE = 0.9
 REAL_SATURATED_SHARE = 0.85
 """The same for real cores, which also work for the operating system and for Ray."""
 
+RAY_CORES = 0.05
+"""What Ray and the supervisor take of a host of a real system, as measured on a test bed."""
+
 BATCH_LOSS_SHARE_MAX = 0.15
 """Share of a saturated resource that small batches may waste."""
 
@@ -103,7 +106,8 @@ def capacities(run: Row) -> dict[str, float]:
         found["cpu_cores"] = math.inf  # `modelled_cores` limits only modelled CPU.
     link_mbit_s = run.get("link_mbit_s", math.nan)
     real: dict[str, float] = dict.fromkeys(found, float(link_mbit_s))
-    real["cpu_cores"] = run.get("host_cores", math.nan)
+    cores = run.get("host_cores", math.nan)
+    real["cpu_cores"] = max(cores - RAY_CORES, cores / 2)
     return {
         key: real[key] if most == math.inf and real[key] > 0 else most
         for key, most in found.items()

@@ -6,9 +6,11 @@ import pytest
 
 import paxoscope
 from dashboards.report import folder_report
+from experiments.calibration import measured
 from experiments.calibration.disk import fit_disk
 from experiments.errors import InputError
 from experiments.results.calibration_file import Calibration
+from experiments.results.limits import RAY_CORES
 from experiments.results.model_errors import FITTED, HELD_OUT, PREDICTED
 from experiments.suite.profile_file import Profile
 
@@ -114,3 +116,14 @@ def test_a_lone_client_and_a_saturated_disk_show_the_limits_of_the_disk(tmp_path
     found = fit_disk(durable.points, model)
     assert found["disk_sync_ms"].value == pytest.approx(4, rel=0.3)
     assert found["disk_mb_s"].value == pytest.approx(0.2, rel=0.1)
+
+
+def test_a_real_system_gets_the_cores_that_it_used_when_they_limited_it(
+    results: paxoscope.Results,
+) -> None:
+    real = results.runs.assign(host_cores=0.4, link_mbit_s=10.0, packet_header_bytes=0.0)
+    hosts = measured.hosts_of(real)
+    assert (hosts.network["egress_mbit_s"], hosts.network["packet_header_bytes"]) == (10, 66)
+    points = results.points.assign(cpu_cores_leader_host=0.3, cpu_cores_other_hosts=0.2)
+    assert hosts.usable_cores(measured.highest(points)) == pytest.approx(0.4 - RAY_CORES)
+    assert hosts.usable_cores(measured.highest(points.assign(limited_by="CPU"))) == 0.3
