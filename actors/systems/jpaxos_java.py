@@ -41,4 +41,5 @@ SYSTEM = System(
     label="JPaxos (Java)",
     colour="#003F66",
     paper=PROTOCOLS.find("jpaxos").paper,
+    resembles="jpaxos",
 )

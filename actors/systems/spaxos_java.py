@@ -32,4 +32,5 @@ SYSTEM = System(
     label="S-Paxos (Java)",
     colour="#8A3C00",
     paper=PROTOCOLS.find("spaxos").paper,
+    resembles="spaxos",
 )

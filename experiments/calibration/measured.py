@@ -87,7 +87,7 @@ def runs_of_system(runs: pd.DataFrame, protocol: str | None) -> pd.DataFrame:
     if not names:
         raise InputError("has no valid run without faults and regions, so there is nothing to fit")
     if protocol is None:
-        of_systems = filter(_is_real, usable.to_dict("records"))
+        of_systems = filter(limits.is_real, usable.to_dict("records"))
         real = sorted({run["protocol"] for run in of_systems}) or names
         if len(real) > 1:
             raise InputError(f"has runs of {' and '.join(real)}; choose one with --system")
@@ -95,11 +95,6 @@ def runs_of_system(runs: pd.DataFrame, protocol: str | None) -> pd.DataFrame:
     if protocol not in names:
         raise ArgumentError("system", protocol, one_of(protocol, names))
     return usable[usable["protocol"] == protocol]
-
-
-def _is_real(run: Row) -> bool:
-    """Return whether a run is of a real system. Only these record the cores of their hosts."""
-    return bool(run["host_cores"] > 0)
 
 
 def highest(points: pd.DataFrame) -> list[Measured]:
@@ -126,11 +121,13 @@ def _hosts_of(row: Row) -> Hosts:
         "egress_mbit_s": most["network_mbit_s_out"],
         "ingress_mbit_s": most["network_mbit_s_in"],
         "network_delay_ms": row["network_delay_ms"] or _DELAY_MS,
-        "packet_header_bytes": (TCP_HEADER_BYTES if _is_real(row) else row["packet_header_bytes"]),
+        "packet_header_bytes": (
+            TCP_HEADER_BYTES if limits.is_real(row) else row["packet_header_bytes"]
+        ),
     }
     limited = {key: float(value) for key, value in network.items() if math.isfinite(value)}
     cores = float(most["cpu_cores"]) if math.isfinite(most["cpu_cores"]) else 1.0
-    return Hosts(limited, cores, _is_real(row))
+    return Hosts(limited, cores, limits.is_real(row))
 
 
 def describe(settings: Mapping[str, Value]) -> str:
