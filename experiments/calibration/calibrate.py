@@ -4,7 +4,6 @@ A protocol of ours stands in for the measured system. It is simulated with the f
 each measured peak, which gives the model's error, and so are the protocols that offload its leader.
 """
 
-import math
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import product
 from pathlib import Path
@@ -107,16 +106,19 @@ def calibrate(
     if costs.keys() & {"disk_sync_ms", "disk_mb_s"}:
         base = {**base, "crash_model": "full"}
     main = _main_point(peaks)
-    questions = [*_questions(model.protocol, peaks, main, asked or {})]
+    questions = {
+        describe(_named(each, peaks)): each
+        for each in _questions(model.protocol, peaks, main, asked or {})
+    }
     found = simulate_peaks(
-        {describe(each): {**base, **each} for each in questions}, folder, console
+        {name: {**base, **each} for name, each in questions.items()}, folder, console
     )
     calibration = Calibration(
         str(folder),
         system,
         model.protocol,
         describe(_named(main.shape, peaks)),
-        [_point(model, each, found[describe(each)], peaks, fitted) for each in questions],
+        [_point(model, each, found[name], peaks, fitted) for name, each in questions.items()],
         costs,
         [row for each in peaks for row in _usage_rows(model, costs, each, peaks)],
         [*_notes(model, costs, fitted, len(highest) - len(peaks))],
@@ -165,16 +167,15 @@ def _main_point(peaks: Sequence[Measured]) -> Measured:
 def _questions(
     stand_in: str, peaks: Sequence[Measured], main: Measured, asked: Overrides
 ) -> Iterator[Settings]:
-    """Yield the points to simulate, each once: the measured ones, and variants of the main one."""
+    """Yield the points to simulate: the measured ones, and variants of the main one."""
     variants = [name for name, each in presentations.shipped().items() if each.baseline == stand_in]
     counts = sorted({int(each.shape["replicas"]) for each in peaks} - {1}) or [1]
     usual: Overrides = {"protocol": [stand_in, *variants], "replicas": [*counts, counts[-1] + 2]}
-    questions: list[Settings] = [{"protocol": stand_in, **each.shape} for each in peaks]
+    yield from ({"protocol": stand_in, **each.shape} for each in peaks)
     for axes in (usual, {**usual, **asked}):
         values = ([check_setting(key, each) for each in as_list(axes[key])] for key in axes)
-        chosen = (dict(zip(axes, each, strict=True)) for each in product(*values))
-        questions += [{"protocol": stand_in, **main.shape, **each} for each in chosen]
-    yield from {describe(each): each for each in questions}.values()
+        for chosen in product(*values):
+            yield {"protocol": stand_in, **main.shape, **dict(zip(axes, chosen, strict=True))}
 
 
 def _named(settings: Settings, peaks: Sequence[Measured]) -> dict[str, Value]:
@@ -277,9 +278,8 @@ def _notes_on_cpu(cores: float, fitted: Sequence[Measured]) -> Iterator[str]:
             "The CPU limited no fitted point. Systems batch more under load, so the CPU time of a "
             "request is probably lower where it does limit."
         )
-    if not cores.is_integer():
-        whole = math.ceil(cores)
+    if cores != 1:
         yield (
-            f"The system could use {cores:g} cores of a host. The profile has modelled_cores = "
-            f"{whole} instead, and {whole / cores:.3g} times the fitted CPU times."
+            f"The system could use {cores:g} cores of a host. The profile models them as one core, "
+            f"so its CPU times are the fitted ones divided by {cores:g}."
         )

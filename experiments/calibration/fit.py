@@ -9,7 +9,6 @@ can be divided in many ways between its clients and its followers. The fit then 
 all divisions, which keeps the worst error small, and reports their range.
 """
 
-import math
 from collections.abc import Mapping, Sequence
 from itertools import combinations
 from typing import NamedTuple
@@ -77,10 +76,12 @@ def values_of(costs: Mapping[str, Cost]) -> dict[str, float]:
 
 
 def with_cores(costs: Mapping[str, float], cores: float) -> dict[str, float]:
-    """Return the settings of a host with a CPU quota. A part of a core is a slower core."""
-    whole = math.ceil(cores)
-    slower = {key: float(f"{costs[key] * whole / cores:.4g}") for key in CPU_COSTS if key in costs}
-    return {**costs, **slower, "modelled_cores": whole}
+    """Return the costs on one core that does the work of so many, or of a part of one.
+
+    Several modelled cores would stay partly idle, since each batch is executed on a single one.
+    """
+    scaled = {key: float(f"{costs[key] / cores:.4g}") for key in CPU_COSTS if key in costs}
+    return {**costs, **scaled}
 
 
 def modelled_usage(config: WorkloadConfig) -> Usage:

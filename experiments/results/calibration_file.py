@@ -77,26 +77,25 @@ class Calibration(msgspec.Struct, frozen=True):
     def sentence(self) -> str:
         """The measured peak, its limit, and the peak with the first way to offload the leader."""
         real, *variants = self._at_main
-        verb = "peaks at" if real.is_peak else "reached"
-        text = (
-            f"Your {self.name_of(real)} {verb} {real.measured_rps:,.0f} requests/s, limited by "
-            f"{real.measured_limit}."
-        )
-        for variant in variants[:1]:
-            within = f", within {self.error_percent}%" if real.is_peak else ""
-            text += f" With {_offloading(variant)} it would reach {_rounded(variant)}{within}."
-        return text
+        name, measured = self.name_of(real), f"{real.measured_rps:,.0f} requests/s"
+        if real.is_peak:
+            text = f"Your {name} peaks at {measured}, limited by {real.measured_limit}."
+            variant = f" With {{}} it would reach {{}}, within {self.error_percent}%."
+        else:
+            text = (
+                f"Your {name} reached {measured}, limited by {real.measured_limit} and not by a "
+                f"host. On saturated hosts of its own, it would reach about {_rounded(real)}."
+            )
+            variant = " With {} it would reach about {} there."
+        return text + "".join(variant.format(_offloading(e), _rounded(e)) for e in variants[:1])
 
     @property
     def details(self) -> list[str]:
         """The conditions of `sentence`, the other variants, and what the error rests on."""
-        real, *variants = self._at_main
         others = [
             f"With {_offloading(each)} it would reach {_rounded(each)} requests/s."
-            for each in variants[1:]
+            for each in self._at_main[2:]
         ]
-        if not real.is_peak:
-            others.append(f"Without offloading it would reach {_rounded(real)} requests/s.")
         return [" ".join([f"These peaks are for {self.main}.", *others]), " ".join(self._caveats())]
 
     def name_of(self, point: CalibratedPoint) -> str:
@@ -111,8 +110,9 @@ class Calibration(msgspec.Struct, frozen=True):
         peaks = [each for each in self.points if each.is_peak]
         if not peaks:
             yield (
-                "No run saturated a host, so the model's error is unknown. The predictions are for "
-                "hosts that share nothing. Measure with --peak on a test bed or a cluster."
+                "No run saturated a host, so the model's error is unknown. The predictions assume "
+                "that the system could use all cores of each host. Measure with --peak on a test "
+                "bed or a cluster."
             )
             return
         held = sum(each.role == HELD_OUT for each in peaks)

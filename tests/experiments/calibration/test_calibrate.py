@@ -9,7 +9,7 @@ from dashboards.report import folder_report
 from experiments.calibration import measured
 from experiments.calibration.disk import fit_disk
 from experiments.errors import InputError
-from experiments.results.calibration_file import Calibration
+from experiments.results.calibration_file import CalibratedPoint, Calibration
 from experiments.results.limits import RAY_CORES
 from experiments.results.model_errors import FITTED, HELD_OUT, PREDICTED
 from experiments.suite.profile_file import Profile
@@ -127,3 +127,15 @@ def test_a_real_system_gets_the_cores_that_it_used_when_they_limited_it(
     points = results.points.assign(cpu_cores_leader_host=0.3, cpu_cores_other_hosts=0.2)
     assert hosts.usable_cores(measured.highest(points)) == pytest.approx(0.4 - RAY_CORES)
     assert hosts.usable_cores(measured.highest(points.assign(limited_by="CPU"))) == 0.3
+
+
+def test_a_run_that_saturated_no_host_gives_no_error_and_no_false_gain() -> None:
+    common = {"replicas": 3, "conditions": ""}
+    points = [
+        CalibratedPoint("a", FITTED, 8000, "", 1000, protocol="raft", **common),
+        CalibratedPoint("a", PREDICTED, 9000, "", protocol="pigraft", **common),
+    ]
+    calibration = Calibration("", "mine", "raft", "a", points, {}, [], [])
+    assert calibration.error_percent is None
+    assert "%" not in calibration.sentence
+    assert all(rate in calibration.sentence for rate in ("1,000", "8,000", "9,000"))
