@@ -18,6 +18,7 @@ from msgspec import field
 from msgspec.structs import replace
 
 from actors.protocols.config import Config
+from actors.protocols.log.failure_detector import HEARTBEAT
 from actors.protocols.log.peers import Peers
 from actors.protocols.log.quorums import bits
 from actors.protocols.log.replicated_log import ReplicatedLog
@@ -102,7 +103,7 @@ class IndirectRoutes(Routes):
         self._paused_until = 0.0
         self._received: dict[Proposal, tuple[NodeId, RoutedPropose]] = {}
         """How proposals have come for which this replica has not sent its vote."""
-        self._received_max = 2 * (config.window + config.replicas)
+        self._received_max = config.window + config.replicas
 
     def replicate(self, proposal: Propose, now: float) -> bool:
         """Send a new proposal of this leader. Return false if there is no route."""
@@ -135,11 +136,16 @@ class IndirectRoutes(Routes):
         proposal = message.proposal
         leader = self._leader_of(proposal.view)
         self._log.on_message(leader, proposal, now, is_relayed=sender != leader)
-        if self._received and next(iter(self._received))[0] < proposal.view:
-            self._received.clear()  # Raft drops the proposals that it has buffered in a view.
         self._received[proposal.view, proposal.instance] = sender, message
-        if len(self._received) > self._received_max:  # The log has refused the first one.
+        if len(self._received) > self._received_max:  # Its vote would go directly.
             del self._received[next(iter(self._received))]
+
+    def on_timer(self, name: str, now: float) -> None:  # noqa: ARG002 - at each heartbeat.
+        """Forget the routes of proposals that the log has refused, or need not vote for."""
+        if name == HEARTBEAT:
+            view, first = self._log.view, self._log.log.first_undecided
+            received = self._received.items()
+            self._received = {k: v for k, v in received if k[0] == view and k[1] >= first}
 
     def on_vote(self, voter: NodeId, vote: Accept, now: float) -> None:
         """Count a vote."""

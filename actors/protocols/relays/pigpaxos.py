@@ -232,6 +232,7 @@ class RelayRoutes(IndirectRoutes):
 
     def on_timer(self, name: str, now: float) -> None:
         """Send the votes that a relay has, without those of silent members."""
+        super().on_timer(name, now)
         if name == COLLECT:
             for key, collection in list(self._collections.items()):
                 if now < collection.due_at:

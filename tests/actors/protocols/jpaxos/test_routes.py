@@ -11,7 +11,15 @@ from actors.protocols.jpaxos.replica import JPaxosReplica
 from actors.protocols.jpaxos.routes import PassedPropose, RoutedPropose
 from actors.protocols.log.failure_detector import HEARTBEAT
 from actors.protocols.log.replicated_log import ReplicatedLog
-from actors.protocols.messages import Accept, Alive, Message, Propose, Requests, Votes
+from actors.protocols.messages import (
+    Accept,
+    Alive,
+    CatchUpResponse,
+    Message,
+    Propose,
+    Requests,
+    Votes,
+)
 from actors.protocols.node import Effect, Send
 from actors.protocols.paxos.paxos import RETRANSMIT
 from actors.protocols.types import Instance, NodeId, RemoteProtocolError
@@ -112,6 +120,14 @@ def test_a_replica_forgets_the_ways_of_proposals_that_its_log_refuses() -> None:
     for instance in range(1, 1000):
         nodes.give(R1, R2, Passed(Propose(0, instance, b"value", 0)))
     assert len(nodes.replicas[2]._routes._received) < 20
+
+
+def test_a_replica_forgets_the_route_of_a_proposal_that_is_decided_without_its_vote() -> None:
+    nodes = Cluster()
+    nodes.give(R1, R2, Passed(Propose(0, 1, b"second", 0)))
+    nodes.give(R3, R2, CatchUpResponse(0, 0, [b"", b""]))
+    nodes.expire(R2, HEARTBEAT)
+    assert not nodes.replicas[2]._routes._received
 
 
 def test_only_a_proposal_from_the_leader_itself_shows_that_it_is_up() -> None:
