@@ -106,7 +106,7 @@ class System(NamedTuple):
     OSError. Without it, the system has no leader.
     """
     installation: str = ""
-    """What to do if the system is missing, such as "install the Debian package etcd-server"."""
+    """What to do if the system is missing, such as "install the Debian package NAME"."""
     options: type[msgspec.Struct] = NoOptions
     """Its own settings, which users give in `protocol_options`."""
     services: tuple[str, ...] = ("null",)
