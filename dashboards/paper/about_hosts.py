@@ -6,7 +6,7 @@ import pandas as pd
 
 from dashboards.findings import listed
 from dashboards.paper.about_systems import is_real
-from dashboards.paper.wording import count, either, for_each, percent, protocol_names, span, values
+from dashboards.paper.wording import count, either, for_each, percent, span, values
 from dashboards.plots.world_map import place_name
 from dashboards.style import theme
 from dashboards.style.setting_labels import defaults
@@ -36,7 +36,7 @@ DESCRIBED = (
 
 def backends(runs: pd.DataFrame) -> Iterator[str]:
     """Describe what ran in the simulator, and what on which machines."""
-    yield from for_each(runs, ["backend", is_real(runs)], _backend)
+    yield from for_each(runs, ["backend"], _backend)
     real = runs[runs["backend"] != "simulation"]  # The machine does not change a simulation.
     if real.empty:
         return
@@ -65,8 +65,6 @@ def _backend(runs: pd.DataFrame) -> str:
             return f"the clients called an actor of {ray} that does nothing"
     transports = either(runs["transport"].map(_TRANSPORTS))
     nodes = count(runs["nodes"], "node")
-    if is_real(runs).all():
-        return f"the servers of {protocol_names(runs)} were processes on {nodes} of {ray}"
     return f"the replicas were processes on {nodes} of {ray} and communicated over {transports}"
 
 
@@ -159,14 +157,13 @@ def cpu(runs: pd.DataFrame) -> Iterator[str]:
 
 def storage(runs: pd.DataFrame) -> Iterator[str]:
     """Describe what replicas wrote to stable storage, and what that cost."""
-    keys = ["crash_model", "backend", "disk_sync_ms", "disk_mb_s"]
-    return for_each(runs, [*keys, is_real(runs)], _storage)
+    return for_each(runs, ["crash_model", "backend", "disk_sync_ms", "disk_mb_s"], _storage)
 
 
 def _storage(runs: pd.DataFrame) -> str:
-    if is_real(runs).all():
-        syncs = "synced its" if runs["crash_model"].iloc[0] == "full" else "did not sync a"
-        return f"{protocol_names(runs)} {syncs} log to the disk"
+    if is_real(runs).any():  # What it stores is its own choice.
+        is_synced = runs["crash_model"].iloc[0] == "full"
+        return f"replicas {'synced' if is_synced else 'did not sync'} their logs to a disk"
     match runs["crash_model"].iloc[0]:
         case "crash_stop":
             return "replicas kept their state in memory only"

@@ -16,7 +16,7 @@ from experiments.results.limits import limit_name
 from experiments.results.peaks import AT
 from experiments.results.statistics import OPERATIONS, has_own_latencies, is_valid, medians
 from experiments.suite import SHOWN_CHOICES
-from experiments.suite.run_config import RunConfig
+from experiments.suite.run_config import SYSTEM_SETTINGS, RunConfig
 
 _MEASURES = {
     "throughput_rps": "requests/s",
@@ -37,6 +37,12 @@ _VALUES_MAX = 3
 """How many values of a setting are listed for a warning."""
 
 _SYSTEM = "system_version"
+_OF_SYSTEMS = {
+    "protocol", "replicas", "clients", "service", "crash_model", "heartbeat_interval_ms",
+    "suspect_timeout_ms",
+}  # fmt: skip
+"""The settings of a replicated system that also describe a real one."""
+
 _MACHINE = ("nodes", "cpu_model", "cores", "memory_bytes", "os", "commit")
 
 
@@ -107,6 +113,10 @@ def peak_table(runs: pd.DataFrame, warnings: pd.DataFrame) -> RunTable | None:
 def constant_settings(runs: pd.DataFrame) -> list[tuple[str, str]]:
     """Return the settings that are equal in all runs, with their values."""
     constant = [key for key in _SETTINGS if runs[key].nunique() == 1]
+    if (runs[_SYSTEM] != "").all():  # The defaults of protocols and of the model mean nothing.
+        usual = {key: getattr(RunConfig(), key) for key in SYSTEM_SETTINGS}
+        unused = {key for key in usual.keys() - _OF_SYSTEMS if (runs[key] == usual[key]).all()}
+        constant = [key for key in constant if key not in unused]
     return [(key, _distinct_values(key, runs[key])) for key in constant]
 
 

@@ -15,7 +15,7 @@ from actors.host_limits.profiles import DISKS, PROFILES
 from actors.plugins.spelling import UNITS, did_you_mean, find_name, is_number, parse_number, plain
 from actors.plugins.user_code import digest_file
 from actors.protocols.clients import regions
-from actors.protocols.config import OVERHEADS, SCANNED_KEYS_MAX, WINDOW_MAX, WorkloadConfig
+from actors.protocols.config import OVERHEADS, SCANNED_KEYS_MAX, WINDOW_MAX, Config, WorkloadConfig
 from actors.protocols.execution.service import ReadableService
 from actors.protocols.registry import PROTOCOLS, parse_options
 from actors.services.registry import SERVICES
@@ -125,6 +125,9 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
             **{key: getattr(self, key) for key in WorkloadConfig.__struct_fields__}
         )
 
+
+SYSTEM_SETTINGS = Config.__struct_fields__
+"""The settings of hosts and protocols, as against those of the load and of the measurement."""
 
 SET_BY_PAXOSCOPE = ("own_files", "tuned", "peak_role")
 """Settings that identify a run, but that no user chooses."""

@@ -1,6 +1,7 @@
 """The actors of a run of a real system. They answer the calls that replicas and clients answer."""
 
 import asyncio
+import gc
 import signal
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -28,6 +29,10 @@ from actors.systems.registry import SYSTEMS, NotInstalledError, installed_versio
 from actors.systems.system import Deployment, Host
 
 LOOPBACK = "127.0.0.1"
+
+GC_OBJECTS = 20_000
+"""New objects between two searches for garbage. At Python's 700, outstanding operations survive
+each search, and searching them again takes a quarter of a client actor's CPU."""
 
 
 class ClientHistory(NamedTuple):
@@ -139,6 +144,7 @@ class SystemClientActor(LoadActor):
         except NO_ANSWER as error:
             raise ClusterError(f"not all clients could connect: {format_error(error)}") from error
         self._freeze_imports()
+        gc.set_threshold(GC_OBJECTS)
 
     async def run(self, load_s: float) -> bool:
         """Load the system as `LoadActor` does. Requests that are given up count as waiting."""
