@@ -111,6 +111,8 @@ def hosts_of(point: Row, replicas: Iterable[int] = ()) -> str:
     where = f"{number} simulated {hosts}" if is_simulated else f"{number} {hosts} on Ray"
     has = capacities(point)
     cores, mbit_s = has["cpu_cores"], has["network_mbit_s_out"]
+    if math.isfinite(cores) and point.get("host_cores", math.nan) > 0:
+        cores = point["host_cores"]  # With the share of Ray.
     limits = [f"{cores:,g} {'core' if cores == 1 else 'cores'}"] if math.isfinite(cores) else []
     if math.isfinite(mbit_s):
         limits.append(f"{mbit_s:,g} Mbit/s")
