@@ -101,7 +101,7 @@ def recovered_too_early(self: Recovery) -> tuple[View, Instance, list[int]] | No
     """A replica rejoins before it has the leader's open instances (epoch)."""
     if not self.in_progress or len(self._responses) < self._majority:
         return None
-    return max(response.message.view for response in self._responses.values()), 0, []
+    return max(response.view for response in self._responses.values()), 0, []
 
 
 @mutant(Recovery.rejoin_condition, "plots-restarts", "epoch")
@@ -121,10 +121,10 @@ def promise_of_former_life(_self: Paxos, _replica: ReplicaId, _promise: PrepareO
 
 @mutant(ReplicatedLog._on_recovery_response, "promises", replicas=(5,))
 def incarnations_not_recovered(
-    self: ReplicatedLog, sender: ReplicaId, message: RecoveryResponse, now: float
+    self: ReplicatedLog, sender: ReplicaId, message: RecoveryResponse, _now: float
 ) -> None:
     """A restarted replica does not learn again which others have restarted (epoch)."""
-    self._recovery.on_response(sender, message, now)
+    self._recovery.on_response(sender, message)
 
 
 @mutant(Consensus.on_prepare_ok, "promises", protocols=BOTH, replicas=(5,))

@@ -120,7 +120,6 @@ class ClientPool:
         self._arrival_process = make_arrival_process(config, client_actor)
         self._is_open_loop = config.arrival_rate_rps > 0
         self._has_ready_clients = False  # False = no need to poll.
-        self._arrival_at = float("inf")
         # Of the last replies, until they are recorded.
         self._response_times_s: Floats | None = None
         self._service_times_s: Floats | None = None
@@ -268,7 +267,7 @@ class ClientPool:
         """Send new requests, or retransmit those that have timed out."""
         self._now = now
         if name == ARRIVAL:
-            self._arrival_at = float("inf")
+            self._out.record_expiry(name)
             self._has_ready_clients = True
             return
         assert name == RETRY, name
@@ -377,10 +376,7 @@ class ClientPool:
                 commands = self._workload.commands(rows, self._sequences[found])
                 self._is_read[found] = cast(ReadableWorkload, self._workload).reads(commands)
             self._send(rows)
-        next_at = self._arrival_process.next_arrival_at
-        if next_at < self._arrival_at:
-            self._arrival_at = next_at
-            self._out.set_timer(ARRIVAL, next_at)
+        self._out.wake_by(ARRIVAL, self._arrival_process.next_arrival_at)
 
     def _send(self, rows: U32s, *, are_copies: bool = False) -> None:
         if self._splits_reads:

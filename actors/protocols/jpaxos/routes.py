@@ -162,9 +162,8 @@ class IndirectRoutes(Routes):
         vote = Accept(votes.view, votes.instance)
         for voter in votes.voters:
             if voter != self._me:
-                self._log.on_message(
-                    NodeId("replica", voter), vote, now, is_relayed=voter != sender
-                )
+                is_relayed = voter != sender
+                self._log.on_message(NodeId("replica", voter), vote, now, is_relayed=is_relayed)
 
     # --- Effects ---
 

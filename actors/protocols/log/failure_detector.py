@@ -12,7 +12,6 @@ decide, and that one that cannot is replaced.
 
 from collections.abc import Iterable
 
-from actors.protocols.config import Config
 from actors.protocols.log.peers import EARLY_S, Peers
 from actors.protocols.log.quorums import Quorums, bits
 from actors.protocols.node import EffectBuffer
@@ -31,11 +30,9 @@ Even its view then starts before a second timeout. One that is behind waits 1.4 
 class FailureDetector:
     """Knows who has lost the leader, and whose turn it is to replace it."""
 
-    def __init__(self, peers: Peers, config: Config, quorums: Quorums, out: EffectBuffer) -> None:
+    def __init__(self, peers: Peers, quorums: Quorums, out: EffectBuffer) -> None:
         self._peers = peers
-        self._me = peers.me
-        self._replicas = config.replicas
-        self._suspect_s = peers.suspect_s
+        self._me, self._replicas, self._suspect_s = peers.me, len(peers), peers.suspect_s
         self._out = out
         self._quorums = quorums
         self._turn: tuple[View, float] = (-1, 0.0)

@@ -47,7 +47,7 @@ class Leadership:
         self._stored = stored
         self._peers = stored.peers
         self._window = config.window
-        self._failure_detector = FailureDetector(stored.peers, config, quorums, out)
+        self._failure_detector = FailureDetector(stored.peers, quorums, out)
 
     def start(self, now: float) -> None:
         """Start the timers, as soon as this replica votes."""

@@ -15,6 +15,7 @@ The rules are those of EpochSS in JPaxos. docs/protocols/recovery.md explains wh
 from itertools import zip_longest
 
 from actors.protocols.config import Config
+from actors.protocols.log.peers import Peers
 from actors.protocols.messages import RecoveryQuery, RecoveryResponse
 from actors.protocols.node import EffectBuffer
 from actors.protocols.types import (
@@ -28,9 +29,6 @@ from actors.protocols.types import (
 )
 
 RECOVER = "recover"
-
-STALE_AFTER_QUERIES = 5
-"""A response expires when its sender has not answered this many later queries."""
 
 
 class IncarnationVector:
@@ -74,22 +72,13 @@ class IncarnationVector:
         return restarted
 
 
-class PeerResponse:
-    """The response of one replica, and when it last responded."""
-
-    __slots__ = ("message", "received_at")
-
-    def __init__(self, message: RecoveryResponse, received_at: float) -> None:
-        self.message = message
-        self.received_at = received_at
-
-
 class Recovery:
     """Both sides of the recovery: a restarted replica, and those that it queries."""
 
     def __init__(
-        self, me: ReplicaId, config: Config, epochs: IncarnationVector, out: EffectBuffer
+        self, peers: Peers, config: Config, epochs: IncarnationVector, out: EffectBuffer
     ) -> None:
+        me, self._peers = peers.me, peers
         self.in_progress = config.crash_model == "epoch" and epochs[me] > 1
         self._epoch = epochs[me]
         self._epochs = epochs
@@ -98,21 +87,17 @@ class Recovery:
         self._interval_s = config.retransmit_timeout_ms / 1e3
         self._others = other_replicas(me, config.replicas)
         self._out = out
-        self._responses: dict[ReplicaId, PeerResponse] = {}
+        self._responses: dict[ReplicaId, RecoveryResponse] = {}
 
     def send_queries(self, now: float) -> None:
         """Query all other replicas, and set the timer to repeat this."""
         if self.in_progress:
-            oldest = now - STALE_AFTER_QUERIES * self._interval_s
-            self._responses = {
-                replica: response
-                for replica, response in self._responses.items()
-                if response.received_at >= oldest
-            }
+            for replica in self._peers.suspects(now):  # It may have lost what it has reported.
+                self._responses.pop(replica, None)
             self._out.broadcast(self._others, RecoveryQuery(self._epoch))
             self._out.set_timer(RECOVER, now + self._interval_s)
 
-    def on_response(self, sender: ReplicaId, message: RecoveryResponse, now: float) -> None:
+    def on_response(self, sender: ReplicaId, message: RecoveryResponse) -> None:
         """Record a response.
 
         Only the first one of a view and incarnation counts. Otherwise the replica would have to
@@ -121,13 +106,9 @@ class Recovery:
         if message.epoch != self._epoch or not self.in_progress:
             return
         known = self._responses.get(sender)
-        if known is None or message.view > known.message.view:
-            self._responses[sender] = PeerResponse(message, now)
-        elif message.epochs[sender] != known.message.epochs[sender]:
-            # The sender has restarted and may store fewer batches.
-            self._responses[sender] = PeerResponse(message, now)
-        else:
-            known.received_at = now
+        has_restarted = known is not None and message.epochs[sender] != known.epochs[sender]
+        if known is None or message.view > known.view or has_restarted:
+            self._responses[sender] = message
 
     def rejoin_condition(self) -> tuple[View, Instance, list[int]] | None:
         """Return the conditions to rejoin, or None if they are not known yet.
@@ -137,17 +118,17 @@ class Recovery:
         """
         if not self.in_progress or len(self._responses) < self._majority:
             return None
-        messages = [response.message for response in self._responses.values()]
+        messages = self._responses.values()
         view = max(message.view for message in messages)
         leader = self._responses.get(leader_of(view, self._replicas))
-        if leader is None or leader.message.view != view:
+        if leader is None or leader.view != view:
             return None
         origins = max(len(message.held) for message in messages)
         held = [
             max(message.held[origin] for message in messages if origin < len(message.held))
             for origin in range(origins)
         ]
-        return view, leader.message.next, held
+        return view, leader.next, held
 
     def finish(self, executed: Instance, held: list[int]) -> View | None:
         """Return the view to rejoin, if this replica has executed and stores enough by now."""

@@ -109,7 +109,7 @@ class ReplicatedLog(StoredLog):
         """Decides when open proposals are retransmitted."""
         self._catch_up = CatchUp(self.peers, config, self.log, journal, out)
         self._snapshots = SnapshotTransfer(self.peers, config, out)
-        self._recovery = Recovery(me, config, self._epochs, out)
+        self._recovery = Recovery(self.peers, config, self._epochs, out)
         self._answers_reads = config.reads_from != "log"
         self._lease = LeaderLease(me, config, self.quorums, out)
         self._leadership = self._leadership_type(
@@ -439,11 +439,9 @@ class ReplicatedLog(StoredLog):
             opened = self._consensus.next_instance if self.is_leader else 0
             self._recovery.respond(sender, self.view, opened, self._held_payloads())
 
-    def _on_recovery_response(
-        self, sender: ReplicaId, message: RecoveryResponse, now: float
-    ) -> None:
+    def _on_recovery_response(self, sender: ReplicaId, message: RecoveryResponse, _: float) -> None:
         self._epochs.learn_all(sender, message.epochs)
-        self._recovery.on_response(sender, message, now)
+        self._recovery.on_response(sender, message)
 
     def _try_rejoin(self, now: float) -> None:
         view = self._recovery.finish(self.executed, self._held_payloads())

@@ -82,7 +82,7 @@ class LaneDissemination(Dissemination):
     def on_status(self, message: BatchStatus, now: float) -> None:
         """Record which replicas store the batches of another host."""
         self.stability.record_holders(message.origin, message.held)
-        self.fetcher.on_known(message.origin, self.stability.stable[message.origin], now)
+        self.fetcher.on_known(message.origin, max(message.held), now)
 
 
 class MandatorReplica(SPaxosReplica):

@@ -253,7 +253,7 @@ class SPaxosReplica(LogReplica):
 
     def has_payload(self, batch: BatchId) -> bool:
         """Return whether this replica stores or has executed a batch."""
-        return self._payloads.find(batch) is not None or self._payloads.is_executed(batch)
+        return self._payloads.has(*batch)
 
     def gauges(self) -> dict[str, float]:
         """Return the state of the log and the queues."""

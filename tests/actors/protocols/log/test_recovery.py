@@ -3,9 +3,9 @@
 import pytest
 
 from actors.protocols.config import Config
+from actors.protocols.log.peers import Peers
 from actors.protocols.log.recovery import (
     RECOVER,
-    STALE_AFTER_QUERIES,
     IncarnationVector,
     Recovery,
 )
@@ -85,7 +85,8 @@ class RecoveringReplica:
         self.out = EffectBuffer()
         self.now = 0.0
         config = Config(replicas=5, crash_model="epoch", retransmit_timeout_ms=100)
-        self.recovery = Recovery(4, config, IncarnationVector(4, config, 2), self.out)
+        self.peers = Peers(4, config)
+        self.recovery = Recovery(self.peers, config, IncarnationVector(4, config, 2), self.out)
 
     def answer(
         self,
@@ -99,7 +100,7 @@ class RecoveringReplica:
     ) -> None:
         epochs = [incarnation if replica == sender else 1 for replica in range(4)]
         message = RecoveryResponse(epoch, view, following, list(held), [*epochs, 2])
-        self.recovery.on_response(sender, message, self.now)
+        self.recovery.on_response(sender, message)
 
 
 def test_rejoining_requires_responses_of_a_majority() -> None:
@@ -182,16 +183,13 @@ def test_queries_repeat_until_the_replica_has_rejoined() -> None:
     assert recovering.recovery.rejoin_condition() is None
 
 
-def test_responses_expire() -> None:
+def test_the_response_of_a_suspected_replica_expires() -> None:
     """The sender may have restarted since."""
     recovering = RecoveringReplica()
     for sender in (0, 1, 2):
         recovering.answer(sender, 0, 7)
-    for asked in range(1, STALE_AFTER_QUERIES + 2):
-        recovering.now = 0.1 * asked
-        recovering.recovery.send_queries(recovering.now)
-        recovering.answer(0, 0, 7)
-        recovering.answer(1, 0, 7)
+    recovering.peers[0].heard_at = recovering.peers[1].heard_at = 5.0
+    recovering.recovery.send_queries(5.0)
     assert recovering.recovery.rejoin_condition() is None
     recovering.answer(3, 0)
     assert recovering.recovery.rejoin_condition() == (0, 7, [])

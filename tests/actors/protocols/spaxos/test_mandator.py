@@ -4,8 +4,9 @@ import pytest
 
 from actors.protocols.log.failure_detector import HEARTBEAT
 from actors.protocols.messages import Accept, Decide, Propose
+from actors.protocols.spaxos.fetching import FETCH
 from actors.protocols.spaxos.mandator import MandatorReplica
-from actors.protocols.spaxos.messages import BatchAck, BatchPayload, BatchStatus
+from actors.protocols.spaxos.messages import BatchAck, BatchPayload, BatchQuery, BatchStatus
 from actors.protocols.types import BatchId, RemoteProtocolError
 from tests.actors.protocols.manual_network import coordinator, replica, replied
 from tests.actors.protocols.restartable_system import RestartableSystem
@@ -107,3 +108,11 @@ def test_the_leader_announces_decisions_immediately() -> None:
     nodes.ask(0, (1, 1))
     deliver_each(nodes, BatchPayload, BatchAck, BatchStatus, Propose, Accept)
     assert {each.receiver for each in nodes.on_wire(Decide)} == {R1, R2}
+
+
+def test_a_leader_fetches_an_unstable_batch_that_it_knows_only_from_a_status() -> None:
+    """The heartbeats of its host then tell it nothing new."""
+    nodes = cluster()
+    nodes.give(R1, R0, BatchStatus(1, [0, 1, 0]))
+    nodes.expire(R0, FETCH)
+    assert [each.receiver for each in nodes.on_wire(BatchQuery)] == [R1]
