@@ -81,6 +81,8 @@ class Calibration(msgspec.Struct, frozen=True):
         if real.is_peak:
             text = f"Your {name} peaks at {measured}, limited by {real.measured_limit}."
             variant = f" With {{}} it would reach {{}}, within {self.error_percent}%."
+            if self._is_limited_by_cpu:  # The error with relays is known to be larger then.
+                variant = " With {} it would reach up to {}."
         else:
             text = (
                 f"Your {name} reached {measured}, limited by {real.measured_limit} and not by a "
@@ -121,14 +123,18 @@ class Calibration(msgspec.Struct, frozen=True):
         yield f"{self.error_percent}% is the model's largest error at {count}."
         if not is_tested:
             yield "It was fitted to all of them, so predictions may err more: measure more points."
-        real, *variants = self._at_main
+        _, *variants = self._at_main
         if variants:
             yield "No variant with offloading was measured."
-        if variants and any(each.limit.startswith("CPU") for each in (real, *variants)):
+        if variants and self._is_limited_by_cpu:
             yield (
                 "Where a CPU limits, take their peaks as upper bounds: the model overestimates "
                 "published peaks with relays by up to twofold (paxoscope reproduce validation)."
             )
+
+    @property
+    def _is_limited_by_cpu(self) -> bool:
+        return any(each.limit.startswith("CPU") for each in self._at_main)
 
     @property
     def _at_main(self) -> list[CalibratedPoint]:
