@@ -1,5 +1,6 @@
 """etcd 3.4.10 and later, over gRPC. The numbers of fields are those of its rpc.proto."""
 
+import os
 import subprocess
 from functools import cache
 from typing import Any
@@ -7,7 +8,7 @@ from typing import Any
 import msgspec
 
 from actors.systems.protobuf import decode, encode
-from actors.systems.system import Deployment, Host, Operation, System
+from actors.systems.system import Deployment, Host, Operation, Refused, System
 
 
 class Options(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -31,7 +32,9 @@ def command(deployment: Deployment, host: Host) -> list[str]:
     """Return the command that starts a member. It syncs its log only with crash_model = full."""
     config, options = deployment.config, deployment.options
     peers = {each.number: f"http://{each.ip}:{each.peer_port}" for each in deployment.hosts}
+    foreign = [name for name in os.environ if name.startswith("ETCD_") and "_ARCH" not in name]
     return [
+        *("env", *(f"-u{name}" for name in foreign)),  # ETCD_CONFIG_FILE would replace all flags.
         options.program,
         f"--name=host-{host.number}",
         "--data-dir=data",
@@ -100,7 +103,8 @@ async def _call(host: Host, method: str, request: bytes) -> bytes:
     try:
         reply: bytes = await _method(host.ip, host.client_port, method)(request)
     except _grpc().RpcError as error:
-        raise ConnectionError(error.details()) from None
+        is_refused = error.code().name == "INVALID_ARGUMENT"  # Such as a request that is too large.
+        raise (Refused if is_refused else ConnectionError)(error.details()) from None
     return reply
 
 

@@ -35,7 +35,7 @@ from experiments.results.capacity import capacity
 from experiments.results.model_errors import FITTED, HELD_OUT, PREDICTED
 from experiments.suite.overrides import Overrides, as_list
 from experiments.suite.profile_file import Profile
-from experiments.suite.run_config import Value, check_setting, one_of
+from experiments.suite.run_config import IMPLIED, Value, check_setting, one_of
 from experiments.terminal import Terminal
 
 DEFAULT_STAND_IN = "raft"
@@ -76,6 +76,11 @@ def calibrate(
     `like` is the protocol that stands in for it. Points with one of the settings in `hold_out` are
     not fitted. `asked` has further settings to predict. Raise InputError and RunFailed.
     """
+    for key in IMPLIED.keys() & (asked or {}):
+        raise InputError(
+            f"cannot predict a {key}, since it would clash with the calibration; give single "
+            "settings, such as egress_mbit_s=1000"
+        )
     source = store.result_folder(results)
     runs = store.runs(source)
     try:
@@ -122,6 +127,7 @@ def calibrate(
         costs,
         [row for each in peaks for row in _usage_rows(model, costs, each, peaks)],
         [*_notes(model, costs, fitted, len(highest) - len(peaks))],
+        has_syncs=main.row["crash_model"] == "full",
     )
     profile = profile._replace(error_percent=calibration.error_percent)
     replace_file(folder / PROFILE_FILE, profile.to_toml().encode())

@@ -94,7 +94,13 @@ def runs_of_system(runs: pd.DataFrame, protocol: str | None) -> pd.DataFrame:
         protocol = real[0]
     if protocol not in names:
         raise ArgumentError("system", protocol, one_of(protocol, names))
-    return usable[usable["protocol"] == protocol]
+    usable = usable[usable["protocol"] == protocol]
+    # `--peak` tunes the options of our own protocols, but never those of a real system.
+    own = ("protocol_options", "system_version") if any(usable["system_version"]) else ()
+    for key in ("crash_model", "reads_from", *own):
+        if usable[key].nunique() > 1:
+            raise InputError(f"has runs with different {key}; calibrate each kind by itself")
+    return usable
 
 
 def highest(points: pd.DataFrame) -> list[Measured]:

@@ -60,6 +60,8 @@ class Calibration(msgspec.Struct, frozen=True):
     usage: list[UsageRow]
     notes: list[str]
     """What the runs leave open."""
+    has_syncs: bool = False
+    """Whether the measured system synced its log to a disk."""
 
     @property
     def profile(self) -> Path:
@@ -98,7 +100,11 @@ class Calibration(msgspec.Struct, frozen=True):
             f"With {_offloading(each)} it would reach {_rounded(each)} requests/s."
             for each in self._at_main[2:]
         ]
-        return [" ".join([f"These peaks are for {self.main}.", *others]), " ".join(self._caveats())]
+        conditions = f"{self.main}, {'with' if self.has_syncs else 'without'} syncs to a disk"
+        return [
+            " ".join([f"These peaks are for {conditions}.", *others]),
+            " ".join(self._caveats()),
+        ]
 
     def name_of(self, point: CalibratedPoint) -> str:
         """Return what a point stands for, such as the system with relays."""
@@ -116,6 +122,8 @@ class Calibration(msgspec.Struct, frozen=True):
                 "that the system could use all cores of each host. Measure with --peak on a test "
                 "bed or a cluster."
             )
+            if self.has_syncs:
+                yield "The limit may also be a disk, whose use is not measured."
             return
         held = sum(each.role == HELD_OUT for each in peaks)
         is_tested = held or any(each.error_if_left_out is not None for each in peaks)

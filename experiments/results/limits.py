@@ -125,6 +125,11 @@ def is_real(run: Row) -> bool:
     return bool(run.get("host_cores", math.nan) > 0)
 
 
+def is_undecided(run: Row) -> bool:
+    """Return whether a valid run is of a real system, and none of its replies could be checked."""
+    return is_real(run) and not run["linearizability_checked"] > 0
+
+
 def limited_by(run: Row) -> str:
     """Return what limited a run; "" if it has faults, or if it answered nothing."""
     if run["faults"] or not run["throughput_rps"] > 0:

@@ -15,7 +15,7 @@ from rich.table import Table
 from rich.text import Text
 
 from experiments.results import environment
-from experiments.results.limits import BACKPRESSURE, WINDOWS, limit_name
+from experiments.results.limits import BACKPRESSURE, WINDOWS, is_undecided, limit_name
 from experiments.results.offered_load import has_no_steady_value
 from experiments.results.peaks import AT
 from experiments.results.store import Row
@@ -248,7 +248,8 @@ def _result(row: Row) -> str:
     is_overloaded = has_no_steady_value(row, "latency_ms_p99")
     latency = "overloaded" if is_overloaded else f"p50 {p50} ms, p99 {p99} ms"
     limit = f", limited by {limit_name(row)}" if row["limited_by"] else ""
-    return f"{throughput} req/s, {latency}, CPU {cpu}{limit}, safe"
+    safety = "safety undecided" if is_undecided(row) else "safe"
+    return f"{throughput} req/s, {latency}, CPU {cpu}{limit}, {safety}"
 
 
 def _format_median(measure: str, rows: Sequence[Row]) -> str:

@@ -38,6 +38,11 @@ def why_links_cannot_be_cut(is_cluster: bool = True) -> str:
     return "" if shutil.which("nft") else "cutting links needs nft; install the package nftables"
 
 
+def command_to_heal() -> str:
+    """Return a shell command that removes all cuts of this node; "" if it can have none."""
+    return "" if why_links_cannot_be_cut() else f"nft delete table {_TABLE}"
+
+
 def block(senders: Collection[str]) -> None:
     """Drop all packets from these IP addresses, and from no others. Raise ClusterError."""
     if reason := why_links_cannot_be_cut():

@@ -32,17 +32,21 @@ LOG_CHARACTERS = 600
 _GUARDIAN = """exec 3<&0; (
     while read -r line <&3; do group=$line; done
     [ -n "$group" ] && kill -s KILL -- "-$group"
+    eval "$1"
     rm -rf "$0" || { sleep 1; rm -rf "$0"; }
 ) &"""
 
 
 class HostProcess:
-    """Reserves a folder and ports for a host at `ip`, and starts, signals and measures it."""
+    """Reserves a folder and ports for a host at `ip`, and starts, signals and measures it.
 
-    def __init__(self, number: int, ip: str) -> None:
+    The guardian also runs the shell command `clean_up`.
+    """
+
+    def __init__(self, number: int, ip: str, clean_up: str = "") -> None:
         folder = Path(tempfile.mkdtemp(prefix=FOLDER_PREFIX))
         guardian = subprocess.Popen(  # noqa: S603 - our own script.
-            ["/bin/sh", "-c", _GUARDIAN, folder],
+            ["/bin/sh", "-c", _GUARDIAN, folder, clean_up],
             stdin=subprocess.PIPE,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,

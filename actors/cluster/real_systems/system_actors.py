@@ -62,7 +62,7 @@ class HostActor(RunActor):
             raise ClusterError(f"{found}; install the same version on all nodes")
         self._pin_to_cores()  # The process inherits them.
         ip = LOOPBACK if is_local else ray.util.get_node_ip_address()
-        self._process = HostProcess(self._me.number, ip)
+        self._process = HostProcess(self._me.number, ip, host_node.command_to_heal())
         return self._process.host
 
     async def deploy(self, hosts: Sequence[Host]) -> None:
@@ -103,6 +103,11 @@ class HostActor(RunActor):
     async def set_link_delays(self, delays_ms: dict[Link, float]) -> None:
         """Cut these links, and restore all others. The receiver drops the packets."""
         senders = frozenset(self._hosts[one].ip for one, to in delays_ms if to == self._me.number)
+        if senders and len({host.ip for host in self._hosts}) < len(self._hosts):
+            raise ClusterError(
+                "a cut would also hit the other hosts on the same nodes; use a test bed with "
+                f"--hosts {len(self._hosts)}, and --set placement=strict_spread"
+            )
         if senders != self._blocked:
             host_node.block(senders)
             self._blocked = senders

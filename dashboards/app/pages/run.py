@@ -34,7 +34,7 @@ from dashboards.report.provenance import BACKENDS
 from dashboards.style import theme
 from dashboards.style.setting_labels import format_value, repeat_name
 from experiments.analysis.result_checks import PERCENTILE, RULES, at_percentile, check_results
-from experiments.results import statistics, store
+from experiments.results import limits, statistics, store
 from experiments.results.store import ResultsError
 from experiments.suite.run_config import RunConfig
 
@@ -235,6 +235,8 @@ def _metric_tiles(run: "pd.Series[Any]") -> list[MetricTile]:
         for title, column in (("Longest wait", "unavailability_s"), ("Recovery", "recovery_s")):
             found.append(MetricTile(title, f"{theme.format_significant(run[column])} s", column))
     safety = {"ok": "passed", "": "not checked"}.get(run["safety"], "broken")
+    if safety == "passed" and limits.is_undecided(run.to_dict()):
+        safety = "undecided"
     return [*found, MetricTile("Safety", safety, "")]
 
 

@@ -10,7 +10,7 @@ from actors.cluster.real_systems.process import HostProcess
 from actors.protocols.config import WorkloadConfig
 from actors.systems import etcd
 from actors.systems.operations import kv_reply
-from actors.systems.system import Deployment, Operation
+from actors.systems.system import Deployment, Operation, Refused
 from tests.support.on_ray import TIMEOUT_S, in_event_loop
 from tests.support.real_systems import (
     KV_MIXES,
@@ -27,7 +27,8 @@ def test_the_file_has_at_most_150_lines() -> None:
 @needs_etcd
 @pytest.mark.slow
 @in_event_loop
-async def test_etcd_replies_as_a_dictionary_does() -> None:
+async def test_etcd_replies_as_a_dictionary_does(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("ETCD_CONFIG_FILE", "missing.yml")  # It is that of another server.
     process = HostProcess(0, "127.0.0.1")
     host = process.host
     config = WorkloadConfig(heartbeat_interval_ms=10, suspect_timeout_ms=100)
@@ -51,6 +52,8 @@ async def test_etcd_replies_as_a_dictionary_does() -> None:
                     term = await etcd.leads(deployment, host)
         client = await etcd.connect(deployment, host)
         replies = [kv_reply(each, await client.perform(each)) for each in operations]
+        with pytest.raises(Refused):
+            await client.perform(Operation("put", b"large", bytes(1_700_000)))
     finally:
         process.remove()
     assert replies == replies_of_a_dictionary(operations)

@@ -10,7 +10,7 @@ from experiments.calibration import measured
 from experiments.calibration.disk import fit_disk
 from experiments.errors import InputError
 from experiments.results.calibration_file import CalibratedPoint, Calibration
-from experiments.results.limits import RAY_CORES
+from experiments.results.limits import RAY_CORES, is_undecided
 from experiments.results.model_errors import FITTED, HELD_OUT, PREDICTED
 from experiments.suite.profile_file import Profile
 
@@ -93,6 +93,8 @@ class TestACalibration:
         ({"hold_out": {"clients": 100}}, "replicas"),
         ({"hold_out": {"replicas": [3, 5]}}, "held out"),
         ({"replicas": 4}, "odd"),
+        ({"profile": "tcp-1gbit"}, "egress_mbit_s"),
+        ({"workload": "ycsb-c"}, "workload"),
     ],
 )
 def test_wrong_arguments_are_refused_before_any_simulation(
@@ -107,6 +109,23 @@ def test_runs_on_different_hosts_are_refused(tmp_path: Path) -> None:
     mixed = run(tmp_path, replicas=3, request_bytes=1000, egress_mbit_s=[1, 2])
     with pytest.raises(InputError, match="different limits"):
         paxoscope.calibrate(mixed)
+
+
+@pytest.mark.parametrize("key", ["crash_model", "system_version", "protocol_options"])
+def test_a_faster_kind_of_run_does_not_hide_a_slower_one(
+    results: paxoscope.Results, key: str
+) -> None:
+    runs = results.runs.assign(system_version="1")
+    runs[key] = ["full", *["other"] * (len(runs) - 1)]
+    with pytest.raises(InputError, match=key):
+        measured.runs_of_system(runs, None)
+
+
+def test_a_real_run_whose_replies_nobody_checked_is_undecided(results: paxoscope.Results) -> None:
+    own = results.runs.iloc[0].to_dict()
+    real = own | {"host_cores": 1.0}
+    checked = real | {"linearizability_checked": 1.0}
+    assert [*map(is_undecided, (own, real, checked))] == [False, True, False]
 
 
 def test_a_lone_client_and_a_saturated_disk_show_the_limits_of_the_disk(tmp_path: Path) -> None:
