@@ -107,7 +107,10 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
 def _predictions(runs: pd.DataFrame) -> Iterator[str]:
     """Say which runs are predictions of a calibrated profile, and what error it has shown."""
     for setting in filter(is_own, runs["profile"].unique()):
-        profile = Profile.of(setting)
+        try:
+            profile = Profile.of(setting)
+        except (KeyError, ValueError):  # Stored results may hold any text.
+            continue
         if profile.error_percent is not None:
             which = "These runs" if runs["profile"].nunique() == 1 else "Some runs"
             yield (

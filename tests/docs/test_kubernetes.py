@@ -127,7 +127,7 @@ def test_the_image_has_the_tested_version_of_ray() -> None:
 
 def test_pods_resolve_the_head_also_on_the_network_of_their_machines() -> None:
     assert {pod["spec"]["dnsPolicy"] for pod in PODS} == {"ClusterFirstWithHostNet"}
-    text = (FOLDER / "rayjob.yaml").read_text().replace("&host_node false", "&host_node true")
+    text = (FOLDER / "rayjob.yaml").read_text().replace("&host_network false", "&host_network true")
     (workers,) = yaml.safe_load(text)["spec"]["rayClusterSpec"]["workerGroupSpecs"]
     assert workers["template"]["spec"]["hostNetwork"] is True
 

@@ -113,12 +113,13 @@ class ReadAttacks(AttackSteps):
     def _late_grants(self) -> Iterator[Fault]:
         """Delay the grants of a lease, cut the leader off, and make another host lead."""
         leader, *others = self._hosts
+        yield self._lost_clients(others, [0])  # So some clients keep reading at the leader.
         for host in others:
-            yield self._slowness(host, self._rng.uniform(1.0, 2.0) * LEASE_S, to=leader)
-        yield self._division([leader], others, after_s=2 * LEASE_S)
+            yield self._slowness(host, self._rng.uniform(2.0, 4.0) * LEASE_S, to=leader)
+        yield self._division([leader], others, after_s=LEASE_S / 2)
         yield self._lost_clients([leader], [1])
         yield self._suspicion(self._rng.choice(others), 1.2 * LEASE_S)
-        yield self._reconnection(self._rng.uniform(0.03, 0.1))
+        yield self._reconnection(self._rng.uniform(0.03, 0.1) + 2 * LEASE_S)
 
     def _new_reader(self) -> Iterator[Fault]:
         """Make a host lead that does not know the last decisions. It gets a lease, but no votes."""

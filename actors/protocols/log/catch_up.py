@@ -51,8 +51,12 @@ class CatchUp:
         """Send a query, unless decisions arrive without one."""
         if self._log.first_undecided > self._missing:
             self._wait(now)
-        elif self._queries.due(now):
-            self._request(self._ahead(leader), now)
+            return
+        for _, late in self._queries.due(now):
+            ahead = self._ahead(leader)
+            # If only a busy replica has the decisions, its response would join the same queue.
+            if self._queries.is_queried(CATCH_UP) or any(each in late for each in ahead):
+                self._request(ahead, now)
 
     def _ahead(self, leader: ReplicaId) -> list[ReplicaId]:
         """Return the replicas that know more, in the order of the ring, but the leader last."""

@@ -235,6 +235,7 @@ class FakeOrdering:
     def __init__(self) -> None:
         self.log = Log()
         self.is_recovering = False
+        self.views_per_term = 1
         self.journal = DurableState(WorkloadConfig(), EffectBuffer(), ())
 
 

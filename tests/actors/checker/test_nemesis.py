@@ -18,7 +18,7 @@ pytestmark = pytest.mark.slow
 SEEDS = 20
 ATTACK_SCENARIOS = (
     *("plots", "plots-epoch", "plots-full", "plots-reads", "plots-restarts"),
-    *("snapshots", "forgotten", "rivals", "unsynced", "promises"),
+    *("snapshots", "forgotten", "rivals", "unsynced", "promises", "split-votes"),
 )
 
 

@@ -15,7 +15,7 @@ from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import Message, Requests
 from actors.protocols.paxos.paxos import Paxos
 from actors.protocols.spaxos.coordinator import SPaxosCoordinator
-from actors.protocols.spaxos.dissemination import Dissemination
+from actors.protocols.spaxos.payloads import Payloads
 from actors.protocols.types import Instance, NodeId
 from actors.simulation.trace import Event
 
@@ -104,7 +104,7 @@ def test_replicas_that_do_not_redirect_clients_are_reported(
     ("protocol", "owner", "method", "gauge"),
     [
         ("jpaxos", Log, "truncate_to_size", "log_instances"),
-        ("spaxos", Dissemination, "_prune", "stored_batches"),
+        ("spaxos", Payloads, "prune", "stored_batches"),
     ],
 )
 def test_unbounded_storage_for_a_crashed_replica_is_reported(
