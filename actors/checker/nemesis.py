@@ -157,7 +157,21 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks):
         """Make hosts lag behind, so that they have to catch up a lot."""
         crash_model = self._system.config.crash_model
         crashes = () if crash_model == "crash_stop" else (self._crash_and_return,) * 2
-        yield from self._some(2, 8, self._suspect, self._cut, self._cut, self._slow, *crashes)
+        faults = [*self._some(2, 8, self._suspect, self._cut, self._cut, self._slow, *crashes)]
+        yield from self._long_gap() if self._down_max > 1 and self._rng.random() < 0.5 else faults
+
+    def _long_gap(self) -> Iterator[Fault]:
+        """Let a host miss some values and accept many more, which it must then put in a promise."""
+        host, candidate = self._rng.sample(self._hosts[1:], 2)
+        at_s, cut = self._time() / 8, partial(self._system.cut, host)
+        yield Fault(at_s, f"cut host {host} from all", cut)
+        yield Fault(at_s + 0.01, "heal all cuts", self._system.reconnect)
+        yield Fault(at_s + 0.01, f"cut host {host} from all one-way", partial(cut, one_way=True))
+        lag = partial(self._system.cut, candidate)  # A promise covers what the candidate lacks.
+        yield Fault(at_s + 0.01, f"cut host {candidate} from all", lag)
+        self.faults_s = 2 * FAULTS_S
+        yield Fault(self.faults_s, "heal all cuts", self._system.reconnect)
+        yield self._suspicion(candidate, self.faults_s)
 
     def _broken_connections(self) -> Iterator[Fault]:
         """Break connections of hosts that are up, and of some that crash."""

@@ -82,6 +82,8 @@ def test_a_mutant_is_found_and_its_cases_pass_without_it(name: str) -> None:
         ("lease-since-its-grant", "jpaxos"),
         ("read-at-a-new-leader", "jpaxos"),
         ("late-read-index", "jpaxos"),
+        ("promise-too-large", "jpaxos"),
+        ("probe-unanswered", "spaxos"),
         ("promises-not-replayed", "jpaxos"),
         ("checkpoint-ends-at-a-gap", "pigpaxos"),
         ("backoff-without-limit", "spaxos"),
