@@ -1,7 +1,8 @@
 """The retransmission timeouts of clients, and how many clients may retransmit at once.
 
-A client waits for `client_timeout_ms`, and twice as long after each retry. It waits at least for
-the retransmission timeout that its latencies give. Both keep retries from overloading a system.
+A client waits for `client_timeout_ms`, and twice as long after each retry. It waits at least three
+times as long as replies take on average. Both keep retries from overloading a system. The timeout
+of RFC 6298 does not suit clients: latencies include elections, whose variation would inflate it.
 
 Before the first replies, clients cannot know how long these take. So at each retry timer, no more
 clients retransmit than got a reply since the one before, or `RETRIES_MIN`.
@@ -11,7 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.log.retransmission import BACKOFF_MAX, RetransmissionTimeout
+from actors.protocols.log.retransmission import BACKOFF_MAX
 from actors.protocols.request_batch import U32, U32s
 
 RETRIES_MIN = 64
@@ -29,14 +30,13 @@ class RetryTimeouts:
         self.sent_at = np.zeros(config.clients)
         """When each client has last sent its request."""
         self._factors = np.ones(config.clients, np.int8)
-        self._timeout = RetransmissionTimeout(self.shortest_s / 2)
-        self._timeout.measure(0.0)  # The first reply may have waited for an election.
+        self._reply_s = 0.0  # How long replies take on average.
         self._replies = 0  # Since the last retry timer.
 
     @property
     def timeout_s(self) -> float:
         """How long a host may be silent, and a client wait for its first reply."""
-        return max(self.shortest_s, self._timeout.base_s)
+        return max(self.shortest_s, 3 * self._reply_s)
 
     def start(self, clients: U32s | slice, now: float) -> None:
         """Record that clients have sent new requests."""
@@ -46,7 +46,7 @@ class RetryTimeouts:
     def record_replies(self, count: int, reply_s: float) -> None:
         """Record how many requests were answered, and how long one of them took."""
         # Otherwise a single outage would count as slow replies.
-        self._timeout.measure(min(reply_s, self.timeout_s))
+        self._reply_s += 0.1 * (min(reply_s, self.timeout_s) - self._reply_s)
         self._replies += count
 
     def find_late(self, is_waiting: NDArray[np.bool_], now: float) -> U32s:

@@ -4,7 +4,8 @@
   after the other.
 - Retransmitted queries for the first chunk go to the latest replica that has offered a snapshot.
   The first answer counts, however late.
-- When its backoff has reached `BACKOFF_MAX`, the receiver gives up on the source.
+- When its backoff has reached `BACKOFF_MAX`, the receiver gives up on the source. It also does
+  so if it suspects the source, and another replica offers a snapshot.
 - The source drops a snapshot with its last chunk. A query for a dropped one gets the first chunk of
   a new one.
 - Each receiver gets a snapshot of its own. With a shared one, a receiver would have to start again
@@ -41,6 +42,7 @@ class SnapshotTransfer:
         self.sent_count = 0
         """Snapshots sent completely."""
         self._out = out
+        self._peers = peers
         self._chunk_bytes_max = config.response_bytes_max
         self._outgoing: dict[ReplicaId, StateSnapshot] = {}
         self._source: ReplicaId | None = None
@@ -92,6 +94,8 @@ class SnapshotTransfer:
 
     def fetch(self, source: ReplicaId, now: float) -> None:
         """Request a snapshot from `source`, which offers one, unless a transfer is in progress."""
+        if source != self._source and self._source in self._peers.suspects(now):
+            self._stop()
         if self._source is None:
             self._source = source
             self._request_chunk(source, now)

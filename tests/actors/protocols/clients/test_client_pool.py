@@ -240,11 +240,11 @@ def test_after_a_timeout_a_client_resends_its_request_to_a_host_that_replies_to_
     client_actor.reply(coordinator(1), (1, 1), (4, 1))
     client_actor.reply(coordinator(0), (0, 1), (3, 1))
     client_actor.reply(coordinator(2), (2, 1))
-    client_actor.now += TIMEOUT_S / 4
+    client_actor.now += TIMEOUT_S / 2
     client_actor.reply(coordinator(1), (1, 2), (4, 2))
     client_actor.reply(coordinator(0), (0, 2), (3, 2))
     client_actor.reply(coordinator(2), (2, 2))
-    assert client_actor.pass_time(TIMEOUT_S * 0.85) == {coordinator(2): [(5, 1)]}
+    assert client_actor.pass_time(TIMEOUT_S * 0.6) == {coordinator(2): [(5, 1)]}
     assert client_actor.clients.retried == 1
 
 
@@ -258,7 +258,7 @@ def test_clients_do_not_resend_if_all_replies_are_slow(role: Role) -> None:
         client_actor.pass_time(TIMEOUT_S * 2)
         client_actor.reply(NodeId(role, 0), (0, sequence), (1, sequence))
         retried.append(client_actor.clients.retried)
-    assert 0 < retried[0] <= retried[9] == retried[-1]
+    assert 0 < retried[0] < retried[9] == retried[-1]
 
 
 def test_few_clients_resend_while_nobody_gets_replies() -> None:
@@ -275,11 +275,20 @@ def test_few_clients_resend_while_nobody_gets_replies() -> None:
 def test_as_many_clients_resend_as_got_replies() -> None:
     client_actor = ClientActor("replica", clients=10 * RETRIES_MIN)
     client_actor.start()
-    client_actor.pass_time(TIMEOUT_S * 0.8)
+    client_actor.pass_time(TIMEOUT_S * 0.9)
     answered = 3 * RETRIES_MIN
     client_actor.reply(replica(0), *((client, 1) for client in range(answered)))
     (resent,) = client_actor.pass_time(TIMEOUT_S / 4).values()
     assert resent == [(client, 1) for client in range(answered, 2 * answered)]
+
+
+def test_a_few_elections_do_not_inflate_the_timeout() -> None:
+    client_actor = ClientActor("replica", clients=1)
+    client_actor.start()
+    for sequence, latency_s in enumerate([0.1, 0.1, 0.1, 3.5] * 8, 1):
+        client_actor.now += latency_s
+        client_actor.reply(replica(0), (0, sequence))
+    assert client_actor.pass_time(2 * TIMEOUT_S)
 
 
 def test_an_outage_does_not_count_as_slow_replies() -> None:

@@ -218,6 +218,14 @@ def test_a_failed_source_is_replaced() -> None:
     assert taken == other.state
 
 
+def test_a_suspected_source_is_replaced_at_the_next_offer_however_slow_it_was() -> None:
+    slow, target = Endpoint(), Endpoint()
+    target.take(slow.give(*target.fetch(0)))
+    target.sent()
+    target.now = 1.5
+    assert target.fetch(1) == [SnapshotQuery(0, 0)]
+
+
 def test_queries_back_off_before_the_receiver_gives_up() -> None:
     """The chunk may be queued behind other messages."""
     target = Endpoint()
