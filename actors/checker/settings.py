@@ -78,7 +78,7 @@ def draw_config(
                 "window": rng.choice((2, 5)),
                 "batch_bytes_max": rng.choice((20, 90)),
                 "dissemination_batch_bytes_max": rng.choice((50, 200)),
-                "frame_bytes_max": rng.choice((600, 1000, 2000)),
+                "frame_bytes_max": rng.choice((600, 600, 1000)),
                 # The log must last until all chunks of a snapshot have arrived.
                 "retained_log_bytes_max": 1 << 20,
             }

@@ -106,7 +106,7 @@ def defaults(*names: str) -> Mapping[str, Any]:
     """
     try:
         config = next(Suite(name="defaults", base=dict(zip(IMPLIED, names, strict=False))).points())
-    except KeyError:  # The name is from another version.
+    except (KeyError, ValueError):  # The name is from another version.
         config = RunConfig()
     return msgspec.structs.asdict(config) | {name: getattr(RunConfig(), name) for name in NAMES}
 

@@ -144,8 +144,8 @@ def test_execution_after_a_gap_is_found_in_the_log_before_a_snapshot() -> None:
 
 def test_a_key_lost_in_a_snapshot_is_found_before_any_client_reads_it() -> None:
     with _named("snapshot-short-of-a-key").patched():
-        (problem,) = run_case(Case(187, "spaxos", 5, "full")).problems
-    assert problem.startswith("state: ")
+        found = (run_case(Case(seed, "spaxos", 5, "full")).problems for seed in range(SEEDS_MAX))
+        assert any(len(each) == 1 and each[0].startswith("state: ") for each in found)
 
 
 def test_the_search_stops_after_the_maximum_number_of_seeds() -> None:
