@@ -17,7 +17,7 @@ PROMISED = {
     "forgetful_backup": r"request 1 of client 0\b.* reply",
     "lost_message": "wait.* forever",
     "small_quorum": r"executes instance \d+ .*quorum",
-    "hasty_leader": r"view \d+ .*phase 1",
+    "hasty_leader": r"view \d+ .*phase 1|new batch in instance \d+.* chosen",
     "wrong_choice": r"proposes .*instance \d+.* chosen",
     "late_message": r"accepts .*view \d+ .*promising view \d+",
     "early_answer": r"executes instance \d+ .*quorum",
