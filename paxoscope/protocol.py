@@ -14,14 +14,16 @@ from actors.protocols.execution.service import (
 )
 from actors.protocols.jpaxos.replica import JPaxosReplica
 from actors.protocols.jpaxos.routes import PassedPropose, RoutedPropose
-from actors.protocols.log.quorums import Grid, Majority, Quorums
-from actors.protocols.log.replica import FixedLeaderReplica, LogReplica
+from actors.protocols.log.consensus import NO_OP
+from actors.protocols.log.quorums import Grid, Majority, Quorums, bits
+from actors.protocols.log.replica import BasicReplica, FixedLeaderReplica, LogReplica
 from actors.protocols.messages import Accept, Message, Propose
 from actors.protocols.node import EffectBuffer, Node
 from actors.protocols.presentation import Paper
 from actors.protocols.registry import Formula, Protocol, Records, Round, parse_options
 from actors.protocols.request_batch import ByteStringArray
 from actors.protocols.spaxos.replica import SPaxosReplica
+from actors.protocols.status import Status
 from actors.protocols.types import (
     Instance,
     LocalProtocolError,
@@ -34,7 +36,9 @@ from actors.services.null import NullWorkload
 from actors.services.registry import ServiceDefinition
 
 __all__ = [
+    "NO_OP",
     "Accept",
+    "BasicReplica",
     "ByteStringArray",
     "CheckedWorkload",
     "ClassifiedWorkload",
@@ -66,8 +70,10 @@ __all__ = [
     "SPaxosReplica",
     "Service",
     "ServiceDefinition",
+    "Status",
     "View",
     "Workload",
     "WorkloadConfig",
+    "bits",
     "parse_options",
 ]

@@ -25,11 +25,8 @@ from actors.checker.history import (
     untag_command,
     untagged,
 )
-from actors.checker.raft_specification import RaftSpecification
-from actors.checker.specification import ReplicatedLogSpecification
 from actors.protocols.execution.service import ReadableService
 from actors.protocols.log.durable_state import PromiseRecord
-from actors.protocols.raft.replicated_log import RaftLog
 from actors.protocols.request_batch import ByteStringArray
 from actors.protocols.types import ReplicaId, leader_of
 
@@ -92,15 +89,14 @@ def quorums(history: History) -> Iterator[str]:
 
 @checker
 def specification(history: History) -> Iterator[str]:
-    """Replicas promise, accept, learn and serve reads only as Paxos or Raft allows.
+    """Replicas promise, accept, learn and serve reads only as their specification allows.
 
     Only the first wrong step counts, because others follow from it.
     """
-    is_raft = issubclass(history.log_type, RaftLog)
-    rules = RaftSpecification if is_raft else ReplicatedLogSpecification
-    log = rules(history.replicas, history.quorums, history.lease_s, history.views_per_term)
+    if (rules := history.rules()) is None:
+        return
     for step in history.steps:
-        if what := log.broken_by(step.host, step.record, step.at_s):
+        if what := rules.broken_by(step.host, step.record, step.at_s):
             yield f"at {step.at_s:.6f} s, replica {step.host} {what}"
             return
 

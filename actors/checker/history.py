@@ -11,49 +11,23 @@ frame indices separate a cause from its effect when both happen at the same time
 import struct
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from functools import cached_property, partial
-from itertools import islice
+from functools import cached_property
 from typing import NamedTuple, cast
 
 import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
+from actors.checker.monitor import LogStep, Monitor, Proposal, Rules
+from actors.checker.specifications import find_monitor
 from actors.protocols.clients.arrivals import ClosedLoop
 from actors.protocols.clients.client_pool import ClientPool
-from actors.protocols.config import ReadsFrom, WorkloadConfig
+from actors.protocols.config import WorkloadConfig
 from actors.protocols.execution.service import ReadableService, ReadableWorkload, Service, Workload
-from actors.protocols.log.durable_state import (
-    AcceptRecord,
-    AnyRecord,
-    CommitRecord,
-    LearnRecord,
-    PayloadRecord,
-    PromiseRecord,
-    StartRecord,
-    decode,
-)
-from actors.protocols.log.log import Entry
 from actors.protocols.log.quorums import Majority, Quorums
-from actors.protocols.log.reads import lease_length_s
-from actors.protocols.log.replicated_log import ReplicatedLog
-from actors.protocols.messages import (
-    Append,
-    Lease,
-    Message,
-    Prepare,
-    PrepareOk,
-    Propose,
-    ReadIndex,
-    Reads,
-    Redirect,
-    Replies,
-    Requests,
-    RequestVote,
-)
+from actors.protocols.messages import Message, Reads, Redirect, Replies, Requests
 from actors.protocols.node import Effect, Send
-from actors.protocols.raft.entries import value_of
-from actors.protocols.registry import PROTOCOLS, ReplicaNode
+from actors.protocols.registry import PROTOCOLS, ReplicaNode, quorums_of
 from actors.protocols.request_batch import (
     HEADER_BYTES,
     REQUEST_HEADER_BYTES,
@@ -63,16 +37,7 @@ from actors.protocols.request_batch import (
     RequestBatch,
     U32s,
 )
-from actors.protocols.spaxos.batch_ids import decode_ids
-from actors.protocols.spaxos.replica import SPaxosReplica
-from actors.protocols.types import (
-    BatchId,
-    Instance,
-    NodeId,
-    RemoteProtocolError,
-    ReplicaId,
-    View,
-)
+from actors.protocols.types import NodeId, RemoteProtocolError, ReplicaId
 from actors.services.registry import SERVICES
 from actors.simulation.process import DrainObserver, Process
 
@@ -80,13 +45,6 @@ FrameIndex = int
 
 _STAMP = struct.Struct("<II")
 DRAWN_AHEAD = 16
-_SENT_IN_PHASE_1 = (Prepare, RequestVote, PrepareOk)
-_SENT_FOR_READS: dict[ReadsFrom, tuple[type[Message], ...]] = {
-    "log": (),
-    "any_replica": (ReadIndex,),
-    "leader": (Lease, Replies),
-}
-"""The messages that local reads rely on."""
 _SNAPSHOT = msgspec.msgpack.Decoder(tuple[bytes, list[bytes]])
 
 
@@ -184,32 +142,6 @@ class ExecutionLog:
         )
 
 
-class LogStep(NamedTuple):
-    """A replica promises a view, accepts a value, takes values for decided or informs a reader.
-
-    A `StartRecord` means that it has forgotten its promises, and makes none until it rejoins. There
-    is a `LearnRecord` for each decision in the log of a replica, however it has learned of it.
-    """
-
-    at_s: float
-    host: ReplicaId
-    record: AnyRecord | Message
-
-
-class Proposal(NamedTuple):
-    """A leader proposes a batch for the first time in its view.
-
-    `holders` are replicas that store the batch or have executed it, at most as many as stability
-    needs.
-    """
-
-    at_s: float
-    leader: ReplicaId
-    instance: Instance
-    batch: BatchId
-    holders: tuple[ReplicaId, ...]
-
-
 @dataclass(frozen=True)
 class History:
     """Input of the checkers."""
@@ -227,10 +159,8 @@ class History:
     quorums: Quorums = field(default_factory=lambda: Majority(0))
     reads: Collection[Request] = ()
     """Requests that were answered without being ordered."""
-    lease_s: float = 0.0
-    log_type: type[ReplicatedLog] = ReplicatedLog
-    """Determines which steps are allowed."""
-    views_per_term: int = 1
+    rules: Callable[[], Rules | None] = lambda: None
+    """Creates the specification that judges `steps`, if the protocol has one."""
 
     @cached_property
     def calls(self) -> dict[Request, ClientOperation]:
@@ -304,7 +234,7 @@ class TaggedWorkload:
 
 
 class RecordedReplica:
-    """What one incarnation of a replica executes, decides and stores.
+    """What one incarnation of a replica executes.
 
     The replica uses it as its service. It executes tagged commands and records their order.
     """
@@ -317,16 +247,8 @@ class RecordedReplica:
         """Former `order` and `moments` that an installed snapshot contradicts."""
         self.synced: int | None = None
         """Number of commands that a crash cannot undo, or None for all."""
-        self.is_synced = True
-        """Whether a crash could undo nothing now."""
-        self.steps_noted = False
-        """Whether steps are noted that may follow the messages of the next drain."""
-        self.node: ReplicaNode | None = None
-        self.decided: Instance = 0
-        """Earlier decisions are recorded."""
-        self.has_joined = False
         self.has_restored = False
-        """Whether it has installed a snapshot, and so lacks payloads that it needs no more."""
+        """Whether it has installed a snapshot."""
         self._service = service
         self._moment = moment
 
@@ -381,8 +303,9 @@ class RecordedClients(ClientPool):
 
     def __init__(self, client_actor: int, config: WorkloadConfig, recorder: "Recorder") -> None:
         workload = TaggedWorkload(SERVICES.find(config.service).workload(config))
-        client_facing_role = PROTOCOLS.find(config.protocol).client_facing_role
-        super().__init__(client_actor, config, workload, client_facing_role)
+        protocol = PROTOCOLS.find(config.protocol)
+        role, go_to = protocol.client_facing_role, protocol.clients_go_to
+        super().__init__(client_actor, config, workload, role, go_to)
         self._recorder = recorder
 
     def end_after(self, requests: U32s) -> None:
@@ -428,18 +351,8 @@ class Recorder:
         self._frames: FrameIndex = 0
         self._events: list[Invocation | Response] = []
         self._replicas: list[list[RecordedReplica]] = [[] for _ in range(config.replicas)]
-        self._noted_messages = {*_SENT_IN_PHASE_1, *_SENT_FOR_READS[config.reads_from]}
-        # Values contain batch ids only if coordinators disseminate payloads.
-        if PROTOCOLS.find(config.protocol).coordinator is not None:
-            self._noted_messages |= {Propose, Append}
-        self._proposed: set[tuple[View, Instance]] = set()
-        self._proposals: list[Proposal] = []
-        self._stable_holders = config.replicas // 2 + 1
-        self._lease_s = lease_length_s(config)
-        self._synced_payloads: list[set[BatchId]] = [set() for _ in range(config.replicas)]
-        self._steps: list[LogStep] = []
-        self._log_type = ReplicatedLog
-        self._views_per_term = 1
+        self._protocol = PROTOCOLS.find(config.protocol)
+        self._monitor: Monitor | None = None
 
     # --- Clients ---
 
@@ -463,109 +376,19 @@ class Recorder:
 
     def watch(self, host: ReplicaId, node: ReplicaNode, process: Process) -> DrainObserver:
         """Return the drain observer of the replica that uses the newest service of a host."""
+        if self._monitor is None:
+            monitor_type = find_monitor(self._protocol.specification_of(node))
+            self._monitor = monitor_type(self._config, self._clock)
         recorded = self._replicas[host][-1]
-        recorded.node = node
-        self._log_type = type(node.ordering)
-        self._views_per_term = node.ordering.views_per_term
-        if self._views_per_term > 1:
-            self._forget_unsent_votes(host, node.ordering.term)
-        journal = node.ordering.journal
-        if journal.persists_votes:
-            process.disk.observer = lambda record: self._note_step(host, node, *decode([record]))
-        else:
-            journal.observer = lambda record: self._note_step(host, node, record)
-        if node.ordering.is_recovering:
-            self._steps.append(LogStep(self._clock(), host, StartRecord(journal.epoch)))
-        elif not (process.has_sent or process.disk.records):  # Nothing before has left a trace.
-            self._steps = [step for step in self._steps if step.host != host]
-        return partial(self._observe, host, recorded, node.ordering)
+        monitored = self._monitor.watch(host, node, process, lambda: recorded.has_restored)
 
-    def _forget_unsent_votes(self, host: ReplicaId, stored_term: int) -> None:
-        """Forget the votes that were waiting for the sync of their term when a replica crashed."""
-        self._steps = [
-            step
-            for step in self._steps
-            if step.host != host
-            or not isinstance(step.record, Prepare | PrepareOk)
-            or step.record.view // self._views_per_term <= stored_term
-        ]
+        def observe(effects: Sequence[Effect] | None, is_synced: bool) -> None:
+            # Unless it is synced, a crash may undo an execution, and no message has revealed it.
+            recorded.synced = len(recorded.order) if is_synced else recorded.synced or 0
+            if monitored:
+                monitored(effects, is_synced)
 
-    def _note_step(self, host: ReplicaId, node: ReplicaNode, record: AnyRecord) -> None:
-        if isinstance(record, PayloadRecord):
-            self._synced_payloads[host].add(BatchId(record.origin, record.sequence))
-        if isinstance(record, PromiseRecord) and node.ordering.is_recovering:
-            return  # It has joined a view, but does not vote yet.
-        if isinstance(record, PromiseRecord | AcceptRecord | LearnRecord | CommitRecord):
-            self._steps.append(LogStep(self._clock(), host, record))
-            if not node.ordering.journal.persists_votes:  # A disk notes them after their drain.
-                self._replicas[host][-1].steps_noted = True
-
-    def _observe(
-        self,
-        host: ReplicaId,
-        recorded: RecordedReplica,
-        ordering: ReplicatedLog,
-        effects: Sequence[Effect] | None,
-        is_synced: bool,
-    ) -> None:
-        """Record what a replica decided and executed before this drain.
-
-        Unless `is_synced`, a crash may undo that, and no message has revealed it. Then it counts
-        only after the next sync.
-        """
-        if not recorded.has_joined:
-            recorded.has_joined = not ordering.is_recovering
-        for effect in effects or ():
-            if isinstance(effect, Send) and type(effect.message) in self._noted_messages:
-                self._note_message(host, effect.message, recorded)
-        recorded.steps_noted = effects is None  # Then the next drain has those of several events.
-        recorded.is_synced = is_synced
-        if not is_synced:
-            recorded.synced = recorded.synced or 0
-            return
-        recorded.synced = len(recorded.order)
-        log = ordering.log
-        if log.first_undecided > recorded.decided:
-            first = max(recorded.decided, log.first_retained)  # A snapshot may have skipped some.
-            for instance in range(first, log.first_undecided):
-                self._steps.append(self._decision(host, instance, log.entry(instance)))
-            recorded.decided = log.first_undecided
-
-    def _decision(self, host: ReplicaId, instance: Instance, entry: Entry) -> LogStep:
-        return LogStep(self._clock(), host, LearnRecord(instance, entry.value))
-
-    def _note_message(self, host: ReplicaId, message: Message, recorded: RecordedReplica) -> None:
-        if isinstance(message, Propose):
-            self._note_proposal(host, message)
-        elif not (recorded.steps_noted and isinstance(message, Lease | ReadIndex)):
-            # Otherwise it may have promised or voted after it wrote this message.
-            self._steps.append(LogStep(self._clock(), host, message))
-
-    def _note_proposal(self, leader: ReplicaId, message: Propose) -> None:
-        proposed = message.view, message.instance
-        if proposed in self._proposed:
-            return  # A retransmission.
-        self._proposed.add(proposed)
-        is_entry = isinstance(message, Append)
-        for batch in decode_ids(value_of(message.value) if is_entry else message.value):
-            replicas = range(self._config.replicas)
-            holders = (host for host in replicas if self._holds(host, batch, leader))
-            enough = tuple(islice(holders, self._stable_holders))
-            proposal = Proposal(self._clock(), leader, message.instance, batch, enough)
-            self._proposals.append(proposal)
-
-    def _holds(self, host: ReplicaId, batch: BatchId, leader: ReplicaId) -> bool:
-        """Return whether a replica stores a batch. Former incarnations count until it rejoins.
-
-        With a journal, it must have synced the batch. The proposal of the leader waits for that.
-        """
-        for recorded in reversed(self._replicas[host]):
-            if cast(SPaxosReplica, recorded.node).has_payload(batch):
-                is_synced = batch in self._synced_payloads[host] or recorded.has_restored
-                return is_synced or host == leader or self._config.crash_model != "full"
-            if recorded.has_joined:
-                break
-        return False
+        return observe
 
     # --- The result ---
 
@@ -575,19 +398,18 @@ class Recorder:
         `settled` are the replicas that are up and had enough time, after the last fault, to execute
         every acknowledged request.
         """
+        monitor = self._monitor or Monitor(self._config, self._clock)
         return History(
             self._service,
-            self._stable_holders,
+            self._config.majority,
             list(self._events),
             list(self._orders(settled)),
-            list(self._proposals),
-            [*self._steps, *self._decided_out_of_order()],
+            list(monitor.proposals),
+            monitor.all_steps(),
             self._config.replicas,
-            PROTOCOLS.find(self._config.protocol).quorums(self._config.replicas),
+            quorums_of(self._config),
             self.reads,
-            self._lease_s,
-            self._log_type,
-            self._views_per_term,
+            monitor.rules,
         )
 
     def _orders(self, settled: Collection[ReplicaId]) -> Iterator[ExecutionLog]:
@@ -601,16 +423,6 @@ class Recorder:
                 yield ExecutionLog(host, number, order, moments, is_settled, undone, state=state)
                 for former in recorded.replaced:  # The replica was up, so unsynced commands count.
                     yield ExecutionLog(host, number, *former, is_replaced=True)
-
-    def _decided_out_of_order(self) -> Iterator[LogStep]:
-        """Yield decisions after the first undecided instance, also of crashed replicas."""
-        for host, incarnations in enumerate(self._replicas):
-            for recorded in incarnations:
-                if recorded.node and recorded.is_synced:  # Otherwise its votes may be lost.
-                    log = recorded.node.ordering.log
-                    for instance, entry in log.entries_from(recorded.decided):
-                        if entry.decided:
-                            yield self._decision(host, instance, entry)
 
 
 def _rows(frame: bytes) -> Iterator[tuple[Request, bytes]]:

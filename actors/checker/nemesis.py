@@ -242,7 +242,6 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks):
 
         Connections break, too, and are restored at once.
         """
-        quorums = self._system.replicas[0].ordering.quorums
         leader, *others = self._shuffled()
         if self.can_split_votes and leader != 0:  # Entries of the first leader would defeat it.
             yield self._division([0], self._others(0), one_way=True)
@@ -253,7 +252,7 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks):
             yield self._reconnection(starts_s - 0.4 * LEADER_S)
             self._rng.shuffle(others)
             needed = [leader]
-            while not quorums.can_decide(bits(needed)):
+            while not self._quorums.can_decide(bits(needed)):
                 needed.append(others[len(needed) - 1])
             yield self._disconnection(leader, starts_s + self._rng.uniform(0.0, LEADER_S))
             may_cut_others = self._rng.random() < 0.5

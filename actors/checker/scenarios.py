@@ -28,6 +28,7 @@ from actors.checker.nemesis import FaultGenerator
 from actors.checker.settings import draw_config, draw_network
 from actors.protocols.node import Node
 from actors.protocols.registry import PROTOCOLS
+from actors.protocols.status import status_of
 from actors.protocols.types import NodeId, ReplicaId, describe_error
 from actors.simulation.process import Process
 from actors.simulation.recording import Recording
@@ -167,7 +168,7 @@ class _Run:
         options = protocol.checked_options[case.seed % len(protocol.checked_options)]
         self._config = replace(self._config, protocol_options=options)
         if self._config.crash_model not in protocol.crash_models:
-            self._config = replace(self._config, crash_model="full")
+            self._config = replace(self._config, crash_model=protocol.strongest_crash_model)
         network = draw_network(self._scenario, self._rng)
         encoded = case.seed % 16 == 0 or self._scenario == "tight"
         frame_bytes_max = self._config.frame_bytes_max if encoded else None
@@ -221,7 +222,8 @@ class _Run:
         clients = range(self._config.clients)
         stuck = liveness(history, clients, healed_at_s, RECOVERY_DEADLINE_S, PROGRESS)
         yield from (f"{problem}{awaited}" for problem in stuck)
-        if (since_s := self._fault_generator.leader_stays_from_s) is not None:
+        since_s = self._fault_generator.leader_stays_from_s
+        if since_s is not None and self._system.has_leader:
             yield from leadership(history, since_s, healed_at_s)
         yield from check_all(history)
         if (verdict := self._system.verdict()) != "ok":
@@ -251,10 +253,12 @@ class _Run:
 
     def _late_leader(self, instead_of: ReplicaId | None = None) -> Iterator[str]:
         """Wait for a leader. However long the faults have lasted, it needs a few timeouts."""
+        if not self._system.has_leader:
+            return
 
         def is_led() -> bool:
             leader = self._system.leader
-            return leader != instead_of and self._system.replicas[leader].ordering.is_leader
+            return leader != instead_of and self._system.statuses[leader].is_leader
 
         can_split = self._fault_generator.can_split_votes
         timeouts = RANDOM_LEADER_TIMEOUTS if can_split else LEADER_TIMEOUTS
@@ -275,7 +279,7 @@ class _Run:
 
     @property
     def _recovering(self) -> list[ReplicaId]:
-        return [h for h, r in self._system.replicas.items() if r.ordering.is_recovering]
+        return [host for host, status in self._system.statuses.items() if status.is_recovering]
 
     @property
     def _recovered(self) -> list[ReplicaId]:
@@ -311,8 +315,7 @@ class _Run:
 
     def _decided(self) -> int:
         """Return the number of decided instances."""
-        replicas = self._system.replicas.values()
-        return max((replica.ordering.log.first_undecided for replica in replicas), default=0)
+        return max((status.decided for status in self._system.statuses.values()), default=0)
 
     def _nodes(self) -> dict[NodeId, Node]:
         """Return all nodes on hosts that are up."""
@@ -326,10 +329,10 @@ class _Run:
         more = f" and {len(waiting) - 1} more" if len(waiting) > 1 else ""
         parts = [f"{waiting[0]}{more} unanswered"] if waiting else []
         for host, replica in self._system.replicas.items():
-            log, executed = replica.ordering, replica.executor.batches
-            part = f"replica {host} in view {log.view} awaits instance {log.log.first_undecided}"
-            part += f" after {executed} batches"
-            parts.append(f"{part}, recovering" if log.is_recovering else part)
+            status, executed = status_of(replica), replica.executor.batches
+            view = "" if status.leader is None else f" in view {status.view}"
+            part = f"replica {host}{view} awaits instance {status.decided} after {executed} batches"
+            parts.append(f"{part}, recovering" if status.is_recovering else part)
         for address, batches in self._system.unstable_batches().items():
             if batches:
                 parts.append(f"{address} has {batches} unstable batches")
@@ -339,9 +342,9 @@ class _Run:
         found: Counter[str] = Counter(requests=self._system.completed)
         for replica in self._system.replicas.values():
             counts = replica.counts()
-            found["snapshots installed"] += int(counts["snapshots_installed"])
+            found["snapshots installed"] += int(counts.get("snapshots_installed", 0))
             found["payloads fetched"] += int(counts.get("payloads_fetched", 0))
-            found["views started"] += int(counts["views_begun"])
+            found["views started"] += int(counts.get("views_begun", 0))
             found["ids ordered twice"] += int(counts.get("ids_repeated", 0))
         found["local reads"] = int(self._system.reads.sum())
         found["restarts"] = self._fault_generator.restarts

@@ -12,7 +12,7 @@ import random
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from typing import Any, NamedTuple, Protocol
 
@@ -35,6 +35,7 @@ from actors.protocols.config import WorkloadConfig
 from actors.protocols.node import Node
 from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.request_batch import U32s
+from actors.protocols.status import status_of, suspect_leader
 from actors.protocols.types import NodeId, ReplicaId, Role, View, describe_error, is_host_local
 from actors.protocols.verdict.safety_check import ExecutionSummary
 from actors.runtime.journal import RecordFile
@@ -357,22 +358,26 @@ class ReplicaActor(NodeActor):
 
     async def suspect_leader(self) -> None:
         """Start a view change, unless this replica is still recovering."""
-        if not self._node.ordering.is_recovering:
-            _log.info("%s suspects the leader, as a fault", self._me)
-            self._runner.step(self._node.suspect_leader)
+        _log.info("%s suspects the leader, as a fault", self._me)
+        self._runner.step(partial(suspect_leader, self._node))
 
     async def wait_recovered(self, timeout_s: float) -> bool:
         """Wait until this replica has rejoined; return whether it did in time."""
-        return await self._runner.wait_for(lambda: not self._node.ordering.is_recovering, timeout_s)
+        node = self._node
+        return await self._runner.wait_for(lambda: not status_of(node).is_recovering, timeout_s)
 
     async def wait_for_leadership(self, above: View, timeout_s: float) -> View | None:
         """Wait until this replica leads a view higher than `above`; return that view.
 
         Return None if that takes too long, or if its view is over already.
         """
-        ordering = self._node.ordering
-        await self._runner.wait_for(lambda: ordering.is_leader and ordering.view > above, timeout_s)
-        return ordering.view if ordering.is_leader and ordering.view > above else None
+
+        def view_led() -> View | None:
+            status = status_of(self._node)
+            return status.view if status.is_leader and status.view > above else None
+
+        await self._runner.wait_for(lambda: view_led() is not None, timeout_s)
+        return view_led()
 
     async def wait_executed(self, batches: int, timeout_s: float) -> bool:
         """Wait until this replica has executed so many batches; return whether it did in time."""
@@ -403,8 +408,9 @@ class ClientActor(LoadActor, NodeActor):
 
     def _build(self, records: Sequence[bytes]) -> ClientPool:  # noqa: ARG002 # It stores nothing.
         workload = SERVICES.find(self._config.service).workload(self._config)
-        role = PROTOCOLS.find(self._config.protocol).client_facing_role
-        return self._pool(self._me.number, self._config, workload, role)
+        protocol = PROTOCOLS.find(self._config.protocol)
+        role, go_to = protocol.client_facing_role, protocol.clients_go_to
+        return self._pool(self._me.number, self._config, workload, role, go_to)
 
     async def results(self) -> ClientResults:
         """Return the results since `run`."""

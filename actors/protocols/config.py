@@ -11,6 +11,7 @@ import msgspec
 from msgspec import Meta
 
 AcceptTo = Literal["all", "leader"]
+Clients = Literal["leader", "nearest", "key"]
 CrashModel = Literal["crash_stop", "epoch", "full"]
 Transport = Literal["sockets", "tcp", "ray"]
 Reads = Literal["get", "scan"]

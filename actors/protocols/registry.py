@@ -13,27 +13,36 @@ import msgspec
 
 import actors.protocols
 from actors.plugins.extensions import Extensions
-from actors.protocols.config import AcceptTo, Config, CrashModel, ReadsFrom, WorkloadConfig
+from actors.protocols.config import (
+    AcceptTo,
+    Clients,
+    Config,
+    CrashModel,
+    ReadsFrom,
+    WorkloadConfig,
+)
 from actors.protocols.execution.executor import Executor
 from actors.protocols.execution.service import Service
 from actors.protocols.log.quorums import Majority, Quorums
-from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import SHARED_MESSAGES, Accept, Message, Propose
 from actors.protocols.node import Node
 from actors.protocols.presentation import Paper, format_validation_error, presentation_of
+from actors.protocols.status import Status, log_of
 from actors.protocols.types import ReplicaId, Role, View
 
 Records = Sequence[bytes]
 
 
 class ReplicaNode(Node, TypingProtocol):
-    """The replica of any protocol."""
+    """The replica of any protocol. It needs neither a leader nor a log.
+
+    It may also define `suspect_leader(now)`, which the fault `suspect` calls.
+    """
 
     executor: Executor
-    ordering: ReplicatedLog
 
-    def suspect_leader(self, now: float) -> None:
-        """Start this replica's own next view, as if the leader had timed out."""
+    def status(self) -> Status:
+        """Return who leads, and how far this replica is. Others call `status_of`."""
 
 
 LEADER: ReplicaId = 0
@@ -82,8 +91,11 @@ class NoOptions(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 class Protocol(NamedTuple):
     """A protocol: how to create its nodes, and what others may know about it.
 
-    Nodes are created with the journal records of their former incarnations. Clients send requests
-    to the coordinators, one per host. Without coordinators they follow the leader.
+    Nodes are created with the journal records of their former incarnations. If hosts have
+    coordinators, these receive the requests of clients.
+
+    Earlier releases had no fields `clients`, `specification` and `disseminates`. Only
+    `clients_go_to`, `specification_of` and `orders_ids` know what a protocol means that omits them.
     """
 
     name: str
@@ -100,7 +112,7 @@ class Protocol(NamedTuple):
     """Whether an instance can hold several requests."""
     crash_models: tuple[CrashModel, ...] = get_args(CrashModel)
     quorums: Callable[[int], Quorums] = Majority
-    """Returns the quorums of so many replicas, as the replicated log of its replicas uses them."""
+    """Returns the quorums of so many replicas. Replicas and the checker both use them."""
     cost: Callable[[Round, WorkloadConfig], None] | None = None
     """Sends the messages of a round of full batches. Without it no capacity is computed."""
     formulas: Mapping[AcceptTo, Formula] = {}
@@ -131,6 +143,37 @@ class Protocol(NamedTuple):
     """For shipped ones: what the playground shows side by side. By default, JPaxos and it."""
     name_view: Callable[[Config, View], str] = lambda _, view: f"view {view}"
     """Returns what users call a view, such as "term 2"."""
+    clients: Clients | None = None
+    """Where clients send their requests: to the leader, to the nearest host, or by key."""
+    specification: str | None = None
+    """The rules for each step of a replica, such as "paxos" or "raft", which the checker applies.
+
+    With "none" it checks only what replicas execute and what clients see.
+    """
+    disseminates: bool | None = None
+    """Whether hosts disseminate batches and the log orders their ids, as in S-Paxos."""
+
+    @property
+    def clients_go_to(self) -> Clients:
+        """`clients`. By default the leader, or the nearest host if hosts have coordinators."""
+        return self.clients or ("nearest" if self.coordinator else "leader")
+
+    @property
+    def orders_ids(self) -> bool:
+        """`disseminates`. By default, whether its replicas store payloads as those of S-Paxos."""
+        if self.disseminates is None:
+            return hasattr(self.replica, "has_payload")
+        return self.disseminates
+
+    def specification_of(self, replica: ReplicaNode) -> str:
+        """Return `specification`. By default, that of the replicated log of a replica, if any."""
+        log = log_of(replica)
+        return self.specification or ("none" if log is None else log.specification)
+
+    @property
+    def strongest_crash_model(self) -> CrashModel:
+        """The one of `crash_models` under which a restarted host remembers most."""
+        return max(self.crash_models, key=get_args(CrashModel).index)
 
     @property
     def client_facing_role(self) -> Role:
@@ -169,6 +212,12 @@ def select_options(text: str, options: type[msgspec.Struct]) -> str:
 
 def _check(protocol: Protocol) -> None:
     presentation_of(protocol)
+    if protocol.clients not in (None, "leader", "nearest"):
+        hint = "; the setting `groups` sends them by key" * (protocol.clients == "key")
+        raise ValueError(f'clients = {protocol.clients!r}: must be "leader" or "nearest"{hint}')
+    models = get_args(CrashModel)
+    if not protocol.crash_models or any(each not in models for each in protocol.crash_models):
+        raise ValueError(f"crash_models = {protocol.crash_models!r}: must be some of {models}")
     assert protocol.quorums(3).crashes_tolerated >= 0
     tags = {message.__struct_config__.tag for message in SHARED_MESSAGES}
     for message in [each for each in protocol.messages if each not in SHARED_MESSAGES]:
@@ -179,6 +228,17 @@ def _check(protocol: Protocol) -> None:
 
 
 PROTOCOLS = Extensions(Protocol, actors.protocols, "PROTOCOL", _check)
+
+
+def quorums_of(config: Config) -> Quorums:
+    """Return the quorums that the protocol of a run declares."""
+    protocol = protocol_of(config)
+    return (protocol.quorums if protocol else Majority)(config.replicas)
+
+
+def protocol_of(config: Config) -> Protocol | None:
+    """Return the protocol of a run without importing anything. None if nobody has found it yet."""
+    return PROTOCOLS.known().get(config.protocol)
 
 
 def replicated_protocols() -> list[str]:

@@ -74,9 +74,9 @@ class FaultInjector:
 
     def _track_leader(self) -> None:
         """Record when a replica begins to lead a new view."""
-        for host, replica in self._system.replicas.items():
-            if replica.ordering.is_leader and replica.ordering.view > self._view:
-                self._view = replica.ordering.view
+        for host, status in self._system.statuses.items():
+            if status.is_leader and status.view > self._view:
+                self._view = status.view
                 config = self._system.config
                 name = PROTOCOLS.find(config.protocol).name_view(config, self._view)
                 self._record_event("view", f"replica-{host}", name)

@@ -8,6 +8,7 @@ from actors.protocols.clients.client_pool import ClientPool
 from actors.protocols.messages import Message
 from actors.protocols.node import Node
 from actors.protocols.registry import ReplicaNode
+from actors.protocols.status import log_of, status_of
 from actors.protocols.types import Instance, NodeId, View
 
 MESSAGES_MAX = 100_000
@@ -113,17 +114,15 @@ class Recording:
             self.completed.append((now, completed))
 
     def _record_state(self, address: NodeId, replica: ReplicaNode, now: float) -> None:
-        ordering = replica.ordering
-        undecided = ordering.log.first_undecided
-        self.views_per_term = ordering.views_per_term
+        status, ordering = status_of(replica), log_of(replica)
+        self.views_per_term = status.views_per_term
         accepted = tuple(
             OpenInstance(instance, entry.accepted_view // self.views_per_term, entry.voters)
-            for instance, entry in ordering.log.entries_from(undecided)
+            for instance, entry in (ordering.log.entries_from(status.decided) if ordering else ())
             if entry.accepted_view >= 0
         )
-        state = ReplicaState(
-            ordering.term, ordering.is_leader, undecided, accepted, ordering.promises
-        )
+        promises = ordering.promises if ordering else 0
+        state = ReplicaState(status.term, status.is_leader, status.decided, accepted, promises)
         if state != self._known.get(address):
             self._known[address] = state
             self.states.append(StateChange(now, address, state))

@@ -74,7 +74,7 @@ def simulate_run(
             raise SimulationError(describe_failure(error)) from error
         if not is_settled:
             reason = f"{_unsettled(system)} {settle_s:g} s after the load"
-            if faults is None and system.replicas[0].ordering.view:
+            if faults is None and system.statuses[0].view:
                 reason += "; overloaded leaders were falsely suspected: set suspect_timeout_ms=8000"
             raise SimulationError(reason)
     clients = {NodeId("client_actor", number): each for number, each in enumerate(system.clients)}

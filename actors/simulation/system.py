@@ -8,9 +8,10 @@ import numpy as np
 from actors.protocols.clients.client_pool import ClientPool
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.execution.service import Service
-from actors.protocols.node import ConnectionObserver, Node
+from actors.protocols.node import ConnectionObserver
 from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.request_batch import U32s
+from actors.protocols.status import Status, status_of, suspect_leader
 from actors.protocols.types import NodeId, ReplicaId, RestartError, is_host_local
 from actors.protocols.verdict.safety_check import ExecutionSummary, check_safety
 from actors.services.registry import SERVICES
@@ -62,12 +63,12 @@ class System:
         for host in range(config.replicas):
             for address in self.nodes_of(host):
                 self._add(address)
-        role = self._protocol.client_facing_role
+        role, go_to = self._protocol.client_facing_role, self._protocol.clients_go_to
         for number in range(config.client_actors):
             clients = (
                 recorder.clients(number)
                 if recorder
-                else ClientPool(number, config, self._kind.workload(config), role)
+                else ClientPool(number, config, self._kind.workload(config), role, go_to)
             )
             self.clients.append(clients)
             self.world.add(NodeId("client_actor", number), clients)
@@ -102,10 +103,24 @@ class System:
         }
 
     @property
+    def statuses(self) -> dict[ReplicaId, Status]:
+        """The status of each replica that is up, by host."""
+        return {host: status_of(replica) for host, replica in self.replicas.items()}
+
+    @property
+    def has_leader(self) -> bool:
+        """Whether the protocol has a leader, even if none is elected at the moment."""
+        return any(each.leader is not None for each in self.statuses.values())
+
+    @property
     def leader(self) -> ReplicaId:
-        """Leader of the highest term that a running replica has joined, or a candidate in it."""
-        logs = [replica.ordering for replica in self.replicas.values()]
-        return max(((log.term, log.is_leader, log.leader) for log in logs), default=(0,))[-1]
+        """Leader of the highest term that a running replica has joined, or a candidate in it.
+
+        Host 0 stands in if the protocol has no leader.
+        """
+        statuses = self.statuses.values()
+        ranks = ((each.term, each.is_leader, each.leader or 0) for each in statuses)
+        return max(ranks, default=(0,))[-1]
 
     @property
     def completed(self) -> int:
@@ -173,14 +188,17 @@ class System:
         address = NodeId("replica", host)
         if address in self.world.nodes:
             self.world.log_event("suspect", address)
-            self.world.step(address, _start_view)
+            self.world.step(address, suspect_leader)
 
     def has_recovered(self, who: ReplicaId | NodeId) -> bool:
         """Return whether a host or a node is up, with no recovery in progress."""
         return all(
-            address in self.world.nodes and not _is_recovering(self.world.nodes[address])
+            address in self.world.nodes and not self._is_recovering(address)
             for address in self._addresses(who)
         )
+
+    def _is_recovering(self, address: NodeId) -> bool:
+        return address.role == "replica" and status_of(self.world.nodes[address]).is_recovering
 
     # --- Slow hosts and clocks ---
 
@@ -260,14 +278,14 @@ class System:
         executed = {
             replica.executor.batches
             for replica in self.replicas.values()
-            if not replica.ordering.is_recovering
+            if not status_of(replica).is_recovering
         }
         return len(executed) == 1
 
     def unstable_batches(self) -> dict[NodeId, int]:
-        """Return how many unstable batches each coordinator has, if its replica is up."""
+        """Return how many unstable batches each coordinator reports, if its replica is up."""
         return {
-            address: int(node.gauges()["unstable_batches"])
+            address: int(node.gauges().get("unstable_batches", 0))
             for address, node in self.world.nodes.items()
             if address.role == "coordinator" and address.number in self.replicas
         }
@@ -279,17 +297,6 @@ class System:
     def verdict(self) -> str:
         """Return "ok", or which safety rule was broken."""
         return check_safety(self.execution_summaries(), self.acknowledged, self.reads)
-
-
-def _start_view(node: Node, now: float) -> None:
-    replica = cast(ReplicaNode, node)
-    if not replica.ordering.is_recovering:
-        replica.suspect_leader(now)
-
-
-def _is_recovering(node: Node) -> bool:
-    ordering = getattr(node, "ordering", None)  # Only replicas recover.
-    return ordering is not None and ordering.is_recovering
 
 
 def _named(host: ReplicaId, other: ReplicaId | None) -> str:

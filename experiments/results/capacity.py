@@ -17,7 +17,7 @@ from actors.host_limits.client_pieces import modelled_bytes
 from actors.host_limits.overheads import carried_requests, client_bytes, cost_between_hosts
 from actors.protocols.config import Config, WorkloadConfig
 from actors.protocols.messages import Message, Replies, Requests
-from actors.protocols.registry import LEADER, PROTOCOLS
+from actors.protocols.registry import LEADER, PROTOCOLS, protocol_of
 from actors.protocols.request_batch import (
     HEADER,
     HEADER_BYTES,
@@ -220,14 +220,19 @@ class BatchSettings(NamedTuple):
     hosts: int
     """How many hosts make batches."""
 
+    @property
+    def disseminates(self) -> bool:
+        """Whether several hosts disseminate batches, whose ids a leader then orders."""
+        return self.hosts > 1 and self.window == "dissemination_window"
+
 
 def batch_settings(config: WorkloadConfig) -> BatchSettings:
-    """Return which settings apply. With coordinators, each host makes batches of its own."""
-    with suppress(Exception):  # The file of a user's protocol may be gone.
-        if PROTOCOLS.known()[config.protocol].coordinator:
-            names = "dissemination_window", "dissemination_batch_bytes_max"
-            return BatchSettings(*names, config.replicas)
-    return BatchSettings("window", "batch_bytes_max", 1)
+    """Return which settings apply. Each host that has clients makes batches of its own."""
+    protocol = protocol_of(config)  # The file of a user's protocol may be gone.
+    hosts = config.replicas if protocol and protocol.clients_go_to != "leader" else 1
+    if protocol and protocol.orders_ids:
+        return BatchSettings("dissemination_window", "dissemination_batch_bytes_max", hosts)
+    return BatchSettings("window", "batch_bytes_max", hosts)
 
 
 def request_bytes_in_batch(config: WorkloadConfig) -> int:

@@ -149,10 +149,10 @@ def _causes(run: Row, config: RunConfig) -> Iterator[tuple[str, bool]]:
     yield MACHINE, run["machine_share"] >= REAL_SATURATED_SHARE
     names = batch_settings(config)
     yield names.window, run["backlog_share"] > BACKLOG_SHARE_MAX
-    # With coordinators, the leader has a window of its own. It limits if few ids fit an instance.
+    # With dissemination, the leader has its own window. It limits if few ids fit an instance.
     has_few_ids = config.batch_bytes_max // ID_BYTES < config.dissemination_window * names.hosts
     is_full = run["window_full_share"] > BACKLOG_SHARE_MAX
-    yield WINDOWS[0], names.hosts > 1 and has_few_ids and is_full
+    yield WINDOWS[0], names.disseminates and has_few_ids and is_full
     # Between regions, even a batch that is not full waits for up to a long round trip.
     yield "window", bool(config.regions) and run["window_full_share"] > WINDOW_FULL_SHARE_MAX
     yield BACKPRESSURE, config.clients > config.pending_requests_max * names.hosts
@@ -255,7 +255,7 @@ def older_evidence(run: Row) -> dict[str, Any]:
     hosts = {key: np.array([run[f"{key}_{each}"] for each in whose], float) for key in USAGE}
     shares, machine = _shares(run, hosts), math.nan
     if not config.is_limited:
-        shares[CPU] = hosts["cpu_cores"] / (1 + (batch_settings(config).hosts > 1))
+        shares[CPU] = hosts["cpu_cores"] / (1 + batch_settings(config).disseminates)
         cores = run["cpu_us_per_request"] * run["throughput_rps"] / 1e6
         cores += run["cpu_cores_busiest_client_actor"] * config.client_actors
         if run["nodes"] == 1:

@@ -233,10 +233,10 @@ class PeakSettings:
         in_pieces = config.client_groups * efficient * (config.models_cpu and efficient >= 2)
         if capacity(_ordered(config)).resource == "CPU":  # No request waits for a full batch.
             in_batches = min(in_batches, rate * _open_s(config) + 8 * names.hosts * efficient)
-        elif names.hosts > 1:  # Batches that have left the window are still to be ordered.
+        elif names.disseminates:  # Batches that have left the window are still to be ordered.
             in_batches *= 2.5
         return rate, max(
-            in_pieces, in_batches + rate * round_trip_s * (4 if names.hosts > 1 else 1.5)
+            in_pieces, in_batches + rate * round_trip_s * (4 if names.disseminates else 1.5)
         )
 
     def _capacity(self, config: RunConfig, batch_bytes: int = 0, batches: int = 0) -> float:
@@ -258,7 +258,7 @@ class PeakSettings:
 
     def _unloaded_s(self, config: RunConfig, peak_rps: float) -> float:
         """Return about how long a request takes that waits for no other."""
-        round_trips = 3 if self._names.hosts > 1 else 2
+        round_trips = 3 if self._names.disseminates else 2
         work_s = (
             2 * self._names.hosts / peak_rps + config.replicas * config.cpu_us_per_message * 4e-6
         )

@@ -18,7 +18,7 @@ from actors.protocols.config import HostLimits, WorkloadConfig
 from actors.protocols.registry import LEADER, PROTOCOLS
 from actors.services.registry import SERVICES
 from actors.simulation.host_simulator import DISK_SYNC_MAX_S
-from experiments.results.capacity import capacity, open_batches
+from experiments.results.capacity import batch_settings, capacity, open_batches
 from experiments.results.steady_window import BURST_SHARE_MAX, ROUND_TRIPS_MIN, SLOWER_MIN
 from experiments.suite.run_config import BIN_S, RunConfig
 
@@ -172,12 +172,11 @@ def _client_frames(config: RunConfig, load: _Load) -> float:
 
 def _batches(config: RunConfig, load: _Load, frames: float) -> float:
     """Return how many batches are executed in a second."""
-    has_coordinators = PROTOCOLS.find(config.protocol).coordinator is not None
-    origins = config.replicas if has_coordinators else 1
+    orders_ids, origins = PROTOCOLS.find(config.protocol).orders_ids, batch_settings(config).hosts
     batch_requests, open_max = open_batches(config)
     # The waiting requests are spread over the open batches, and those that are being filled.
     batches = min(frames, (open_max + origins) / load.latency_s)
-    delay_ms = config.dissemination_batch_delay_ms if has_coordinators else config.batch_delay_ms
+    delay_ms = config.dissemination_batch_delay_ms if orders_ids else config.batch_delay_ms
     if delay_ms:
         batches = min(batches, origins * 1e3 / delay_ms)
     return max(batches, load.rate_rps / batch_requests)

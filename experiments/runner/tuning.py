@@ -105,7 +105,7 @@ def _with_own_batches(suite: Suite) -> Suite:
     S-Paxos and Mandator batch requests when they disseminate them, and order only the ids of these
     batches. So a window of 10 becomes a `dissemination_window` of 10.
     """
-    if find_protocol(next(suite.points()).protocol).coordinator is None:
+    if not find_protocol(next(suite.points()).protocol).orders_ids:
         return suite
     free = KINDS.keys() - suite.axes.keys()
     axes = {

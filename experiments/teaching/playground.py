@@ -212,7 +212,8 @@ def _recover(system: System, script: Script) -> None:
     system.reconnect()
     for host in range(script.hosts):
         system.resume(host)
-        system.restart(host)
+        if system.can_restart(host):
+            system.restart(host)
     system.settle(_SETTLE_S + 10 * _round_ms(script) / 1e3)
 
 
@@ -239,7 +240,7 @@ def _config(protocol: str, script: Script) -> WorkloadConfig:
         "egress_mbit_s": script.network_mbit_s,
         "ingress_mbit_s": script.network_mbit_s,
         "network_delay_ms": DELAY_MS,
-        "crash_model": "full",  # Every host may restart.
+        "crash_model": PROTOCOLS.find(protocol).strongest_crash_model,
         "seed": script.seed,
     }
     return msgspec.convert(settings, WorkloadConfig)

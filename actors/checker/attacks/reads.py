@@ -19,10 +19,9 @@ class ReadAttacks(AttackSteps):
 
     def _cut_off_readers(self) -> Iterator[Fault]:
         """Cut off hosts that do not learn what the others decide: in a grid, a column."""
-        quorums = self._system.replicas[0].ordering.quorums
         readers = self._rng.sample(self._hosts, self._down_max)
-        if isinstance(quorums, Grid) and len(self._hosts) > 3:
-            readers = list(self._rng.choice(quorums.columns))
+        if isinstance(self._quorums, Grid) and len(self._hosts) > 3:
+            readers = list(self._rng.choice(self._quorums.columns))
         others = self._others(*readers)
         leader = self._rng.choice(others)
         yield self._make_leader(leader)

@@ -6,6 +6,7 @@ from itertools import pairwise
 from actors.checker.attacks.steps import AttackSteps
 from actors.checker.faults import FAULTS_S, Condition, Fault, always
 from actors.protocols.messages import PrepareOk, SnapshotChunk, SnapshotQuery
+from actors.protocols.status import status_of
 from actors.protocols.types import NodeId, ReplicaId
 
 LATE_PROMISE_S = 0.2
@@ -51,7 +52,7 @@ class RestartAttacks(AttackSteps):
             yield self._reconnection(away_s)
         if self._rng.random() < 0.5:  # Before or after the snapshot is synced.
             who = host
-            installs = self._grows(host, lambda replica: replica.counts()["snapshots_installed"])
+            installs = self._grows(host, lambda each: each.counts().get("snapshots_installed", 0))
             yield self._wait(f"replica {host} takes a snapshot", installs)
             yield self._crash(who, self._rng.uniform(0.0, self._world.sync_max_s))
         else:
@@ -128,7 +129,7 @@ class RestartAttacks(AttackSteps):
         yield self._lost_clients(self._hosts, [1])  # So the two leaders get different requests.
         yield self._make_leader(host)
         yield self._wait(f"replica {host} leads", self._leads(host))
-        decides = self._grows(host, lambda replica: replica.ordering.log.first_undecided)
+        decides = self._grows(host, lambda replica: status_of(replica).decided)
         yield self._isolation(host, one_way=True, when=decides)
         yield self._reconnection(0.0, self._knows_most(host))
         yield self._isolation(host)

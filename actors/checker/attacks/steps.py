@@ -1,4 +1,8 @@
-"""The steps that attacks consist of, and the states that they wait for."""
+"""The steps that attacks consist of, and the states that they wait for.
+
+A step does not wait for a leader if the protocol has none, nor for the state of a replicated log if
+it has none. Its fault happens at once.
+"""
 
 import random
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -8,7 +12,8 @@ from typing import cast
 from actors.checker.faults import FAULTS_S, Condition, Fault, Hosts, always
 from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import Message
-from actors.protocols.registry import ReplicaNode
+from actors.protocols.registry import ReplicaNode, quorums_of
+from actors.protocols.status import log_of, status_of
 from actors.protocols.types import NodeId, ReplicaId, other_replicas
 from actors.simulation.system import System
 
@@ -23,10 +28,12 @@ class AttackSteps:
         self._world = system.world
         self._rng = rng
         self._hosts = range(system.config.replicas)
-        self._down_max = system.replicas[0].ordering.quorums.crashes_tolerated
+        self._quorums = quorums_of(system.config)
+        self._has_leader = system.has_leader
+        self._down_max = self._quorums.crashes_tolerated
         self._majority = system.config.replicas - self._down_max
         self._any_may_crash = system.config.crash_model == "full"
-        self.can_split_votes = system.replicas[0].ordering.views_per_term > 1
+        self.can_split_votes = system.statuses[0].views_per_term > 1
         """Whether elections are those of Raft, which a candidate with an older log loses."""
 
     def _short_delay(self, within_s: float) -> float:
@@ -157,26 +164,28 @@ class AttackSteps:
         return cast(ReplicaNode | None, self._world.nodes.get(NodeId("replica", host)))
 
     def _leads(self, host: ReplicaId) -> Condition:
-        return lambda: (replica := self._replica(host)) is not None and replica.ordering.is_leader
+        if not self._has_leader:
+            return always
+        return lambda: (replica := self._replica(host)) is not None and status_of(replica).is_leader
 
     def _follow(self, hosts: Hosts, leader: ReplicaId, number: int = 1) -> Condition:
         """Wait until `number` of the hosts have joined a view of the leader."""
 
         def follow() -> bool:
             replicas = filter(None, map(self._replica, hosts))
-            return sum(replica.ordering.leader == leader for replica in replicas) >= number
+            return sum(status_of(replica).leader == leader for replica in replicas) >= number
 
-        return follow
+        return follow if self._has_leader else always
 
     def _is_back(self, host: ReplicaId) -> Condition:
         return partial(self._system.has_recovered, host)
 
     def _when(self, holds: Callable[..., bool], *hosts: ReplicaId) -> Condition:
-        """Wait until `holds` is true for the replicated logs of hosts, or one of them is down."""
+        """Wait until `holds` is true for the replicated logs of hosts, or one is missing."""
 
         def condition() -> bool:
-            replicas = [replica for host in hosts if (replica := self._replica(host))]
-            return len(replicas) < len(hosts) or holds(*(each.ordering for each in replicas))
+            logs = [log_of(replica) for host in hosts if (replica := self._replica(host))]
+            return len(logs) < len(hosts) or None in logs or holds(*logs)
 
         return condition
 
@@ -195,7 +204,7 @@ class AttackSteps:
 
         def is_ahead(ordering: ReplicatedLog) -> bool:
             others = filter(None, map(self._replica, behind))
-            known = max((other.ordering.log.first_undecided for other in others), default=0)
+            known = max((status_of(other).decided for other in others), default=0)
             return not ordering.is_leader or ordering.log.first_undecided > known
 
         return self._when(is_ahead, leader)

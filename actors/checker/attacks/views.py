@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from actors.checker.attacks.steps import AttackSteps
 from actors.checker.faults import Fault, Hosts, always
 from actors.protocols.messages import Accept, CatchUpQuery
+from actors.protocols.status import status_of
 from actors.protocols.types import ReplicaId
 
 
@@ -125,7 +126,7 @@ class ViewAttacks(AttackSteps):
         )
         yield self._wait(f"replica {former} is ahead", is_ahead)
         yield from self._stale_leader(stale, follower, [former], rest)
-        learns = self._grows(stale, lambda replica: replica.ordering.log.first_undecided)
+        learns = self._grows(stale, lambda replica: status_of(replica).decided)
         yield self._wait(f"replica {stale} learns decisions", learns)
         yield self._division([stale], [former])
         yield self._reconnection(self._rng.uniform(0.02, 0.08))

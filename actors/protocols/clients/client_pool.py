@@ -27,7 +27,7 @@ from actors.protocols.clients.leader_choice import LeaderChoice
 from actors.protocols.clients.loading import loading_requests
 from actors.protocols.clients.operation_latency import OperationLatencies, operation_latencies
 from actors.protocols.clients.retry_timeouts import CHECKS_PER_TIMEOUT, RETRIES_MIN, RetryTimeouts
-from actors.protocols.config import WorkloadConfig
+from actors.protocols.config import Clients, WorkloadConfig
 from actors.protocols.execution.service import CheckedWorkload, ReadableWorkload, Workload
 from actors.protocols.messages import Message, Reads, Redirect, Replies, Requests
 from actors.protocols.node import Effect, EffectBuffer
@@ -76,6 +76,7 @@ class ClientPool:
         config: WorkloadConfig,
         workload: Workload,
         client_facing_role: Role,
+        clients_go_to: Clients,
     ) -> None:
         share = client_range(config, client_actor)
         self.latencies = LatencyTimeline()
@@ -92,7 +93,7 @@ class ClientPool:
         self._ids: U32s = np.arange(share.start, share.stop, dtype=U32)
         self._workload = workload
         self._client_facing_role = client_facing_role
-        self._follows_leader = client_facing_role == "replica"
+        self._follows_leader = clients_go_to == "leader"
         self._hosts = config.replicas
         self._timeouts = RetryTimeouts(config)
         self._rows_per_frame = config.requests_per_frame

@@ -23,6 +23,8 @@ PROTOCOL = Protocol(
     cost=partial(cost, is_batched=False),
     formulas=FORMULAS,
     reads_from=get_args(ReadsFrom),
+    clients="leader",
+    specification="paxos",
     label="MultiPaxos",
     colour="#009E73",
     paper=Paper(

@@ -16,14 +16,14 @@ from actors.protocols.execution.executor import Executor
 from actors.protocols.execution.service import Service
 from actors.protocols.jpaxos.routes import OwnRoutes, Routes, add_voters
 from actors.protocols.log.durable_state import DurableState
-from actors.protocols.log.quorums import Majority, Quorums
+from actors.protocols.log.quorums import Quorums
 from actors.protocols.log.replica import LogReplica
 from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import Accept, Message, Propose, Requests
 from actors.protocols.node import Effect, EffectBuffer
 from actors.protocols.paxos.paxos import NO_OP
 from actors.protocols.presentation import Paper
-from actors.protocols.registry import LEADER, Formula, Protocol, Round, order
+from actors.protocols.registry import LEADER, Formula, Protocol, Round, order, quorums_of
 from actors.protocols.request_batch import RequestBatch
 from actors.protocols.types import Instance, NodeId, ReplicaId, other_replicas
 
@@ -34,7 +34,7 @@ class JPaxosReplica(LogReplica):
     """A replica of JPaxos. A protocol that overrides `replicate` chooses its own routes."""
 
     _requests_per_instance_max = 0  # As many as fit a batch.
-    _quorums: Callable[[int], Quorums] = Majority
+    _quorums: Callable[[int], Quorums] | None = None  # In place of the declared ones.
     _log_type: type[ReplicatedLog] = ReplicatedLog
     _routes_type: type[Routes] = Routes
 
@@ -71,7 +71,8 @@ class JPaxosReplica(LogReplica):
         self._admitting_view = 0  # The view in which requests were last admitted.
 
     def _create_quorums(self, config: Config) -> Quorums:
-        return type(self)._quorums(config.replicas)
+        own = type(self)._quorums
+        return own(config.replicas) if own else quorums_of(config)
 
     # --- Routes that a protocol may choose ---
 
@@ -213,6 +214,8 @@ PROTOCOL = Protocol(
     cost=cost,
     formulas=FORMULAS,
     reads_from=get_args(ReadsFrom),
+    clients="leader",
+    specification="paxos",
     label="JPaxos",
     colour="#0072B2",
     paper=Paper(

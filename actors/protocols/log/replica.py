@@ -1,15 +1,19 @@
-"""What replicas have in common: those with a replicated log, and those with a fixed leader."""
+"""What replicas have in common: those with a replicated log, and those without."""
 
 from collections.abc import Sequence
+from functools import cached_property
 
 from actors.protocols.config import Config
 from actors.protocols.execution.client_sessions import ClientSessions
 from actors.protocols.execution.executor import Executor
 from actors.protocols.execution.service import Service
+from actors.protocols.log.consensus import NO_OP
 from actors.protocols.log.durable_state import DurableState
 from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import Message, Reads, Requests
 from actors.protocols.node import Effect, EffectBuffer
+from actors.protocols.registry import LEADER, protocol_of, quorums_of
+from actors.protocols.status import Status, status_of
 from actors.protocols.types import NodeId, RemoteProtocolError, ReplicaId, other_replicas
 
 
@@ -48,6 +52,10 @@ class LogReplica:
         self._now = now
         self.ordering.on_timer(name, now)
 
+    def status(self) -> Status:
+        """Return the status of the log."""
+        return self.ordering.status()
+
     def gauges(self) -> dict[str, float]:
         """Return the state of the log."""
         return self.ordering.gauges()
@@ -57,11 +65,14 @@ class LogReplica:
         return {**self.ordering.counts(), **self.executor.counts()}
 
 
-class FixedLeaderReplica:
-    """A replica of a protocol without faults, in which replica 0 always leads.
+class BasicReplica:
+    """A replica that serves clients and executes batches. A protocol orders them.
 
-    The leader passes each batch of new requests to `replicate`. A protocol defines it, and handles
-    its own messages, so that every replica calls `execute` for every batch.
+    It passes each batch of new requests to `replicate`. A protocol defines that, and handles its own
+    messages, so that every replica calls `execute` for every batch.
+
+    If the protocol sends its clients to the leader, replica 0 always leads. Otherwise nobody does,
+    and every replica serves clients.
     """
 
     def __init__(
@@ -72,33 +83,42 @@ class FixedLeaderReplica:
         """The addresses of all other replicas."""
         self.out = EffectBuffer()
         """Collects the messages to send."""
+        self.quorums = quorums_of(config)
+        """The quorums that the protocol declares."""
         self.executor = Executor(service, config.clients)
-        # Orders nothing. It only reports that replica 0 leads, and how much was executed.
-        journal = DurableState(config, self.out, records)
-        self.ordering = ReplicatedLog(me, config, journal, self.out, self.executor)
+        protocol = protocol_of(config)
+        # Two underscores, because protocols of earlier releases may use any other name.
+        self.__leader = None if protocol and protocol.clients_go_to != "leader" else LEADER
+        self.__created_with = me, config, records
+        self.__no_ops = 0
         self._sessions = ClientSessions(config, self.out)
         self._replicated = 0
         self._waiting: dict[int, bytes] = {}  # Batches that have overtaken earlier ones.
 
     def replicate(self, number: int, batch: bytes) -> None:
-        """Send a batch of requests to the other replicas. Only the leader calls this.
+        """Send a batch of requests to the other replicas. Each replica that has clients calls this.
 
-        Batches are numbered from 0.
+        It numbers its own batches from 0.
         """
         raise NotImplementedError(f"{type(self).__name__} must define `replicate`")
 
     def execute(self, number: int, batch: bytes) -> None:
-        """Execute a batch after all earlier ones. The leader then replies to the clients."""
+        """Execute a batch after all with lower numbers, and reply to this replica's clients.
+
+        `NO_OP` in place of a batch fills a number that nobody uses.
+        """
         self._waiting[number] = batch
-        while (due := self._waiting.pop(self.executor.batches, None)) is not None:
-            self._sessions.send_replies(self.executor.execute(due))
-            self.ordering.log.skip_to(self.executor.batches)
+        while (due := self._waiting.pop(self.executor.batches + self.__no_ops, None)) is not None:
+            if due == NO_OP:
+                self.__no_ops += 1
+            else:
+                self._sessions.send_replies(self.executor.execute(due))
 
     def start(self, now: float) -> None:
         """Do nothing."""
 
     def suspect_leader(self, now: float) -> None:
-        """Do nothing, because the leader never changes."""
+        """Do nothing, because no leader is ever replaced."""
 
     def on_message(self, sender: NodeId, message: Message, now: float) -> None:  # noqa: ARG002
         """Handle a message of a client actor. A protocol handles those of replicas."""
@@ -111,17 +131,34 @@ class FixedLeaderReplica:
 
     def drain(self) -> Sequence[Effect]:
         """Replicate all requests that have arrived as one batch, or redirect their clients."""
-        if not self.ordering.is_leader:
-            self._sessions.redirect(self.ordering.leader)
+        if self.__leader is not None and self.__leader != self.me:
+            self._sessions.redirect(self.__leader)
         elif (requests := self._sessions.take_new_requests()) is not None:
             self._replicated += 1
             self.replicate(self._replicated - 1, requests.encode())
         return self.out.drain()
 
+    def status(self) -> Status:
+        """Return who leads, if anyone does, and how many batches and no-ops were executed."""
+        decided = self.executor.batches + self.__no_ops
+        return Status(self.__leader, self.__leader == self.me, decided=decided)
+
     def gauges(self) -> dict[str, float]:
         """Return who leads, and the number of pending requests."""
-        return {**self.ordering.gauges(), "pending_requests": self._sessions.pending}
+        return {**status_of(self).gauges(), "pending_requests": self._sessions.pending}
 
     def counts(self) -> dict[str, float]:
         """Return the numbers of admitted, answered and executed requests."""
-        return {**self._sessions.counts(), **self.ordering.counts(), **self.executor.counts()}
+        decided = {"instances_decided": status_of(self).decided}
+        return {**self._sessions.counts(), **decided, **self.executor.counts()}
+
+    @cached_property
+    def ordering(self) -> ReplicatedLog:
+        """An idle log, only for protocols of earlier releases that use this attribute."""
+        me, config, records = self.__created_with
+        journal = DurableState(config, self.out, records)
+        return ReplicatedLog(me, config, journal, self.out, self.executor)
+
+
+FixedLeaderReplica = BasicReplica
+"""Its name in protocols whose clients go to the leader."""

@@ -20,7 +20,7 @@ from actors.protocols.log.durable_state import DurableState
 from actors.protocols.log.failure_detector import HEARTBEAT, SUSPECT
 from actors.protocols.log.leadership import Leadership
 from actors.protocols.log.peers import Peers
-from actors.protocols.log.quorums import Majority, Quorums
+from actors.protocols.log.quorums import Quorums
 from actors.protocols.log.reads import LeaderLease, LocalReads
 from actors.protocols.log.recovery import RECOVER, IncarnationVector, Recovery
 from actors.protocols.log.retransmission import on_probe_reply
@@ -49,6 +49,8 @@ from actors.protocols.messages import (
 )
 from actors.protocols.node import EffectBuffer
 from actors.protocols.paxos.paxos import Paxos
+from actors.protocols.registry import quorums_of
+from actors.protocols.status import Status
 from actors.protocols.types import (
     Instance,
     NodeId,
@@ -65,12 +67,15 @@ class ReplicatedLog(StoredLog):
     """One replica's copy of the log.
 
     It takes snapshots of `executor`, and restores snapshots into it. Only if values contain ids, it
-    needs `payloads`, with the `epochs` and `peers` that they use. By default majorities decide.
+    needs `payloads`, with the `epochs` and `peers` that they use. By default it uses the quorums
+    that its protocol declares.
 
     With `accept_to = "leader"`, the leader announces decisions with its next message, or
     immediately if `announce_at_once`.
     """
 
+    specification = "paxos"
+    """The rules that it follows."""
     _consensus_type: type[Consensus] = Paxos
     _leadership_type: type[Leadership] = Leadership
 
@@ -89,7 +94,7 @@ class ReplicatedLog(StoredLog):
         announce_at_once: bool = False,
     ) -> None:
         super().__init__(config, peers or Peers(me, config), journal, executor, payloads)
-        self.quorums = quorums or Majority(config.replicas)
+        self.quorums = quorums or quorums_of(config)
         self._me = me
         self._epochs = epochs or IncarnationVector(me, config, journal.epoch)
         self._out = out
@@ -283,6 +288,18 @@ class ReplicatedLog(StoredLog):
         """
         if not self.is_recovering:
             self._out.send(NodeId("replica", replica), LogTruncated(self.executed))
+
+    def status(self) -> Status:
+        """Return who leads, and how many instances are decided."""
+        consensus = self._consensus
+        return Status(
+            consensus.leader,
+            consensus.is_leader,
+            consensus.view,
+            consensus.views_per_term,
+            self._recovery.in_progress,
+            self.log.first_undecided,
+        )
 
     def gauges(self) -> dict[str, float]:
         """Return the view, leadership, open instances and length of the log."""

@@ -25,6 +25,7 @@ class RaftLog(ReplicatedLog):
     Votes go to the leader, whatever `accept_to` says.
     """
 
+    specification = "raft"
     log: RaftEntries
     _entries_type = RaftEntries
     _consensus_type = Raft

@@ -32,6 +32,7 @@ PROTOCOL = SPAXOS._replace(
     checked_options=("", "elections=helped"),
     formulas={"leader": SPAXOS.formulas["leader"]},
     name_view=name_term,
+    specification="raft",
     label="S-Raft",
     colour="#5E8C31",
     paper=None,

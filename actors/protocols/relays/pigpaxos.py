@@ -281,6 +281,8 @@ PROTOCOL = Protocol(
     tuned_options=tuple(f"relay_groups={groups}" for groups in (1, 3, 4)),
     checked_options=("", "relay_groups=1", "relay_groups=3"),
     reads_from=get_args(ReadsFrom),
+    clients="leader",
+    specification="paxos",
     label="PigPaxos",
     colour="#CC79A7",
     paper=Paper(

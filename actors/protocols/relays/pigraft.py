@@ -71,6 +71,7 @@ PROTOCOL = PIGPAXOS._replace(
         for elections in ("", "elections=helped")
     ),
     name_view=name_term,
+    specification="raft",
     label="PigRaft",
     colour="#B8509E",
     paper=None,

@@ -168,6 +168,9 @@ PROTOCOL = Protocol(
         "all": Formula("n² + 3n + 2", lambda n: n**2 + 3 * n + 2),
         "leader": Formula("5n + 2", lambda n: 5 * n + 2),
     },
+    clients="nearest",
+    specification="paxos",
+    disseminates=True,
     label="Mandator",
     colour="#8458BD",
     paper=Paper(

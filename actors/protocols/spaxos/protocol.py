@@ -54,6 +54,9 @@ PROTOCOL = Protocol(
         "all": Formula("2n² + 2n + 2", lambda n: 2 * n**2 + 2 * n + 2),
         "leader": Formula("n² + 4n + 2", lambda n: n**2 + 4 * n + 2),
     },
+    clients="nearest",
+    specification="paxos",
+    disseminates=True,
     label="S-Paxos",
     colour="#D55E00",
     paper=Paper(

@@ -14,12 +14,12 @@ from actors.checker.history import (
     ExecutionLog,
     History,
     Invocation,
-    LogStep,
-    Proposal,
     Request,
     Response,
     tag_command,
 )
+from actors.checker.monitor import LogStep, Proposal
+from actors.checker.specification import ReplicatedLogSpecification
 from actors.protocols.log.durable_state import AcceptRecord, LearnRecord, PromiseRecord
 from actors.protocols.log.quorums import Majority
 from actors.protocols.request_batch import ByteStringArray
@@ -96,6 +96,7 @@ def correct_history() -> History:
         proposals=[Proposal(1.0, 0, 0, BatchId(1, 1), (0, 2))],
         replicas=REPLICAS,
         quorums=Majority(REPLICAS),
+        rules=lambda: ReplicatedLogSpecification(REPLICAS, Majority(REPLICAS)),
     )
 
 

@@ -434,7 +434,7 @@ def test_the_history_of_a_system_that_loses_its_leader_is_complete(
     assert len(acknowledged) == clients.completed_per_client().sum()
     assert len(history.orders[1].commands) >= len(acknowledged)
     assert {host for host, _, _ in decisions(recorder)} == {0, 1, 2}
-    assert bool(history.proposals) == (PROTOCOLS.find(protocol).coordinator is not None)
+    assert bool(history.proposals) == PROTOCOLS.find(protocol).orders_ids
 
 
 def test_occasional_wrong_replies_of_a_service_are_found() -> None:

@@ -15,7 +15,7 @@ from actors.protocols.clients.client_pool import (
 )
 from actors.protocols.clients.latency_histogram import LatencyTimeline, merge, percentile_s
 from actors.protocols.clients.retry_timeouts import RETRIES_MIN
-from actors.protocols.config import WorkloadConfig
+from actors.protocols.config import Clients, WorkloadConfig
 from actors.protocols.messages import Alive, Message, Reads, Redirect, Replies, Requests
 from actors.protocols.node import Send, SetTimer
 from actors.protocols.request_batch import U32, U32s
@@ -37,7 +37,9 @@ class ClientActor:
         self, client_facing_role: Role = "coordinator", client_actor: int = 0, **settings: int
     ) -> None:
         config = WorkloadConfig(**{"clients": 6, "client_timeout_ms": TIMEOUT_S * 1e3, **settings})
-        self.clients = ClientPool(client_actor, config, NullWorkload(config), client_facing_role)
+        go_to: Clients = "leader" if client_facing_role == "replica" else "nearest"
+        workload = NullWorkload(config)
+        self.clients = ClientPool(client_actor, config, workload, client_facing_role, go_to)
         self.now = 10.0
         self.timers: dict[str, float] = {}
         self.frames: list[int] = []
@@ -342,7 +344,7 @@ def test_a_replica_that_has_failed_is_asked_for_reads(seed: int) -> None:
     config = WorkloadConfig(
         clients=20, service="kv", kv_get_fraction=0.2, reads_from="any_replica", seed=seed
     )
-    clients = ClientPool(0, config, KvWorkload(config), "replica")
+    clients = ClientPool(0, config, KvWorkload(config), "replica", "leader")
     clients.start(1.0)
     while clients.drain():
         pass

@@ -51,7 +51,7 @@ def test_the_server_always_leads() -> None:
     node = server()
     assert list(node.drain()) == []
     node.suspect_leader(1.0)
-    assert node.ordering.is_leader
+    assert node.status().is_leader
     assert node.gauges()["leads"]
     assert list(node.drain()) == []
 

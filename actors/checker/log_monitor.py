@@ -1,0 +1,231 @@
+"""Records the steps of replicas that use the replicated log, without changes to them.
+
+Promises and votes are read from the journal. A `StartRecord` means that a replica has forgotten its
+promises, and makes none until it rejoins. There is a `LearnRecord` for each decision in the log of
+a replica, however it has learned of it.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from functools import partial
+from itertools import islice
+from typing import cast
+
+from actors.checker.monitor import LogStep, Monitor, Proposal
+from actors.checker.raft_specification import RaftSpecification
+from actors.checker.specification import ReplicatedLogSpecification
+from actors.protocols.config import ReadsFrom, WorkloadConfig
+from actors.protocols.log.durable_state import (
+    AcceptRecord,
+    AnyRecord,
+    CommitRecord,
+    LearnRecord,
+    PayloadRecord,
+    PromiseRecord,
+    StartRecord,
+    decode,
+)
+from actors.protocols.log.log import Entry
+from actors.protocols.log.reads import lease_length_s
+from actors.protocols.log.replicated_log import ReplicatedLog
+from actors.protocols.messages import (
+    Append,
+    Lease,
+    Message,
+    Prepare,
+    PrepareOk,
+    Propose,
+    ReadIndex,
+    Replies,
+    RequestVote,
+)
+from actors.protocols.node import Effect, Send
+from actors.protocols.raft.entries import value_of
+from actors.protocols.registry import PROTOCOLS, ReplicaNode, quorums_of
+from actors.protocols.spaxos.batch_ids import decode_ids
+from actors.protocols.spaxos.replica import SPaxosReplica
+from actors.protocols.status import log_of
+from actors.protocols.types import BatchId, Instance, ReplicaId, View
+from actors.simulation.process import DrainObserver, Process
+
+_SENT_IN_PHASE_1 = (Prepare, RequestVote, PrepareOk)
+_SENT_FOR_READS: dict[ReadsFrom, tuple[type[Message], ...]] = {
+    "log": (),
+    "any_replica": (ReadIndex,),
+    "leader": (Lease, Replies),
+}
+"""The messages that local reads rely on."""
+
+
+@dataclass
+class _Incarnation:
+    """One incarnation of a replica, and how far it is recorded."""
+
+    host: ReplicaId
+    replica: ReplicaNode
+    ordering: ReplicatedLog
+    has_restored: Callable[[], bool]
+    """Whether it has installed a snapshot, and so lacks payloads that it needs no more."""
+    has_joined: bool = False
+    is_synced: bool = True
+    """Whether a crash could undo nothing now."""
+    steps_noted: bool = False
+    """Whether steps are noted that may follow the messages of the next drain."""
+    decided: Instance = 0
+    """Earlier decisions are recorded."""
+
+
+class LogMonitor(Monitor):
+    """Records promises, votes, decisions, and the messages that local reads rely on."""
+
+    _rules_type: type[ReplicatedLogSpecification]
+
+    def __init__(self, config: WorkloadConfig, clock: Callable[[], float]) -> None:
+        super().__init__(config, clock)
+        self._incarnations: list[list[_Incarnation]] = [[] for _ in range(config.replicas)]
+        self._noted_messages = {*_SENT_IN_PHASE_1, *_SENT_FOR_READS[config.reads_from]}
+        if PROTOCOLS.find(config.protocol).orders_ids:
+            self._noted_messages |= {Propose, Append}
+        self._proposed: set[tuple[View, Instance]] = set()
+        self._synced_payloads: list[set[BatchId]] = [set() for _ in range(config.replicas)]
+        self._views_per_term = 1
+
+    def watch(
+        self,
+        host: ReplicaId,
+        replica: ReplicaNode,
+        process: Process,
+        has_restored: Callable[[], bool],
+    ) -> DrainObserver:
+        """Begin to record a new incarnation. Raise TypeError if it has no replicated log."""
+        ordering = log_of(replica)
+        if ordering is None:
+            name = type(replica).__name__
+            raise TypeError(f'{name} has no replicated log, so its specification must be "none"')
+        watched = _Incarnation(host, replica, ordering, has_restored)
+        self._incarnations[host].append(watched)
+        self._views_per_term = ordering.views_per_term
+        if self._views_per_term > 1:
+            self._forget_unsent_votes(host, ordering.term)
+        journal = ordering.journal
+        if journal.persists_votes:
+            process.disk.observer = lambda record: self._note_step(watched, *decode([record]))
+        else:
+            journal.observer = partial(self._note_step, watched)
+        if ordering.is_recovering:
+            self.steps.append(LogStep(self._clock(), host, StartRecord(journal.epoch)))
+        elif not (process.has_sent or process.disk.records):  # Nothing before has left a trace.
+            self.steps = [step for step in self.steps if step.host != host]
+        return partial(self._observe, watched)
+
+    def all_steps(self) -> Sequence[LogStep]:
+        """Return the steps so far, and the decisions after each replica's first gap."""
+        return [*self.steps, *self._decided_out_of_order()]
+
+    def rules(self) -> ReplicatedLogSpecification:
+        """Return the specification in its initial state."""
+        config = self._config
+        lease_s = lease_length_s(config)
+        return self._rules_type(config.replicas, quorums_of(config), lease_s, self._views_per_term)
+
+    # --- Steps ---
+
+    def _forget_unsent_votes(self, host: ReplicaId, stored_term: int) -> None:
+        """Forget the votes that were waiting for the sync of their term when a replica crashed."""
+        self.steps = [
+            step
+            for step in self.steps
+            if step.host != host
+            or not isinstance(step.record, Prepare | PrepareOk)
+            or step.record.view // self._views_per_term <= stored_term
+        ]
+
+    def _note_step(self, watched: _Incarnation, record: AnyRecord) -> None:
+        if isinstance(record, PayloadRecord):
+            self._synced_payloads[watched.host].add(BatchId(record.origin, record.sequence))
+        if isinstance(record, PromiseRecord) and watched.ordering.is_recovering:
+            return  # It has joined a view, but does not vote yet.
+        if isinstance(record, PromiseRecord | AcceptRecord | LearnRecord | CommitRecord):
+            self.steps.append(LogStep(self._clock(), watched.host, record))
+            if not watched.ordering.journal.persists_votes:  # A disk notes them after their drain.
+                watched.steps_noted = True
+
+    def _observe(
+        self, watched: _Incarnation, effects: Sequence[Effect] | None, is_synced: bool
+    ) -> None:
+        """Record what a replica decided before this drain.
+
+        Unless `is_synced`, a crash may undo that, and no message has revealed it. Then it counts
+        only after the next sync.
+        """
+        if not watched.has_joined:
+            watched.has_joined = not watched.ordering.is_recovering
+        for effect in effects or ():
+            if isinstance(effect, Send) and type(effect.message) in self._noted_messages:
+                self._note_message(watched, effect.message)
+        watched.steps_noted = effects is None  # Then the next drain has those of several events.
+        watched.is_synced = is_synced
+        log = watched.ordering.log
+        if is_synced and log.first_undecided > watched.decided:
+            first = max(watched.decided, log.first_retained)  # A snapshot may have skipped some.
+            for instance in range(first, log.first_undecided):
+                self.steps.append(self._decision(watched.host, instance, log.entry(instance)))
+            watched.decided = log.first_undecided
+
+    def _decision(self, host: ReplicaId, instance: Instance, entry: Entry) -> LogStep:
+        return LogStep(self._clock(), host, LearnRecord(instance, entry.value))
+
+    def _decided_out_of_order(self) -> Iterator[LogStep]:
+        """Yield decisions after the first undecided instance, also of crashed replicas."""
+        for incarnations in self._incarnations:
+            for watched in incarnations:
+                if watched.is_synced:  # Otherwise its votes may be lost.
+                    for instance, entry in watched.ordering.log.entries_from(watched.decided):
+                        if entry.decided:
+                            yield self._decision(watched.host, instance, entry)
+
+    def _note_message(self, watched: _Incarnation, message: Message) -> None:
+        if isinstance(message, Propose):
+            self._note_proposal(watched.host, message)
+        elif not (watched.steps_noted and isinstance(message, Lease | ReadIndex)):
+            # Otherwise it may have promised or voted after it wrote this message.
+            self.steps.append(LogStep(self._clock(), watched.host, message))
+
+    # --- Proposals of ids ---
+
+    def _note_proposal(self, leader: ReplicaId, message: Propose) -> None:
+        proposed = message.view, message.instance
+        if proposed in self._proposed:
+            return  # A retransmission.
+        self._proposed.add(proposed)
+        is_entry = isinstance(message, Append)
+        for batch in decode_ids(value_of(message.value) if is_entry else message.value):
+            replicas = range(self._config.replicas)
+            holders = (host for host in replicas if self._holds(host, batch, leader))
+            enough = tuple(islice(holders, self._config.majority))
+            self.proposals.append(Proposal(self._clock(), leader, message.instance, batch, enough))
+
+    def _holds(self, host: ReplicaId, batch: BatchId, leader: ReplicaId) -> bool:
+        """Return whether a replica stores a batch. Former incarnations count until it rejoins.
+
+        With a journal, it must have synced the batch. The proposal of the leader waits for that.
+        """
+        for watched in reversed(self._incarnations[host]):
+            if cast(SPaxosReplica, watched.replica).has_payload(batch):
+                is_synced = batch in self._synced_payloads[host] or watched.has_restored()
+                return is_synced or host == leader or self._config.crash_model != "full"
+            if watched.has_joined:
+                break
+        return False
+
+
+class PaxosMonitor(LogMonitor):
+    """Holds a replicated log to the rules of Paxos."""
+
+    _rules_type = ReplicatedLogSpecification
+
+
+class RaftMonitor(LogMonitor):
+    """Holds a replicated log to the rules of Raft."""
+
+    _rules_type = RaftSpecification

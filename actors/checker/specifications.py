@@ -1,0 +1,17 @@
+"""The specifications that a protocol may declare, by name."""
+
+from actors.checker.log_monitor import PaxosMonitor, RaftMonitor
+from actors.checker.monitor import Monitor
+
+MONITORS: dict[str, type[Monitor]] = {
+    "none": Monitor,
+    "paxos": PaxosMonitor,
+    "raft": RaftMonitor,
+}
+
+
+def find_monitor(specification: str) -> type[Monitor]:
+    """Return the monitor of a specification. Raise LookupError, which lists the known ones."""
+    if specification not in MONITORS:
+        raise LookupError(f"specification = {specification!r}: must be {' or '.join(MONITORS)}")
+    return MONITORS[specification]

@@ -1,0 +1,65 @@
+"""What a replica tells the checker, the simulator and a run on Ray about itself."""
+
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
+
+from actors.protocols.types import ReplicaId, View
+
+if TYPE_CHECKING:
+    from actors.protocols.log.replicated_log import ReplicatedLog
+
+
+class Status(NamedTuple):
+    """The state of a replica. The defaults are those of a protocol without a leader.
+
+    A protocol with several leaders reports one of them. That one is the fault target `leader`.
+    """
+
+    leader: ReplicaId | None = None
+    """The leader of its view, who may still be a candidate. None if the protocol has no leader."""
+    is_leader: bool = False
+    """Whether it is that leader, and may propose."""
+    view: View = 0
+    views_per_term: int = 1
+    """How many candidates may compete in a term, each with a view of its own."""
+    is_recovering: bool = False
+    """Whether it has restarted and not rejoined yet."""
+    decided: int = 0
+    """The number of instances that it knows to be decided, up to the first gap."""
+
+    @property
+    def term(self) -> int:
+        """The ballot or term, which users see instead of the view."""
+        return self.view // self.views_per_term
+
+    def gauges(self) -> dict[str, float]:
+        """Return the gauges from which figures learn who leads and who recovers."""
+        return {
+            "view": self.term,
+            "leads": float(self.is_leader),
+            "recovering": float(self.is_recovering),
+        }
+
+
+def status_of(replica: Any) -> Status:
+    """Return the status of a replica.
+
+    One that was written for an earlier release has no such method, or uses its name for something
+    else. Its replicated log, `ordering`, answers for it.
+    """
+    status = replica.status() if callable(getattr(replica, "status", None)) else None
+    if isinstance(status, Status):
+        return status
+    if not hasattr(replica, "ordering"):
+        raise TypeError(f"{type(replica).__name__} must define `status`, which returns a Status")
+    return cast(Status, replica.ordering.status())
+
+
+def log_of(replica: object) -> "ReplicatedLog | None":
+    """Return the replicated log of a replica, if it has one. It reveals more than the status."""
+    return vars(replica).get("ordering")  # `getattr` would make a `BasicReplica` create one.
+
+
+def suspect_leader(replica: Any, now: float) -> None:
+    """Inject a false suspicion, unless the replica is recovering or has no `suspect_leader`."""
+    if hasattr(replica, "suspect_leader") and not status_of(replica).is_recovering:
+        replica.suspect_leader(now)
