@@ -4,6 +4,8 @@ It needs neither pandas nor Ray, so it also works in a browser.
 """
 
 from actors.protocols.config import WorkloadConfig
+from actors.protocols.execution.client_sessions import ClientSessions
+from actors.protocols.execution.executor import Executor
 from actors.protocols.execution.service import (
     CheckedWorkload,
     ClassifiedWorkload,
@@ -17,10 +19,10 @@ from actors.protocols.jpaxos.routes import PassedPropose, RoutedPropose
 from actors.protocols.log.consensus import NO_OP
 from actors.protocols.log.quorums import Grid, Majority, Quorums, bits
 from actors.protocols.log.replica import BasicReplica, FixedLeaderReplica, LogReplica
-from actors.protocols.messages import Accept, Message, Propose
+from actors.protocols.messages import Accept, Message, Propose, Requests
 from actors.protocols.node import EffectBuffer, Node
 from actors.protocols.presentation import Paper
-from actors.protocols.registry import Formula, Protocol, Records, Round, parse_options
+from actors.protocols.registry import Formula, Protocol, Records, Round, parse_options, quorums_of
 from actors.protocols.request_batch import ByteStringArray
 from actors.protocols.spaxos.replica import SPaxosReplica
 from actors.protocols.status import Status
@@ -42,7 +44,9 @@ __all__ = [
     "ByteStringArray",
     "CheckedWorkload",
     "ClassifiedWorkload",
+    "ClientSessions",
     "EffectBuffer",
+    "Executor",
     "FixedLeaderReplica",
     "Formula",
     "Grid",
@@ -65,6 +69,7 @@ __all__ = [
     "Records",
     "RemoteProtocolError",
     "ReplicaId",
+    "Requests",
     "Round",
     "RoutedPropose",
     "SPaxosReplica",
@@ -76,4 +81,5 @@ __all__ = [
     "WorkloadConfig",
     "bits",
     "parse_options",
+    "quorums_of",
 ]

@@ -195,7 +195,9 @@ def clients() -> None:
     for count in (100_000, 1_000_000):
         config = WorkloadConfig(protocol="spaxos", clients=count)
         parts = {
-            "its client_actor": ClientPool(0, config, kind.workload(config), "coordinator", "nearest"),
+            "its client_actor": ClientPool(
+                0, config, kind.workload(config), "coordinator", "nearest"
+            ),
             "a replica": protocol.replica(0, config, kind.service(), ()),
             "a coordinator": protocol.coordinator(0, config, ()),
         }

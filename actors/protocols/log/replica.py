@@ -14,7 +14,13 @@ from actors.protocols.messages import Message, Reads, Requests
 from actors.protocols.node import Effect, EffectBuffer
 from actors.protocols.registry import LEADER, protocol_of, quorums_of
 from actors.protocols.status import Status, status_of
-from actors.protocols.types import NodeId, RemoteProtocolError, ReplicaId, other_replicas
+from actors.protocols.types import (
+    NodeId,
+    RemoteProtocolError,
+    ReplicaId,
+    RestartError,
+    other_replicas,
+)
 
 
 class LogReplica:
@@ -68,8 +74,8 @@ class LogReplica:
 class BasicReplica:
     """A replica that serves clients and executes batches. A protocol orders them.
 
-    It passes each batch of new requests to `replicate`. A protocol defines that, and handles its own
-    messages, so that every replica calls `execute` for every batch.
+    It passes each batch of new requests to `replicate`. A protocol defines that, and handles its
+    own messages, so that every replica calls `execute` for every batch.
 
     If the protocol sends its clients to the leader, replica 0 always leads. Otherwise nobody does,
     and every replica serves clients.
@@ -78,6 +84,8 @@ class BasicReplica:
     def __init__(
         self, me: ReplicaId, config: Config, service: Service, records: Sequence[bytes] = ()
     ) -> None:
+        if records and config.crash_model == "crash_stop":
+            raise RestartError("a replica cannot restart with crash_model = crash_stop")
         self.me = me
         self.others = other_replicas(me, config.replicas)
         """The addresses of all other replicas."""

@@ -2,9 +2,15 @@
 
 import pytest
 
+from actors.checker.scenarios import Case, run_case
+from actors.checker.specifications import MONITORS
 from actors.protocols.config import WorkloadConfig
+from actors.protocols.log.quorums import Grid
 from actors.protocols.registry import PROTOCOLS
+from actors.protocols.status import log_of
+from actors.simulation.system import System
 from tests.actors.protocols.manual_network import Echo
+from tests.support.own_protocols import load
 
 
 @pytest.mark.parametrize("name", PROTOCOLS.shipped())
@@ -24,3 +30,79 @@ def test_a_protocol_can_come_from_a_text(monkeypatch: pytest.MonkeyPatch) -> Non
     assert PROTOCOLS.load("typed", text) is PROTOCOLS.find("typed") is PROTOCOLS.known()["typed"]
     with pytest.raises(TypeError, match="it must define PROTOCOL"):
         PROTOCOLS.load("empty", "")
+
+
+# --- What a protocol declares -------------------------------------------------------------------
+
+
+def own(replica: str, fields: str = "") -> str:
+    """Return the file of a protocol with a replica that Paxoscope has."""
+    return (
+        "from actors.protocols.raft.replica import RaftReplica\n"
+        "from paxoscope.protocol import *\n"
+        f'PROTOCOL = Protocol("own", "a test", {replica}, {fields})\n'
+    )
+
+
+@pytest.mark.parametrize("name", PROTOCOLS.shipped())
+def test_a_shipped_protocol_leaves_nothing_to_the_defaults(name: str) -> None:
+    protocol = PROTOCOLS.find(name)
+    assert protocol.clients is not None
+    assert protocol.specification in MONITORS
+    assert protocol.orders_ids == bool(protocol.disseminates)
+
+
+@pytest.mark.parametrize(
+    ("replica", "specification", "orders_ids"),
+    [
+        ("FixedLeaderReplica", "none", False),
+        ("JPaxosReplica", "paxos", False),
+        ("SPaxosReplica", "paxos", True),
+        ("RaftReplica", "raft", False),
+        ("lambda *arguments: RaftReplica(*arguments)", "raft", False),
+    ],
+)
+def test_a_protocol_that_declares_nothing_is_checked_like_the_one_that_it_extends(
+    monkeypatch: pytest.MonkeyPatch, replica: str, specification: str, orders_ids: bool
+) -> None:
+    protocol = load(monkeypatch, "own", own(replica))
+    node = protocol.replica(0, WorkloadConfig(protocol="own"), Echo(), ())
+    assert (protocol.specification_of(node), protocol.orders_ids) == (specification, orders_ids)
+    assert protocol._replace(specification="none").specification_of(node) == "none"
+
+
+@pytest.mark.parametrize(
+    "replica", ["BasicReplica", "JPaxosReplica", "SPaxosReplica", "RaftReplica"]
+)
+def test_replicas_use_the_declared_quorums(monkeypatch: pytest.MonkeyPatch, replica: str) -> None:
+    protocol = load(monkeypatch, "own", own(replica, "quorums=Grid"))
+    node = protocol.replica(0, WorkloadConfig(protocol="own", replicas=9), Echo(), ())
+    assert isinstance(vars(log_of(node) or node)["quorums"], Grid)
+
+
+def test_a_declared_grid_decides_without_a_majority(monkeypatch: pytest.MonkeyPatch) -> None:
+    load(monkeypatch, "own", own("JPaxosReplica", "quorums=Grid"))
+    system = System(WorkloadConfig(protocol="own", replicas=9, clients=1, client_actors=1))
+    system.crash(1, 2, 4, 5, 7, 8)  # All but the leader's column.
+    assert system.run_until(3, 0.1)
+
+
+@pytest.mark.parametrize(
+    "field", ['clients="all"', 'clients="key"', "crash_models=()", 'crash_models="full"']
+)
+def test_a_wrong_declaration_is_refused_by_its_name(
+    monkeypatch: pytest.MonkeyPatch, field: str
+) -> None:
+    with pytest.raises(ValueError, match=f"^{field.partition('=')[0]} = .* must be"):
+        load(monkeypatch, "own", own("BasicReplica", field))
+
+
+@pytest.mark.parametrize(
+    ("specification", "problem"), [("paxos", "no replicated log"), ("zab", "must be none or")]
+)
+def test_the_checker_refuses_a_specification_that_it_cannot_apply(
+    monkeypatch: pytest.MonkeyPatch, specification: str, problem: str
+) -> None:
+    load(monkeypatch, "own", own("BasicReplica", f"specification={specification!r}"))
+    (reported,) = run_case(Case(1, "own", 3, "none")).problems
+    assert problem in reported
