@@ -1,0 +1,61 @@
+"""The third protocol of docs/tutorials has no leader, and nothing pretends that it has one."""
+
+import pytest
+
+from actors.checker.scenarios import Case, run_case
+from actors.protocols.config import WorkloadConfig
+from actors.simulation.system import System
+from experiments.checking import message_counts
+from experiments.teaching.playground import play, read_script
+from tests.docs.test_docs import THIRD_TUTORIAL_PAGE, blocks
+from tests.support.own_protocols import load
+
+(EXAMPLE,) = blocks(THIRD_TUTORIAL_PAGE, "python")
+NAME = "turns"
+
+
+@pytest.fixture(autouse=True)
+def _loaded(monkeypatch: pytest.MonkeyPatch) -> None:
+    load(monkeypatch, NAME, EXAMPLE)
+
+
+def test_the_example_is_short() -> None:
+    assert len(EXAMPLE.splitlines()) <= 60
+
+
+@pytest.mark.parametrize("replicas", [3, 5])
+def test_the_example_passes_the_check_without_faults(replicas: int) -> None:
+    for seed in range(1, 6):
+        assert run_case(Case(seed, NAME, replicas, "none")).problems == []
+
+
+def test_every_host_serves_clients_and_none_leads() -> None:
+    system = System(WorkloadConfig(protocol=NAME, replicas=5, clients=10))
+    assert system.run_until(100, 1.0)
+    assert system.settle(1.0)
+    assert system.verdict() == "ok"
+    assert all(each.counts()["replies_out"] > 0 for each in system.replicas.values())
+    assert not system.has_leader
+
+
+def test_idle_owners_fill_their_instances_with_no_ops_that_are_not_executed() -> None:
+    system = System(WorkloadConfig(protocol=NAME, clients=1, client_actors=1))
+    assert system.run_until(5, 1.0)
+    assert system.settle(1.0)
+    for replica in system.replicas.values():
+        assert replica.executor.batches == system.completed < replica.status().decided
+
+
+def test_the_example_keeps_nothing_of_decided_instances() -> None:
+    system = System(WorkloadConfig(protocol=NAME, clients=2, client_actors=1))
+    assert system.run_until(20, 1.0)
+    system.settle(1.0)
+    system.world.run(0.1)
+    assert all(
+        vars(each)["values"] == vars(each)["voters"] == {} for each in system.replicas.values()
+    )
+
+
+def test_the_playground_and_the_count_of_messages_need_no_leader() -> None:
+    assert play(NAME, read_script({"duration_ms": "10"}))["safety"] == "ok"
+    assert message_counts.count(NAME, "all", 3).network_messages > 0
