@@ -13,7 +13,7 @@ from experiments.teaching.playground import play, read_script
 SCRIPTS = resources.files("dashboards.playground") / "scripts"
 """The folder of the modules and style sheets."""
 
-STYLE_SHEETS = "playground.css", "playground_stage.css"
+STYLE_SHEETS = "playground.css", "playground_layout.css", "playground_stage.css"
 
 _IMPORT = re.compile(r'^import (\{[^}]*\}) from "\./(\w+)\.js";$', re.MULTILINE)
 _EXPORT = re.compile(r"^export (?=(?:async )?(?:class|const|function) (\w+))", re.MULTILINE)

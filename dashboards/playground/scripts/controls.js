@@ -1,6 +1,6 @@
-// The lessons, and the settings that readers choose.
+// The settings that readers choose.
 
-import { button, element } from "./elements.js";
+import { element } from "./elements.js";
 
 const CHOICES = {
     protocols: { label: "Protocols", value: "jpaxos,spaxos" }, // Each PROTOCOL has its options.
@@ -16,13 +16,8 @@ const NAMES = {
 };
 
 export class Controls {
-    // `onLesson` gets a lesson, `onChoice` the settings that were changed.
-    constructor(lessons, protocols, comparisons, { onLesson, onChoice }) {
-        this.buttons = lessons.map((lesson) => [lesson, button(lesson.name, () => onLesson(lesson))]);
-        this.lessons = element("nav", { class: "lessons", "aria-label": "Lessons" });
-        this.lessons.append(...this.buttons.map(([, made]) => made));
-        // A clicked lesson gets no focus. Otherwise, the space bar would click it again.
-        this.lessons.onmousedown = (event) => event.preventDefault();
+    // `onChoice` gets the settings that were changed.
+    constructor(protocols, comparisons, onChoice) {
         this.protocols = protocols;
         this.selects = Object.entries(CHOICES).map(([key, { options = comparisons }]) => {
             const select = element("select", { name: key });
@@ -36,8 +31,8 @@ export class Controls {
                 this.offer(ofProtocols, `jpaxos,${name}`);
             }
         }
-        this.choices = element("div", { class: "choices" });
-        this.choices.append(
+        this.root = element("div", { class: "choices" });
+        this.root.append(
             ...this.selects.map((select) => element("label", {}, CHOICES[select.name].label, select)),
         );
     }
@@ -48,14 +43,8 @@ export class Controls {
         select.append(element("option", { value }, NAMES[select.name]?.[value] ?? name));
     }
 
-    // Show a lesson and the settings of a script. A link may have others than those on offer.
-    show(current, script) {
-        for (const [lesson, made] of this.buttons) {
-            made.setAttribute("aria-pressed", lesson === current);
-            if (lesson === current) {
-                this.lessons.scrollLeft = made.offsetLeft - this.lessons.offsetLeft; // On phones.
-            }
-        }
+    // Show the settings of a script. A link may have others than those on offer.
+    show(script) {
         for (const select of this.selects) {
             const value = String(script[select.name] ?? CHOICES[select.name].value);
             if (![...select.options].some((option) => option.value === value)) {

@@ -7,8 +7,10 @@ import { Clock } from "./clock.js";
 import { Controls } from "./controls.js";
 import { closeMenu } from "./elements.js";
 import { Menus } from "./menus.js";
+import { Path } from "./path.js";
 import { Play, START_MS } from "./play.js";
 import { copyLink, savePage, savePicture } from "./saving.js";
+import { Screen } from "./screen.js";
 import { interventions, withSettings } from "./script.js";
 import { Stage } from "./stage.js";
 import { Timeline } from "./timeline.js";
@@ -18,8 +20,7 @@ const LINK_MS = 200; // Safari refuses a hundred changes of the address in 10 s.
 const SENT_BYTES_MIN = 300; // The longest bar stands for at least so much.
 
 const FRAME = `
-    <div class="title">
-        <h1></h1>
+    <div class="bar">
         <div class="actions">
             <button class="undo" title="Undo the last change (Ctrl+Z)">Undo</button>
             <button class="split" title="Partition the network into two groups of hosts">Split…</button>
@@ -28,9 +29,11 @@ const FRAME = `
             <button class="picture" title="Save a PNG file for slides">Picture</button>
             <button class="save" disabled title="Save one HTML file that works offline">Save</button>
         </div>
+        <button class="unfold" aria-expanded="false"><span class="wide">Settings</span><span class="narrow">More</span></button>
     </div>
-    <p class="text"></p>
+    <div class="question"><h1></h1> <p class="text"></p></div>
     <p class="problem" role="alert"></p>
+    <div class="tabs" role="group" aria-label="Shown protocol"></div>
     <div class="stages"></div>
     <div class="legend">
         <span><b></b> carries requests</span><span>• ids and votes</span>
@@ -55,7 +58,8 @@ export class Playground {
         this.history = [];
         this.requests = 0;
         root.className = "playground";
-        root.innerHTML = FRAME;
+        root.innerHTML = `<div class="screen">${FRAME}</div>`;
+        this.screen = new Screen(root);
         this.clock = new Clock(() => this.draw());
         this.menus = new Menus(this);
         this.timeline = new Timeline(this.find(".timeline"), {
@@ -97,11 +101,12 @@ export class Playground {
 
     addControls() {
         const { lessons, protocols, comparisons } = this.setup;
-        this.controls = new Controls(lessons, protocols, comparisons, {
-            onLesson: (lesson) => this.choose(lesson),
-            onChoice: (settings) => this.change(withSettings(this.script, settings)),
-        });
-        this.root.prepend(this.controls.lessons, this.controls.choices);
+        this.path = new Path(lessons, (lesson) => this.choose(lesson));
+        this.controls = new Controls(protocols, comparisons, (settings) =>
+            this.change(withSettings(this.script, settings)),
+        );
+        this.find(".bar").prepend(this.path.root);
+        this.find(".bar").after(this.controls.root);
     }
 
     // Start a lesson, or open another script of it at a time.
@@ -212,7 +217,7 @@ export class Playground {
         const hosts = () => [...this.root.querySelectorAll(".host")];
         const focused = hosts().indexOf(document.activeElement);
         this.stages = this.plays.map((play) => new Stage(play, Number(this.script.clients ?? 3), this.menus));
-        this.find(".stages").replaceChildren(...this.stages.map((stage) => stage.root));
+        this.screen.show(this.stages);
         hosts()[focused]?.focus({ preventScroll: true });
         this.timeline.show(this.plays, duration, interventions(this.script, this.plays));
         this.draw();
@@ -222,7 +227,8 @@ export class Playground {
     showScript() {
         this.find("h1").textContent = this.lesson.title;
         this.find(".text").textContent = this.lesson.text;
-        this.controls?.show(this.lesson, this.script);
+        this.path?.show(this.lesson);
+        this.controls?.show(this.script);
         this.find(".undo")?.toggleAttribute("disabled", !this.history.length);
     }
 
@@ -232,6 +238,7 @@ export class Playground {
         const most = Math.max(SENT_BYTES_MIN, ...sent.flatMap((each) => [...each.values()]));
         this.stages?.forEach((stage, at) => stage.draw(time, sent[at], most));
         this.timeline.draw(time);
+        this.path?.draw(this.hasEnded);
         this.find(".clock").textContent =
             `${Math.max(0, time).toFixed(1)} of ${Number(duration.toFixed(1))} ms`;
         const toggle = this.find(".toggle");
@@ -241,6 +248,14 @@ export class Playground {
         if (!isPlaying) {
             this.linking = setTimeout(() => this.root.isConnected && this.updateLink(), LINK_MS);
         }
+    }
+
+    get hasEnded() {
+        return Boolean(this.isWhole) && this.clock.time >= this.clock.duration;
+    }
+
+    get isLesson() {
+        return Boolean(this.setup.lessons?.includes(this.lesson));
     }
 
     // --- Input ---
@@ -255,7 +270,8 @@ export class Playground {
             next: () => clock.skip(1),
             undo: () => this.undo(),
             split: (event) => this.menus.split(event),
-            projector: () => this.project(),
+            unfold: () => this.screen.unfold(),
+            projector: () => this.screen.project(),
             copy: ({ target }) => {
                 this.updateLink();
                 copyLink((text) => (target.textContent = text));
@@ -279,7 +295,7 @@ export class Playground {
                 closeMenu(root);
             }
         };
-        document.onfullscreenchange = () => this.project(document.fullscreenElement === root);
+        document.onfullscreenchange = () => this.screen.project(document.fullscreenElement === root);
     }
 
     onKey(event) {
@@ -288,7 +304,7 @@ export class Playground {
             ArrowLeft: () => clock.step(-1),
             ArrowRight: () => clock.step(1),
             PageUp: () => clock.skip(-1), // Remote controls for slides send these.
-            PageDown: () => clock.skip(1),
+            PageDown: () => (this.hasEnded && this.isLesson ? this.path.go(1) : clock.skip(1)),
             Delete: () => this.menus.loseCurrent(),
         };
         if (event.key === "Escape") {
@@ -305,17 +321,6 @@ export class Playground {
             return;
         }
         event.preventDefault();
-    }
-
-    // Show only the hosts and their story, as large as the screen, or end this.
-    async project(isOn = !this.root.classList.contains("projected")) {
-        this.root.classList.toggle("projected", isOn);
-        this.find(".projector").textContent = isOn ? "Close" : "Projector";
-        if (isOn && !document.fullscreenElement) {
-            await this.root.requestFullscreen?.().catch(() => {}); // The page alone is large, too.
-        } else if (!isOn && document.fullscreenElement) {
-            await document.exitFullscreen();
-        }
     }
 
     save() {

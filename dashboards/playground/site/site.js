@@ -161,7 +161,7 @@ find("edit").onclick = () => {
 };
 find("lessons").onclick = () => {
     show(false);
-    const isLesson = setup.lessons.includes(playground?.lesson);
+    const isLesson = playground?.isLesson;
     history.replaceState(null, "", location.pathname + (isLesson ? location.search : ""));
     if (!isLesson) {
         open();

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Page, expect
 
+from dashboards.playground.lessons import LESSONS
 from tests.dashboards.app.browsing import Site
 
 
@@ -60,10 +61,11 @@ def test_a_crashed_host_stays_down_and_the_play_goes_on(site: Site) -> None:
 
 
 def test_space_pauses_after_a_click_on_a_lesson(site: Site) -> None:
-    page = open_page(site, lesson="1")
+    page = site.open("/playground", lesson=LESSONS[0].key)
+    wait_for_whole_play(page)
     with page.expect_request("**/playground/plays?*"):
-        page.get_by_role("button", name="The leader crashes").click()
-    expect(page.locator("h1")).to_contain_text("when the leader crashes")
+        page.get_by_role("button", name=f"Next: {LESSONS[1].name}").click()
+    expect(page.locator("h1")).to_have_text(LESSONS[1].title)
     requested: list[str] = []
     page.on("request", lambda request: requested.append(request.url))
     page.keyboard.press("Space")
@@ -101,6 +103,7 @@ def test_the_last_change_can_be_undone(site: Site) -> None:
     page = open_page(site, lesson="4", t="10")
     undo = page.get_by_role("button", name="Undo")
     expect(undo).to_be_disabled()
+    page.get_by_role("button", name="Settings").click()
     page.get_by_label("Hosts").select_option("7")
     expect(page.locator(".host")).to_have_count(14)
     undo.click()
@@ -145,6 +148,7 @@ def test_the_story_goes_on_by_the_keys_of_a_remote_control(site: Site) -> None:
 
 def test_the_projector_shows_only_the_hosts_and_their_story(site: Site) -> None:
     page = open_page(site, lesson="4", t="10")
+    page.get_by_role("button", name="Settings").click()
     page.get_by_role("button", name="Projector").click()
     expect(page.get_by_label("Clients")).to_be_hidden()
     expect(page.locator(".story").first).to_be_visible()
@@ -263,6 +267,7 @@ def test_a_link_to_a_lesson_has_its_settings(site: Site) -> None:
 
 def test_a_rejected_change_is_undone(site: Site) -> None:
     page = open_page(site, lesson="4", faults="0.01 kill host 4", t="0")
+    page.get_by_role("button", name="Settings").click()
     page.get_by_label("Hosts").select_option("3")
     expect(page.get_by_role("alert")).to_contain_text("host 4")
     expect(page.get_by_label("Hosts")).to_have_value("5")

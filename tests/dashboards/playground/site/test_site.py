@@ -93,6 +93,12 @@ def link_to_first_file(page: Page) -> str:
     return page.url
 
 
+def choose_three_hosts(page: Page) -> None:
+    if page.locator("[name=hosts]").is_hidden():
+        page.get_by_role("button", name="Settings").click()
+    page.select_option("[name=hosts]", "3")
+
+
 def write(page: Page, source: str) -> None:
     page.fill("#editor textarea", source)
 
@@ -101,7 +107,7 @@ def write(page: Page, source: str) -> None:
 def test_python_in_the_browser_plays_what_a_reader_changes(page: Page) -> None:
     expect(page.locator(".host")).not_to_have_count(0)  # At once, from a file.
     wait_for_python(page)
-    page.select_option("[name=hosts]", "3")
+    choose_three_hosts(page)
     expect(page.locator(".host")).to_have_count(6)  # Of two protocols.
 
 
@@ -139,7 +145,7 @@ def test_a_solved_exercise_leads_to_the_next_one_and_is_kept(page: Page) -> None
     page.select_option("#editor .file", "forgetful_backup")
     expect(page.locator("#editor textarea")).to_have_value(right)
     page.get_by_role("button", name="Lessons").click()
-    expect(page.get_by_role("button", name="Why a majority?")).to_be_visible()
+    expect(page.get_by_label("Lesson", exact=True)).to_be_visible()
     assert "#" not in page.url, "the link is that of the lesson"
 
 
@@ -253,10 +259,10 @@ def test_python_starts_when_its_files_can_be_loaded_again(browser: Browser, addr
     page.route("**/*.wasm", lambda route: route.abort())
     page.goto(address)
     expect(page.locator("#status")).to_contain_text("Python does not start")
-    page.select_option("[name=hosts]", "3")
+    choose_three_hosts(page)
     expect(page.locator(".problem")).to_contain_text("pyodide.asm.wasm: Failed to fetch")
     page.unroute("**/*.wasm")
-    page.select_option("[name=hosts]", "3")
+    choose_three_hosts(page)
     expect(page.locator(".host")).to_have_count(6)
     expect(page.locator("#status")).to_have_text("")
     page.close()
@@ -267,7 +273,7 @@ def test_a_play_does_not_replace_the_lesson_to_which_the_reader_has_returned(pag
     page.click("#edit")
     page.click("#lessons")
     wait_for_python(page)
-    page.select_option("[name=hosts]", "3")  # Its answer comes after that of the editor.
+    choose_three_hosts(page)  # Its answer comes after that of the editor.
     expect(page.locator(".host")).to_have_count(6)
     expect(page.locator("#playground h1")).to_have_text(LESSONS[0].title)
 
