@@ -28,6 +28,7 @@ MANDATOR = ("mandator",)
 PIGPAXOS = ("pigpaxos",)
 COMPARTMENTALIZED = ("compartmentalized",)
 RAFT = ("raft",)
+MENCIUS = ("mencius",)
 
 Method = Callable[..., Any]
 

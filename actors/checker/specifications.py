@@ -1,12 +1,14 @@
 """The specifications that a protocol may declare, by name."""
 
 from actors.checker.log_monitor import PaxosMonitor, RaftMonitor
+from actors.checker.mencius_specification import MenciusMonitor
 from actors.checker.monitor import Monitor
 
 MONITORS: dict[str, type[Monitor]] = {
     "none": Monitor,
     "paxos": PaxosMonitor,
     "raft": RaftMonitor,
+    "mencius": MenciusMonitor,
 }
 
 

@@ -30,7 +30,7 @@ UNRELIEVED = tuple(
 )
 """Protocols whose leader sends all requests to all other hosts, the latest first."""
 
-_WAYS = {"relays": 0, "proxies": 1, "shared dissemination": 2}
+_WAYS = {"relays": 0, "proxies": 1, "shared dissemination": 2, "rotating owners": 3}
 """The order of the values of `offloading`: by how much of the leader's work they move."""
 
 HELPS_FROM = 1.1

@@ -3,12 +3,13 @@
 from itertools import chain
 
 from actors.checker.mutant import Mutant
-from actors.checker.mutants import dissemination, raft, reads, relays, restarts, votes
+from actors.checker.mutants import dissemination, mencius, raft, reads, relays, restarts, votes
 
 MUTANTS = tuple(
     each
     for each in chain.from_iterable(
-        vars(module).values() for module in (votes, restarts, dissemination, reads, relays, raft)
+        vars(module).values()
+        for module in (votes, restarts, dissemination, reads, relays, raft, mencius)
     )
     if isinstance(each, Mutant)
 )

@@ -35,5 +35,5 @@ PROTOCOL = Protocol(
     specification="none",
     label="Unreplicated",
     colour="#7B8794",
-    rank=10,
+    rank=11,
 )

@@ -72,6 +72,28 @@ class Checkpoint(Record, frozen=True, tag=7):
     snapshot: bytes
 
 
+class SkipRecord(Record, frozen=True, tag=8):
+    """The replica has skipped its own instances from `first` up to `end` (Mencius)."""
+
+    first: Instance
+    end: Instance
+
+
+class PromiseRangeRecord(Record, frozen=True, tag=9):
+    """The replica has promised `ballot` for one owner's instances below `end` (Mencius)."""
+
+    ballot: int
+    end: Instance
+
+
+class AcceptNoOpsRecord(Record, frozen=True, tag=10):
+    """The replica has accepted the no-op in one owner's instances from `first` up to `end`."""
+
+    ballot: int
+    first: Instance
+    end: Instance
+
+
 AnyRecord = (
     StartRecord
     | PromiseRecord
@@ -80,6 +102,9 @@ AnyRecord = (
     | LearnRecord
     | PayloadRecord
     | Checkpoint
+    | SkipRecord
+    | PromiseRangeRecord
+    | AcceptNoOpsRecord
 )
 
 _encoder = msgspec.msgpack.Encoder()
@@ -133,6 +158,18 @@ class DurableState:
     def vote(self, instance: Instance, view: View, value: bytes) -> None:
         """Store a vote."""
         self._keep(AcceptRecord(instance, view, value))
+
+    def skip(self, first: Instance, end: Instance) -> None:
+        """Store a skip, so that no later incarnation uses these instances."""
+        self._keep(SkipRecord(first, end))
+
+    def promise_range(self, ballot: int, end: Instance) -> None:
+        """Store a promise to a revoker."""
+        self._keep(PromiseRangeRecord(ballot, end))
+
+    def vote_no_ops(self, ballot: int, first: Instance, end: Instance) -> None:
+        """Store a vote for a revoker's no-ops."""
+        self._keep(AcceptNoOpsRecord(ballot, first, end))
 
     def learn(self, instance: Instance, value: bytes) -> None:
         """Store a decision that another replica has sent."""

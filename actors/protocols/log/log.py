@@ -32,6 +32,9 @@ class VoteSet:
 ENTRY_BYTES = 256
 """Approximate memory of an instance, not counting its value."""
 
+NO_OP_BYTES = 2
+"""The size of a no-op in a message."""
+
 
 class Entry:
     """The state of one instance.
@@ -136,7 +139,7 @@ class Log:
         values: list[bytes] = []
         for instance in range(first, min(last, self.first_undecided)):
             value = self._entries[instance].value
-            bytes_max -= len(value)
+            bytes_max -= len(value) or NO_OP_BYTES
             if values and bytes_max < 0:
                 break
             values.append(value)

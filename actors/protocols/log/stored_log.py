@@ -116,9 +116,11 @@ class StoredLog:
                 records.append(AcceptRecord(instance, entry.accepted_view, entry.value))
             if entry.decided:
                 records.append(LearnRecord(instance, entry.value))
-        if self._payloads is not None:
-            records.extend(self._payloads.unexecuted())
-        self.journal.rewrite(records)
+        self.journal.rewrite([*records, *self._records_beside_entries()])
+
+    def _records_beside_entries(self) -> Iterable[AnyRecord]:
+        """Return what else a checkpoint must include."""
+        return () if self._payloads is None else self._payloads.unexecuted()
 
     # --- Snapshots ---
 

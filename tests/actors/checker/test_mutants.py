@@ -100,6 +100,12 @@ def test_a_mutant_is_found_and_its_cases_pass_without_it(name: str) -> None:
         ("election-without-pre-votes", "raft"),
         ("timeout-without-randomness", "raft"),
         ("former-holder-counted", "spaxos"),
+        ("implicit-skip", "mencius"),
+        ("skip-not-synced", "mencius"),
+        ("revoked-suggestion-accepted", "mencius"),
+        ("revoker-ignores-votes", "mencius"),
+        ("revoker-proposes-request", "mencius"),
+        ("revocation-promise-not-stored", "mencius"),
     ],
 )
 def test_the_default_check_finds_a_mutant(name: str, protocol: str) -> None:

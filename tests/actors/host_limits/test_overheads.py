@@ -64,9 +64,8 @@ def test_the_simulator_charges_what_the_capacity_counts(protocol: str) -> None:
     measured = measure(**settings, clients=300, warmup_s=0.5, duration_s=1)
     leader, follower = usage_per_host(point(**settings).workload_config()).values()
     assert measured["cpu_us_per_request"] == pytest.approx(2 * 2 * 10, rel=0.1)
-    sent = (
-        measured["network_mbit_s_out_leader_host"] + 2 * measured["network_mbit_s_out_other_hosts"]
-    )
+    first, other = (measured[f"network_mbit_s_out_{k}"] for k in ("leader_host", "other_hosts"))
+    sent = (other if protocol == "mencius" else first) + 2 * other  # Mencius has no leader.
     expected = leader.bytes_out + 2 * follower.bytes_out
     assert sent * 1e6 / 8 / measured["throughput_rps"] == pytest.approx(expected, rel=0.12)
 

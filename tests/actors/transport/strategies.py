@@ -3,6 +3,7 @@
 import msgspec
 from hypothesis import strategies as st
 
+from actors.protocols.mencius.messages import AcceptedNoOps, Range
 from actors.protocols.messages import SHARED_MESSAGES, Accepted, Append, Propose
 from actors.protocols.registry import PROTOCOLS
 
@@ -24,6 +25,8 @@ of_type: dict[object, st.SearchStrategy] = {
     list[bytes]: st.lists(st.binary()),
 }
 of_type[list[Accepted]] = st.lists(struct(Accepted))
+of_type[list[AcceptedNoOps]] = st.lists(struct(AcceptedNoOps))
+of_type[list[Range]] = st.lists(st.tuples(integers, integers))
 of_type[Propose] = struct(Propose)
 of_type[Append] = struct(Append)
 

@@ -165,7 +165,7 @@ FILE_ERRORS = {
     '[base]\naccept_to = "some"': "accept_to = 'some': must be all or leader",
     '[base]\nprotocol = "JPaxo"': (
         "protocol = 'JPaxo': no protocol 'JPaxo': there are compartmentalized, jpaxos, mandator, "
-        "multipaxos, pigpaxos, pigraft, raft, spaxos, sraft, unreplicated, "
+        "mencius, multipaxos, pigpaxos, pigraft, raft, spaxos, sraft, unreplicated, "
         f"{', '.join(SYSTEMS.shipped())}; "
         "did you mean jpaxos?"
     ),
@@ -313,7 +313,8 @@ OVERRIDE_ERRORS = {
     ),
     "protocol=jpaxos, spaxo": (
         "protocol = 'jpaxos, spaxo': no protocol 'jpaxos, spaxo': there are compartmentalized, "
-        "jpaxos, mandator, multipaxos, pigpaxos, pigraft, raft, spaxos, sraft, unreplicated, "
+        "jpaxos, mandator, mencius, multipaxos, pigpaxos, pigraft, raft, spaxos, sraft, "
+        "unreplicated, "
         f"{', '.join(SYSTEMS.shipped())}; "
         "did you mean jpaxos?; to run several values, write [jpaxos, spaxo]"
     ),

@@ -58,7 +58,7 @@ def test_no_quorum_size_is_claimed_for_grid_quorums() -> None:
     assert numbers(story("compartmentalized", faults="0.01 kill host 4")[10]) == [4]
 
 
-@pytest.mark.parametrize("protocol", replicated_protocols())
+@pytest.mark.parametrize("protocol", sorted({*replicated_protocols()} - {"mencius"}))
 def test_an_election_is_narrated_in_the_terms_of_its_protocol(protocol: str) -> None:
     paxos, raft = {"Prepare", "ballot", "chosen"}, {"RequestVote", "term", "committed"}
     faults = "0.01 suspect replica 2; 0.03 pause host 2"

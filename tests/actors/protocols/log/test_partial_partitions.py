@@ -78,8 +78,8 @@ def run(system: System, seconds: float) -> tuple[set[View], float]:
         if system.completed > before:
             replied_s = world.now
         silence_s = max(silence_s, world.now - replied_s)
-        logs = [replica.ordering for replica in system.replicas.values()]
-        views |= {log.view for log in logs if log.is_leader}
+        states = [replica.status() for replica in system.replicas.values()]
+        views |= {state.view for state in states if state.is_leader}
     return views, silence_s
 
 

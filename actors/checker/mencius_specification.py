@@ -1,0 +1,157 @@
+"""The specification of Mencius: Paxos in each instance, in which only the owner brings a request.
+
+It knows the suggestions, skips, promises and votes of all replicas, which the monitor reads from
+their journals. So it sees when a rule is broken, even if no replica executes anything wrong.
+"""
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from functools import partial
+
+from actors.checker.monitor import LogStep, Monitor
+from actors.protocols.log.consensus import NO_OP
+from actors.protocols.log.durable_state import (
+    AcceptNoOpsRecord,
+    AcceptRecord,
+    AnyRecord,
+    LearnRecord,
+    PromiseRangeRecord,
+    SkipRecord,
+    decode,
+)
+from actors.protocols.log.quorums import Majority, bits
+from actors.protocols.mencius.messages import Ballot
+from actors.protocols.mencius.replica import MenciusReplica
+from actors.protocols.mencius.turns import TurnLog
+from actors.protocols.node import Effect
+from actors.protocols.registry import ReplicaNode
+from actors.protocols.types import Instance, ReplicaId
+from actors.simulation.process import DrainObserver, Process
+
+
+class MenciusSpecification:
+    """The state that the steps of all replicas lead to."""
+
+    def __init__(self, replicas: int) -> None:
+        self._replicas = replicas
+        self._quorums = Majority(replicas)
+        self._promises = [[(0, 0)] * replicas for _ in range(replicas)]
+        """By owner and replica: the promised ballot, and the end of its instances."""
+        self._proposed: defaultdict[Instance, dict[Ballot, bytes]] = defaultdict(dict)
+        """A skip is the no-op in ballot 0."""
+        self._voters: defaultdict[tuple[Instance, Ballot], int] = defaultdict(int)
+        self.decided: dict[Instance, bytes] = {}
+        """The values that are skipped, or that a quorum has accepted in one ballot."""
+
+    def broken_by(self, replica: ReplicaId, step: AnyRecord, _at_s: float = 0.0, /) -> str:
+        """Take a step of a replica. Return what it does wrong, or nothing."""
+        return next(self._take(replica, step), "")
+
+    def _take(self, replica: ReplicaId, record: AnyRecord) -> Iterator[str]:
+        match record:
+            case SkipRecord(first, end):
+                for instance in range(first, end, self._replicas):
+                    yield from self._skip(replica, instance)
+            case PromiseRangeRecord(ballot, end):
+                promises = self._promises[end % self._replicas]
+                if ballot < promises[replica][0] or end < promises[replica][1]:
+                    yield f"takes back its promise of ballot {promises[replica][0]}"
+                promises[replica] = ballot, end
+            case AcceptRecord(instance, ballot, value):
+                yield from self._accept(replica, instance, ballot, value)
+            case AcceptNoOpsRecord(ballot, first, end):
+                for instance in range(first, end, self._replicas):
+                    yield from self._accept(replica, instance, ballot, NO_OP)
+            case LearnRecord(instance, value) if self.decided.get(instance) != value:
+                what = "a value" if value else "a no-op"
+                yield f"learns {what} in instance {instance} that is neither skipped nor chosen"
+
+    def _skip(self, replica: ReplicaId, instance: Instance) -> Iterator[str]:
+        if instance % self._replicas != replica:
+            yield f"skips instance {instance}, which it does not own"
+        if self._proposed[instance].setdefault(0, NO_OP) != NO_OP:
+            yield f"skips instance {instance}, in which it has suggested a value"
+        self.decided.setdefault(instance, NO_OP)
+
+    def _accept(
+        self, replica: ReplicaId, instance: Instance, ballot: Ballot, value: bytes
+    ) -> Iterator[str]:
+        if not self._able_to_vote(instance, ballot) >> replica & 1:
+            yield f"accepts in instance {instance} in ballot {ballot} after promising a higher one"
+        proposed = self._proposed[instance]
+        if ballot not in proposed:
+            if replica != (ballot or instance) % self._replicas:
+                yield f"accepts a value in instance {instance} that nobody has proposed"
+            if ballot:
+                yield from self._revoke(instance, ballot, value)
+            proposed[ballot] = value
+        if proposed[ballot] != value:
+            had = "has proposed another one" if proposed[ballot] else "has a no-op"
+            yield f"accepts a value in instance {instance}, although ballot {ballot} {had}"
+        self._voters[instance, ballot] |= 1 << replica
+        if self._quorums.can_decide(self._voters[instance, ballot]):
+            self.decided.setdefault(instance, value)  # The other rules prevent a second value.
+
+    def _revoke(self, instance: Instance, ballot: Ballot, value: bytes) -> Iterator[str]:
+        """Propose a value. No lower ballot may have decided another one, or still be able to."""
+        proposed = self._proposed[instance]
+        if value not in (NO_OP, proposed.get(0)):
+            yield f"proposes a request in instance {instance} that its owner has not suggested"
+        if self._quorums.can_decide(self._able_to_vote(instance, ballot - 1)):
+            yield f"revokes instance {instance}, although a quorum can still accept a lower ballot"
+        for lower, other in proposed.items():
+            if lower < ballot and other != value:
+                voters = self._voters[instance, lower] | self._able_to_vote(instance, lower)
+                if self._quorums.can_decide(voters):
+                    yield (
+                        f"proposes a new value in instance {instance} in ballot {ballot}, although "
+                        f"ballot {lower} has chosen another one, or still can"
+                    )
+
+    def _able_to_vote(self, instance: Instance, ballot: Ballot) -> int:
+        """Return the replicas that have not promised a higher ballot for this instance."""
+        promises = enumerate(self._promises[instance % self._replicas])
+        return bits(r for r, (promised, end) in promises if promised <= ballot or instance >= end)
+
+
+@dataclass
+class _Incarnation:
+    """The log of one incarnation of a replica, and how far its decisions are recorded."""
+
+    host: ReplicaId
+    log: TurnLog
+    decided: Instance = 0
+
+
+class MenciusMonitor(Monitor):
+    """Records the journal, and a `LearnRecord` for each decision, however a replica learns it."""
+
+    def watch(
+        self, host: ReplicaId, replica: ReplicaNode, process: Process, _: Callable[[], bool]
+    ) -> DrainObserver:
+        """Begin to record a new incarnation. Raise TypeError if it is not a replica of Mencius."""
+        if not isinstance(replica, MenciusReplica):
+            name = type(replica).__name__
+            raise TypeError(f'{name} is no MenciusReplica, so its specification must be "none"')
+        journal = replica.shared.journal
+        if journal.persists_votes:
+            process.disk.observer = lambda record: self._note(host, *decode([record]))
+        else:
+            journal.observer = partial(self._note, host)
+        return partial(self._observe, _Incarnation(host, replica.shared.log))
+
+    def rules(self) -> MenciusSpecification:
+        """Return the specification in its initial state."""
+        return MenciusSpecification(self._config.replicas)
+
+    def _note(self, host: ReplicaId, record: AnyRecord) -> None:
+        self.steps.append(LogStep(self._clock(), host, record))
+
+    def _observe(self, watched: _Incarnation, _: Sequence[Effect] | None, is_synced: bool) -> None:
+        """Record new decisions, unless a crash may undo what they rest on."""
+        log = watched.log
+        if is_synced:
+            for instance in range(max(watched.decided, log.first_retained), log.first_undecided):
+                self._note(watched.host, LearnRecord(instance, log.entry(instance).value))
+            watched.decided = log.first_undecided

@@ -1,0 +1,83 @@
+"""The mutants of skips and revocation in Mencius."""
+
+# ruff: noqa: D401 - the docstrings of mutants describe bugs.
+
+from collections.abc import Collection
+
+from msgspec.structs import replace
+
+from actors.checker.mutant import MENCIUS, mutant
+from actors.protocols.log.durable_state import DurableState, SkipRecord
+from actors.protocols.mencius.mencius import Mencius
+from actors.protocols.mencius.messages import Ballot, RevokeOk, Suggest
+from actors.protocols.mencius.revocation import Revocation
+from actors.protocols.messages import Accepted
+from actors.protocols.types import Instance, ReplicaId
+
+# --- Skips and suggestions ------------------------------------------------------------------------
+
+
+@mutant(Mencius._learn_skips, "network", protocols=MENCIUS)
+def implicit_skip(self: Mencius, owner: ReplicaId, _first: Instance, below: Instance) -> None:
+    """An instance counts as skipped if its suggestion has not arrived before a later message."""
+    first = self._log.next_turn(owner, self._log.first_undecided)
+    for instance in range(first, below, self._replicas):
+        if self._log.find(instance) is None:
+            self._log.decide_no_ops(instance, instance + self._replicas)
+
+
+@mutant(DurableState.skip, "full", "plots-full", protocols=MENCIUS)
+def skip_not_synced(self: DurableState, first: Instance, end: Instance) -> None:
+    """A replica announces a skip before it is synced, so it may use the instance after a crash."""
+    self._keep(SkipRecord(first, end), lazy=True)
+
+
+@mutant(Mencius.on_suggest, protocols=MENCIUS)
+def revoked_suggestion_accepted(
+    self: Mencius, sender: ReplicaId, message: Suggest, now: float
+) -> None:
+    """A replica accepts a suggestion although it has promised that instance to a revoker."""
+    turns = self._log.turns[sender]
+    end, turns.promised_end = turns.promised_end, 0
+    revoked_suggestion_accepted.original(self, sender, message, now)
+    turns.promised_end = end
+
+
+# --- Revocation -----------------------------------------------------------------------------------
+
+
+@mutant(Revocation._choose, protocols=MENCIUS)
+def revoker_ignores_votes(
+    self: Revocation, promises: Collection[RevokeOk], first: Instance, end: Instance
+) -> list[Accepted]:
+    """A revoker keeps only the suggestions that it has accepted itself."""
+    own, *_ = promises
+    kept: list[Accepted] = revoker_ignores_votes.original(self, promises, first, end)
+    return [vote for vote in kept if any(vote.instance == each.instance for each in own.accepted)]
+
+
+@mutant(Revocation._choose, protocols=MENCIUS)
+def revoker_ignores_no_ops(
+    self: Revocation, promises: Collection[RevokeOk], first: Instance, end: Instance
+) -> list[Accepted]:
+    """A revoker keeps a suggestion although the no-op has a vote in a higher ballot."""
+    without = [replace(promise, no_ops=[]) for promise in promises]
+    kept: list[Accepted] = revoker_ignores_no_ops.original(self, without, first, end)
+    return kept
+
+
+@mutant(Revocation._choose, protocols=MENCIUS)
+def revoker_proposes_request(
+    self: Revocation, promises: Collection[RevokeOk], first: Instance, end: Instance
+) -> list[Accepted]:
+    """A revoker uses a free instance for a request, as a new leader of Paxos may."""
+    kept: list[Accepted] = revoker_proposes_request.original(self, promises, first, end)
+    waiting = self._log.accepted_from(self._log.first_undecided)
+    return kept or [Accepted(first, 0, vote.value) for vote in waiting[:1]]
+
+
+@mutant(DurableState.promise_range, "full", "plots-full", protocols=MENCIUS)
+def revocation_promise_not_stored(self: DurableState, ballot: Ballot, end: Instance) -> None:
+    """A replica does not write its promise to a revoker to the journal."""
+    if not self.persists_votes:
+        revocation_promise_not_stored.original(self, ballot, end)

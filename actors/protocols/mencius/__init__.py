@@ -1,0 +1,1 @@
+"""Mencius: the hosts take turns in one log, so that none of them leads."""

@@ -1,0 +1,82 @@
+"""Decides from the table of peers which owners are lost, and who revokes them.
+
+- Each heartbeat lists the suspects of its sender, and says whether it is connected to a quorum.
+  Only such a replica can decide anything. Changes are reported at once.
+- An owner is *lost* if it reports that it has no quorum, or if nobody who has one receives its
+  messages. So a single broken link revokes nobody.
+- Of the replicas that have a quorum and know of the loss, the next one after the owner revokes it.
+"""
+
+from actors.protocols.log.failure_detector import SUSPECT, FailureDetector
+from actors.protocols.log.peers import Peers
+from actors.protocols.log.quorums import Majority, bits
+from actors.protocols.log.stored_log import StoredLog
+from actors.protocols.messages import Alive
+from actors.protocols.node import EffectBuffer
+from actors.protocols.types import ReplicaId, other_replicas
+
+VIEW = 0
+"""Mencius has no views. Each replica leads its own instances, if it is connected to a quorum."""
+
+
+class LostOwners:
+    """Sends the heartbeats of a replica. `stored` is the log whose progress they report."""
+
+    def __init__(self, peers: Peers, stored: StoredLog, out: EffectBuffer) -> None:
+        self.to_revoke: list[ReplicaId] = []
+        """The lost owners that this replica revokes."""
+        self._peers = peers
+        self._stored = stored
+        self._out = out
+        self._others = other_replicas(peers.me, len(peers))
+        self._detector = FailureDetector(peers, Majority(len(peers)), out)
+
+    def start(self, now: float) -> None:
+        """Start the timers."""
+        self._detector.start(now)
+
+    def on_heartbeat(self, now: float) -> None:
+        """Report to the others. Wake up earlier than the next time if a timeout expires."""
+        self.check(now, is_heartbeat=True)
+        self._detector.schedule_heartbeat(now)
+        timeouts = (peer.heard_at + self._peers.suspect_s for peer in self._peers)
+        soon = [at for at in timeouts if now < at < now + self._peers.heartbeat_s]
+        if soon:
+            self._out.set_timer(SUSPECT, min(soon))
+
+    def on_alive(self, sender: ReplicaId, message: Alive, now: float) -> None:
+        """Record whom another replica suspects, and whether it has a quorum."""
+        is_new = self._detector.record_report(
+            sender, VIEW, message.silent, has_leader=message.has_leader
+        )
+        if is_new or self._peers[self._peers.me].suspects >> sender & 1:
+            self.check(now)
+
+    def on_disconnect(self, peer: ReplicaId, now: float) -> None:
+        """Suspect a replica soon, because its connection has broken."""
+        self._detector.record_crash(peer, now)
+
+    def check(self, now: float, *, is_heartbeat: bool = False) -> None:
+        """Report this replica's links if they have changed, and choose whom it revokes."""
+        peers, silent = self._peers, self._peers.suspects(now)
+        is_new = peers.record_suspects(peers.me, silent)
+        has_quorum = self._detector.can_lead(now, is_candidate=False)
+        is_new |= self._detector.record_report(peers.me, VIEW, silent, has_leader=has_quorum)
+        if is_new or is_heartbeat:
+            undecided, executed = self._stored.log.first_undecided, self._stored.executed
+            self._out.broadcast(self._others, Alive(VIEW, undecided, executed, has_quorum, silent))
+        without_quorum = self._detector.leaderless(VIEW)
+        able = peers.connected(now) & ~bits(without_quorum)
+        doubtful = sorted({*silent, *without_quorum}) if has_quorum else []
+        self.to_revoke = [owner for owner in doubtful if self._is_revoker(owner, able)]
+
+    def _is_revoker(self, owner: ReplicaId, able: int) -> bool:
+        """Return whether to revoke an owner that this replica suspects, or that has no quorum.
+
+        `able` are this replica and those connected to it, if they have a quorum. Those that do not
+        suspect the owner know best whether it is lost.
+        """
+        replicas = len(self._peers)
+        candidates = able & ~self._peers[owner].suspected_by or able
+        ring = ((owner + step) % replicas for step in range(1, replicas))
+        return next(each for each in ring if candidates >> each & 1) == self._peers.me

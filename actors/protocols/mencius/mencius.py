@@ -1,0 +1,264 @@
+"""Mencius: the hosts take turns, and each one leads its own instances. Values are opaque bytes.
+
+The rules are those of Mao, Junqueira and Marzullo (OSDI 2008). Rule 3 is in `revocation`.
+
+- Instance i belongs to host i mod n. Only this owner may propose a request there. It needs no phase
+  1, because it has the lowest ballot.
+- Rule 1: an owner *suggests* a value in its next instance. A quorum of votes decides it.
+- Rule 2: a replica that learns of a later instance *skips* its own unused ones below it. A skip is
+  a decision without votes, because others can only propose the no-op. So it is stored like a vote.
+- Rule 4: if a revoker has replaced a suggestion by the no-op, the owner suggests the value again.
+
+The paper infers skips from the order of messages. Our links lose messages, and a lost `Suggest`
+would look like a skip. So each message names the range that its sender has skipped.
+"""
+
+from collections import deque
+from collections.abc import Sequence
+from itertools import islice
+
+from actors.protocols.config import Config
+from actors.protocols.log.consensus import NO_OP, RETRANSMIT
+from actors.protocols.log.durable_state import DurableState
+from actors.protocols.log.log import ENTRY_BYTES
+from actors.protocols.log.peers import Peers
+from actors.protocols.log.quorums import Majority
+from actors.protocols.log.retransmission import Retransmitter
+from actors.protocols.mencius.messages import Learn, Refuse, Skip, Suggest, SuggestOk
+from actors.protocols.mencius.turns import TurnLog
+from actors.protocols.node import EffectBuffer
+from actors.protocols.types import Instance, NodeId, RemoteProtocolError, ReplicaId, other_replicas
+
+ANNOUNCE = "announce"
+
+UNANNOUNCED_MAX = 20
+"""How many skips may wait for a message that carries them: the paper's alpha."""
+
+
+class Mencius:
+    """One replica as the owner of its instances, and as acceptor and learner of all suggestions."""
+
+    def __init__(
+        self, peers: Peers, config: Config, log: TurnLog, journal: DurableState, out: EffectBuffer
+    ) -> None:
+        self.next: Instance = peers.me
+        """The first own instance that this replica has neither used nor skipped."""
+        self.skipped = 0
+        """The number of instances that it has skipped."""
+        self._skipped_from: Instance = peers.me  # It has skipped all from here up to `next`.
+        self._announced = [self.next] * config.replicas  # Its `next`, as each replica knows it.
+        self._open: deque[Suggest] = deque()
+        self._me = peers.me
+        self._replicas = config.replicas
+        self._others = other_replicas(peers.me, config.replicas)
+        self._numbers = [other.number for other in self._others]
+        self._quorums = Majority(config.replicas)
+        self._window = config.window
+        self._accepts_to_all = config.accept_to == "all"
+        # The paper's tau. With a longer wait, others would fetch the skips by catch-up.
+        self._announce_s = config.catch_up_delay_ms / 2e3
+        self._backlog_bytes_max = config.frame_bytes_max // 2
+        self._value_bytes_max = 0  # The largest value so far.
+        self._log = log
+        self._journal = journal
+        self._out = out
+        self._retransmitter = Retransmitter[Instance](
+            RETRANSMIT, config.retransmit_timeout_ms, peers, out
+        )
+
+    # --- Suggestions ---
+
+    @property
+    def open_instances(self) -> int:
+        """The suggestions of this owner that are undecided, or wait for an earlier instance."""
+        return len(self._open)
+
+    @property
+    def can_suggest(self) -> bool:
+        """Whether the window has a free slot. Skipped instances take none."""
+        return len(self._open) < self._window
+
+    def suggest(self, value: bytes, now: float) -> None:
+        """Rule 1: propose `value` in the next own instance that is not revoked."""
+        assert self.can_suggest, "the window is full"
+        assert value != NO_OP, "empty bytes are reserved for the no-op"
+        self._skip_below(max(self._log.end, self._log.turns[self._me].promised_end))
+        message = Suggest(self.next, value, self._skipped_from, self._log.first_undecided)
+        self.next = self._skipped_from = message.instance + self._replicas
+        self._announced = [self.next] * self._replicas
+        self._accept(message.instance, value)
+        self._send_suggestion(message, now)
+
+    def _send_suggestion(self, message: Suggest, now: float) -> None:
+        self._open.append(message)
+        self._retransmitter.record_sent(message.instance, self._numbers, now)
+        self._out.broadcast(self._others, message)
+        self._record_votes(message.instance, (self._me,), now)
+
+    def on_suggest(self, sender: ReplicaId, message: Suggest, now: float) -> None:
+        """Accept the owner's value, unless a revoker has a promise. Skip in any case."""
+        instance, turns = message.instance, self._log.turns[sender]
+        if instance % self._replicas != sender or message.value == NO_OP:
+            raise RemoteProtocolError(f"replica {sender} may not suggest this in {instance}")
+        self._value_bytes_max = max(self._value_bytes_max, len(message.value))
+        self._skip_below(instance)
+        if self._is_too_far_behind(message.undecided):
+            self._announce_skips((NodeId("replica", sender),))
+            return  # Catch-up is in progress.
+        self._learn_skips(sender, message.skipped_from, instance)
+        if instance < turns.promised_end:
+            self._out.send(NodeId("replica", sender), Refuse(turns.promised, turns.promised_end))
+            self.repeat_no_ops((NodeId("replica", sender),))
+        elif instance >= self._log.first_undecided:
+            self._accept(instance, message.value)
+            self._vote(sender, instance)
+            self._record_votes(instance, (sender, self._me), now)
+
+    def _accept(self, instance: Instance, value: bytes) -> None:
+        entry = self._log.entry(instance)
+        if entry.accepted_view < 0:
+            self._journal.vote(instance, 0, value)
+            entry.accept(0, value)
+
+    def _vote(self, owner: ReplicaId, instance: Instance) -> None:
+        receivers = self._others if self._accepts_to_all else (NodeId("replica", owner),)
+        vote = SuggestOk(instance, self._skipped_from, self._log.first_undecided)
+        self._out.broadcast(receivers, vote)
+        if self.next < instance + self._replicas:  # Otherwise it has skipped more than this says.
+            self._record_announced(receivers)
+
+    def on_suggest_ok(self, sender: ReplicaId, message: SuggestOk, now: float) -> None:
+        """Count the vote, and learn what its sender has skipped."""
+        self._retransmitter.record_answer(message.instance, sender, now)
+        if not self._is_too_far_behind(message.undecided):
+            self._learn_skips(sender, message.skipped_from, message.instance)
+            self._record_votes(message.instance, (sender,), now)
+
+    def _record_votes(self, instance: Instance, voters: tuple[ReplicaId, ...], now: float) -> None:
+        if instance < self._log.first_undecided:
+            return
+        entry = self._log.entry(instance)
+        for voter in voters:
+            entry.votes.add(0, voter)
+        has_value = entry.accepted_view >= 0  # Votes may overtake their suggestion.
+        if has_value and not entry.decided and self._quorums.can_decide(entry.votes.voters):
+            self._log.decide(instance, entry.value)
+            if instance % self._replicas == self._me:
+                self._retransmitter.complete(instance, now)
+                if not self._accepts_to_all:
+                    self._out.broadcast(self._others, Learn(instance))
+
+    def on_learn(self, _sender: ReplicaId, message: Learn, _now: float) -> None:
+        """Record the decision if the suggestion is here. Otherwise catch-up fetches it."""
+        entry = self._log.find(message.instance)
+        if entry is not None and entry.accepted_view >= 0 and not entry.decided:
+            self._log.decide(message.instance, entry.value)
+
+    def take_lost(self) -> list[bytes]:
+        """Rule 4: return the values to suggest again, and free the window of decided suggestions.
+
+        If a snapshot has replaced an instance, its value counts as lost.
+        """
+        lost = []
+        while self._open and self._open[0].instance < self._log.first_undecided:
+            message = self._open.popleft()
+            entry = self._log.find(message.instance)
+            if entry is None or entry.value == NO_OP:
+                lost.append(message.value)
+        return lost
+
+    def _is_too_far_behind(self, undecided: Instance) -> bool:
+        """Return whether to store nothing from a replica that knows decisions up to `undecided`."""
+        if undecided <= self._log.first_undecided:
+            return False  # Catch-up could not replace its message.
+        fitting = self._backlog_bytes_max // (self._value_bytes_max + ENTRY_BYTES)
+        return self._log.backlog > max(2 * self._replicas * self._window, fitting)
+
+    # --- Skips ---
+
+    def _skip_below(self, instance: Instance) -> None:
+        """Rule 2: give up the unused own instances below `instance`."""
+        if self.next < instance:
+            first, self.next = self.next, self._log.next_turn(self._me, instance)
+            self.skipped += (self.next - first) // self._replicas
+            self._journal.skip(first, self.next)
+            self._log.decide_no_ops(first, self.next)
+        self._log.extend(instance)
+
+    def _learn_skips(self, owner: ReplicaId, first: Instance, below: Instance) -> None:
+        if first % self._replicas != owner:
+            raise RemoteProtocolError(f"replica {owner} skips instance {first} of another owner")
+        if first < below:
+            self._log.decide_no_ops(first, self._log.next_turn(owner, below))
+
+    def on_skip(self, _sender: ReplicaId, message: Skip, _now: float) -> None:
+        """Record the no-ops, and skip as far as the sender has."""
+        for first, end in message.ranges:
+            self._log.owner_of(first, end)
+            if not self._is_too_far_behind(message.undecided):
+                self._log.decide_no_ops(first, end)
+        self._skip_below(message.log_end)
+
+    def finish_step(self, now: float) -> None:
+        """Skip below all known instances, and see to it that the others learn of the skips."""
+        self._skip_below(self._log.end)
+        self._announced[self._me] = self.next
+        unannounced = (self.next - min(self._announced)) // self._replicas
+        if unannounced >= UNANNOUNCED_MAX:
+            self.on_announce(now)
+        elif unannounced:
+            self._out.wake_by(ANNOUNCE, now + self._announce_s)
+
+    def on_announce(self, _now: float) -> None:
+        """Send the skips that no other message has carried."""
+        self._announce_skips(self._others)
+
+    def _announce_skips(self, to: Sequence[NodeId]) -> None:
+        receivers = [each for each in to if self._announced[each.number] < self.next]
+        ranges = [(self._skipped_from, self.next)]
+        self._out.broadcast(receivers, Skip(ranges, self._log.end, self._log.first_undecided))
+        self._record_announced(receivers)
+
+    def _record_announced(self, receivers: Sequence[NodeId]) -> None:
+        for receiver in receivers:
+            self._announced[receiver.number] = self.next
+
+    def repeat_no_ops(self, to: Sequence[NodeId]) -> None:
+        """Send the next range of no-ops of each owner, because messages may have been lost.
+
+        Catch-up gives only what some replica knows without a gap. If two replicas had missed each
+        other's skips, it would advance by one instance at a time.
+        """
+        self._log.drop_decided_ranges()
+        ranges = [each for turns in self._log.turns for each in islice(turns.no_ops, 1)]
+        self._out.broadcast(to, Skip(ranges, self._log.end, self._log.first_undecided))
+
+    # --- Lost messages and restarts ---
+
+    def on_retransmit(self, now: float) -> None:
+        """Send suggestions again to the replicas for which they are due."""
+        due = self._retransmitter.due(now)
+        messages = {each.instance: each for each in self._open} if due else {}
+        for instance, receivers in due:
+            if instance not in messages or instance < self._log.turns[self._me].promised_end:
+                self._retransmitter.cancel(instance)  # It is decided, or a revocation will do that.
+            else:
+                to = [each for each in self._others if each.number in receivers]
+                self._out.broadcast(to, messages[instance])
+                self._retransmitter.record_resent(instance, receivers, now)
+
+    def restore_skips(self, first: Instance, end: Instance) -> None:
+        """Record the skips of a former incarnation."""
+        self.next = max(self.next, end)
+        self._log.decide_no_ops(first, end)
+
+    def start(self, now: float) -> None:
+        """Continue after all instances that former incarnations have used, and finish these."""
+        log = self._log
+        self.next = max(self.next, log.next_turn(self._me, log.first_undecided))
+        for instance, entry in log.entries_from(log.first_undecided):
+            if instance % self._replicas == self._me:
+                self.next = max(self.next, instance + self._replicas)
+                self._send_suggestion(Suggest(instance, entry.value, instance, 0), now)
+        self._skipped_from = self.next
+        self._announced = [self.next] * self._replicas

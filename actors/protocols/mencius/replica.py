@@ -1,0 +1,179 @@
+"""The Mencius replica: every host serves its nearest clients, and orders their requests itself."""
+
+from collections.abc import Sequence
+
+from actors.protocols.config import Config, WorkloadConfig
+from actors.protocols.execution.batcher import Batcher
+from actors.protocols.execution.client_sessions import ClientSessions
+from actors.protocols.execution.executor import Executor
+from actors.protocols.execution.service import Service
+from actors.protocols.log.consensus import NO_OP
+from actors.protocols.log.durable_state import DurableState
+from actors.protocols.mencius.messages import MESSAGES, Learn, Suggest, SuggestOk
+from actors.protocols.mencius.replicated_log import MenciusLog
+from actors.protocols.messages import Message, Requests
+from actors.protocols.node import Effect, EffectBuffer
+from actors.protocols.presentation import Paper
+from actors.protocols.registry import NUMBER, Formula, Protocol, Round
+from actors.protocols.request_batch import RequestBatch
+from actors.protocols.status import Status
+from actors.protocols.types import NodeId, ReplicaId
+
+BATCH = "batch"
+
+
+class MenciusReplica:
+    """A replica of Mencius."""
+
+    def __init__(
+        self, me: ReplicaId, config: Config, service: Service, records: Sequence[bytes] = ()
+    ) -> None:
+        self._out = EffectBuffer()
+        self.executor = Executor(service, config.clients)
+        journal = DurableState(config, self._out, records)
+        self.shared = MenciusLog(me, config, journal, self._out, self.executor)
+        """This replica's copy of the log that all owners share."""
+        self._sessions = ClientSessions(config, self._out)
+        self._batcher = Batcher(config.batch_bytes_max, config.batch_delay_ms / 1e3)
+        # Only a host without a quorum queues so many: its clients get their replies elsewhere.
+        self._queued_max = 2 * config.clients
+        self._now = 0.0
+
+    # --- Events ---
+
+    def start(self, now: float) -> None:
+        """Start the replica."""
+        self._now = now
+        self.shared.start(now)
+
+    def suspect_leader(self, now: float) -> None:
+        """Revoke the owner that the log waits for."""
+        self._now = now
+        self.shared.suspect_owner(now)
+
+    def on_message(self, sender: NodeId, message: Message, now: float) -> None:
+        """Handle a message of a replica or a client actor."""
+        self._now = now
+        if type(message) is Requests:
+            self._sessions.on_requests(sender, message)
+        else:
+            self.shared.on_message(sender, message, now)
+
+    def on_disconnect(self, peer: NodeId, now: float) -> None:
+        """Suspect `peer` soon."""
+        self._now = now
+        self.shared.on_disconnect(peer, now)
+
+    def on_timer(self, name: str, now: float) -> None:
+        """Handle a timer."""
+        self._now = now
+        self.shared.on_timer(name, now)
+
+    def drain(self) -> Sequence[Effect]:
+        """Admit and suggest requests. Execute decided ones if there is nothing to send."""
+        if self.shared.take_restored():
+            self._sessions.send_replies(self.executor.last_replies())
+        if self._sessions.has_arrivals:
+            self._admit_requests()
+        while True:
+            self._suggest()
+            self.shared.finish_step(self._now)
+            if self._out or not self.shared.log.has_new_decisions:
+                return self._out.drain()
+            self._execute()
+
+    def _admit_requests(self) -> None:
+        requests = self._sessions.take_new_requests()
+        if requests is None:
+            return
+        if self._sessions.has_copies:
+            self._sessions.send_replies(self.executor.find_replies(requests))
+            requests = self._sessions.select_pending(requests)
+        if self._batcher.queued_requests < self._queued_max:
+            self._batcher.add(requests, self._now)
+        else:
+            self._sessions.release(requests)
+
+    def _suggest(self) -> None:
+        owner = self.shared.owner
+        for value in owner.take_lost():
+            self._batcher.add(self._sessions.select_pending(RequestBatch.decode(value)), self._now)
+        while owner.can_suggest and self._batcher.is_due(self._now):
+            owner.suggest(self._batcher.take().encode(), self._now)
+        due_at = self._batcher.due_at
+        if due_at is not None and due_at > self._now:
+            self._out.wake_by(BATCH, due_at)
+
+    def _execute(self) -> None:
+        for instance, value in self.shared.take_decided():
+            if value != NO_OP:
+                self._sessions.send_replies(self.executor.execute(value))
+            self.shared.executed = instance + 1
+
+    # --- State ---
+
+    def status(self) -> Status:
+        """Return the progress of the log. No replica leads."""
+        return Status(decided=self.shared.log.first_undecided)
+
+    def gauges(self) -> dict[str, float]:
+        """Return the state of the log and the queues."""
+        return {
+            **self.status().gauges(),
+            "open_instances": self.shared.owner.open_instances,
+            "log_instances": len(self.shared.log),
+            "pending_requests": self._sessions.pending,
+            "batcher_requests": self._batcher.queued_requests,
+        }
+
+    def counts(self) -> dict[str, float]:
+        """Return the numbers of admitted, batched, decided and executed requests."""
+        return {
+            **self._sessions.counts(),
+            **self._batcher.counts(),
+            **self.shared.counts(),
+            **self.executor.counts(),
+        }
+
+
+def cost(round_: Round, config: WorkloadConfig) -> None:
+    """Order one batch of each host. Nobody skips."""
+    batch, hosts = round_.batch(config.batch_bytes_max), range(config.replicas)
+    for owner in hosts:
+        round_.serve(owner, batch)
+        round_.send(owner, Suggest(NUMBER, batch, NUMBER, NUMBER))
+        for voter in hosts:
+            if voter != owner:
+                receiver = None if config.accept_to == "all" else owner
+                round_.send(voter, SuggestOk(NUMBER, NUMBER, NUMBER), receiver)
+        if config.accept_to == "leader":
+            round_.send(owner, Learn(NUMBER))
+        round_.execute(batch)
+
+
+PROTOCOL = Protocol(
+    "mencius",
+    "Mencius: hosts take turns in one log, and each orders the requests of its own clients",
+    MenciusReplica,
+    messages=MESSAGES,
+    crash_models=("crash_stop", "full"),
+    clients="nearest",
+    specification="mencius",
+    cost=cost,
+    formulas={
+        "all": Formula("n² + n + 2", lambda n: n**2 + n + 2),
+        "leader": Formula("n² + 4", lambda n: n**2 + 4),
+    },
+    label="Mencius",
+    colour="#C98500",
+    paper=Paper(
+        "Mencius: Building Efficient Replicated State Machines for WANs",
+        ("Mao, Yanhua", "Junqueira, Flavio P.", "Marzullo, Keith"),
+        2008,
+        conference="8th USENIX Symposium on Operating Systems Design and Implementation",
+        pages="369-384",
+    ),
+    offloading="rotating owners",
+    baseline="jpaxos",
+    rank=10,
+)

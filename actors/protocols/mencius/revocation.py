@@ -1,0 +1,290 @@
+"""Revocation, rule 3 of Mencius: Paxos with a higher ballot, for a range of one owner's instances.
+
+- A promise covers the owner's instances below an `end`. So an owner that was wrongly suspected, or
+  has restarted, continues after that.
+- In each instance the revoker proposes the value that was accepted in the highest ballot, or else
+  the no-op. It never proposes a request of its own: that would make skips unsafe.
+- It revokes ahead of the log, and again when half of that lead is used up. So the others wait for a
+  crashed owner only once.
+- If a revoker stops halfway, the owner revokes the rest of its own open instances.
+"""
+
+from collections.abc import Collection, Iterable, Iterator
+from dataclasses import dataclass, field
+from math import inf
+
+from actors.protocols.config import Config
+from actors.protocols.log.consensus import ACCEPTED_BYTES
+from actors.protocols.log.durable_state import DurableState
+from actors.protocols.log.peers import Peers
+from actors.protocols.log.quorums import Majority, bits
+from actors.protocols.log.retransmission import Retransmitter
+from actors.protocols.mencius.messages import (
+    AcceptedNoOps,
+    Ballot,
+    Fill,
+    Filled,
+    FillOk,
+    Range,
+    Refuse,
+    Revoke,
+    RevokeOk,
+)
+from actors.protocols.mencius.turns import TurnLog
+from actors.protocols.messages import Accepted
+from actors.protocols.node import EffectBuffer
+from actors.protocols.types import Instance, NodeId, RemoteProtocolError, ReplicaId, other_replicas
+
+REVOKE = "revoke"
+
+ROUND_TRIPS = 3
+"""A revocation takes 2.5 round trips. Meanwhile the log must not reach the end of the last one."""
+
+LEAD_MAX = 100_000
+"""The paper's beta, in instances."""
+
+
+@dataclass(slots=True)
+class Attempt:
+    """A revocation in progress: in phase 1 while its `message` is a `Revoke`, then in phase 2."""
+
+    message: Revoke | Fill
+    promises: dict[ReplicaId, RevokeOk] = field(default_factory=dict)
+    voters: int = 0
+
+
+class Revocation:
+    """One replica as revoker, and as acceptor and learner of all revocations."""
+
+    def __init__(
+        self, peers: Peers, config: Config, log: TurnLog, journal: DurableState, out: EffectBuffer
+    ) -> None:
+        self.attempts: dict[ReplicaId, Attempt] = {}
+        """Those of this replica, by owner."""
+        self.started = 0
+        """The number of its attempts so far."""
+        self._me = peers.me
+        self._replicas = config.replicas
+        self._others = other_replicas(peers.me, config.replicas)
+        self._quorums = Majority(config.replicas)
+        # Each open suggestion may advance the log by a turn of all owners.
+        open_max = min(config.replicas * config.window, config.clients)
+        self._lead = min(LEAD_MAX, ROUND_TRIPS * open_max * config.replicas)
+        self._values_bytes_max = config.frame_bytes_max // 2
+        self._rival_s = peers.suspect_s
+        self._rival_until = [-inf] * config.replicas  # By owner: how long another revoker may take.
+        self._log = log
+        self._journal = journal
+        self._out = out
+        self._retransmitter = Retransmitter[ReplicaId](
+            REVOKE, config.retransmit_timeout_ms, peers, out
+        )
+
+    # --- The revoker ---
+
+    def finish_step(self, lost: Iterable[ReplicaId], own_end: Instance, now: float) -> None:
+        """Revoke the `lost` owners as far as needed. This replica has used or skipped `own_end`."""
+        for owner in list(self.attempts):
+            self._try_fill(owner, now)  # Catch-up may have made a promise count.
+        for owner in lost:
+            if self._may_revoke(owner, self._log.end + self._lead, now):
+                self.revoke_ahead(owner, now)
+        interrupted_end = min(own_end, self._log.turns[self._me].promised_end)
+        if self._may_revoke(self._me, interrupted_end, now):
+            self._revoke(self._me, interrupted_end, now)
+
+    def _may_revoke(self, owner: ReplicaId, end: Instance, now: float) -> bool:
+        """Return whether an instance below `end` is undecided, and nobody is revoking it."""
+        if end <= self._log.first_undecided or owner in self.attempts:
+            return False
+        return now >= self._rival_until[owner] and self._log.first_undecided_of(owner) < end
+
+    def revoke_ahead(self, owner: ReplicaId, now: float) -> None:
+        """Revoke the undecided instances of `owner`, up to twice the lead beyond the log."""
+        self._revoke(owner, self._log.next_turn(owner, self._log.end + 2 * self._lead), now)
+
+    def _revoke(self, owner: ReplicaId, end: Instance, now: float) -> None:
+        """Phase 1a, with a ballot above all that this replica knows for that owner."""
+        ballot = (self._log.turns[owner].promised // self._replicas + 1) * self._replicas + self._me
+        message = Revoke(ballot, min(self._log.first_undecided_of(owner), end), end)
+        self.started += 1
+        self._promise(ballot, end, now)
+        self.attempts[owner] = Attempt(message, {self._me: self._votes(message)})
+        self._send(owner, now)
+
+    def on_revoke_ok(self, sender: ReplicaId, message: RevokeOk, now: float) -> None:
+        """Collect promises."""
+        owner = message.end % self._replicas
+        attempt = self.attempts.get(owner)
+        if attempt and type(attempt.message) is Revoke and attempt.message.ballot == message.ballot:
+            attempt.promises[sender] = message
+            # A restart may undo decisions that this revoker waits for. Then it must ask again.
+            if message.undecided <= self._log.first_undecided_of(owner):
+                self._retransmitter.record_answer(owner, sender, now)
+            self._try_fill(owner, now)
+
+    def _try_fill(self, owner: ReplicaId, now: float) -> None:
+        """Phase 2a, if this revoker knows all decisions that a quorum of its promises knew."""
+        attempt = self.attempts[owner]
+        if type(attempt.message) is not Revoke:
+            return
+        first = self._log.first_undecided_of(owner)
+        promises = {r: each for r, each in attempt.promises.items() if each.undecided <= first}
+        if not self._quorums.can_promise(bits(promises)):
+            return
+        self._retransmitter.complete(owner, now)
+        end = min(promise.end for promise in promises.values())
+        if end <= first:
+            del self.attempts[owner]  # Others have decided these instances.
+            return
+        kept, end = self._fitting(self._choose(promises.values(), first, end), end)
+        attempt.message = fill = Fill(attempt.message.ballot, first, end, kept)
+        self._accept(fill)
+        self._send(owner, now)
+        self.on_fill_ok(self._me, FillOk(fill.ballot, end), now)
+
+    def _choose(
+        self, promises: Collection[RevokeOk], first: Instance, end: Instance
+    ) -> list[Accepted]:
+        """Return the suggestions that have a vote in a higher ballot than the no-op, in order."""
+        no_ops = [vote for promise in promises for vote in promise.no_ops]
+        kept = {
+            vote.instance: vote
+            for promise in promises
+            for vote in promise.accepted
+            if first <= vote.instance < end
+            and not any(v.first <= vote.instance < v.end and v.ballot > vote.view for v in no_ops)
+        }
+        return [kept[instance] for instance in sorted(kept)]
+
+    def on_fill_ok(self, sender: ReplicaId, message: FillOk, now: float) -> None:
+        """Count the vote, and announce the decision."""
+        owner = message.end % self._replicas
+        attempt = self.attempts.get(owner)
+        if attempt is None or type(fill := attempt.message) is not Fill:
+            return
+        if message.ballot == fill.ballot:
+            self._retransmitter.record_answer(owner, sender, now)
+            attempt.voters |= 1 << sender
+        if self._quorums.can_decide(attempt.voters):
+            del self.attempts[owner]
+            self._retransmitter.complete(owner, now)
+            self._out.broadcast(self._others, Filled(fill.ballot, fill.first, fill.end, fill.kept))
+            self._learn(fill)
+
+    def _send(self, owner: ReplicaId, now: float) -> None:
+        self._out.broadcast(self._others, self.attempts[owner].message)
+        self._retransmitter.record_sent(owner, (each.number for each in self._others), now)
+
+    def on_retransmit(self, now: float) -> None:
+        """Send the message of each attempt again to the replicas for which it is due."""
+        for owner, receivers in self._retransmitter.due(now):
+            to = [each for each in self._others if each.number in receivers]
+            self._out.broadcast(to, self.attempts[owner].message)
+            self._retransmitter.record_resent(owner, receivers, now)
+
+    # --- The acceptor ---
+
+    def on_revoke(self, sender: ReplicaId, message: Revoke, now: float) -> None:
+        """Phase 1b: promise the ballot, and send what this replica has accepted."""
+        if self._follow(sender, message, now):
+            self._out.send(NodeId("replica", sender), self._votes(message))
+
+    def on_fill(self, sender: ReplicaId, message: Fill, now: float) -> None:
+        """Phase 2b: accept the revoker's values."""
+        if self._follow(sender, message, now):
+            self._accept(message)
+            self._out.send(NodeId("replica", sender), FillOk(message.ballot, message.end))
+
+    def on_refuse(self, _sender: ReplicaId, message: Refuse, now: float) -> None:
+        """Make the same promise. So this replica proposes above it, or beyond it."""
+        self._promise(message.ballot, message.end, now)
+
+    def _follow(self, revoker: ReplicaId, message: Revoke | Fill, now: float) -> bool:
+        """Promise the ballot of a revoker. Refuse it and return false if it is too low."""
+        turns = self._log.turns[self._log.owner_of(message.first, message.end)]
+        if message.ballot < self._replicas or message.ballot % self._replicas != revoker:
+            raise RemoteProtocolError(f"replica {revoker} does not own ballot {message.ballot}")
+        if message.ballot < turns.promised:
+            self._out.send(NodeId("replica", revoker), Refuse(turns.promised, turns.promised_end))
+            return False
+        self._promise(message.ballot, message.end, now)
+        return True
+
+    def _promise(self, ballot: Ballot, end: Instance, now: float) -> None:
+        """Raise the promise to an owner's revokers. It may cover more than they have asked for."""
+        owner, turns = end % self._replicas, self._log.turns_at(end)
+        if ballot > turns.promised and ballot % self._replicas != self._me:
+            self._rival_until[owner] = now + self._rival_s  # Or both would outbid each other.
+            self.attempts.pop(owner, None)
+            self._retransmitter.cancel(owner)
+        if ballot > turns.promised or end > turns.promised_end:
+            self.restore_promise(ballot, end)
+            self._journal.promise_range(turns.promised, turns.promised_end)
+
+    def restore_promise(self, ballot: Ballot, end: Instance) -> None:
+        """Record a promise in memory."""
+        turns = self._log.turns_at(end)
+        turns.promised = max(turns.promised, ballot)
+        turns.promised_end = max(turns.promised_end, end)
+
+    def _votes(self, message: Revoke) -> RevokeOk:
+        first = max(message.first, self._log.first_undecided)
+        accepted = [
+            vote
+            for vote in self._log.accepted_from(first)
+            if vote.instance < message.end and (message.end - vote.instance) % self._replicas == 0
+        ]
+        accepted, end = self._fitting(accepted, message.end)
+        votes = self._log.turns_at(end).accepted_no_ops
+        no_ops = [vote for vote in votes if vote.first < end and vote.end > first]
+        return RevokeOk(message.ballot, end, accepted, no_ops, self._log.first_undecided)
+
+    def _fitting(self, votes: list[Accepted], end: Instance) -> tuple[list[Accepted], Instance]:
+        """Return as many votes as fit a message, at least one, and the end of their range."""
+        size = 0
+        for count, vote in enumerate(votes):
+            size += len(vote.value) + ACCEPTED_BYTES
+            if count and size > self._values_bytes_max:
+                return votes[:count], vote.instance
+        return votes, end
+
+    def _accept(self, fill: Fill) -> None:
+        for vote in fill.kept:
+            if vote.instance >= self._log.first_undecided:
+                self._journal.vote(vote.instance, fill.ballot, vote.value)
+                self._log.accept(vote.instance, fill.ballot, vote.value)
+        for first, end in self._no_op_ranges(fill):
+            self._journal.vote_no_ops(fill.ballot, first, end)
+            self.restore_vote(AcceptedNoOps(fill.ballot, first, end))
+
+    def restore_vote(self, vote: AcceptedNoOps) -> None:
+        """Record a vote for no-ops in memory. It replaces those that it covers."""
+        turns = self._log.turns_at(vote.first)
+        others = (v for v in turns.accepted_no_ops if v.first < vote.first or v.end > vote.end)
+        turns.accepted_no_ops = [*others, vote]
+
+    def _no_op_ranges(self, fill: Fill) -> Iterator[Range]:
+        """Yield the ranges between the kept suggestions."""
+        first = fill.first
+        for end in [*(vote.instance for vote in fill.kept), fill.end]:
+            self._log.owner_of(min(first, end), end)
+            if first < end:
+                yield first, end
+            first = end + self._replicas
+
+    # --- The learner ---
+
+    def on_filled(self, _sender: ReplicaId, message: Filled, now: float) -> None:
+        """Record the decisions. An owner that has missed the rest learns where to continue."""
+        self._log.owner_of(message.first, message.end)
+        self._promise(message.ballot, message.end, now)
+        self._learn(message)
+
+    def _learn(self, fill: Fill) -> None:
+        for vote in fill.kept:
+            if vote.instance >= self._log.first_undecided:
+                self._journal.learn(vote.instance, vote.value)
+                self._log.decide(vote.instance, vote.value)
+        for first, end in self._no_op_ranges(fill):
+            self._log.decide_no_ops(first, end)

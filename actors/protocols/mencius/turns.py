@@ -1,0 +1,122 @@
+"""The log of Mencius, in which the hosts take turns: instance i belongs to host i mod n.
+
+Instances that are known to hold no-ops are stored as ranges. They become entries only when all
+earlier instances are decided and a later one is in use. So a revocation far ahead takes no memory.
+"""
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+from actors.protocols.log.consensus import NO_OP
+from actors.protocols.log.log import ENTRY_BYTES, Log
+from actors.protocols.mencius.messages import AcceptedNoOps, Ballot, Range
+from actors.protocols.types import Instance, RemoteProtocolError, ReplicaId
+
+
+class Ranges:
+    """A set of instances, stored as disjoint ranges in ascending order."""
+
+    def __init__(self) -> None:
+        self._bounds: list[Instance] = []  # The first and the end of each range.
+
+    def __contains__(self, instance: Instance) -> bool:
+        return bisect_right(self._bounds, instance) % 2 == 1
+
+    def __iter__(self) -> Iterator[Range]:
+        return zip(self._bounds[::2], self._bounds[1::2], strict=True)
+
+    def add(self, first: Instance, end: Instance) -> None:
+        """Add a range, and merge it with those that it touches."""
+        low, high = bisect_left(self._bounds, first), bisect_right(self._bounds, end)
+        self._bounds[low:high] = [first] * (low % 2 == 0) + [end] * (high % 2 == 0)
+
+    def first_missing(self, instance: Instance) -> Instance:
+        """Return the end of the range that contains `instance`, or itself if there is none."""
+        index = bisect_right(self._bounds, instance)
+        return self._bounds[index] if index % 2 else instance
+
+    def drop_below(self, instance: Instance) -> None:
+        """Drop the ranges that contain nothing from `instance` on."""
+        del self._bounds[: bisect_right(self._bounds, instance) // 2 * 2]
+
+
+@dataclass(slots=True)
+class Turns:
+    """What a replica knows of the instances of one owner, beside their entries."""
+
+    no_ops: Ranges = field(default_factory=Ranges)
+    """Where the no-op is decided, by a skip or by a revocation."""
+    promised: Ballot = 0
+    """The highest ballot that this replica has promised to a revoker."""
+    promised_end: Instance = 0
+    """That promise holds for all of the owner's instances below this one."""
+    accepted_no_ops: list[AcceptedNoOps] = field(default_factory=list)
+    """This replica's votes for no-ops. Those for suggestions are in the entries."""
+
+
+class TurnLog(Log):
+    """Entries by instance, and the `turns` of each owner."""
+
+    def __init__(self, replicas: int) -> None:
+        super().__init__()
+        self.turns = [Turns() for _ in range(replicas)]
+        self._replicas = replicas
+
+    def turns_at(self, instance: Instance) -> Turns:
+        """Return the turns of the owner of an instance."""
+        return self.turns[instance % self._replicas]
+
+    def next_turn(self, owner: ReplicaId, instance: Instance) -> Instance:
+        """Return the first instance of `owner` from `instance` on."""
+        return instance + (owner - instance) % self._replicas
+
+    def owner_of(self, first: Instance, end: Instance) -> ReplicaId:
+        """Return the owner of a range. Raise RemoteProtocolError if it is no range."""
+        if not 0 <= first <= end or (end - first) % self._replicas:
+            raise RemoteProtocolError(f"instances {first} to {end} are no range of one owner")
+        return first % self._replicas
+
+    def first_undecided_of(self, owner: ReplicaId) -> Instance:
+        """Return the first instance of `owner` whose decision this replica does not know."""
+        instance = self.next_turn(owner, self.first_undecided)
+        while True:
+            instance = self.turns[owner].no_ops.first_missing(instance)
+            entry = self.find(instance)
+            if entry is None or not entry.decided:
+                return instance
+            instance += self._replicas
+
+    @property
+    def backlog(self) -> int:
+        """The number of entries after the first undecided instance."""
+        return len(self) - (self.first_undecided - self.first_retained)
+
+    def extend(self, end: Instance) -> None:
+        """Record that instances up to `end` are in use."""
+        if end > self.end:
+            self.end = end
+            self._advance()
+
+    def decide_no_ops(self, first: Instance, end: Instance) -> None:
+        """Record that the no-op is decided in a range."""
+        if end > first and end > self.first_undecided:
+            self.turns_at(first).no_ops.add(first, end)
+            self._advance()
+
+    def _advance(self) -> None:
+        super()._advance()
+        while (instance := self.first_undecided) < self.end:
+            if instance not in self.turns[instance % self._replicas].no_ops:
+                return
+            entry = self.entry(instance)
+            entry.value, entry.decided = NO_OP, True
+            self._decided_bytes += ENTRY_BYTES
+            super()._advance()
+
+    def drop_decided_ranges(self) -> None:
+        """Forget the ranges that contain no instance from the first undecided one on."""
+        for owner, turns in enumerate(self.turns):
+            first = self.next_turn(owner, self.first_undecided)
+            turns.no_ops.drop_below(first)
+            turns.accepted_no_ops = [vote for vote in turns.accepted_no_ops if vote.end > first]
