@@ -63,6 +63,7 @@ def bench(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Bench:
     live = ModuleType("experiments.runner.ray_backend")
     live.RayBackend = bench.make_backend  # type: ignore[attr-defined] # Stands in for the real one.
     monkeypatch.setitem(sys.modules, "experiments.runner.ray_backend", live)
+    monkeypatch.setattr("ray.is_initialized", lambda: False)  # Other tests leave a connection.
     return bench
 
 
