@@ -52,12 +52,19 @@ def remove_cgroup(group: Path, timeout_s: float = 10.0) -> None:
 def create_cgroup(group: Path, cores: float) -> None:
     """Create a group, two folders below the root, with a number of cores; 0 = no limit."""
     group.mkdir(parents=True)
-    quota_us = round(cores * PERIOD_US)
     if group.is_relative_to(V1):
         (group.parent / "cpu.shares").write_text(str(1024 * WEIGHT))
         (group / "cpu.cfs_period_us").write_text(str(PERIOD_US))
-        (group / "cpu.cfs_quota_us").write_text(str(quota_us or -1))
     else:
         (group.parent / "cpu.weight").write_text(str(100 * WEIGHT))
         (group.parent / "cgroup.subtree_control").write_text("+cpu")
+    set_quota(group, cores)
+
+
+def set_quota(group: Path, cores: float) -> None:
+    """Limit a group to a number of cores; 0 = no limit."""
+    quota_us = round(cores * PERIOD_US)
+    if group.is_relative_to(V1):
+        (group / "cpu.cfs_quota_us").write_text(str(quota_us or -1))
+    else:
         (group / "cpu.max").write_text(f"{quota_us or 'max'} {PERIOD_US}")

@@ -114,6 +114,11 @@ class Network:
         if self._group is not None:
             cgroups.create_cgroup(self._group / host, limits.cores)
 
+    def limit_cpu(self, host: str, cores: float) -> None:
+        """Change the CPU quota of a host; 0 = no limit."""
+        if self._group is not None:
+            cgroups.set_quota(self._group / host, cores)
+
     def hosts(self) -> list[str]:
         """Return the names of all hosts."""
         return sorted({*self._hosts_and_switch()} - {_SWITCH})

@@ -84,9 +84,11 @@ class Testbed:
         self.network.add_host(HEAD, f"{self._ip(HEAD)}/24", network.UNLIMITED)
         hosts = [f"host-{number}" for number in range(count)]
         for host in hosts:
-            self.network.add_host(host, f"{self._ip(host)}/24", limits)
+            self.network.add_host(host, f"{self._ip(host)}/24", limits._replace(cores=0))
         self.start_ray([HEAD], RESTARTS)
         self.start_ray(hosts, RESTARTS)
+        for host in hosts:  # Only now, because Ray would not start in time with a small quota.
+            self.network.limit_cpu(host, limits.cores)
 
     def start_ray(self, hosts: Collection[str], restarts: int) -> None:
         """Start Ray on hosts where it does not run; raises RunFailed.
