@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 from actors.host_limits.client_pieces import Part, Pieces, finish
 from actors.host_limits.client_queue import ClientQueue, Timer
-from actors.host_limits.overheads import Cost, client_bytes, cost_between_hosts
+from actors.host_limits.overheads import client_bytes, cost_between_hosts
 from actors.host_limits.resource_budget import HostResources
 from actors.protocols.config import Config
 from actors.protocols.execution.executor import Executor
@@ -114,12 +114,9 @@ class ActorLimits:
         They have these `sizes`, and carry so many `requests`.
         """
         for part, count, framed in _chunks(sizes):
-            if self.has_overheads:
-                size, ack_bytes, cpu_s = self._cost(framed, count, requests[part])
-                if ack_bytes:
-                    self._reserve_receive(now, ack_bytes)
-            else:
-                size, cpu_s = framed, count * self._message_s + framed * self._byte_s
+            size, ack_bytes, cpu_s = self._cost(framed, count, requests[part])
+            if ack_bytes:
+                self._reserve_receive(now, ack_bytes)
             self._bytes_out += size
             left_at = self._resources.reserve_send(now, self._use(cpu_s), size, is_urgent=is_urgent)
             yield Chunk(part, left_at, 0.0)
@@ -133,23 +130,21 @@ class ActorLimits:
         is_urgent: bool = False,
     ) -> Iterator[Chunk]:
         """Yield the chunks in which messages of another host arrive. Then `process` each."""
-        sent: float = sum(sizes)
-        if self.has_overheads:
-            sent = self._cost(sum(sizes), len(sizes), requests).size
+        sent, _, _ = self._cost(sum(sizes), len(sizes), requests)
         began_at = now - self._resources.transmission_s(sent)  # They pass both interfaces at once.
         for part, count, framed in _chunks(sizes):
-            if self.has_overheads:
-                size, ack_bytes, cpu_s = self._cost(framed, count, requests[part])
-                if ack_bytes:
-                    self._reserve_send(now, ack_bytes)
-            else:
-                size, cpu_s = framed, count * self._message_s + framed * self._byte_s
+            size, ack_bytes, cpu_s = self._cost(framed, count, requests[part])
+            if ack_bytes:
+                self._reserve_send(now, ack_bytes)
             self._bytes_in += size
             arrived_at = self._resources.reserve_receive(began_at, size, is_urgent=is_urgent)
             yield Chunk(part, arrived_at, self._use(cpu_s))
 
-    def _cost(self, size: int, messages: int, requests: Sequence[int]) -> Cost:
-        return cost_between_hosts(self._config, size, messages, sum(requests))
+    def _cost(self, size: int, messages: int, requests: Sequence[int]) -> tuple[float, ...]:
+        """Return the fields of the `Cost` of a frame. Hosts without overheads take a short cut."""
+        if self.has_overheads:
+            return cost_between_hosts(self._config, size, messages, sum(requests))
+        return size, 0.0, messages * self._message_s + size * self._byte_s
 
     def process(self, chunk: Chunk) -> float:
         """Return when the CPU has processed a chunk that has arrived now."""
