@@ -12,7 +12,6 @@ A request and, with status 0, a reply are `client i64 | sequence i32 | size i32 
 
 import asyncio
 import hashlib
-import ipaddress
 import os
 import re
 import struct
@@ -23,6 +22,7 @@ from typing import NamedTuple
 
 import msgspec
 
+from actors.protocols.config import WorkloadConfig
 from actors.systems.system import Deployment, Host, Operation
 
 _CLIENT = struct.Struct(">q")
@@ -80,16 +80,19 @@ class JavaPaxos(NamedTuple):
         java = re.search(r'version "(.*?)"', output)
         return f"build {hashlib.sha256(classes).hexdigest()[:8]}, Java {java[1] if java else '?'}"
 
-    def command(self, deployment: Deployment, host: Host) -> list[str]:
-        """Write the files of a replica, and return the command that starts it."""
-        options = deployment.options
-        if ipaddress.ip_address(host.ip).is_loopback and not options.listen_on_all:
-            raise ValueError(
+    def refusal(self, config: WorkloadConfig, options: Options, is_local: bool) -> str:
+        """Return why it cannot run with these settings, or ""."""
+        if is_local and not options.listen_on_all:
+            return (
                 f"{self.repository} listens on all interfaces, without authentication; use a test "
                 "bed, or allow it with protocol_options=listen_on_all=true"
             )
-        if not deployment.config.request_bytes:  # JPaxos never replies to an empty request.
-            raise ValueError(f"request_bytes = 0: must be at least 1 for {self.repository}")
+        # JPaxos never replies to an empty request.
+        return "" if config.request_bytes else "request_bytes must be at least 1"
+
+    def command(self, deployment: Deployment, host: Host) -> list[str]:
+        """Write the files of a replica, and return the command that starts it."""
+        options = deployment.options
         lines = [f"{name}={value}" for name, value in _properties(deployment).items()]
         lines += options.properties.split(",")  # The last line of a name counts.
         (host.folder / "paxos.properties").write_text("\n".join(lines))

@@ -42,4 +42,5 @@ SYSTEM = System(
     colour="#003F66",
     paper=PROTOCOLS.find("jpaxos").paper,
     resembles="jpaxos",
+    refusal=JPAXOS.refusal,
 )

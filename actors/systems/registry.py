@@ -10,7 +10,7 @@ from typing import NoReturn
 
 import actors.systems
 from actors.plugins.extensions import Extensions
-from actors.protocols.config import Config
+from actors.protocols.config import Config, WorkloadConfig
 from actors.protocols.presentation import presentation_of
 from actors.protocols.registry import PROTOCOLS, Protocol, parse_options
 from actors.protocols.types import describe_error
@@ -72,8 +72,14 @@ def installed_version(config: Config) -> str:
     return _version(config.protocol, config.protocol_options, os.getcwd(), os.getenv("PATH"))
 
 
+def refusal(config: WorkloadConfig, *, is_local: bool) -> str:
+    """Return why the system of a run refuses its settings, or ""."""
+    system = SYSTEMS.find(config.protocol)
+    return system.refusal(config, parse_options(config.protocol_options, system.options), is_local)
+
+
 def known_version(config: Config) -> str:
-    """Return the same, or "" for a protocol and for a system that is missing."""
+    """Return `installed_version`, or "" for a protocol and for a system that is missing."""
     with suppress(NotInstalledError):
         return installed_version(config) if is_system(config.protocol) else ""
     return ""

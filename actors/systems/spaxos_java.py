@@ -33,4 +33,5 @@ SYSTEM = System(
     colour="#8A3C00",
     paper=PROTOCOLS.find("spaxos").paper,
     resembles="spaxos",
+    refusal=SPAXOS.refusal,
 )

@@ -125,3 +125,8 @@ class System(NamedTuple):
     """The publication that `paxoscope paper` cites for it."""
     resembles: str = "raft"
     """For shipped ones: the protocol that `paxoscope calibrate` simulates in its place."""
+    refusal: Callable[[WorkloadConfig, Any, bool], str] = lambda *_: ""
+    """Returns why it cannot run, and what to do; "" if it can.
+
+    It gets the settings, its options, and whether all hosts must listen on loopback only.
+    """

@@ -318,6 +318,16 @@ RULES: Mapping[str, Rule] = {
         lambda runs: (runs["faults"] == "") & (runs["lost_operations"] > 0),
         ("throughput", "latency"),
     ),
+    "weak-verdict": Rule(
+        Wording(
+            "The verdict on the real system is {verdict}",
+            "In {count} runs, the verdict on the real system is {verdict.first}",
+        ),
+        "For an exact verdict, use --set service=kv --set kv_writes=put.",
+        lambda runs: runs["verdict"] != "",
+        ("safety",),
+        severity="note",
+    ),
     "changing-leader": Rule(
         Wording(
             "The run had {leader_changes:.0f} leader {leader_changes:change|changes}, although no "
@@ -527,6 +537,7 @@ def _with_facts(runs: pd.DataFrame) -> pd.DataFrame:
     code = runs["commit"].replace("", "unknown")
     facts: dict[str, Any] = {
         "code": code,
+        "verdict": [*map(_weakness_of_verdict, rows)],
         "lost_operations": runs["failed"] + runs["unknown"],
         "latest_code": code[runs["started_at"] == runs["started_at"].max()].max(),
         "is_limited": [config.is_limited for config in configs],
@@ -551,6 +562,17 @@ def _with_facts(runs: pd.DataFrame) -> pd.DataFrame:
         "frames": _frames_differ(runs),
     }
     return runs.assign(**facts)
+
+
+def _weakness_of_verdict(run: limits.Row) -> str:
+    """Return how and why the verdict on a real system may miss a violation; "" if it cannot."""
+    if limits.is_undecided(run):
+        if run["service"] == "null":
+            return "undecided, because its requests have no keys"
+        return "undecided, because no reply could be checked against a unique value"
+    if limits.is_real(run) and run["kv_writes"] == "mixed" and run["unknown"] > 0:
+        return "incomplete, because values repeat, so unknown writes can excuse stale reads"
+    return ""
 
 
 def _by_percentile(runs: pd.DataFrame) -> pd.DataFrame:

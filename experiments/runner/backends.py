@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from actors.cluster.real_systems.host_node import why_links_cannot_be_cut
 from actors.cluster.telemetry import LiveMetrics
 from actors.faults import schedule
-from actors.systems.registry import NotInstalledError, installed_version, is_system
+from actors.systems.registry import NotInstalledError, installed_version, is_system, refusal
 from experiments.errors import InputError
 from experiments.runner.local_pool import LocalWorkerPool, WorkerPool
 from experiments.runner.simulated_backend import SimulatedBackend
@@ -53,12 +53,14 @@ def worker_pool(address: str | None) -> WorkerPool:
 
 
 def _check_systems(runs: Sequence[RunSpec], address: str | None) -> None:
-    """Raise InputError if a real system is not installed, or its links cannot be cut."""
+    """Raise InputError if a real system is not installed, or cannot run as asked."""
     for config in [run.config for run in runs if is_system(run.config.protocol)]:
         try:
             installed_version(config)
         except NotInstalledError as error:
             raise InputError(f"protocol = {config.protocol}: {error}") from error
+        if why := refusal(config, is_local=address is None):
+            raise InputError(f"protocol = {config.protocol}: {why}")
         for event in schedule.parse(config.faults):
             if event.action.verb == "cut" and (why := why_links_cannot_be_cut(bool(address))):
                 raise InputError(f"faults: {event.action}: {why}")

@@ -25,7 +25,7 @@ from actors.protocols.types import ReplicaId, View, format_error
 from actors.protocols.verdict.history_verdict import History
 from actors.runtime.machine import CpuUsed, clock_id
 from actors.services.registry import SERVICES
-from actors.systems.registry import SYSTEMS, NotInstalledError, installed_version
+from actors.systems.registry import SYSTEMS, NotInstalledError, installed_version, refusal
 from actors.systems.system import Deployment, Host
 
 LOOPBACK = "127.0.0.1"
@@ -60,6 +60,8 @@ class HostActor(RunActor):
         if installed != version:
             found = f"its node has version {installed}, but this command has {version}"
             raise ClusterError(f"{found}; install the same version on all nodes")
+        if why := refusal(self._config, is_local=is_local):  # A cluster may have a single node.
+            raise ClusterError(why)
         self._pin_to_cores()  # The process inherits them.
         ip = LOOPBACK if is_local else ray.util.get_node_ip_address()
         self._process = HostProcess(self._me.number, ip, host_node.command_to_heal())

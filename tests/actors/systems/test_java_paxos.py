@@ -17,6 +17,7 @@ from actors.cluster.real_systems.process import HostProcess
 from actors.protocols.config import WorkloadConfig
 from actors.systems import jpaxos_java, spaxos_java
 from actors.systems.java_paxos import JavaPaxos, Options
+from actors.systems.registry import refusal
 from actors.systems.system import Deployment, Host, Operation
 
 JPAXOS, SPAXOS = jpaxos_java.JPAXOS, spaxos_java.SPAXOS
@@ -102,20 +103,17 @@ def test_a_replica_gets_all_hosts_and_the_settings_of_the_run(
     assert expected.items() <= dict(line.split("=") for line in lines).items()
 
 
-def test_on_one_machine_the_user_must_allow_it_to_listen_on_all_interfaces(tmp_path: Path) -> None:
-    refused = _deployment(tmp_path, "127.0.0.1", Options("/opt/build"))
-    with pytest.raises(ValueError, match="listen_on_all=true"):
-        JPAXOS.command(refused, refused.hosts[0])
-    allowed = refused._replace(options=Options("/opt/build", listen_on_all=True))
-    assert JPAXOS.command(allowed, allowed.hosts[0])
+@pytest.mark.parametrize("name", ["jpaxos_java", "spaxos_java"])
+def test_on_one_machine_the_user_must_allow_it_to_listen_on_all_interfaces(name: str) -> None:
+    assert "listen_on_all=true" in refusal(WorkloadConfig(protocol=name), is_local=True)
+    assert not refusal(WorkloadConfig(protocol=name), is_local=False)
+    allowed = WorkloadConfig(protocol=name, protocol_options="listen_on_all=true")
+    assert not refusal(allowed, is_local=True)
 
 
-def test_empty_requests_are_refused(tmp_path: Path) -> None:
-    deployment = _deployment(tmp_path, "192.0.2.1", Options("/opt/build"))
-    with pytest.raises(ValueError, match="request_bytes"):
-        JPAXOS.command(
-            deployment._replace(config=WorkloadConfig(request_bytes=0)), deployment.hosts[0]
-        )
+def test_empty_requests_are_refused() -> None:
+    config = WorkloadConfig(protocol="jpaxos_java", request_bytes=0)
+    assert "request_bytes" in refusal(config, is_local=False)
 
 
 @pytest.mark.parametrize(

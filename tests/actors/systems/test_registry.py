@@ -51,6 +51,13 @@ def test_a_missing_program_names_its_package(monkeypatch: pytest.MonkeyPatch) ->
         backends_for(runs, None)
 
 
+def test_a_system_refuses_its_settings_before_any_run(folder: Path) -> None:
+    picky = 'SYSTEM = SYSTEM._replace(name="picky", refusal=lambda _, __, local: "far" * local)\n'
+    (folder / "picky.py").write_text((folder / "tiny.py").read_text() + picky)
+    with pytest.raises(InputError, match="picky: far"):
+        backends_for(expand(Suite(name="one", base={"protocol": "picky"})), None)
+
+
 def test_links_are_cut_only_on_a_test_bed(folder: Path) -> None:
     runs = expand(Suite(name="one", base={"protocol": "tiny", "faults": "1 cut host 1"}))
     with pytest.raises(InputError, match="paxoscope testbed"):

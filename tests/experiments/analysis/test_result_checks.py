@@ -562,3 +562,21 @@ def test_runs_of_several_commits_are_reported() -> None:
     commits = ["aaaaaaaaaaaa", *["bbbbbbbbbbbb"] * (len(runs) - 1)]
     words = rules(runs.assign(commit=commits))["mixed-code"]
     assert re.findall("a{3,}|b{3,}", words) == ["a" * 9, "b" * 9]
+
+
+@pytest.mark.parametrize(
+    ("settings", "reason"),
+    [
+        ({"service": "null", "linearizability_checked": 0.0}, "keys"),
+        ({"kv_writes": "mixed", "linearizability_checked": 0.0}, "unique"),
+        ({"kv_writes": "mixed", "unknown": 3}, "stale"),
+        ({"kv_writes": "mixed"}, None),
+        ({"unknown": 3}, None),
+    ],
+)
+def test_a_verdict_on_a_real_system_says_why_it_may_miss_violations(
+    settings: dict[str, object], reason: str | None
+) -> None:
+    exact = {"service": "kv", "kv_writes": "put", "linearizability_checked": 1.0, "unknown": 0}
+    found = rules(SINGLE.assign(host_cores=2.0, **(exact | settings))).get("weak-verdict")
+    assert reason in found if reason else found is None

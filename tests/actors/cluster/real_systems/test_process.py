@@ -19,7 +19,7 @@ from tests.support.on_ray import TIMEOUT_S
 OWNER = """
 import sys
 from actors.cluster.real_systems.process import HostProcess
-process = HostProcess(0, "127.0.0.1")
+process = HostProcess(0, "127.0.0.1", clean_up=sys.argv[1])
 process.start(["sh", "-c", "sleep 600 & wait"])
 while len(process.members) < 2:
     process.find_descendants()
@@ -50,15 +50,17 @@ def wait_until(holds: Callable[[], object]) -> None:
         time.sleep(0.01)  # Other processes send no event.
 
 
-def test_nothing_is_left_if_the_owner_is_killed_while_the_host_is_paused() -> None:
+def test_nothing_is_left_if_the_owner_is_killed_while_the_host_is_paused(tmp_path: Path) -> None:
+    (cut := tmp_path / "cut").touch()
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
-    with subprocess.Popen([sys.executable, "-c", OWNER], text=True, **pipes) as owner:
+    with subprocess.Popen([sys.executable, "-c", OWNER, f"rm {cut}"], text=True, **pipes) as owner:
         folder, *ids = owner.stdout.readline().split()
         members = [psutil.Process(int(each)) for each in ids]
         members[0].send_signal(signal.SIGSTOP)
         owner.kill()
     wait_until(lambda: not Path(folder).exists())
     wait_until(lambda: all(map(has_ended, members)))
+    assert not cut.exists()
 
 
 def has_ended(process: psutil.Process) -> bool:
