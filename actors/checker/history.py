@@ -23,7 +23,15 @@ from actors.checker.specifications import find_monitor
 from actors.protocols.clients.arrivals import ClosedLoop
 from actors.protocols.clients.client_pool import ClientPool
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.execution.service import ReadableService, ReadableWorkload, Service, Workload
+from actors.protocols.execution.service import (
+    KeyedWorkload,
+    ReadableService,
+    ReadableWorkload,
+    Service,
+    Workload,
+)
+from actors.protocols.groups.group import Group
+from actors.protocols.groups.nodes import routing_type
 from actors.protocols.log.quorums import Majority, Quorums
 from actors.protocols.messages import Message, Reads, Redirect, Replies, Requests
 from actors.protocols.node import Effect, Send
@@ -207,6 +215,8 @@ class TaggedWorkload:
 
     def __init__(self, workload: Workload) -> None:
         self._workload = workload
+        if isinstance(workload, KeyedWorkload):
+            self.keys = workload.keys
         self._drawn: dict[Request, bytes] = {}
 
     def commands(self, clients: U32s, sequences: U32s) -> ByteStringArray:
@@ -305,8 +315,14 @@ class RecordedClients(ClientPool):
         workload = TaggedWorkload(SERVICES.find(config.service).workload(config))
         protocol = PROTOCOLS.find(config.protocol)
         role, go_to = protocol.client_facing_role, protocol.clients_go_to
-        super().__init__(client_actor, config, workload, role, go_to)
+        super().__init__(client_actor, config, workload, role, go_to, routing=routing_type(config))
         self._recorder = recorder
+        self._config = config
+
+    def hosts_of_last_requests(self) -> set[ReplicaId]:
+        """Return the hosts that `ask_again` reaches: those of the groups that were used last."""
+        groups = {*self._requests.groups[self._share].tolist()}
+        return {host for number in groups for host in Group(number, self._config).hosts}
 
     def end_after(self, requests: U32s) -> None:
         """Stop each client after a total number of requests."""
@@ -315,21 +331,14 @@ class RecordedClients(ClientPool):
     def on_message(self, sender: NodeId, message: Message, now: float) -> None:
         """Process a message from a host."""
         super().on_message(sender, message, now)
-        silent = self._recorder.silent
-        if isinstance(message, Replies):
-            self._recorder.add_frame(Response, message.replies)
-            silent.discard(sender.number)
-        elif isinstance(message, Redirect) and message.leader not in silent:
-            silent.discard(sender.number)
+        self._recorder.record_received(sender, message)
 
     def drain(self) -> Sequence[Effect]:
         """Return the effects and record the requests in them."""
         effects = super().drain()
         for effect in effects:
-            if isinstance(effect, Send) and isinstance(effect.message, Requests | Reads):
-                self._recorder.add_frame(Invocation, effect.message.requests)
-                if isinstance(effect.message, Reads):
-                    self._recorder.reads.update(each for each, _ in _rows(effect.message.requests))
+            if isinstance(effect, Send):
+                self._recorder.record_sent(effect.message)
         return effects
 
 
@@ -360,6 +369,21 @@ class Recorder:
         """Create the clients of a client actor."""
         return RecordedClients(client_actor, self._config, self)
 
+    def record_sent(self, message: Message) -> None:
+        """Record a message of a client actor."""
+        if isinstance(message, Requests | Reads):
+            self.add_frame(Invocation, message.requests)
+        if isinstance(message, Reads):
+            self.reads.update(each for each, _ in _rows(message.requests))
+
+    def record_received(self, sender: NodeId, message: Message) -> None:
+        """Record a message to a client actor."""
+        if isinstance(message, Replies):
+            self.add_frame(Response, message.replies)
+            self.silent.discard(sender.number)
+        elif isinstance(message, Redirect) and message.leader not in self.silent:
+            self.silent.discard(sender.number)
+
     def add_frame(self, kind: type[Invocation | Response], frame: bytes) -> None:
         """Record the requests or replies in a frame that is sent or received now."""
         moment, at_s = self._frames, self._clock()
@@ -368,8 +392,9 @@ class Recorder:
 
     # --- Replicas ---
 
-    def service(self, host: ReplicaId) -> RecordedReplica:
-        """Create the service for a new incarnation of a replica."""
+    def service(self, host: ReplicaId, group: int = 0) -> RecordedReplica:
+        """Create the service for a new incarnation of a replica, in the only group."""
+        assert not group, group
         recorded = RecordedReplica(self._service(), lambda: self._frames)
         self._replicas[host].append(recorded)
         return recorded

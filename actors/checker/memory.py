@@ -9,7 +9,9 @@ from collections import deque
 from collections.abc import Iterator, Mapping
 
 from actors.checker.checkers import checker
-from actors.protocols.config import Config
+from actors.protocols.config import WorkloadConfig
+from actors.protocols.groups.group import groups_of
+from actors.protocols.groups.nodes import replicas_by_group
 from actors.protocols.log.log import ENTRY_BYTES
 from actors.protocols.node import Node
 from actors.protocols.types import NodeId
@@ -22,12 +24,15 @@ _LIMITED = {"_entries", "_executed_payloads", "_undigested"}
 
 
 @checker
-def memory(nodes: Mapping[NodeId, Node], config: Config, crashes: int = 0) -> Iterator[str]:
+def memory(nodes: Mapping[NodeId, Node], config: WorkloadConfig, crashes: int = 0) -> Iterator[str]:
     """After executing all requests, a node stores `retained_log_bytes_max` and one entry at most.
 
     A deposed leader may also keep the instances that it had opened, until others are decided there.
     Each crash of a coordinator may leave batches that never become stable, and adds an origin.
     """
+    if config.group_count > 1:
+        yield from _of_groups(nodes, config)
+        return
     entries_max = config.retained_log_bytes_max // ENTRY_BYTES + 1
     limits = {
         "log_instances": entries_max + config.window,
@@ -50,6 +55,14 @@ def memory(nodes: Mapping[NodeId, Node], config: Config, crashes: int = 0) -> It
         for name, entries in _collections(node):
             if entries > entries_max:
                 yield f"{address} has {entries} entries in {name}, more than {entries_max}"
+
+
+def _of_groups(nodes: Mapping[NodeId, Node], config: WorkloadConfig) -> Iterator[str]:
+    """Check each group against its share of the limits."""
+    for group in groups_of(config):
+        own = {at: replicas_by_group(nodes[at])[group.number] for at in filter(group.has, nodes)}
+        for excess in memory(own, group.member_config()):
+            yield f"in group {group.number}, {excess.partition(': ')[2]}"
 
 
 def _collections(owner: object) -> Iterator[tuple[str, int]]:

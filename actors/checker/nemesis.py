@@ -70,11 +70,16 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks):
             "unsynced": lambda: self._long_attack(self._announcement_outlived),
             "promises": lambda: self._long_attack(self._promise_outlived),
             "split-votes": lambda: self._attacks(1, self._voter_between_rivals),
+            "groups": lambda: chain(self._crashes(), self._disturbances()),
+            "groups-restarts": lambda: chain(self._returns(), self._disturbances()),
         }
 
     def _some(self, least: int, most: int, *kinds: Draw) -> Iterator[Fault]:
         for _ in range(self._rng.randint(least, most)):
             yield from self._rng.choice(kinds)()
+
+    def _disturbances(self) -> Iterator[Fault]:
+        return self._some(1, 5, self._suspect, self._cut, self._pause, self._disconnect)
 
     def _crashes(self) -> Iterator[Fault]:
         """Crash up to f hosts for good, with suspicions and cuts."""

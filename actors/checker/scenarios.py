@@ -12,7 +12,7 @@ fault by fault.
 import random
 import traceback
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from functools import partial
 from itertools import chain
 from typing import NamedTuple, cast
@@ -22,7 +22,8 @@ from msgspec.structs import replace
 
 from actors.checker.checkers import check_all, leadership, liveness
 from actors.checker.faults import FAULTS_S, FaultScheduler
-from actors.checker.history import RecordedClients, Recorder
+from actors.checker.groups import GroupsRecorder
+from actors.checker.history import History, RecordedClients, Recorder
 from actors.checker.memory import memory
 from actors.checker.nemesis import FaultGenerator
 from actors.checker.settings import draw_config, draw_network
@@ -76,10 +77,12 @@ SCENARIOS = {
     "unsynced": "a replica crashes before it syncs decisions that it has announced (full)",
     "promises": "a replica restarts after a promise that only the candidate knows (epoch)",
     "split-votes": "two candidates compete, and a voter restarts between their requests (full)",
+    "groups": "several groups share the hosts, which crash, pause and lose their links",
+    "groups-restarts": "several groups share the hosts and their journals, and hosts restart",
 }
 """Kinds of faults, by name."""
 
-EXTRA_SCENARIOS = ("unsynced", "promises", "split-votes")
+EXTRA_SCENARIOS = ("unsynced", "promises", "split-votes", "groups", "groups-restarts")
 """Scenarios that the last seed of each rotation runs in addition to its own.
 
 A new scenario belongs here. In the rotation, it would change the case of every seed.
@@ -180,7 +183,8 @@ class _Run:
             recording=recording,
             messages=protocol.messages,
         )
-        self._recorder = Recorder(self._config, lambda: self._world.now)
+        recorder_type = Recorder if self._config.group_count == 1 else GroupsRecorder
+        self._recorder = recorder_type(self._config, lambda: self._world.now)
         self._system = System(self._config, world=self._world, recorder=self._recorder)
         self._hosts = range(case.replicas)
         self._fault_generator = FaultGenerator(self._system, self._scenario, self._rng)
@@ -218,23 +222,31 @@ class _Run:
             yield f"liveness: hosts {silent} do not answer a client in {RECOVERY_DEADLINE_S:g} s"
         else:
             yield from self._excess()
-        history = self._recorder.history(self._system.replicas.keys() - self._recovering)
+        settled = self._system.replicas.keys() - self._recovering
+        history = self._recorder.history(settled)
         clients = range(self._config.clients)
         stuck = liveness(history, clients, healed_at_s, RECOVERY_DEADLINE_S, PROGRESS)
         yield from (f"{problem}{awaited}" for problem in stuck)
         since_s = self._fault_generator.leader_stays_from_s
         if since_s is not None and self._system.has_leader:
             yield from leadership(history, since_s, healed_at_s)
-        yield from check_all(history)
+        yield from self._unsafe(history, settled)
         if (verdict := self._system.verdict()) != "ok":
             yield f"verdict: {verdict}"
 
     def violations(self) -> Iterator[str]:
         """Check the history of a run that an error has ended."""
         try:
-            yield from check_all(self._recorder.history())
+            yield from self._unsafe(self._recorder.history())
         except Exception as error:
             yield _failure(error, self._case.protocol)
+
+    def _unsafe(self, history: History, settled: Collection[ReplicaId] = ()) -> list[str]:
+        """Return the violations of safety. With groups, each has a history of its own."""
+        recorder = self._recorder
+        return (
+            recorder.check(settled) if isinstance(recorder, GroupsRecorder) else check_all(history)
+        )
 
     def _have_faults_ended(self) -> bool:
         half = self._case.requests / 2
@@ -288,8 +300,8 @@ class _Run:
     def _silent_hosts(self) -> list[ReplicaId]:
         """Send a request to each host that has not served a client. Return those without reply."""
         silent = self._recorder.silent
-        silent.intersection_update(self._recovered)
         clients = cast(RecordedClients, self._system.clients[0])
+        silent.intersection_update(self._recovered, clients.hosts_of_last_requests())
         end = self._world.now + RECOVERY_DEADLINE_S
         while silent and self._world.now < end:
             clients.ask_again(silent)
@@ -347,6 +359,7 @@ class _Run:
             found["views started"] += int(counts.get("views_begun", 0))
             found["ids ordered twice"] += int(counts.get("ids_repeated", 0))
         found["local reads"] = int(self._system.reads.sum())
+        found["cases with groups"] = int(self._config.group_count > 1)
         found["restarts"] = self._fault_generator.restarts
         found["accept_to leader"] = int(self._config.accept_to == "leader")
         finished = self._fault_scheduler.attacks_finished

@@ -145,6 +145,17 @@ def draw_config(
                 "suspect_timeout_ms": 120,
                 "retransmit_timeout_ms": 20,
             }
+        case "groups" | "groups-restarts":
+            restarts = scenario == "groups-restarts"
+            changes = {
+                **_draw_groups(protocol, replicas, rng),
+                "crash_model": rng.choice(("epoch", "full", "full")) if restarts else "crash_stop",
+                "service": rng.choice(("kv", "kv", "kv", "null")),
+                "kv_keys": 8,
+                "journal_bytes_max": rng.choice((500, 2000, 1 << 20)),
+            }
+            if changes["service"] == "kv":
+                changes["reads_from"] = rng.choice(("log", *PROTOCOLS.find(protocol).reads_from))
         case "plots-reads":
             changes = {
                 "crash_model": rng.choice(("crash_stop", "epoch", "full")),
@@ -177,6 +188,14 @@ def draw_config(
                 "journal_bytes_max": rng.choice((1, 500, 1 << 20)),
             }
     return replace(config, **changes)
+
+
+def _draw_groups(protocol: str, replicas: int, rng: random.Random) -> dict[str, int]:
+    """Draw groups on all hosts, or on three each. A protocol that cannot form them has one."""
+    if not PROTOCOLS.find(protocol).can_form_groups:
+        return {}
+    size = rng.choice((3, replicas))
+    return {"groups": max(2, replicas - size + 1) + rng.randrange(3), "group_replicas": size}
 
 
 def draw_network(scenario: str, rng: random.Random) -> Network:

@@ -34,7 +34,7 @@ from actors.protocols.config import WorkloadConfig
 from actors.protocols.execution.service import Workload
 from actors.protocols.types import NodeId
 from actors.protocols.verdict.run_verdict import check_run
-from actors.protocols.verdict.safety_check import ExecutionSummary
+from actors.protocols.verdict.safety_check import ExecutionSummary, most_advanced
 from actors.runtime.machine import CpuInterval, background_cpu_share, cpu_used
 from actors.runtime.metrics import EnoughRule, EventRow, MetricsTable, RunMetrics, end_of_bin_s
 from actors.services.registry import SERVICES
@@ -156,9 +156,7 @@ class Cluster:
 
     async def _verdict(self) -> tuple[str, float]:
         """Return "ok" or the problems of the run, and the share of replies that were checked."""
-        replicas = self._group.with_role("replica")
-        answers = await self._group.call_all(replicas, "execution_summary")
-        summaries: list[ExecutionSummary] = list(answers.values())
+        summaries = await self._execution_summaries()
         by_clock: defaultdict[str, list[Answers]] = defaultdict(list)
         for results in self._results.values():
             by_clock[results.clock].append(results.answers)
@@ -168,6 +166,11 @@ class Cluster:
             self._workload(),
             list(by_clock.values()),
         )
+
+    async def _execution_summaries(self) -> list[ExecutionSummary]:
+        replicas = self._group.with_role("replica")
+        answers = await self._group.call_all(replicas, "execution_summaries")
+        return [summary for of_host in answers.values() for summary in of_host]
 
     def _workload(self) -> Workload:
         return SERVICES.find(self._config.service).workload(self._config)
@@ -206,8 +209,8 @@ class Cluster:
     async def _settle(self) -> None:
         """Wait until all replicas have executed the same batches, so that they can be compared."""
         replicas = self._group.with_role("replica")
-        executed = await self._group.call_all(replicas, "execution_summary")
-        most = max((summary.batches for summary in executed.values()), default=0)
+        ahead = most_advanced(await self._execution_summaries())
+        most = {group: summary.batches for group, summary in ahead.items()}
         settle_s = SETTLE_TIMEOUT_S * self._config.dilation
         settled = await self._group.call_all(
             replicas, "wait_executed", most, settle_s, work_s=settle_s
@@ -215,7 +218,8 @@ class Cluster:
         for replica, in_time in settled.items():
             if not in_time:
                 late = f"within {SETTLE_TIMEOUT_S:g} s of the end of the run"
-                raise ClusterError(f"{replica} did not execute all {most} batches {late}")
+                batches = sum(most.values())
+                raise ClusterError(f"{replica} did not execute all {batches} batches {late}")
 
     # --- Measuring ---
 
@@ -242,12 +246,12 @@ class Cluster:
 
         Clients of a killed actor count as answered whatever was executed, so they are not checked.
         """
-        longest = max(summaries, key=lambda replica: replica.batches, default=None)
-        completed, reads = np.zeros((2, self._config.clients), np.uint32)
-        if longest is not None:
-            completed = longest.executions.copy()
-            if self._config.reads_from != "log":
-                completed, reads = longest.last.copy(), longest.last - longest.executions
+        completed, last, reads = np.zeros((3, self._config.clients), np.uint32)
+        for longest in most_advanced(summaries).values():
+            completed += longest.executions
+            last = np.maximum(last, longest.last)
+        if self._config.reads_from != "log":
+            completed, reads = last, last - completed
         for client in self._group.with_role("client_actor"):
             clients = client_range(self._config, client.number)
             share = slice(clients.start, clients.stop)

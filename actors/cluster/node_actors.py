@@ -32,6 +32,12 @@ from actors.protocols.clients.loading import loading_failure
 from actors.protocols.clients.operation_latency import OperationLatencies
 from actors.protocols.clients.regions import parse
 from actors.protocols.config import WorkloadConfig
+from actors.protocols.groups.nodes import (
+    create_replica,
+    execution_summaries,
+    replicas_by_group,
+    routing_type,
+)
 from actors.protocols.node import Node
 from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.request_batch import U32s
@@ -352,9 +358,8 @@ class ReplicaActor(NodeActor):
     _node: ReplicaNode
 
     def _build(self, records: Sequence[bytes]) -> ReplicaNode:
-        build = PROTOCOLS.find(self._config.protocol).replica
-        service = SERVICES.find(self._config.service).service()
-        return build(self._me.number, self._config, service, records)
+        service = SERVICES.find(self._config.service).service
+        return create_replica(self._me.number, self._config, lambda _: service(), records)
 
     async def suspect_leader(self) -> None:
         """Start a view change, unless this replica is still recovering."""
@@ -379,14 +384,17 @@ class ReplicaActor(NodeActor):
         await self._runner.wait_for(lambda: view_led() is not None, timeout_s)
         return view_led()
 
-    async def wait_executed(self, batches: int, timeout_s: float) -> bool:
-        """Wait until this replica has executed so many batches; return whether it did in time."""
-        executor = self._node.executor
-        return await self._runner.wait_for(lambda: executor.batches >= batches, timeout_s)
+    async def wait_executed(self, batches: Mapping[int, int], timeout_s: float) -> bool:
+        """Wait until each group has executed so many batches; return whether all did in time."""
+        replicas = replicas_by_group(self._node).items()
+        return await self._runner.wait_for(
+            lambda: all(each.executor.batches >= batches[group] for group, each in replicas),
+            timeout_s,
+        )
 
-    async def execution_summary(self) -> ExecutionSummary:
-        """Return what the safety check needs to know of this replica."""
-        return ExecutionSummary.of(self._me.number, self._node.executor)
+    async def execution_summaries(self) -> list[ExecutionSummary]:
+        """Return what the safety check needs to know of this replica, for each of its groups."""
+        return execution_summaries(self._me.number, self._node)
 
 
 class CoordinatorActor(NodeActor):
@@ -410,7 +418,8 @@ class ClientActor(LoadActor, NodeActor):
         workload = SERVICES.find(self._config.service).workload(self._config)
         protocol = PROTOCOLS.find(self._config.protocol)
         role, go_to = protocol.client_facing_role, protocol.clients_go_to
-        return self._pool(self._me.number, self._config, workload, role, go_to)
+        routing = routing_type(self._config)
+        return self._pool(self._me.number, self._config, workload, role, go_to, routing=routing)
 
     async def results(self) -> ClientResults:
         """Return the results since `run`."""

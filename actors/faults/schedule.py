@@ -29,7 +29,10 @@ Part = Literal["host", "replica", "coordinator", "client_actor", "node"]
 """
 
 Who = Literal["leader", "follower", "it"]
-"""Targets that are resolved when the event happens. `follower` is the replica after the leader."""
+"""Targets that are resolved when the event happens. `follower` is the replica after the leader.
+
+With several groups, `leader` is the leader of group 0.
+"""
 
 FAULTS_MAX = 1000
 DELAY_MS_MAX = 60_000

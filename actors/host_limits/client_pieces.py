@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from actors.host_limits.client_queue import Timer
 from actors.protocols.config import Config
-from actors.protocols.messages import Message, Reads, Replies, Requests
+from actors.protocols.messages import InGroup, Message, Reads, Replies, Requests
 from actors.protocols.request_batch import HEADER_BYTES, RequestBatch
 from actors.transport.framing import FRAME_BYTES_MIN
 
@@ -40,6 +40,8 @@ def modelled_bytes(message: Message, size: int, frame_requests_max: int) -> tupl
 
     `frame_requests_max` is the setting `requests_per_frame_max`.
     """
+    if type(message) is InGroup:
+        message = message.message
     if type(message) is Replies:
         batch = message.replies
     elif isinstance(message, Requests | Reads):

@@ -12,7 +12,15 @@ import msgspec
 
 from actors.host_limits.actor_limits import ActorLimits, Chunk
 from actors.host_limits.overheads import carried_requests
-from actors.protocols.messages import Alive, Message, Redirect, Replies
+from actors.protocols.messages import (
+    URGENT_MESSAGES,
+    Alive,
+    Heartbeats,
+    InGroup,
+    Message,
+    Redirect,
+    Replies,
+)
 from actors.protocols.node import Node
 from actors.protocols.types import LocalProtocolError, NodeId, RemoteProtocolError, is_host_local
 from actors.runtime.group_commit import DiskModel
@@ -22,10 +30,12 @@ from actors.transport.clock import Clock, DelayQueue
 from actors.transport.codec import encode
 from actors.transport.transport import Receiver, Transport
 
-HEARTBEAT = encode(Alive(0, 0, 0))[:2]
-"""How each encoded `Alive` begins: with its number of fields, and its tag."""
+HEARTBEAT = encode(Alive(0, 0, 0))[:2], encode(Heartbeats([]))[:2]
+"""How each of `URGENT_MESSAGES` begins when encoded: with its number of fields, and its tag."""
 
-_TO_CLIENTS: msgspec.msgpack.Decoder[Message] = msgspec.msgpack.Decoder(Replies | Redirect)
+_TO_CLIENTS: msgspec.msgpack.Decoder[Message] = msgspec.msgpack.Decoder(
+    Replies | Redirect | InGroup[Replies | Redirect]
+)
 
 _log = logging.getLogger(__name__)
 
@@ -101,7 +111,7 @@ class LimitedNodeRunner(NodeRunner):
         if is_host_local(self.me, sender):
             super().received(sender, messages, sizes)
             return
-        others = [row for row, each in enumerate(messages) if type(each) is not Alive]
+        others = [row for row, each in enumerate(messages) if type(each) not in URGENT_MESSAGES]
         if 0 < len(others) < len(messages):
             for rows in (sorted({*range(len(messages))} - {*others}), others):
                 self.received(sender, [messages[i] for i in rows], [sizes[i] for i in rows])

@@ -23,6 +23,7 @@ Milliseconds = float
 
 CLIENTS_MAX = 1 << 22
 CLIENT_ACTORS_MAX = 256
+GROUPS_MAX = 256
 WINDOW_MAX = 65_536
 """Without batching, the window must hold all requests of a round trip."""
 DILATION_MAX = 1000
@@ -177,6 +178,18 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Meta(description="protocol-specific options, such as relay_groups=3"),
     ] = ""
     replicas: Annotated[int, Meta(ge=1, le=201, description="number of replicas n; odd")] = 3
+    groups: Annotated[
+        int,
+        Meta(
+            ge=0,
+            le=GROUPS_MAX,
+            description="independent logs that share the hosts and split the keys, each with its "
+            "own leader; 0 = one per host",
+        ),
+    ] = 1
+    group_replicas: Annotated[
+        int, Meta(ge=0, le=201, description="replicas of each group; odd; 0 = all hosts")
+    ] = 0
     clients: Annotated[
         int,
         Meta(ge=1, le=CLIENTS_MAX, description="total number of clients"),
@@ -333,6 +346,21 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             description="journal size at which a snapshot compacts it (crash_model full)",
         ),
     ] = 256 << 20
+
+    @property
+    def group_count(self) -> int:
+        """The number of groups."""
+        return self.groups or self.replicas
+
+    @property
+    def group_size(self) -> int:
+        """The number of replicas of each group."""
+        return self.group_replicas or self.replicas
+
+    @property
+    def groups_per_host(self) -> int:
+        """The mean number of groups on a host, rounded up."""
+        return -(-self.group_count * self.group_size // self.replicas)
 
     @property
     def majority(self) -> int:

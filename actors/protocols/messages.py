@@ -15,6 +15,8 @@ All messages are encoded with msgpack, as an array that starts with `tag`. `valu
 replicated log. `requests` and `replies` are encoded `RequestBatch`es.
 """
 
+from typing import Generic, TypeVar
+
 import msgspec
 
 from actors.protocols.types import Instance, ReplicaId, View
@@ -268,6 +270,33 @@ class Redirect(Message, frozen=True, tag=12):
     """The replica does not lead. `leader` does, as far as it knows."""
 
     leader: ReplicaId
+
+
+# --- Groups -------------------------------------------------------------------------------------
+
+Inner = TypeVar("Inner", bound=Message)
+
+
+class InGroup(Message, Generic[Inner], frozen=True, tag=80):
+    """A `message` of one of several groups. The replicas that it names are members of the group."""
+
+    group: int
+    message: Inner
+
+
+class Heartbeats(Message, frozen=True, tag=81):
+    """The heartbeat of a host: the `Alive` of each group that it has in common with the peer."""
+
+    groups: list[tuple[int, Alive]]
+
+
+URGENT_MESSAGES = (Alive, Heartbeats)
+"""They overtake other messages in the network interface of a modelled host."""
+
+
+def kind_of(message: Message) -> type[Message]:
+    """Return the type by which a message is counted, in a group or not."""
+    return type(message.message) if type(message) is InGroup else type(message)
 
 
 SHARED_MESSAGES = (

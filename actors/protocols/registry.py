@@ -171,6 +171,11 @@ class Protocol(NamedTuple):
         return self.specification or ("none" if log is None else log.specification)
 
     @property
+    def can_form_groups(self) -> bool:
+        """Whether the setting `groups` applies: clients go to its leader, which has followers."""
+        return self.is_replicated and self.clients_go_to == "leader" and not self.coordinator
+
+    @property
     def strongest_crash_model(self) -> CrashModel:
         """The one of `crash_models` under which a restarted host remembers most."""
         return max(self.crash_models, key=get_args(CrashModel).index)
@@ -212,9 +217,8 @@ def select_options(text: str, options: type[msgspec.Struct]) -> str:
 
 def _check(protocol: Protocol) -> None:
     presentation_of(protocol)
-    if protocol.clients not in (None, "leader", "nearest"):
-        hint = "; the setting `groups` sends them by key" * (protocol.clients == "key")
-        raise ValueError(f'clients = {protocol.clients!r}: must be "leader" or "nearest"{hint}')
+    if protocol.clients not in (None, *get_args(Clients)):
+        raise ValueError(f"clients = {protocol.clients!r}: must be one of {get_args(Clients)}")
     models = get_args(CrashModel)
     if not protocol.crash_models or any(each not in models for each in protocol.crash_models):
         raise ValueError(f"crash_models = {protocol.crash_models!r}: must be some of {models}")
@@ -231,9 +235,9 @@ PROTOCOLS = Extensions(Protocol, actors.protocols, "PROTOCOL", _check)
 
 
 def quorums_of(config: Config) -> Quorums:
-    """Return the quorums that the protocol of a run declares."""
+    """Return the quorums that the protocol of a run declares, within each group."""
     protocol = protocol_of(config)
-    return (protocol.quorums if protocol else Majority)(config.replicas)
+    return (protocol.quorums if protocol else Majority)(config.group_size)
 
 
 def protocol_of(config: Config) -> Protocol | None:

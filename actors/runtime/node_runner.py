@@ -12,7 +12,7 @@ from collections import defaultdict
 from collections.abc import Callable, Sequence
 from functools import partial
 
-from actors.protocols.messages import Message
+from actors.protocols.messages import Message, kind_of
 from actors.protocols.node import ConnectionObserver, Effect, Node, Send, SetTimer, Throttle
 from actors.protocols.types import NodeId, RemoteProtocolError, is_host_local
 from actors.runtime.group_commit import DiskModel, GroupCommit
@@ -92,7 +92,7 @@ class NodeRunner(SampledRunner):
         local = is_host_local(self.me, sender)
         try:
             for message, size in zip(messages, sizes, strict=True):
-                self.metrics.received(type(message), size, local)
+                self.metrics.received(kind_of(message), size, local)
                 self._node.on_message(sender, message, now)
         except RemoteProtocolError:
             raise
@@ -147,7 +147,7 @@ class NodeRunner(SampledRunner):
     def _encode(self, effect: Send, together: defaultdict[NodeId, list[bytes]]) -> None:
         self.transport.decoder.check(effect.message)
         encoded = encode(effect.message)
-        message_type, size = type(effect.message), len(encoded)
+        message_type, size = kind_of(effect.message), len(encoded)
         for to in effect.to:
             self.metrics.sent(message_type, size, is_host_local(self.me, to))
             together[to].append(encoded)

@@ -51,6 +51,10 @@ class DrawnWorkload(ABC):
 
     reads = staticmethod(read_only)
 
+    def keys(self, clients: U32s, sequences: U32s) -> Hashes:
+        """Return the key of each (client, sequence)."""
+        return self._draw(clients, sequences).keys
+
     def accesses(self, clients: U32s, sequences: U32s, replies: Bytes) -> Accesses:
         """Return what each (client, sequence) has read and written, by the start of its reply."""
         return accesses(self._draw(clients, sequences), replies, self._absent)

@@ -14,7 +14,7 @@ from actors.host_limits.overheads import carried_requests
 from actors.host_limits.resource_budget import HostResources
 from actors.protocols.clients.regions import parse
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.messages import Alive
+from actors.protocols.messages import URGENT_MESSAGES, kind_of
 from actors.protocols.node import Effect, Node, Send
 from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.types import NodeId, ReplicaId, is_host_local
@@ -219,10 +219,10 @@ class HostSimulator(Simulator):
         may_wait = port.limits is not None and not port.limits.is_unlimited
         shown_s = self._shown_s(me)
         for effect in port.outbox:
-            size = len(encode(effect.message))
-            is_urgent = may_wait and type(effect.message) is Alive
+            kind, size = kind_of(effect.message), len(encode(effect.message))
+            is_urgent = may_wait and kind in URGENT_MESSAGES
             for to in effect.to:
-                port.metrics.sent(type(effect.message), size, is_host_local(me, to))
+                port.metrics.sent(kind, size, is_host_local(me, to))
                 message = MessageRecord(me, to, effect.message, size, shown_s)
                 late_s = self._recording.send(message) if self._recording else 0.0
                 if late_s == 0.0:
@@ -376,7 +376,7 @@ class HostSimulator(Simulator):
             record.arrived_s = shown_s
             message = record.message
             port.bytes_arriving[from_clients] -= record.size
-            port.metrics.received(type(message), record.size, frame.is_local)
+            port.metrics.received(kind_of(message), record.size, frame.is_local)
             if receiver.unread is not None and from_clients:
                 receiver.unread.append((receiver.incarnation, sender, message))
             else:

@@ -8,6 +8,12 @@ import numpy as np
 from actors.protocols.clients.client_pool import ClientPool
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.execution.service import Service
+from actors.protocols.groups.nodes import (
+    create_replica,
+    execution_summaries,
+    replicas_by_group,
+    routing_type,
+)
 from actors.protocols.node import ConnectionObserver
 from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.request_batch import U32s
@@ -29,8 +35,8 @@ class Observer(Protocol):
     def clients(self, client_actor: int) -> ClientPool:
         """Create the clients of a client actor."""
 
-    def service(self, host: ReplicaId) -> Service:
-        """Create the service for a new incarnation of a replica."""
+    def service(self, host: ReplicaId, group: int, /) -> Service:
+        """Create the service of a group for a new incarnation of a replica."""
 
     def watch(self, host: ReplicaId, node: ReplicaNode, process: Process) -> DrainObserver:
         """Return the observer of that replica's effects."""
@@ -63,13 +69,8 @@ class System:
         for host in range(config.replicas):
             for address in self.nodes_of(host):
                 self._add(address)
-        role, go_to = self._protocol.client_facing_role, self._protocol.clients_go_to
         for number in range(config.client_actors):
-            clients = (
-                recorder.clients(number)
-                if recorder
-                else ClientPool(number, config, self._kind.workload(config), role, go_to)
-            )
+            clients = recorder.clients(number) if recorder else self._new_clients(number)
             self.clients.append(clients)
             self.world.add(NodeId("client_actor", number), clients)
 
@@ -78,13 +79,21 @@ class System:
         host, recorder, process = address.number, self._recorder, self.world.process(address)
         records = tuple(process.disk.records)
         if address.role == "replica":
-            service = recorder.service(host) if recorder else self._kind.service()
-            replica = self._protocol.replica(host, self.config, service, records)
+            service = partial(recorder.service, host) if recorder else self._new_service
+            replica = create_replica(host, self.config, service, records)
             watch = recorder.watch(host, replica, process) if recorder else None
             self.world.add(address, replica, watch)
         else:
             assert self._protocol.coordinator is not None
             self.world.add(address, self._protocol.coordinator(host, self.config, records))
+
+    def _new_clients(self, number: int) -> ClientPool:
+        config, workload = self.config, self._kind.workload(self.config)
+        role, go_to = self._protocol.client_facing_role, self._protocol.clients_go_to
+        return ClientPool(number, config, workload, role, go_to, routing=routing_type(config))
+
+    def _new_service(self, _group: int) -> Service:
+        return self._kind.service()
 
     # --- Nodes ---
 
@@ -266,7 +275,7 @@ class System:
         return self.world.wait(self._is_settled, seconds, SETTLING_STEP_S)
 
     def _is_settled(self) -> bool:
-        """Return whether all requests are answered, all batches stable, and replicas equal.
+        """Return whether all requests are answered, all batches stable, and each group agrees.
 
         Replicas that are still recovering are ignored.
         """
@@ -276,11 +285,12 @@ class System:
         if any(self.unstable_batches().values()):
             return False
         executed = {
-            replica.executor.batches
-            for replica in self.replicas.values()
+            (group, replica.executor.batches)
+            for of_host in self.replicas.values()
+            for group, replica in replicas_by_group(of_host).items()
             if not status_of(replica).is_recovering
         }
-        return len(executed) == 1
+        return sorted(group for group, _ in executed) == [*range(self.config.group_count)]
 
     def unstable_batches(self) -> dict[NodeId, int]:
         """Return how many unstable batches each coordinator reports, if its replica is up."""
@@ -292,7 +302,8 @@ class System:
 
     def execution_summaries(self) -> list[ExecutionSummary]:
         """Return what the safety check needs to know of the replicas that are up."""
-        return [ExecutionSummary.of(host, each.executor) for host, each in self.replicas.items()]
+        replicas = self.replicas.items()
+        return [each for host, replica in replicas for each in execution_summaries(host, replica)]
 
     def verdict(self) -> str:
         """Return "ok", or which safety rule was broken."""

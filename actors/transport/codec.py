@@ -7,7 +7,7 @@ from typing import Any
 
 import msgspec
 
-from actors.protocols.messages import SHARED_MESSAGES, Message
+from actors.protocols.messages import SHARED_MESSAGES, Heartbeats, InGroup, Message, kind_of
 from actors.protocols.types import LocalProtocolError, NodeId, RemoteProtocolError
 
 ARRAY_OF_ONE = 0x91
@@ -28,18 +28,19 @@ def encode(message: Message) -> bytes:
 
 
 class FrameDecoder:
-    """Decodes the messages that all protocols share, and those of one protocol."""
+    """Decodes the messages that all protocols share, and those of one protocol, also in groups."""
 
     def __init__(self, messages: Sequence[type[Message]] = ()) -> None:
-        self._kinds = frozenset((*SHARED_MESSAGES, *messages))
-        known: Any = reduce(or_, (*SHARED_MESSAGES, *messages))
+        self._kinds = frozenset((*SHARED_MESSAGES, *messages, Heartbeats))
+        plain: Any = reduce(or_, (*SHARED_MESSAGES, *messages))
+        known: Any = plain | InGroup[plain] | Heartbeats
         self._only: msgspec.msgpack.Decoder[list[Message]] = msgspec.msgpack.Decoder(list[known])
         self._message: msgspec.msgpack.Decoder[Message] = msgspec.msgpack.Decoder(known)
 
     def check(self, message: Message) -> None:
         """Raise LocalProtocolError if hosts cannot decode a message."""
-        if type(message) not in self._kinds:
-            name = type(message).__name__
+        if type(message) not in self._kinds and kind_of(message) not in self._kinds:
+            name = kind_of(message).__name__
             raise LocalProtocolError(f"add {name} to the `messages` of the PROTOCOL that sends it")
 
     def decode(self, body: bytes | memoryview) -> tuple[list[Message], list[int]]:

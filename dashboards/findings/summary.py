@@ -72,6 +72,7 @@ from experiments.results.limits import is_peak, limit_in_words
 from experiments.results.peaks import with_most_clients
 from experiments.results.statistics import POINT, is_valid, ratio
 from experiments.results.store import ResultsError
+from experiments.results.variants import with_variants
 
 _OF_REGION = "latency_ms_p50"
 
@@ -131,7 +132,7 @@ def _find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None) -> Find
     if points.empty:
         return Findings("No run is valid, so there is nothing to compare.")
     p99_ms_max = accepted_p99_ms(folder)
-    points = points[points["latency_ms_p99"].fillna(0.0) <= p99_ms_max]
+    points = with_variants(points[points["latency_ms_p99"].fillna(0.0) <= p99_ms_max])
     if points.empty:
         return Findings(f"No settings have a 99th percentile of at most {p99_ms_max:g} ms.")
     comparisons = sorted(compare(points), key=_importance, reverse=True)
@@ -339,7 +340,7 @@ def _times_s(comparison: Comparison, measure: str) -> str:
 
 def read_regions(folder: Path, runs: pd.DataFrame) -> pd.DataFrame:
     """Return `statistics.latency_by_region` of the valid runs. Raises ResultsError."""
-    valid = runs[is_valid(runs)]
+    valid = with_variants(runs[is_valid(runs)])
     tables = (table(folder, valid["run_id"]) for table in (store.timeline, store.latency))
     return statistics.latency_by_region(valid, *tables)
 

@@ -14,6 +14,7 @@ from experiments.results.statistics import (
     medians,
     usage_by_run,
 )
+from experiments.results.variants import with_variants
 
 
 class HostLoad(NamedTuple):
@@ -28,7 +29,7 @@ class HostLoad(NamedTuple):
 
 def compared_runs(runs: pd.DataFrame, comparison: Comparison) -> pd.DataFrame:
     """Return the valid runs of the two compared points."""
-    valid = runs[is_valid(runs)]
+    valid = with_variants(runs[is_valid(runs)])
     settings = valid[[*POINT]].to_numpy(object)  # Much faster than column by column.
     wanted = [[point[key] for key in POINT] for point in (comparison.slower, comparison.faster)]
     found: list[pd.DataFrame] = [

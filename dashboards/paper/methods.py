@@ -25,6 +25,7 @@ from dashboards.paper.wording import count, values
 from dashboards.style import theme
 from dashboards.style.setting_labels import defaults
 from experiments.results.statistics import is_valid
+from experiments.results.variants import has_groups
 from experiments.suite.revisions import RAFT_PROTOCOLS
 from experiments.suite.run_config import IMPLIED
 
@@ -72,6 +73,14 @@ def _systems(runs: pd.DataFrame) -> Iterator[str]:
         yield f"We measured the real {real} with {replicas}, driven by the clients of {ours}."
 
 
+def _groups(runs: pd.DataFrame) -> Iterator[str]:
+    if has_groups(runs):
+        yield (
+            "With groups, independent logs shared the hosts and split the keys by hash, and their "
+            "leaders were spread over the hosts."
+        )
+
+
 def _former_elections(runs: pd.DataFrame) -> Iterator[str]:
     former = runs[runs["protocol"].isin(RAFT_PROTOCOLS) & (runs["revision"] == 0)]
     if len(former):
@@ -96,6 +105,7 @@ def _other_settings(runs: pd.DataFrame) -> Iterator[str]:
 
 SUBJECTS: Sequence[Callable[[pd.DataFrame], Iterator[str]]] = (
     _systems,
+    _groups,
     about_workload.load,
     about_workload.independence,
     about_workload.service,

@@ -14,6 +14,7 @@ import plotly.graph_objects as go
 
 from dashboards.style import setting_labels, theme
 from dashboards.style.markup import figure_text, shorten
+from experiments.results import variants
 from experiments.results.limits import limit_name
 from experiments.results.peaks import as_asked, without_lower_loads
 from experiments.results.statistics import POINT
@@ -62,9 +63,12 @@ class Curve:
 def split_into_curves(table: pd.DataFrame, along: str = "clients") -> list[Curve]:
     """Split a table with the columns protocol, clients and `SETTINGS` into curves.
 
-    `along` is the setting on the x axis: "clients" or one of `SETTINGS`.
+    `along` is the setting on the x axis: "clients" or one of `SETTINGS`. A protocol with groups
+    counts as another one (`experiments.results.variants`).
     """
-    keys = (key for key in ("clients", *SETTINGS) if key != along)
+    table = variants.with_variants(table)
+    left_out = {along, *_named_by_variants(table)}
+    keys = (key for key in ("clients", *SETTINGS) if key not in left_out)
     table = table if along == "clients" else without_lower_loads(table)
     asked = as_asked(table)
     swept = distinguishing_settings(asked, keys)
@@ -84,6 +88,15 @@ def split_into_curves(table: pd.DataFrame, along: str = "clients") -> list[Curve
         Curve(protocol, described[rank], rank, rows, [records[each] for each in at[protocol, rank]])
         for (protocol, rank), rows in curves
     ]
+
+
+def _named_by_variants(table: pd.DataFrame) -> Sequence[str]:
+    """Return the settings that the names of variants already show. A case may be one of them."""
+    if not variants.has_groups(table):
+        return ()
+    pairs = len({*rows_of(table, ["case", "protocol"])})
+    is_same = pairs == table["case"].nunique() == table["protocol"].nunique()
+    return (*variants.SETTINGS, "case") if is_same else variants.SETTINGS
 
 
 def busiest(runs: pd.DataFrame) -> pd.DataFrame:
@@ -261,7 +274,7 @@ def grouped_bars(
 
     The column `group` has the name of each bar's group, and `numbers` the label of each, as HTML.
     """
-    for protocol, rows in bars.assign(number=numbers).groupby("protocol"):
+    for protocol, rows in variants.with_variants(bars).assign(number=numbers).groupby("protocol"):
         name = theme.label(str(protocol))
         hovers = [
             hover_text(f"{name}, {row['group'].replace('<br>', ', ')}", row)

@@ -27,6 +27,7 @@ from dashboards.plots.distribution import (  # Released programs import it from 
 )
 from dashboards.style import theme
 from experiments.results.statistics import is_valid, region_names
+from experiments.results.variants import with_variants
 
 # --- Against clients ----------------------------------------------------------------------------
 
@@ -266,7 +267,7 @@ _MARKS = {
 
 def has_regions(points: pd.DataFrame) -> bool:
     """Return whether there is a point for each protocol and number of hosts, all with regions."""
-    is_repeated = points.duplicated(["protocol", "replicas"])
+    is_repeated = with_variants(points).duplicated(["protocol", "replicas"])
     return not is_repeated.any() and bool((points["regions"] != "").all())
 
 

@@ -10,6 +10,7 @@ import plotly.graph_objects as go
 
 from dashboards.plots.curves import bar_labels, groups_layout, hover_text, marker_attributes
 from dashboards.style import theme
+from experiments.results.variants import with_variants
 
 # --- Computed capacity, virtual time and Ray ----------------------------------------------------
 
@@ -26,6 +27,7 @@ def validation_bars(points: pd.DataFrame) -> pd.DataFrame:
     It is the point with the highest throughput, with its row name as `point`. The throughput of the
     limit is the capacity. Without a valid point, everything else is nan.
     """
+    points = with_variants(points)
     fastest = points.assign(point=points.index, bar=points["backend"])
     fastest = fastest.sort_values("throughput_rps", ascending=False, kind="stable")
     limits = fastest.assign(bar="limit", **dict.fromkeys(_RATES, fastest["capacity_rps"]))

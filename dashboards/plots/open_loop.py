@@ -15,6 +15,7 @@ from dashboards.plots.curves import (
 )
 from dashboards.style import theme
 from experiments.results.offered_load import sustained_load
+from experiments.results.variants import with_variants
 
 
 def open_loop_points(points: pd.DataFrame) -> pd.DataFrame:
@@ -30,7 +31,7 @@ def open_loop_points(points: pd.DataFrame) -> pd.DataFrame:
 
 def has_offered_loads(points: pd.DataFrame) -> bool:
     """Return whether the offered load varies, and each protocol has one curve."""
-    offered = points[points["arrival_rate_rps"] > 0]
+    offered = with_variants(points[points["arrival_rate_rps"] > 0])
     return (
         offered["arrival_rate_rps"].nunique() > 1
         and len(split_into_curves(offered, "arrival_rate_rps")) == offered["protocol"].nunique()

@@ -22,6 +22,7 @@ from dashboards.style import theme
 from experiments.results import presentations
 from experiments.results.limits import RESOURCES, is_peak
 from experiments.results.peaks import as_asked, with_most_clients
+from experiments.results.variants import has_groups
 
 _SHIPPED = presentations.shipped()
 
@@ -52,7 +53,7 @@ def has_relief(points: pd.DataFrame) -> bool:
     """Return whether protocols with and without offloading are compared, at high and low load."""
     keys = points.columns.intersection(["clients", *SETTINGS, "folder"])
     varying = {*varying_settings(as_asked(points), keys)}
-    if not {"clients", "request_bytes", "replicas"} <= varying <= _VARIED:
+    if not {"clients", "request_bytes", "replicas"} <= varying <= _VARIED or has_groups(points):
         return False
     return any(points["protocol"] == unrelieved(points)) and not gains(points).empty
 

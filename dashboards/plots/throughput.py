@@ -19,6 +19,7 @@ from dashboards.plots.curves import (
 )
 from dashboards.style import theme
 from experiments.results.peaks import without_lower_loads
+from experiments.results.variants import with_variants
 
 
 @theme.plot(
@@ -78,7 +79,7 @@ _RELATIVE = "relative_rps"
 
 def has_workloads(points: pd.DataFrame) -> bool:
     """Return whether each protocol has one point for each of several workloads."""
-    of_protocols = without_lower_loads(points).groupby("protocol")["workload"]
+    of_protocols = with_variants(without_lower_loads(points)).groupby("protocol")["workload"]
     return bool((of_protocols.nunique() > 1).all() and (of_protocols.value_counts() == 1).all())
 
 

@@ -22,6 +22,7 @@ from dashboards.plots.curves import (
 from dashboards.style import theme
 from experiments.results.peaks import as_asked, with_most_clients
 from experiments.results.statistics import ENDS, PERCENTILES
+from experiments.results.variants import with_variants
 
 # --- Many settings ------------------------------------------------------------------------------
 
@@ -55,7 +56,7 @@ def best_settings(points: pd.DataFrame, p99_ms_max: float = math.inf) -> go.Figu
         ),
         yaxis=theme.linear_axis("Throughput (requests/s)"),
     )
-    for protocol, rows in points.groupby("protocol"):
+    for protocol, rows in with_variants(points).groupby("protocol"):
         name = theme.label(str(protocol))
         ordered = rows.sort_values([_LATENCY, "throughput_rps"], ascending=[True, False])
         highest = ordered["throughput_rps"].cummax()

@@ -12,6 +12,7 @@ from experiments.reproduction.figures import Figure
 from experiments.results import statistics
 from experiments.results.reproduction_files import COMMANDS
 from experiments.results.tables import failure_reason
+from experiments.results.variants import variant_of
 from experiments.runner.time_estimate import format_duration
 
 BACKENDS = {
@@ -97,7 +98,7 @@ def excluded_runs(runs: pd.DataFrame, figures: Sequence[Figure]) -> list[Exclude
 def _name(run: Mapping[Any, Any]) -> str:
     case = f", case {run['case']}" if run["case"] else ""
     return (
-        f"{theme.protocol_name(run['protocol'])}, n = {run['replicas']}, {run['clients']:,} clients"
+        f"{theme.protocol_name(variant_of(run))}, n = {run['replicas']}, {run['clients']:,} clients"
         f"{case}, {BACKENDS[run['backend']]}, {repeat_name(run['repeat'])}"
     )
 

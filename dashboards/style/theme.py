@@ -24,6 +24,7 @@ from experiments.results import presentations
 from experiments.results.offered_load import has_no_steady_value
 from experiments.results.statistics import ENDS, Interval
 from experiments.results.statistics import interval as interval_of
+from experiments.results.variants import Variant
 from experiments.results.window_latency import is_lower_bound
 
 Number = float | int
@@ -119,12 +120,18 @@ _PREFIXES = ((1e9, "G"), (1e6, "M"), (1e3, "k"))
 
 def label(protocol: str) -> str:
     """Return the display name of a protocol for figures, as `figure_text`."""
-    return figure_text(shorten(protocol_name(protocol)))
+    return figure_text(shorten(protocol_name(Variant.named(protocol).protocol)) + _groups(protocol))
 
 
 def protocol_name(protocol: str) -> str:
-    """Return the display name of a protocol, as plain text."""
-    return presentations.find(protocol).label or protocol
+    """Return the display name of a protocol or of a `Variant`, as plain text."""
+    plain = Variant.named(protocol).protocol
+    return (presentations.find(plain).label or plain) + _groups(protocol)
+
+
+def _groups(protocol: str) -> str:
+    words = Variant.named(protocol).groups_in_words
+    return words and f" ({words})"
 
 
 def text_colour(colour: str) -> str:
@@ -149,7 +156,9 @@ def colour(protocol: str) -> str:
     """Return the colour of a protocol. It is the same in every figure and every process."""
     if chosen := presentations.find(protocol).colour:
         return chosen
-    return _SPARE_COLOURS[zlib.crc32(protocol.encode()) % len(_SPARE_COLOURS)]
+    plain, groups, size = Variant.named(protocol)
+    shift = (groups != 1) * (groups.bit_length() + size)  # The usual numbers of groups differ.
+    return _SPARE_COLOURS[(zlib.crc32(plain.encode()) + shift) % len(_SPARE_COLOURS)]
 
 
 def with_opacity(protocol: str, strength: float) -> str:

@@ -339,7 +339,8 @@ def check(
             help="Faults to inject: none, network, views, crash, epoch, full, slow, plots, "
             "plots-epoch, plots-full, plots-reads, plots-restarts, outages, links, snapshots, "
             "forgotten, tight, isolated, connections, reads, rivals, unsynced, promises, "
-            "split-votes, or all in turn. The plots are adversarial scenarios.",
+            "split-votes, groups, groups-restarts, or all in turn. The plots are adversarial "
+            "scenarios.",
         ),
     ] = "all",
     seed: Annotated[

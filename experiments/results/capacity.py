@@ -5,6 +5,7 @@ busiest resource of the busiest host is the limit. Nothing is measured or run. `
 protocol sends the messages, see `actors.protocols.registry`.
 """
 
+from collections.abc import Callable
 from contextlib import suppress
 from functools import cache
 from typing import NamedTuple
@@ -15,9 +16,13 @@ from numpy.typing import NDArray
 
 from actors.host_limits.client_pieces import modelled_bytes
 from actors.host_limits.overheads import carried_requests, client_bytes, cost_between_hosts
+from actors.protocols.clients.keys import partition
+from actors.protocols.clients.loading import loading_requests
 from actors.protocols.config import Config, WorkloadConfig
+from actors.protocols.execution.service import KeyedWorkload
+from actors.protocols.groups.group import groups_of
 from actors.protocols.messages import Message, Replies, Requests
-from actors.protocols.registry import LEADER, PROTOCOLS, protocol_of
+from actors.protocols.registry import LEADER, PROTOCOLS, Round, protocol_of
 from actors.protocols.request_batch import (
     HEADER,
     HEADER_BYTES,
@@ -42,6 +47,10 @@ LARGE_BATCH_BYTES = 1 << 20
 
 SAMPLED_REQUESTS = 10_000
 """How many requests are executed to learn their mean size, after as many that fill the store."""
+SAMPLED_KEYS = 200_000
+"""How many keys are drawn to learn the shares of groups: for five, to within 1%."""
+GROUP_BYTES = 3
+"""What `InGroup` adds to a message."""
 STORED_BYTES_MAX = 64 << 20
 """Fewer requests are executed if their values would need more memory than this."""
 REQUESTS_AT_ONCE = 100
@@ -58,7 +67,7 @@ class Capacity(NamedTuple):
     throughput_rps: float
     """inf if nothing is limited, or if the cost of the protocol is not known."""
     host: str
-    """"the leader", "the follower", or "every host" if they are used about equally."""
+    """"the leader", "the follower", "the busiest host", or "every host" if they are alike."""
     resource: str
     """"egress", "ingress", "CPU" or "disk"."""
 
@@ -97,10 +106,49 @@ def usage_per_host(config: WorkloadConfig) -> dict[str, UsagePerRequest]:
     send_round = find_protocol(config.protocol).cost
     if send_round is None or config.reads_from != "log":
         return {}
+    if config.group_count > 1:
+        return _usage_with_groups(config, send_round)
     usage = ResourceUsage(config)
     send_round(usage, config)
     followers = {"the follower": usage.use(1)} if config.replicas > 1 else {}
     return {"the leader": usage.use(LEADER), **followers}
+
+
+def _usage_with_groups(
+    config: WorkloadConfig, send_round: Callable[[Round, WorkloadConfig], None]
+) -> dict[str, UsagePerRequest]:
+    """Return the most and the least that a host uses. Each group has its share of the requests."""
+    groups = groups_of(config)
+    member = groups[0].member_config()
+    usage = ResourceUsage(
+        replace(
+            member,
+            window=member.window * config.groups_per_host,  # Their batches share a sync.
+            overhead_bytes_per_message=member.overhead_bytes_per_message + GROUP_BYTES,
+        )
+    )
+    send_round(usage, member)
+    of_members = np.array([usage.use(each) for each in range(member.replicas)])
+    used = np.zeros((config.replicas, len(UsagePerRequest._fields)))
+    for group, share in zip(groups, _shares(_workload_of(config), len(groups)), strict=True):
+        used[[*group.hosts]] += share * of_members
+    return {
+        "the busiest host": UsagePerRequest(*used.max(axis=0).tolist()),
+        "the idlest host": UsagePerRequest(*used.min(axis=0).tolist()),
+    }
+
+
+@cache
+def _shares(config: WorkloadConfig, groups: int) -> list[float]:
+    """Return the share of the requests that each group gets, once the store is loaded."""
+    workload = SERVICES.find(config.service).workload(config)
+    if not isinstance(workload, KeyedWorkload):
+        return [1 / groups] * groups
+    rounds, clients = np.divmod(
+        loading_requests(workload) + np.arange(SAMPLED_KEYS), config.clients
+    )
+    chosen = partition(workload, clients.astype(U32), (rounds + 1).astype(U32), groups)
+    return [count / SAMPLED_KEYS for count in np.bincount(chosen, minlength=groups).tolist()]
 
 
 def _bytes_per_s(mbit_s: float) -> float:
@@ -218,7 +266,7 @@ class BatchSettings(NamedTuple):
     window: str
     size: str
     hosts: int
-    """How many hosts make batches."""
+    """How many hosts, or leaders of groups, make batches."""
 
     @property
     def disseminates(self) -> bool:
@@ -229,7 +277,9 @@ class BatchSettings(NamedTuple):
 def batch_settings(config: WorkloadConfig) -> BatchSettings:
     """Return which settings apply. Each host that has clients makes batches of its own."""
     protocol = protocol_of(config)  # The file of a user's protocol may be gone.
-    hosts = config.replicas if protocol and protocol.clients_go_to != "leader" else 1
+    hosts = (
+        config.replicas if protocol and protocol.clients_go_to != "leader" else config.group_count
+    )
     if protocol and protocol.orders_ids:
         return BatchSettings("dissemination_window", "dissemination_batch_bytes_max", hosts)
     return BatchSettings("window", "batch_bytes_max", hosts)

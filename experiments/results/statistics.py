@@ -286,7 +286,7 @@ def _window_full_share(config: RunConfig, counters: pd.DataFrame) -> float:
     """Return the share of the samples of leaders in which no further instance could be opened."""
     if not {"leads", "open_instances"} <= {*counters}:
         return math.nan
-    leaders = counters[counters["leads"] == 1]
+    leaders = counters[counters["leads"] > 0]
     return float((leaders["open_instances"] >= config.window).mean())
 
 

@@ -125,7 +125,7 @@ def _capacity_rps(config: RunConfig) -> float:
 
 _CAPACITY_SETTINGS = (
     *HostLimits.__struct_fields__,
-    *("replicas", "accept_to", "crash_model", "request_bytes"),
+    *("replicas", "groups", "group_replicas", "accept_to", "crash_model", "request_bytes"),
     *("batch_bytes_max", "dissemination_batch_bytes_max", "requests_per_frame_max"),
     *("kv_get_fraction", "kv_reads", "kv_writes"),
 )
@@ -138,15 +138,15 @@ def _cached_capacity_rps(config: WorkloadConfig) -> float:
 
 
 def _work(config: RunConfig, load: _Load) -> Work:
-    hosts, frames = config.replicas, _client_frames(config, load)
+    hosts, frames = config.group_size, _client_frames(config, load)
     batches = _batches(config, load, frames)
     formulas = PROTOCOLS.find(config.protocol).formulas
     formula = formulas.get(config.accept_to) or formulas.get("leader")
     messages = formula.value(hosts) - 2 if formula else 3 * (hosts - 1)  # Without those of clients.
     executed, has_state = load.rate_rps * hosts, config.service != "null"
     return Work(
-        heartbeats=hosts**2 * 1e3 / config.heartbeat_interval_ms
-        + (hosts + config.client_actors) / BIN_S,
+        heartbeats=config.group_count * hosts**2 * 1e3 / config.heartbeat_interval_ms
+        + (config.replicas + config.client_actors) / BIN_S,
         client_frames=frames,
         queued_frames=frames * load.utilisation,
         drawn_frames=frames * has_state,
@@ -161,6 +161,7 @@ def _work(config: RunConfig, load: _Load) -> Work:
 def _client_frames(config: RunConfig, load: _Load) -> float:
     """Return how many frames of requests the clients send in a second."""
     shared = load.rate_rps / (config.requests_per_frame or config.clients)
+    shared = min(load.rate_rps, shared * config.group_count)  # The groups split each frame.
     if not config.arrival_rate_rps:
         return shared
     # Open-loop clients send each request when it arrives, until an overload has occupied them all.

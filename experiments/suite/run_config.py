@@ -25,6 +25,7 @@ from actors.systems.registry import SYSTEMS, find_protocol, is_system, known_ver
 from actors.transport.codec import FrameDecoder
 from experiments.errors import InputError
 from experiments.suite import profile_file, region_file
+from experiments.suite.group_conflicts import group_conflicts
 from experiments.suite.revisions import identifying_options
 from experiments.suite.system_conflicts import system_conflicts
 
@@ -136,7 +137,7 @@ ADDED_SETTINGS = (
     "protocol_options", "regions", "workload", "kv_reads", "kv_writes", "kv_zipf_skew",
     "kv_conflict_fraction", "kv_value_sizes", "kv_trace", "jitter_ms", "loss_fraction",
     "reads_from", "kv_popular_keys", "own_files", "run_length", "client_groups", "disk",
-    "disk_sync_ms", "disk_mb_s", "tuned", "peak_role", *OVERHEADS,
+    "disk_sync_ms", "disk_mb_s", "tuned", "peak_role", *OVERHEADS, "groups", "group_replicas",
 )  # fmt: skip
 """Settings that older results of the same format do not have. All their runs had the default."""
 
@@ -233,6 +234,7 @@ def check_setting(key: str, value: object) -> Value:
 _WORDS: Mapping[str, Mapping[str, Value]] = {
     "arrival_rate_rps": {"closed loop": 0.0},
     "protocol_options": {"default options": ""},
+    "groups": {"one per host": 0},
 }
 """What figures show instead of a value."""
 
@@ -354,12 +356,15 @@ def conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
         if abs(bins - round(bins)) > 1e-6:
             yield key, f"must be a multiple of {BIN_S}"
     yield from _backend_conflicts(config)
+    yield from group_conflicts(config)
     for problem in validation.check(
         schedule.parse(config.faults),
         replicas=config.replicas,
         client_actors=config.client_actors,
         has_coordinators=protocol.coordinator is not None,
-        crashes_tolerated=protocol.quorums(config.replicas).crashes_tolerated,
+        crashes_tolerated=protocol.quorums(
+            min(config.group_size, config.replicas)
+        ).crashes_tolerated,
         crash_model=config.crash_model,
         window_s=config.duration_s,
     ):

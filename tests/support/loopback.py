@@ -96,9 +96,9 @@ class System:
 
     async def settle(self, replicas: Iterable[ReplicaActor]) -> None:
         """Wait until each replica has executed as many batches as the most advanced one."""
-        batches = [(await replica.execution_summary()).batches for replica in replicas]
+        batches = [(await replica.execution_summaries())[0].batches for replica in replicas]
         for replica in replicas:
-            assert await replica.wait_executed(max(batches), TIMEOUT_S)
+            assert await replica.wait_executed({0: max(batches)}, TIMEOUT_S)
 
     async def acknowledged(self) -> np.ndarray:
         return np.concatenate(
@@ -108,7 +108,7 @@ class System:
     async def verdict(self, replicas: Iterable[ReplicaActor]) -> str:
         results = [await client_actor.results() for client_actor in self.client_actors]
         return check_safety(
-            [await replica.execution_summary() for replica in replicas],
+            [(await replica.execution_summaries())[0] for replica in replicas],
             np.concatenate([each.completed for each in results]),
             np.concatenate([each.reads for each in results]),
         )

@@ -1,8 +1,10 @@
 """The host that each client uses, if clients have hosts of their own.
 
-At first these are the nearest ones. Clients leave a host that replies to none of them, and return
-when it replies again.
+At first these are the nearest ones, or those of their keys. Clients leave a host that replies to
+none of them, and return when it replies again.
 """
+
+from collections.abc import Sequence
 
 import numpy as np
 from numpy.typing import NDArray
@@ -11,27 +13,37 @@ from actors.protocols.clients.regions import parse
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.log.retransmission import BACKOFF_MAX
 from actors.protocols.request_batch import U32, U32s
+from actors.protocols.types import ReplicaId
 
 
 class HostChoice:
-    """The current host of each client of a client actor."""
+    """The current host of each client of a client actor, as a position in `hosts`."""
 
-    def __init__(self, client_actor: int, config: WorkloadConfig) -> None:
-        hosts = np.array(parse(config.regions).nearest_hosts(client_actor, config.replicas))
-        self._nearest = hosts[np.arange(config.clients) % len(hosts)].astype(np.int16)
-        self.of_client = self._nearest.copy()
-        self.replied_at: NDArray[np.float64] = np.full(config.replicas, -np.inf)
+    def __init__(
+        self, client_actor: int, config: WorkloadConfig, hosts: Sequence[ReplicaId]
+    ) -> None:
+        nearest = np.array(parse(config.regions).nearest_among(client_actor, hosts))
+        self._preferred = nearest[np.arange(config.clients) % len(nearest)].astype(np.int16)
+        self.of_client = self._preferred.copy()
+        self.replied_at: NDArray[np.float64] = np.full(len(hosts), -np.inf)
         """When each host last replied."""
         self._failed: dict[int, int] = {}
         """Hosts that clients have left, with the number of calls of `ask_failed` since."""
-        self._hosts = config.replicas
+        self._hosts = len(hosts)
         self._last_retried_host = self.of_client.copy()
+
+    def prefer(self, clients: U32s, hosts: U32s) -> None:
+        """Have clients use these hosts for their new requests, or the next ones that are up."""
+        self._preferred[clients] = self.of_client[clients] = hosts
+        for host in self._failed:
+            self.of_client[clients[hosts == host]] = self.alternatives(host)[0]
+        self._last_retried_host[clients] = self.of_client[clients]
 
     def record_reply(self, host: int, now: float) -> None:
         """Have the clients of a host return if it had failed."""
         self.replied_at[host] = now
         if self._failed.pop(host, None) is not None:
-            self.of_client[self._nearest == host] = host
+            self.of_client[self._preferred == host] = host
 
     def ask_failed(self) -> list[int]:
         """Return the failed hosts to ask again: at the 1st, 2nd, 4th and every 8th call.

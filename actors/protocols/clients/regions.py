@@ -54,8 +54,12 @@ class Regions:
 
     def nearest_hosts(self, client_actor: int, replicas: int) -> list[ReplicaId]:
         """Return the hosts that are nearest to a client actor."""
-        delays = [self.delay_ms(client_actor, host) for host in range(replicas)]
-        return [host for host, delay in enumerate(delays) if delay == min(delays)]
+        return self.nearest_among(client_actor, range(replicas))
+
+    def nearest_among(self, client_actor: int, hosts: Sequence[ReplicaId]) -> list[int]:
+        """Return the positions in `hosts` of those that are nearest to a client actor."""
+        delays = [self.delay_ms(client_actor, host) for host in hosts]
+        return [position for position, delay in enumerate(delays) if delay == min(delays)]
 
     def by_distance(self, origin: ReplicaId, hosts: Iterable[ReplicaId]) -> list[ReplicaId]:
         """Return hosts from the nearest to the farthest, whatever the order of the regions."""

@@ -5,7 +5,7 @@ from typing import Protocol, runtime_checkable
 import numpy as np
 from numpy.typing import NDArray
 
-from actors.protocols.execution.accesses import Accesses
+from actors.protocols.execution.accesses import Accesses, Numbers
 from actors.protocols.request_batch import Bytes, ByteStringArray, U32s
 
 
@@ -46,6 +46,14 @@ class ReadableWorkload(Workload, Protocol):
 
     def reads(self, commands: ByteStringArray) -> NDArray[np.bool_]:
         """Return which of the commands change nothing."""
+
+
+@runtime_checkable
+class KeyedWorkload(Workload, Protocol):
+    """A workload whose requests each access one key, so that groups can split the keys."""
+
+    def keys(self, clients: U32s, sequences: U32s) -> Numbers:
+        """Return the key of each (client, sequence)."""
 
 
 REPLY_PREFIX_BYTES = 9

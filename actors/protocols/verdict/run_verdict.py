@@ -13,6 +13,7 @@ from actors.protocols.verdict.safety_check import (
     ExecutionSummary,
     check_safety,
     join_problems,
+    most_advanced,
 )
 
 
@@ -27,7 +28,7 @@ def check_run(
 
     The arguments are those of `check_safety` and `check_answers`.
     """
-    executed = max((replica.requests for replica in replicas), default=0) + int(reads.sum())
+    executed = sum(each.requests for each in most_advanced(replicas).values()) + int(reads.sum())
     violation, checked = check_answers(workload, clocks, executed)
     return join_problems(check_safety(replicas, acknowledged, reads), violation), checked
 

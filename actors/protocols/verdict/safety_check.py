@@ -1,11 +1,11 @@
 """Checks the safety of a run.
 
-All replicas must have executed the same, and each acknowledged request exactly once. The check uses
-summaries that replicas return at the end of a run, so it works on all backends.
-`actors.protocols.verdict.run_verdict` checks the replies, too.
+All replicas of a group must have executed the same, and one group each acknowledged request exactly
+once. The check uses summaries that replicas return at the end of a run, so it works on all
+backends. `actors.protocols.verdict.run_verdict` checks the replies, too.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from operator import itemgetter
 
@@ -32,9 +32,10 @@ class ExecutionSummary:
     """Requests that the service has executed, by client."""
     last: NDArray[np.uint32]
     """Sequence of the last executed request, by client."""
+    group: int = 0
 
     @classmethod
-    def of(cls, host: ReplicaId, executor: Executor) -> "ExecutionSummary":
+    def of(cls, host: ReplicaId, executor: Executor, group: int = 0) -> "ExecutionSummary":
         """Return the summary of a replica."""
         return cls(
             host,
@@ -43,6 +44,7 @@ class ExecutionSummary:
             executor.digests.by_batch_count(),
             executor.execution_count.copy(),
             executor.last_sequence.copy(),
+            group,
         )
 
 
@@ -57,6 +59,33 @@ def check_safety(
     were not ordered. A client sends its requests one at a time and numbers them from 1. So if k
     others were answered, k or k + 1 must have been executed.
     """
+    ahead = most_advanced(replicas)
+    if len(ahead) < 2:
+        return _check_group(replicas, acknowledged, reads)
+    # For one group, what the others have executed is like reads: answered, but not in its log.
+    answered = reads + sum(each.executions for each in ahead.values())
+    verdicts = {
+        group: _check_group(
+            [each for each in replicas if each.group == group],
+            acknowledged,
+            (answered - longest.executions).astype(np.uint32),
+        )
+        for group, longest in ahead.items()
+    }
+    return join_problems(*(f"group {at}: {each}" for at, each in verdicts.items() if each != OK))
+
+
+def most_advanced(replicas: Iterable[ExecutionSummary]) -> dict[int, ExecutionSummary]:
+    """Return the replica of each group that has executed the most batches, by group."""
+    ordered = sorted(replicas, key=lambda replica: (replica.group, replica.batches))
+    return {replica.group: replica for replica in ordered}
+
+
+def _check_group(
+    replicas: Sequence[ExecutionSummary],
+    acknowledged: NDArray[np.uint32],
+    reads: NDArray[np.uint32] | int,
+) -> str:
     replicas = sorted(replicas, key=lambda replica: replica.host)
     problems = [
         _different_digests(replicas) or _too_far_behind(replicas) or _different_requests(replicas),

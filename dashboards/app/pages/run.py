@@ -36,6 +36,7 @@ from dashboards.style.setting_labels import format_value, repeat_name
 from experiments.analysis.result_checks import PERCENTILE, RULES, at_percentile, check_results
 from experiments.results import limits, statistics, store
 from experiments.results.store import ResultsError
+from experiments.results.variants import variant_of
 from experiments.suite.run_config import RunConfig
 
 _TABLES = ("timeline", "latency", "counters", "events")
@@ -125,7 +126,7 @@ def _page(results: ResultIndex, folder: str, run_id: str) -> Iterator[Any]:
 
 
 def _head(run: "pd.Series[Any]", folder: str) -> Any:
-    title = f"{theme.label(run['protocol'])}, n = {run['replicas']}, {_load(run)}"
+    title = f"{theme.label(variant_of(run.to_dict()))}, n = {run['replicas']}, {_load(run)}"
     case = f"{run['case']}, " if run["case"] else ""
     where = BACKENDS.get(run["backend"], run["backend"])
     return dmc.Group(

@@ -10,6 +10,7 @@ from dashboards.plots.curves import group_names
 from dashboards.plots.time_series.events import events_in_window
 from dashboards.style import theme
 from experiments.results import statistics
+from experiments.results.variants import with_variants
 from experiments.suite.run_config import BIN_S
 
 AFTER_S = 2.0
@@ -45,7 +46,7 @@ def costs_of_broken_links(
     """Plot three measures of each case as bars, one for each protocol. All runs must be valid."""
     shares = [_throughput_after(run, timeline, events) for run in runs.to_dict("records")]
     measured = runs.assign(throughput_after=shares, group=group_names(runs["case"]))
-    measured = measured.sort_values(["case", "protocol"])
+    measured = with_variants(measured).sort_values(["case", "protocol"])
     repeats = measured.assign(run=measured.index).groupby(["protocol", "group"], sort=False)
     bars = repeats.agg({**dict.fromkeys(_ROWS, "median"), "run": "first"}).reset_index()
     figure = theme.panels(

@@ -144,7 +144,7 @@ def test_an_unauthenticated_connection_is_rejected_and_counted(
 
 async def stop_when_busy(system: System, host: int) -> None:
     """Stop a host in the middle of the run."""
-    assert await system.replicas[host].wait_executed(3, TIMEOUT_S)
+    assert await system.replicas[host].wait_executed({0: 3}, TIMEOUT_S)
     await stop(system.replicas[host])
     for coordinator in system.coordinators[host : host + 1]:
         await stop(coordinator)
@@ -166,8 +166,8 @@ def test_clients_are_answered_without_one_host(name: str, stopped: int) -> None:
             await system.run(1.0, stop_when_busy(system, stopped))
             running = [each for host, each in enumerate(system.replicas) if host != stopped]
             await system.settle(running)
-            executed = (await system.replicas[stopped].execution_summary()).batches
-            assert all([(await r.execution_summary()).batches > executed for r in running])
+            executed = (await system.replicas[stopped].execution_summaries())[0].batches
+            assert all([(await r.execution_summaries())[0].batches > executed for r in running])
             assert await system.verdict(running) == "ok"
 
     run(test)

@@ -87,9 +87,7 @@ def test_a_declared_grid_decides_without_a_majority(monkeypatch: pytest.MonkeyPa
     assert system.run_until(3, 0.1)
 
 
-@pytest.mark.parametrize(
-    "field", ['clients="all"', 'clients="key"', "crash_models=()", 'crash_models="full"']
-)
+@pytest.mark.parametrize("field", ['clients="all"', "crash_models=()", 'crash_models="full"'])
 def test_a_wrong_declaration_is_refused_by_its_name(
     monkeypatch: pytest.MonkeyPatch, field: str
 ) -> None:

@@ -1,0 +1,126 @@
+"""Checks a system with groups: each group as a system of its own, and that they split the keys.
+
+That is enough, because linearizability is local: a store is linearizable if each of its keys is.
+"""
+
+from collections.abc import Callable, Collection, Iterator, Sequence
+
+import numpy as np
+
+from actors.checker.checkers import check_all, checker
+from actors.checker.history import History, RecordedReplica, Recorder, Request
+from actors.protocols.config import WorkloadConfig
+from actors.protocols.execution.service import KeyedWorkload, Workload
+from actors.protocols.groups.group import Group, groups_of
+from actors.protocols.groups.journal import SharedJournal, decode_entry
+from actors.protocols.groups.nodes import replicas_by_group
+from actors.protocols.messages import InGroup, Message, Redirect
+from actors.protocols.node import Effect, Send
+from actors.protocols.registry import ReplicaNode
+from actors.protocols.request_batch import U32
+from actors.protocols.types import NodeId, ReplicaId
+from actors.services.registry import SERVICES
+from actors.simulation.process import DrainObserver, Process
+
+
+class GroupsRecorder(Recorder):
+    """Records a history for each group. Its own `history` has only what all clients saw."""
+
+    def __init__(self, config: WorkloadConfig, clock: Callable[[], float]) -> None:
+        super().__init__(config, clock)
+        self._groups = groups_of(config)
+        self._recorders = [Recorder(group.member_config(), clock) for group in self._groups]
+
+    def record_sent(self, message: Message) -> None:
+        """Record a message of a client actor."""
+        assert type(message) is InGroup, message
+        super().record_sent(message.message)
+        self._recorders[message.group].record_sent(message.message)
+
+    def record_received(self, sender: NodeId, message: Message) -> None:
+        """Record a message to a client actor."""
+        assert type(message) is InGroup, message
+        group, inner = self._groups[message.group], message.message
+        self._recorders[group.number].record_received(group.to_member(sender), inner)
+        is_redirect = type(inner) is Redirect
+        super().record_received(
+            sender, Redirect(group.hosts[inner.leader]) if is_redirect else inner
+        )
+
+    def service(self, host: ReplicaId, group: int = 0) -> RecordedReplica:
+        """Create the service of a group for a new incarnation of a replica."""
+        return self._recorders[group].service(self._groups[group].hosts.index(host))
+
+    def watch(self, host: ReplicaId, node: ReplicaNode, process: Process) -> DrainObserver:
+        """Return the drain observer of a host. Each recorder sees a process with only its group."""
+        journal = SharedJournal(process.disk.records)
+        processes: dict[int, Process] = {}
+        observers: dict[int, DrainObserver] = {}
+        for group, replica in replicas_by_group(node).items():
+            member = self._groups[group].to_member(NodeId("replica", host))
+            processes[group] = Process(member)
+            processes[group].disk.records = journal.records_of(group)
+            observers[group] = self._recorders[group].watch(
+                member.number, replica, processes[group]
+            )
+
+        def observe_disk(encoded: bytes) -> None:
+            entry = decode_entry(encoded)
+            if not entry.replace and (observer := processes[entry.group].disk.observer):
+                observer(*entry.records)
+
+        def observe(effects: Sequence[Effect] | None, is_synced: bool) -> None:
+            for group, observer in observers.items():
+                observer(effects and _sends_of(self._groups[group], effects), is_synced)
+
+        process.disk.observer = observe_disk
+        return observe
+
+    def check(self, settled: Collection[ReplicaId] = ()) -> list[str]:
+        """Return all violations of safety. `settled` are hosts, as in `history`."""
+        histories = [
+            recorder.history([m for m, host in enumerate(group.hosts) if host in settled])
+            for group, recorder in zip(self._groups, self._recorders, strict=True)
+        ]
+        found = partition(histories, SERVICES.find(self._config.service).workload(self._config))
+        for group, history in zip(self._groups, histories, strict=True):
+            found += (_in_group(group, violation) for violation in check_all(history))
+        return found
+
+
+@checker
+def partition(histories: Sequence[History], workload: Workload) -> Iterator[str]:
+    """Each request goes to one group, and all requests with the same key go to the same one."""
+    first: dict[object, tuple[int, Request]] = {}
+    for group, history in enumerate(histories):
+        for request, key in zip(history.calls, _keys(workload, [*history.calls]), strict=True):
+            other_group, other = first.setdefault(key, (group, request))
+            if other_group != group:
+                what = f"{other} and {request} have key {key}, but go"
+                what = f"{request} goes" if other == request else what
+                yield f"{what} to groups {other_group} and {group}"
+                return
+
+
+def _keys(workload: Workload, requests: Sequence[Request]) -> Sequence[object]:
+    if not (requests and isinstance(workload, KeyedWorkload)):
+        return requests
+    clients, sequences = np.array([*zip(*requests, strict=True)], U32)
+    return [*map(int, workload.keys(clients, sequences))]
+
+
+def _sends_of(group: Group, effects: Sequence[Effect]) -> list[Effect]:
+    """Return the messages that the replica of a group has sent, without its heartbeats."""
+    return [
+        Send(tuple(map(group.to_member, effect.to)), effect.message.message)
+        for effect in effects
+        if isinstance(effect, Send)
+        and type(effect.message) is InGroup
+        and effect.message.group == group.number
+    ]
+
+
+def _in_group(group: Group, violation: str) -> str:
+    name, _, what = violation.partition(": ")
+    hosts = ", ".join(map(str, group.hosts))
+    return f"{name}: in group {group.number}, whose replicas are on hosts {hosts}: {what}"

@@ -1,0 +1,309 @@
+"""Sends the requests of a client actor to hosts, and again if no reply arrives.
+
+A client without a reply retransmits its request after a timeout (`retry_timeouts`), with the same
+sequence. It uses another host if its own has not replied to any client in that time, or after the
+second time. If the connection to its host breaks, it uses another one at once.
+
+Clients that follow the leader all use the same host (`leader_choice`). Other clients have hosts of
+their own (`host_choice`): the nearest ones, or that of each request's key. So do all clients for
+reads that any replica may answer (`reads_from`). If a host fails, its clients leave it until it
+replies again. Now and then a client repeats its last request there.
+"""
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Protocol
+
+import numpy as np
+from numpy.typing import NDArray
+
+from actors.protocols.clients.host_choice import HostChoice
+from actors.protocols.clients.keys import partition
+from actors.protocols.clients.last_requests import LastRequests, index_of
+from actors.protocols.clients.leader_choice import LeaderChoice
+from actors.protocols.clients.retry_timeouts import RETRIES_MIN, RetryTimeouts
+from actors.protocols.config import Clients, WorkloadConfig
+from actors.protocols.messages import Message, Reads, Redirect, Replies, Requests
+from actors.protocols.request_batch import U32, RequestBatch, U32s
+from actors.protocols.types import NodeId, RemoteProtocolError, ReplicaId, Role
+
+SendMessage = Callable[[NodeId, Message], None]
+
+
+class Routing(Protocol):
+    """What a pool of clients needs of its router."""
+
+    @property
+    def retried(self) -> int:
+        """The number of retransmitted requests."""
+
+    def send_new(self, clients: U32s, now: float) -> None:
+        """Send the new requests of these clients."""
+
+    def record_completed(self, clients: U32s, now: float) -> None:
+        """Record that these clients have received their replies."""
+
+    def on_message(
+        self, sender: NodeId, message: Message, now: float, retry_at: float
+    ) -> bytes | None:
+        """Handle a message of a host, and return the replies in it, if any."""
+
+    def on_disconnect(self, peer: NodeId, now: float) -> None:
+        """Handle the loss of the connection to `peer`."""
+
+    def on_retry_timer(self, now: float) -> None:
+        """Retransmit the requests that have timed out."""
+
+    def ask_again(self, hosts: Iterable[int]) -> None:
+        """Repeat a request at each of these hosts."""
+
+
+RoutingType = Callable[[WorkloadConfig, LastRequests, Role, Clients, SendMessage], Routing]
+
+
+class Router:
+    """Routes the requests of one `group`. Its `hosts`, by default all, are numbered from 0 here."""
+
+    def __init__(
+        self,
+        config: WorkloadConfig,
+        requests: LastRequests,
+        client_facing_role: Role,
+        clients_go_to: Clients,
+        send: SendMessage,
+        *,
+        group: int = 0,
+        hosts: Sequence[ReplicaId] = (),
+    ) -> None:
+        hosts = hosts or range(config.replicas)
+        self.retried = 0
+        """The number of retransmitted requests."""
+        self._requests = requests
+        self._group = group
+        self._send_message = send
+        self._client_facing_role = client_facing_role
+        self._follows_leader = clients_go_to == "leader"
+        self._follows_keys = clients_go_to == "key"
+        self._hosts = len(hosts)
+        self._clients = config.clients
+        self._timeouts = RetryTimeouts(config)
+        self._rows_per_frame = config.requests_per_frame
+        self._aligns_frames = config.is_limited and requests.client_actor > 0  # At first.
+        self._splits_reads = config.reads_from != "log"
+        self._reads_elsewhere = self._follows_leader and config.reads_from == "any_replica"
+        self._own_hosts = HostChoice(requests.client_actor, config, hosts)
+        self._leader_choice = LeaderChoice(config)
+        chosen = self._leader_choice if self._follows_leader else self._own_hosts
+        self._target_host = chosen.of_client
+        self._read_host = self._own_hosts.of_client if self._reads_elsewhere else self._target_host
+        self._repliers: set[int] = set()  # Hosts that have replied lately.
+        self._now = 0.0
+
+    def send_new(self, clients: U32s, now: float) -> None:
+        """Send the new requests of these clients."""
+        found = index_of(clients)
+        self._timeouts.start(found, now)
+        if not self._leader_choice.has_all:
+            self._target_host[found] = self._leader_choice.leader
+        if self._follows_keys:
+            workload, sequences = self._requests.workload, self._requests.sequences[clients]
+            self._own_hosts.prefer(clients, partition(workload, clients, sequences, self._hosts))
+        self._send(clients)
+
+    # --- Replies and redirects ---
+
+    def on_message(
+        self, sender: NodeId, message: Message, now: float, retry_at: float
+    ) -> bytes | None:
+        """Handle a message of a host, and return the replies in it, if any.
+
+        The next retry timer expires at `retry_at`.
+        """
+        if type(message) is Replies:
+            RequestBatch.validate(message.replies, self._clients)
+            self._own_hosts.record_reply(sender.number, now)
+            if not (self._reads_elsewhere and self._answers_read(message)):
+                self._repliers.add(sender.number)
+            return message.replies
+        if type(message) is not Redirect:
+            raise RemoteProtocolError(f"{sender} sends {type(message).__name__} to clients")
+        if not 0 <= message.leader < self._hosts:
+            raise RemoteProtocolError(f"redirect to unknown replica {message.leader}")
+        self._now = now
+        if self._follows_leader and self._leader_choice.on_redirect(
+            sender.number, message.leader, now, retry_at
+        ):
+            self._switch_to(message.leader)
+        return None
+
+    def _answers_read(self, message: Replies) -> bool:
+        """Return whether these are replies to reads. They share no frame with others."""
+        clients = RequestBatch.decode(message.replies).clients
+        return bool(self._requests.is_read[clients[:1]].any())
+
+    def record_completed(self, clients: U32s, now: float) -> None:
+        """Record that these clients have their replies. If the leader has replied, use it."""
+        self._now = now
+        choice = self._leader_choice
+        if choice.on_replies(self._repliers):
+            self._switch_to(choice.leader)
+        elif not choice.has_all and choice.leader in self._repliers:
+            self._resend(self._requests_elsewhere())
+            choice.of_client[:] = choice.leader
+            choice.has_all = True
+        self._repliers.clear()
+        self._aligns_frames = False
+        waited_s = now - self._requests.sent_at.item(clients.item(0))
+        self._timeouts.record_replies(len(clients), waited_s)
+
+    # --- Failures ---
+
+    def on_disconnect(self, peer: NodeId, now: float) -> None:
+        """Use other hosts at once if the connection to `peer` has broken."""
+        self._now = now
+        if self._hosts == 1:
+            return
+        affected = self._own_hosts.leave_disconnected(peer.number)
+        if self._follows_leader and self._leader_choice.on_disconnect(peer.number, now):
+            self._switch_to(self._own_hosts.alternatives(peer.number)[0])
+        self._resend(affected[self._waits_for_own_host[affected]])
+
+    def on_retry_timer(self, now: float) -> None:
+        """Retransmit the requests that have timed out."""
+        self._now = now
+        if self._reads_elsewhere or not self._follows_leader:
+            self.ask_again(self._own_hosts.ask_failed())
+        silent_since = now - self._timeouts.timeout_s
+        if self._follows_leader:
+            late = self._timeouts.find_late(self._waits_for_leader, now)
+            replied_at = self._own_hosts.replied_at[self._leader_choice.leader]
+            is_silent = self._hosts > 1 and bool(replied_at <= silent_since)
+            self._find_leader(is_late=is_silent and len(late) > 0)
+            if not is_silent:
+                self._resend_late(late)
+        late = self._timeouts.find_late(self._waits_for_own_host, now)
+        if len(late):
+            self._own_hosts.leave(late, silent_since, self._timeouts.have_retried(late))
+            self._resend_late(late)
+        self._timeouts.end_interval()
+
+    def _resend_late(self, clients: U32s) -> None:
+        self._timeouts.back_off(clients)
+        self._resend(clients)
+
+    def ask_again(self, hosts: Iterable[int]) -> None:
+        """Have the client that sent last repeat its request at each of these hosts.
+
+        Only then may the reply arrive before its next request, which makes a host ignore this one.
+        """
+        requests, is_mine = self._requests, self._is_in_group()
+        sent_at = self._timeouts.sent_at * is_mine
+        if self._reads_elsewhere:  # Only the leader replies to other requests.
+            sent_at *= requests.is_read
+        for host in hosts:
+            client = requests.share.start + int(np.argmax(sent_at[requests.share]))
+            if not is_mine[client]:
+                return  # All clients have gone on to other groups.
+            is_read = requests.is_read[client]
+            receiver = NodeId("replica" if is_read else self._client_facing_role, host)
+            kind = Reads if is_read else Requests
+            self._send_to(receiver, kind, np.array([client], U32), are_copies=True)
+
+    def _find_leader(self, *, is_late: bool) -> None:
+        choice = self._leader_choice
+        has_had_time = self._now - choice.switched_at >= self._timeouts.timeout_s
+        if choice.is_probing(self._now):
+            self._resend(_clients(self._waits_for_leader)[:1])
+        elif choice.has_failed(self._now, is_silent=is_late and has_had_time):
+            self._switch_to((choice.leader + 1) % self._hosts)
+
+    def _is_in_group(self) -> NDArray[np.bool_]:
+        """Return whether the last request of each client belongs to this router's group."""
+        return np.equal(self._requests.groups, self._group)
+
+    @property
+    def _waits(self) -> NDArray[np.bool_]:
+        """Whether each client waits for this router's group."""
+        return self._requests.is_outstanding & self._is_in_group()
+
+    @property
+    def _waits_for_own_host(self) -> NDArray[np.bool_]:
+        """Whether each client waits for a host of its own, and not for the leader."""
+        if self._follows_leader:
+            return self._waits & self._requests.is_read & self._reads_elsewhere
+        return self._waits
+
+    @property
+    def _waits_for_leader(self) -> NDArray[np.bool_]:
+        """Whether each client waits for the leader."""
+        return self._waits & ~self._waits_for_own_host
+
+    def _switch_to(self, host: int) -> None:
+        """Use another leader. A few clients ask it first, and all others when it replies."""
+        self._leader_choice.switch_to(host, self._now)
+        self._timeouts.reset()
+        self._resend(self._requests_elsewhere()[:RETRIES_MIN])
+
+    def _requests_elsewhere(self) -> U32s:
+        """Return the clients whose requests the leader does not have."""
+        return _clients(self._waits_for_leader & (self._target_host != self._leader_choice.leader))
+
+    def _resend(self, rows: U32s) -> None:
+        self.retried += len(rows)
+        self._timeouts.sent_at[rows] = self._now
+        if self._follows_leader:
+            self._target_host[rows] = self._leader_choice.leader
+        self._send(rows, are_copies=True)
+
+    # --- Frames ---
+
+    def _send(self, rows: U32s, *, are_copies: bool = False) -> None:
+        if self._splits_reads:
+            is_read = self._requests.is_read[rows]
+            for host, part in _split_by_host(rows[is_read], self._read_host):
+                self._send_to(NodeId("replica", host), Reads, part)
+            rows = rows[~is_read]
+        for host, part in _split_by_host(rows, self._target_host):
+            receiver = NodeId(self._client_facing_role, host)
+            self._send_to(receiver, Requests, part, are_copies=are_copies)
+
+    def _send_to(
+        self,
+        receiver: NodeId,
+        kind: type[Reads | Requests],
+        rows: U32s,
+        *,
+        are_copies: bool = False,
+    ) -> None:
+        sequences = self._requests.sequences[index_of(rows)]
+        requests = RequestBatch(rows, sequences, self._requests.workload.commands(rows, sequences))
+        parts: Sequence[RequestBatch] = (requests,)
+        if self._aligns_frames:
+            # Cut them where a single client actor would, so that hosts form the same pieces.
+            hosts = self._read_host if kind is Reads else self._target_host
+            before = int(np.count_nonzero(hosts[: rows.item(0)] == receiver.number))
+            parts = requests.split(min(len(rows), -before % self._rows_per_frame))
+        for part in filter(len, parts):
+            for frame in part.encode_chunks(self._rows_per_frame):
+                message = Reads(frame) if kind is Reads else Requests(frame, are_copies)
+                self._send_message(receiver, message)
+
+
+def _split_by_host(rows: U32s, host_of: NDArray[np.int16]) -> Iterator[tuple[int, U32s]]:
+    """Yield each host with its clients, of those in `rows`."""
+    if len(rows) == 1:
+        yield int(host_of[rows.item()]), rows
+        return
+    hosts = host_of[rows]
+    while len(rows):
+        host = int(hosts[0])
+        chosen = hosts == host
+        if chosen.all():
+            yield host, rows
+            return
+        yield host, rows[chosen]
+        rows, hosts = rows[~chosen], hosts[~chosen]
+
+
+def _clients(mask: NDArray[np.bool_]) -> U32s:
+    """Return the ids of the clients for which `mask` is true."""
+    return np.flatnonzero(mask).astype(U32)

@@ -1,0 +1,1 @@
+"""Groups: independent logs on the same hosts, each with a share of the keys."""

@@ -1,0 +1,46 @@
+"""Creates the nodes of a system, with groups or without. One group has nothing in between."""
+
+from collections.abc import Callable, Mapping
+from typing import cast
+
+from actors.protocols.clients.router import Router, RoutingType
+from actors.protocols.config import WorkloadConfig
+from actors.protocols.execution.service import Service
+from actors.protocols.groups.group import Group, groups_on
+from actors.protocols.groups.replica import GroupedReplica
+from actors.protocols.groups.router import GroupRouter
+from actors.protocols.registry import PROTOCOLS, Records, ReplicaNode
+from actors.protocols.types import ReplicaId
+from actors.protocols.verdict.safety_check import ExecutionSummary
+
+
+def create_replica(
+    host: ReplicaId, config: WorkloadConfig, service: Callable[[int], Service], records: Records
+) -> ReplicaNode:
+    """Return the replica of a host. `service` creates the service of a group, given its number."""
+    create = PROTOCOLS.find(config.protocol).replica
+    if config.group_count == 1:
+        return create(host, config, service(0), records)
+
+    def create_member(group: Group, own: Records) -> ReplicaNode:
+        return create(group.hosts.index(host), group.member_config(), service(group.number), own)
+
+    # Its `executor` only counts. Whoever compares executors takes those of `replicas_by_group`.
+    return cast(ReplicaNode, GroupedReplica(groups_on(host, config), create_member, records))
+
+
+def replicas_by_group(replica: object) -> Mapping[int, ReplicaNode]:
+    """Return the replicas that the replica of a host consists of, by the number of their group."""
+    is_grouped = isinstance(replica, GroupedReplica)
+    return cast(GroupedReplica, replica).replicas if is_grouped else {0: cast(ReplicaNode, replica)}
+
+
+def execution_summaries(host: ReplicaId, replica: ReplicaNode) -> list[ExecutionSummary]:
+    """Return what the safety check needs to know of each group on a host."""
+    replicas = replicas_by_group(replica).items()
+    return [ExecutionSummary.of(host, each.executor, group) for group, each in replicas]
+
+
+def routing_type(config: WorkloadConfig) -> RoutingType:
+    """Return the router of the client actors."""
+    return Router if config.group_count == 1 else GroupRouter

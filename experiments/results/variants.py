@@ -1,0 +1,65 @@
+"""Names a protocol together with its groups, so that readers can compare it with the plain one.
+
+Figures and findings set protocols side by side, at equal settings. For them, Raft with five groups
+is another protocol, and not Raft with another setting.
+"""
+
+import re
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+import pandas as pd
+
+SETTINGS = ("groups", "group_replicas")
+"""The settings that the name of a variant contains."""
+
+_NAME = re.compile(r"(.*) in (\d+)x(\d+)")
+
+
+class Variant(NamedTuple):
+    """A protocol, and its `SETTINGS`."""
+
+    protocol: str
+    groups: int = 1
+    group_replicas: int = 0
+
+    @classmethod
+    def named(cls, name: str) -> "Variant":
+        """Return the variant with this `name`. That of a protocol means a single group."""
+        match = _NAME.fullmatch(name)
+        return cls(match[1], int(match[2]), int(match[3])) if match else cls(name)
+
+    @property
+    def name(self) -> str:
+        """What stands for it in the column `protocol`."""
+        groups = f" in {self.groups}x{self.group_replicas}" if self.groups != 1 else ""
+        return self.protocol + groups
+
+    @property
+    def groups_in_words(self) -> str:
+        """Its groups for readers, such as "5 groups of 3"; empty for a single one."""
+        size = f" of {self.group_replicas}" if self.group_replicas else ""
+        if self.groups == 1:
+            return ""
+        return f"{self.groups} groups{size}" if self.groups else f"a group{size} per host"
+
+
+def variant_of(row: Mapping[Any, Any]) -> str:
+    """Return the name of the variant of a run or a point."""
+    return _name(row["protocol"], row.get("groups", 1), row.get("group_replicas", 0))
+
+
+def has_groups(table: pd.DataFrame) -> bool:
+    """Return whether any run or point has several groups."""
+    return "groups" in table and bool((table["groups"].to_numpy() != 1).any())
+
+
+def with_variants(table: pd.DataFrame) -> pd.DataFrame:
+    """Return runs or points whose column `protocol` has the names of their variants."""
+    if not has_groups(table):
+        return table
+    return table.assign(protocol=[*map(_name, *(table[key] for key in ("protocol", *SETTINGS)))])
+
+
+def _name(protocol: str, groups: int, group_replicas: int) -> str:
+    return Variant(Variant.named(protocol).protocol, int(groups), int(group_replicas)).name

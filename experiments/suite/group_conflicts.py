@@ -1,0 +1,50 @@
+"""The settings that cannot be combined with groups, and what to use instead."""
+
+from collections.abc import Iterator
+
+from actors.protocols.config import WorkloadConfig
+from actors.protocols.execution.service import CheckedWorkload, KeyedWorkload
+from actors.services.kv_commands import Operation
+from actors.services.registry import SERVICES
+from actors.services.trace_file import read_trace
+from actors.systems.registry import find_protocol, is_system
+
+_NO_ORDER = "a scan would cross groups, which have no common order"
+
+
+def group_conflicts(config: WorkloadConfig) -> Iterator[tuple[str, str]]:
+    """Yield each setting that conflicts with `groups` or `group_replicas`, and what it must be."""
+    if config.group_count > 1 and (reason := _why_single(config.protocol)):
+        yield "groups", f"must be 1 with protocol = {config.protocol}, {reason}"
+    size, hosts = config.group_size, config.replicas
+    if config.group_replicas and (size % 2 == 0 or not 3 <= size <= hosts):
+        yield "group_replicas", f"must be odd, from 3 to replicas = {hosts}, or 0 for all hosts"
+    elif config.group_count < (fewest := hosts - size + 1):
+        idle = f"with group_replicas = {size}, some of {hosts} hosts would have no group"
+        yield "groups", f"must be at least {fewest}, or 0 for one per host: {idle}"
+    if config.group_count > 1:
+        yield from _workload_conflicts(config)
+
+
+def _why_single(name: str) -> str:
+    """Return why a protocol cannot form groups, or nothing."""
+    if is_system(name):
+        return "which is a real system"
+    protocol = find_protocol(name)
+    if not protocol.is_replicated:
+        return "which has a single host"
+    return "" if protocol.can_form_groups else "whose clients do not all go to one leader"
+
+
+def _workload_conflicts(config: WorkloadConfig) -> Iterator[tuple[str, str]]:
+    if config.kv_trace:
+        if (read_trace(config.kv_trace).operations == Operation.SCAN).any():
+            yield "groups", f"must be 1, because kv_trace has scans: {_NO_ORDER}"
+    elif config.service == "kv":
+        if config.kv_reads == "scan":
+            yield "groups", f"must be 1 with kv_reads = scan: {_NO_ORDER}"
+    else:
+        workload = SERVICES.find(config.service).workload(config)
+        if isinstance(workload, CheckedWorkload) and not isinstance(workload, KeyedWorkload):
+            method = "`keys(clients, sequences)`"
+            yield "groups", f"must be 1 unless the workload of {config.service} defines {method}"

@@ -1,0 +1,38 @@
+"""Tests of the checker's scenarios with groups."""
+
+import itertools
+from inspect import signature
+
+import pytest
+
+import paxoscope
+from actors.checker.mutant import Mutant
+from actors.checker.mutants import groups
+from actors.checker.scenarios import Case, run_case
+from experiments.checking.seeds import cases
+
+pytestmark = pytest.mark.slow
+
+MUTANTS = [each for each in vars(groups).values() if isinstance(each, Mutant)]
+
+
+@pytest.mark.parametrize("scenario", ["groups", "groups-restarts"])
+@pytest.mark.parametrize("protocol", ["raft", "pigpaxos", "spaxos"])
+def test_only_protocols_whose_clients_go_to_a_leader_form_groups(
+    protocol: str, scenario: str
+) -> None:
+    for seed in range(2):
+        outcome = run_case(Case(seed, protocol, 5, scenario))
+        assert outcome.problems == []
+        assert bool(outcome.coverage["cases with groups"]) == (protocol != "spaxos")
+
+
+@pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
+def test_several_cases_of_the_default_check_find_a_bug_of_groups(mutant: Mutant) -> None:
+    seeds = signature(paxoscope.check).parameters["seeds"].default
+    likely = (
+        case for case in cases(["jpaxos"], (), seeds, "all") if case.scenario in mutant.scenarios
+    )
+    with mutant.patched():
+        failed = [*itertools.islice((case for case in likely if run_case(case).problems), 2)]
+    assert [run_case(case).problems for case in failed] == [[], []]

@@ -1,0 +1,44 @@
+"""Tests of what cannot be combined with groups."""
+
+from pathlib import Path
+
+import pytest
+
+from experiments.suite.run_config import RunConfig, check_setting, conflicts, identity
+from tests.support.simulated import point
+
+
+@pytest.mark.parametrize(
+    ("settings", "key"),
+    [
+        ({"groups": 3, "protocol": "spaxos"}, "groups"),
+        ({"groups": 3, "protocol": "unreplicated", "replicas": 1}, "groups"),
+        ({"groups": 3, "service": "kv", "kv_reads": "scan"}, "groups"),
+        ({"groups": 2, "replicas": 5, "group_replicas": 3}, "groups"),
+        ({"replicas": 5, "group_replicas": 3}, "groups"),
+        ({"groups": 5, "replicas": 5, "group_replicas": 4}, "group_replicas"),
+        ({"groups": 5, "replicas": 5, "group_replicas": 1}, "group_replicas"),
+        ({"groups": 5, "group_replicas": 5}, "group_replicas"),
+    ],
+    ids=str,
+)
+def test_what_cannot_work_is_refused_once(settings: dict[str, object], key: str) -> None:
+    assert [each for each, _ in conflicts(RunConfig(**settings))] == [key]
+
+
+def test_a_real_system_has_no_groups() -> None:
+    assert "groups" in dict(conflicts(RunConfig(protocol="etcd", service="kv", groups=3)))
+
+
+def test_the_scans_of_a_named_workload_are_refused() -> None:
+    assert "groups" in dict(conflicts(point(groups=3, workload="ycsb-e", network_delay_ms=1)))
+
+
+def test_a_trace_without_scans_may_have_groups(tmp_path: Path) -> None:
+    (trace := tmp_path / "trace.csv").write_text("operation,key,size\nput,a,10\nget,a,0\n")
+    assert not [*conflicts(RunConfig(groups=3, service="kv", kv_trace=str(trace)))]
+
+
+def test_one_group_does_not_change_the_identity_of_a_run() -> None:
+    assert not {"groups", "group_replicas"} & identity(RunConfig()).keys()
+    assert identity(RunConfig(groups=check_setting("groups", "one per host")))["groups"] == 0
