@@ -4,6 +4,7 @@ It needs neither pandas nor Ray, so it also works in a browser.
 """
 
 from actors.protocols.config import WorkloadConfig
+from actors.protocols.display import Slot
 from actors.protocols.execution.client_sessions import ClientSessions
 from actors.protocols.execution.executor import Executor
 from actors.protocols.execution.service import (
@@ -75,6 +76,7 @@ __all__ = [
     "SPaxosReplica",
     "Service",
     "ServiceDefinition",
+    "Slot",
     "Status",
     "View",
     "Workload",

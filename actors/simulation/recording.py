@@ -1,17 +1,23 @@
 """Records the messages of a simulation and the changes of its nodes, to show them later."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import NamedTuple, cast
+from typing import Any, NamedTuple, cast
 
 from actors.protocols.clients.client_pool import ClientPool
+from actors.protocols.display import Slot
+from actors.protocols.log.quorums import Quorums
+from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import Message
 from actors.protocols.node import Node
-from actors.protocols.registry import ReplicaNode
+from actors.protocols.raft.entries import RaftEntries, value_of
 from actors.protocols.status import log_of, status_of
-from actors.protocols.types import Instance, NodeId, View
+from actors.protocols.types import Instance, NodeId, ReplicaId, View
 
 MESSAGES_MAX = 100_000
+
+SLOTS_AHEAD = 16
+"""For how many instances beyond those that it has learned a replica's `show_slot` is called."""
 
 
 @dataclass(slots=True)
@@ -39,10 +45,21 @@ class OpenInstance(NamedTuple):
     """An instance in which a replica has accepted a value, without knowing a decision."""
 
     instance: Instance
-    view: View
-    """The view of the value."""
+    view: View | None
+    """The ballot or term of the value, if the protocol has them."""
     votes: int
-    """The replicas of which it knows that they have accepted this value, with one bit for each."""
+    """The replicas whose votes it has counted as the proposer, with one bit for each."""
+    value: bytes | str
+    """A play replaces the bytes by their name."""
+
+
+class LearnedInstance(NamedTuple):
+    """An instance whose decision a replica has learned."""
+
+    instance: Instance
+    view: View | None
+    """The ballot or term in which it has accepted the value; None if it has only fetched it."""
+    value: bytes | str
 
 
 class ReplicaState(NamedTuple):
@@ -56,6 +73,10 @@ class ReplicaState(NamedTuple):
     """The open instances from `first_undecided` on."""
     promises: int
     """The replicas that have promised this candidate's view, with one bit for each."""
+    learned: tuple[LearnedInstance, ...] = ()
+    """What it has learned since its previous state, as far as it has the values."""
+    note: str = ""
+    """What its `show_state` returns."""
 
 
 class StateChange(NamedTuple):
@@ -64,6 +85,14 @@ class StateChange(NamedTuple):
     time_s: float
     address: NodeId
     state: ReplicaState | None
+
+
+class TimerChange(NamedTuple):
+    """When the election timer of a host expires, from `time_s` on; None if it does not run."""
+
+    time_s: float
+    host: ReplicaId
+    expires_s: float | None
 
 
 class Recording:
@@ -79,6 +108,12 @@ class Recording:
     ) -> None:
         self.messages: list[MessageRecord] = []
         self.states: list[StateChange] = []
+        self.timers: list[TimerChange] = []
+        self.owners: dict[Instance, ReplicaId] = {}
+        """Whose turn each instance is, if hosts take turns."""
+        self.quorums: Quorums | None = None
+        """Those by which the replicated logs count votes; None if the replicas have no such log."""
+        self.is_raft = False
         self.completed: list[tuple[float, int]] = []
         """Times at which clients got replies, and the number of replies by then."""
         self.views_per_term = 1
@@ -87,6 +122,8 @@ class Recording:
         self._messages_max = messages_max
         self._answered: dict[NodeId, int] = {}  # By client actor.
         self._known: dict[NodeId, ReplicaState] = {}  # Of the replicas that are up.
+        self._learned_ahead: dict[NodeId, set[Instance]] = {}  # Beyond `first_undecided`.
+        self._expires_s: dict[NodeId, float | None] = {}
 
     @property
     def is_full(self) -> bool:
@@ -100,12 +137,22 @@ class Recording:
         self.messages.append(record)
         return self._late_s.get(len(self.messages) - 1, 0.0)
 
-    def observe(self, address: NodeId, node: Node, now: float) -> None:
-        """Record the changes of a replica or a client actor since the last call."""
+    def observe(
+        self, address: NodeId, node: Node, now: float, world_s: Callable[[float], float] = float
+    ) -> None:
+        """Record the changes of a replica or a client actor since the last call.
+
+        `world_s` converts a time of the node's clock.
+        """
         if address.role == "client_actor":
             self._record_completed(address, cast(ClientPool, node), now)
         elif address.role == "replica":
-            self._record_state(address, cast(ReplicaNode, node), now)
+            log = None if hasattr(node, "show_slot") else log_of(node)
+            self._record_state(address, node, log, now)
+            if log is not None:
+                self.quorums, self.is_raft = log.quorums, isinstance(log.log, RaftEntries)
+                at = log.election_at
+                self._record_timer(address, None if at is None else world_s(at), now)
 
     def _record_completed(self, address: NodeId, clients: ClientPool, now: float) -> None:
         self._answered[address] = int(clients.counts()["completed"])
@@ -113,21 +160,74 @@ class Recording:
         if completed > (self.completed[-1][1] if self.completed else 0):
             self.completed.append((now, completed))
 
-    def _record_state(self, address: NodeId, replica: ReplicaNode, now: float) -> None:
-        status, ordering = status_of(replica), log_of(replica)
+    def _record_state(
+        self, address: NodeId, replica: Any, log: ReplicatedLog | None, now: float
+    ) -> None:
+        status, before = status_of(replica), self._known.get(address)
         self.views_per_term = status.views_per_term
-        accepted = tuple(
-            OpenInstance(instance, entry.accepted_view // self.views_per_term, entry.voters)
-            for instance, entry in (ordering.log.entries_from(status.decided) if ordering else ())
-            if entry.accepted_view >= 0
+        first = before.first_undecided if before else 0
+        slots = _slots_of(log, first) if log else _own_slots(replica, first, status.decided)
+        opened = {each.instance: each for each in before.accepted} if before else {}
+        known = self._learned_ahead.get(address, ())
+        accepted, learned, ahead = [], [], set()
+        for instance, (value, is_learned, view, votes, owner) in slots:
+            if owner is not None:
+                self.owners[instance] = owner
+            if is_learned and instance >= status.decided:
+                ahead.add(instance)
+            if value is None or instance in known:
+                continue
+            if not is_learned:
+                accepted.append(OpenInstance(instance, view, votes, value))
+                continue
+            # A fetched decision replaces the value, and leaves the view of the replaced one.
+            old = opened.get(instance)
+            is_fetched = old is not None and old.view == view and old.value != value
+            learned.append(LearnedInstance(instance, None if is_fetched else view, value))
+        state = ReplicaState(
+            status.term,
+            status.is_leader,
+            status.decided,
+            tuple(accepted),
+            log.promises if log else 0,
+            note=str(replica.show_state()) if hasattr(replica, "show_state") else "",
         )
-        promises = ordering.promises if ordering else 0
-        state = ReplicaState(status.term, status.is_leader, status.decided, accepted, promises)
-        if state != self._known.get(address):
+        self._learned_ahead[address] = ahead
+        if learned or state != before:
             self._known[address] = state
-            self.states.append(StateChange(now, address, state))
+            self.states.append(StateChange(now, address, state._replace(learned=tuple(learned))))
+
+    def _record_timer(self, address: NodeId, expires_s: float | None, now: float) -> None:
+        if expires_s != self._expires_s.get(address):
+            self._expires_s[address] = expires_s
+            self.timers.append(TimerChange(now, address.number, expires_s))
 
     def crash(self, address: NodeId, now: float) -> None:
         """Record that a node has crashed."""
         if self._known.pop(address, None) is not None:
             self.states.append(StateChange(now, address, None))
+            del self._learned_ahead[address]
+            self._record_timer(address, None, now)
+
+
+def _slots_of(ordering: ReplicatedLog, first: Instance) -> Iterable[tuple[Instance, Slot]]:
+    """Yield the instances of a replicated log that have a value, from `first` on."""
+    log = ordering.log
+    for instance in range(max(first, log.first_retained), log.end):
+        entry = log.find(instance)
+        if entry is not None and (entry.decided or entry.accepted_view >= 0):
+            value = value_of(entry.value) if isinstance(log, RaftEntries) else entry.value
+            view = entry.accepted_view // ordering.views_per_term
+            votes = entry.voters if ordering.is_leader else 0
+            yield instance, Slot(value, entry.decided, view if view >= 0 else None, votes)
+
+
+def _own_slots(replica: Any, first: Instance, decided: int) -> Iterable[tuple[Instance, Slot]]:
+    """Yield what a replica shows of its own log, from `first` on."""
+    if hasattr(replica, "show_slot"):
+        # A replica may skip a long range at once, of which a picture shows only the end.
+        for instance in range(max(first, decided - 4 * SLOTS_AHEAD), decided + SLOTS_AHEAD):
+            slot = replica.show_slot(instance)
+            if not isinstance(slot, Slot):
+                raise TypeError(f"show_slot must return a Slot, not {slot!r:.40}")
+            yield instance, slot

@@ -129,7 +129,7 @@ class Simulator:
         process.watches = [watch] if watch else []
         if (recording := self._recording) is not None:
             process.watches.append(
-                lambda *_: recording.observe(address, node, self._shown_s(address))
+                lambda *_: recording.observe(address, node, self._shown_s(address), process.world_s)
             )
         self.log_event("start", address)
         node.start(process.clock_s(self.now))

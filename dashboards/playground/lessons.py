@@ -1,7 +1,7 @@
 """The lessons of the playground: questions, each with a script whose play answers it.
 
-`experiments.teaching.narrator` derives the answer from what happens in the play. So a lesson claims
-nothing itself, and stays right when a reader changes its script.
+`experiments.teaching.narrator` derives the answer from what happens in the play, so it stays right
+when a reader changes the script. Released links name a lesson by its key, and repeat its script.
 """
 
 from collections.abc import Mapping
@@ -22,21 +22,47 @@ class Lesson(NamedTuple):
     title: str
     text: str
     script: Mapping[str, Any]
+    part: str = ""
+    """The heading under which it is listed."""
+    for_hosts: Mapping[str, Mapping[str, Any]] = {}
+    """What changes in its script if a reader chooses that many hosts."""
 
 
 _BASICS = {"protocols": "jpaxos", "accept_to": "leader", "clients": 1}
 """One protocol, and as few messages as possible."""
 
+_RAFT = {"protocols": "raft", "clients": 1}
+
 _DUEL = (f"{10 + 0.8 * turn:.1f}ms suspect replica {1 + turn % 2}" for turn in range(9))
 """Each `Prepare` reaches the other candidate before that one has a quorum of promises."""
 
-LESSONS = (
+
+def _lose_majority(hosts: int) -> dict[str, str]:
+    """Return faults that crash one host too many, and restart the last one of them."""
+    crashed = range(hosts - 1, hosts // 2 - 1, -1)
+    kills = [f"{0.01 * turn:g} kill host {host}" for turn, host in enumerate(crashed, 1)]
+    return {"faults": "; ".join([*kills, f"0.07 restart host {crashed[-1]}"])}
+
+
+_FIGURE_8 = (
+    # (a) Host 0 leads term 2, and its entry reaches only host 1.
+    "6.5ms suspect replica 0",
+    *(f"9ms cut host 0 from host {host}" for host in (2, 3, 4)),
+    # (b) It crashes. Host 4 wins term 3, and its entry reaches nobody.
+    "11ms kill host 0; 12ms heal; 13ms suspect replica 4; 15.5ms cut host 4; 17ms kill host 4",
+    # (c) Host 0 returns and wins term 4. Its old entry reaches host 2, and `lose` drops the rest.
+    "18ms heal; 18ms restart host 0; 28ms suspect replica 0",
+    # (d) It crashes again. Host 4 returns and wins term 5.
+    "34ms kill host 0; 34ms restart host 4; 38ms suspect replica 4",
+)
+
+_PAXOS_LESSONS = (
     Lesson(
         "1",
         "One request",
         "Who sends a request to the other hosts?",
-        "In JPaxos, the leader receives the request and proposes it to all others. In S-Paxos, any "
-        "host disseminates it, and the leader orders only its id.",
+        "In JPaxos, the leader proposes the request to all others. In S-Paxos, any host "
+        "disseminates it, and the leader proposes only its id. Click a message to look inside.",
         {
             "accept_to": "leader",
             "hosts": 5,
@@ -50,21 +76,17 @@ LESSONS = (
         "majority",
         "Why a majority?",
         "How many crashes can Paxos tolerate?",
-        "A value is chosen once a quorum, here a majority, has accepted it. Three of the five "
-        "hosts crash, one after the other.",
-        {
-            **_BASICS,
-            "hosts": 5,
-            "duration_ms": 100,
-            "faults": "0.01 kill host 4; 0.02 kill host 3; 0.03 kill host 2; 0.07 restart host 2",
-        },
+        "A value is chosen once a quorum has accepted it. Any two majorities share a host, so a "
+        "majority is a quorum. Hosts crash one after the other, until too few remain.",
+        {**_BASICS, "hosts": 5, "duration_ms": 100, **_lose_majority(5)},
+        for_hosts={str(hosts): _lose_majority(hosts) for hosts in (3, 7)},
     ),
     Lesson(
         "3",
         "The leader crashes",
         "What happens when the leader crashes?",
-        "Without a leader, no request is ordered. The others miss its heartbeats and suspect it, "
-        "and one of them runs phase 1 with a higher ballot.",
+        "A ballot is a number that belongs to one host. To lead, a host picks a higher one, and "
+        "asks the others to promise that they will reject all lower ones: phase 1.",
         {"duration_ms": 90, "faults": "0.012 kill host 0; 0.06 restart host 0"},
     ),
     Lesson(
@@ -76,26 +98,11 @@ LESSONS = (
         {**_BASICS, "hosts": 5, "duration_ms": 60, "faults": "0.0055 kill host 0"},
     ),
     Lesson(
-        "raft",
-        "Raft and Paxos",
-        "What does a new leader do with old entries?",
-        "The last request reaches all hosts but host 1. Then the leader crashes, and host 1 starts "
-        "an election. Paxos elects it, and the promises report the missing value. Raft refuses it, "
-        "because its log is out of date, so another host must time out.",
-        {
-            **_BASICS,
-            "protocols": "raft,jpaxos",
-            "hosts": 5,
-            "duration_ms": 75,
-            "faults": "0.0045 cut host 0 from host 1; 0.0055 kill host 0; 0.03 suspect replica 1",
-        },
-    ),
-    Lesson(
         "two-leaders",
         "Two leaders, one truth",
         "Can two leaders choose different values?",
         "A partition isolates the leader. It keeps proposing, while the majority elects another "
-        "leader with a higher ballot.",
+        "leader with a higher ballot. Compare the ballots in their logs.",
         {
             **_BASICS,
             "hosts": 5,
@@ -108,8 +115,8 @@ LESSONS = (
         "late",
         "The late message",
         "What if a proposal from an old leader arrives late?",
-        "The network delays the leader's last proposals, and then the leader crashes. They arrive "
-        "after the others have promised a higher ballot.",
+        "The network delays the leader's last proposals, and then the leader crashes. Compare "
+        "their ballot with the one that the others have promised when they arrive.",
         {
             **_BASICS,
             "duration_ms": 90,
@@ -120,15 +127,72 @@ LESSONS = (
         "candidates",
         "Two candidates",
         "What if two hosts run phase 1 at the same time?",
-        "Each preempts the other with a higher ballot: dueling proposers. This is safe, but it can "
-        "go on forever. No deterministic protocol guarantees termination in an asynchronous system "
-        "with crashes (Fischer, Lynch and Paterson, 1985).",
+        "Each preempts the other with a higher ballot. This is safe, but it can go on forever: no "
+        "deterministic protocol guarantees a decision in an asynchronous system in which one host "
+        "may crash (Fischer, Lynch and Paterson, 1985).",
         {
             **_BASICS,
             "duration_ms": 40,
             "faults": "; ".join(("0.005 kill host 0", *_DUEL)),
         },
     ),
+)
+
+_RAFT_LESSONS = (
+    Lesson(
+        "split-vote",
+        "A split vote",
+        "What if two election timers expire at the same time?",
+        "Raft's ballots are called terms. Any host may be a candidate in a term, but each has only "
+        "one vote in it. The leader crashes: watch the election timers of the others.",
+        {**_RAFT, "duration_ms": 150, "faults": "0.0075 kill host 0", "seed": 27},
+    ),
+    Lesson(
+        "old-log",
+        "An old log",
+        "Why does this candidate lose?",
+        "A host votes only for a candidate whose log is at least as up to date as its own. Host 0 "
+        "is cut off while the others commit an entry of a higher term. Then it campaigns.",
+        {
+            **_RAFT,
+            "duration_ms": 100,
+            "faults": "3.5ms cut host 0; 10ms suspect replica 1; 16ms kill host 1; 17ms heal; "
+            "30ms suspect replica 0",
+        },
+    ),
+    Lesson(
+        "raft",
+        "Raft and Paxos",
+        "What does a new leader do with old entries?",
+        "The last request reaches all hosts but host 1. Then the leader crashes, and host 1 wants "
+        "to lead. In Paxos, the promises report the missing value. Raft elects another host.",
+        {
+            **_BASICS,
+            "protocols": "raft,jpaxos",
+            "hosts": 5,
+            "duration_ms": 75,
+            "faults": "0.0045 cut host 0 from host 1; 0.0055 kill host 0; 0.03 suspect replica 1",
+        },
+    ),
+    Lesson(
+        "figure-8",
+        "Figure 8",
+        "Is an entry safe once a majority stores it?",
+        "Not if it is of an earlier term. This is figure 8 of the Raft paper, (a) to (d), with its "
+        "terms and indexes; S1 to S5 are hosts 0 to 4. Watch index 2.",
+        {
+            **_RAFT,
+            "hosts": 5,
+            "leader": 1,
+            "one_request": True,
+            "duration_ms": 50,
+            "faults": "; ".join(_FIGURE_8),
+            "lose": "raft 325, raft 327, raft 328, raft 329",
+        },
+    ),
+)
+
+_OFFLOADING_LESSONS = (
     Lesson(
         "2",
         "Many clients",
@@ -137,13 +201,24 @@ LESSONS = (
         "throughput, then remove the bandwidth limit and compare again.",
         {"clients": 24, "network_mbit_s": 16, "duration_ms": 160},
     ),
-    Lesson(
-        "4",
-        "Break it yourself",
-        "Can you make two replicas disagree?",
-        "Click a host, a link or a message to inject a fault. Then go back in time and try "
-        "another one.",
-        {"hosts": 5, "clients": 5, "duration_ms": 120},
-    ),
 )
-"""In the order of a lecture. The numbered keys are those of released links."""
+
+_FREE_PLAY = Lesson(
+    "4",
+    "Break it yourself",
+    "Can you make two replicas disagree?",
+    "Click a host, a link or a message to inject a fault. Then go back in time and try another.",
+    {"hosts": 5, "clients": 5, "duration_ms": 120},
+)
+
+LESSONS = tuple(
+    lesson._replace(part=part)
+    for part, lessons in {
+        "Paxos": _PAXOS_LESSONS,
+        "Raft": _RAFT_LESSONS,
+        "Offloading the leader": _OFFLOADING_LESSONS,
+        "On your own": (_FREE_PLAY,),
+    }.items()
+    for lesson in lessons
+)
+"""In the order of a lecture."""

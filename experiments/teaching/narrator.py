@@ -1,340 +1,248 @@
-"""Narrates a play: the moments that a reader should notice, in a sentence or two each.
+"""Narrates a play: at each time, a caption that is true of the picture.
 
-Every sentence follows from the recording, so the story stays right when a reader changes the
-script. It uses the terms of the textbooks. A view is a *ballot* in Paxos and a *term* in Raft, and
-what Paxoscope calls decided is *chosen* in Paxos and *committed* in Raft.
+A caption consists of claims. An event brings new ones, and each is dropped as soon as the scene no
+longer bears it out. What the state allows, such as whether a leader has a quorum, is derived anew
+at each step. So the story stays right when a reader changes the script.
+
+The clock stops at the captions of `story`. Those of `updates` replace them on the way.
 """
 
-import math
 import re
-from collections import Counter
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any
 
-from actors.protocols.types import leader_of
+from actors.protocols.log.quorums import Quorums
+from actors.protocols.types import Instance, ReplicaId
 from actors.simulation.recording import ReplicaState
+from experiments.teaching.captions import sentences
+from experiments.teaching.captions.elections import Elections
+from experiments.teaching.captions.faults import Faults
+from experiments.teaching.captions.scene import Cell, Scene
+from experiments.teaching.captions.topic import WAIT_MS, Claim, Sent, Topic, host_of
+from experiments.teaching.captions.values import Values
+from experiments.teaching.recorded_play import CLIENTS
 
 Moment = tuple[float, str]
-"""A time in ms, and what to notice then."""
+"""A time in ms, and the caption from then on."""
 
-WAIT_MS = 15.0
-"""A gap between replies that is longer than this is an outage, not a round trip."""
-
-ATTEMPTS_NARRATED = 3
-"""How many attempts of one election are narrated. Three show that candidates duel."""
+REDIRECT_MS = 6.0
+"""So long after an election, clients may be on their way to the new leader."""
 
 
-def narrate(play: Mapping[str, Any]) -> list[Moment]:
-    """Return the story of a play, in order of time."""
-    narrator = _Narrator(play)
-    first, messages = play["first"], play["messages"]
-    refused = [messages[number - first] for number in play["refused"]]
-    events = sorted(
-        [
-            *((at, 0, fault) for at, *fault in play["faults"]),
-            *((at, 1, change) for at, *change in play["states"]),
-            *((message[6], 2, message) for message in refused),
-            *((at, 3, number) for at, number in play["completed"]),
-        ],
-        key=lambda event: event[:2],
-    )
-    on = (narrator.on_faults, narrator.on_states, narrator.on_refusals, narrator.on_replies)
-    moments: list[Moment] = []
-    for at, at_once in groupby(events, key=lambda event: event[0]):
-        sentences = [
-            sentence
-            for kind, alike in groupby(at_once, key=lambda event: event[1])
-            for sentence in on[kind](at, [event[2] for event in alike])
-        ]
-        if sentences:
-            moments.append((at, " ".join(sentences)))
-    if play["safety"] and not narrator.has_faults:
-        moments.append((play["duration_ms"], _who_has_sent(messages, narrator.leader)))
-    return moments
+def narrate(
+    play: Mapping[str, Any], quorums: Quorums, *, counts_votes: bool, in_detail: bool = False
+) -> dict[str, Any]:
+    """Return the `story` and the `updates` of a play, and when each instance was `chosen`.
+
+    With `in_detail`, each value is followed until it is learned. For `counts_votes` see `Scene`.
+    """
+    scene = Scene(play, quorums, counts_votes=counts_votes)
+    narrator = _Narrator(scene, in_detail=in_detail)
+    story: list[Moment] = []
+    updates: list[Moment] = []
+    shown = ""
+    for scene.now, events in groupby(_events(play), key=lambda event: event[0]):
+        text, is_notable = narrator.step(events)
+        if is_notable or text != shown:
+            (story if is_notable else updates).append((scene.now, text))
+        shown = text
+    if play["safety"] and not scene.has_faults:
+        end = play["duration_ms"]
+        story, updates = ([each for each in some if each[0] < end] for some in (story, updates))
+        story.append((end, _who_has_sent(play["messages"])))
+    chosen = [(at, instance, *cell[:2]) for instance, (at, cell) in scene.chosen.items()]
+    return {"story": story, "updates": updates, "chosen": chosen}
 
 
-# --- Who reaches whom ---------------------------------------------------------------------------
+Event = tuple[float, str, Any]
+
+_ORDER = ("faults", "arrivals", "states", "timers", "sends", "refusals", "replies")
+"""How the events of one time are applied."""
+
+_EFFECTS = {"view", "recovered"}
+"""These stand among the faults, but are their effects."""
+
+_FOLLOWED = {"Requests", "PreVote", "PrepareOk"}
+"""The messages that change a scene, or are narrated."""
 
 
-class _Hosts:
-    """Who runs, who reaches whom, and what that means for votes."""
-
-    def __init__(self, count: int, votes_needed: int | None, *, is_raft: bool) -> None:
-        self.count = count
-        self.votes_needed = votes_needed
-        self._stalled = "no entry can be committed" if is_raft else "no value can be chosen"
-        self.down: set[int] = set()
-        """Those that have crashed or are paused."""
-        self.cut: set[frozenset[int]] = set()
-        """The ends of links that are cut."""
-
-    def groups(self) -> list[set[int]]:
-        """Return the groups of running hosts that reach each other, the largest first."""
-        groups: list[set[int]] = []
-        for host in range(self.count):
-            if host in self.down:
-                continue
-            near = [each for each in groups if any({host, one} not in self.cut for one in each)]
-            groups = [each for each in groups if each not in near]
-            groups.append({host}.union(*near))
-        return sorted(groups, key=len, reverse=True)
-
-    def can_decide(self, leader: int | None) -> bool:
-        """Return whether a leader is connected to a quorum."""
-        voting = next(iter(self.groups()), ())
-        return leader in voting and len(voting) >= (self.votes_needed or 0)
-
-    def outlook(self, leader: int | None) -> str:
-        """Return whether the protocol can make progress, and why, as a sentence."""
-        voting, *others = self.groups() or [set()]
-        if self.votes_needed is None:
-            return "Progress depends on which hosts remain, not only on how many."
-        quorum = f"A quorum is {self.votes_needed} of {self.count} hosts"
-        left = f"{len(voting)} {'is' if len(voting) == 1 else 'are'} running"
-        if others:
-            left = f"the largest partition has {len(voting)}"
-        if len(voting) < self.votes_needed:
-            return f"{quorum}, but {left}, so {self._stalled}."
-        if leader not in voting:
-            return f"Until the others elect a new leader, {self._stalled}."
-        return f"{quorum} and {left}, so the protocol can make progress."
+def _events(play: Mapping[str, Any]) -> list[Event]:
+    events: list[Event] = [
+        *((at, "faults", fault) for at, *fault in play["faults"] if fault[0] not in _EFFECTS),
+        *((at, "states", change) for at, *change in play["states"]),
+        *((at, "timers", change) for at, *change in play["timers"]),
+        *((at, "replies", number) for at, number in play["completed"]),
+    ]
+    refused = {number - play["first"] for number in play["refused"]}
+    untold = {kind for kind, (*_, caption) in play["kinds"].items() if caption}
+    for place, (sender, receiver, kind, _, sent, _, arrived, _, view, row) in enumerate(
+        play["messages"]
+    ):
+        is_new = kind in untold and arrived is not None
+        if is_new or kind in _FOLLOWED or place in refused:
+            fields = dict(zip(play["kinds"][kind][0], play["contents"][row], strict=False))
+            message = Sent(host_of(sender), host_of(receiver), kind, view, fields, arrived)
+            if is_new or kind in _FOLLOWED:
+                events.append((sent, "sends", message))
+            if arrived is not None:
+                events.append((arrived, "refusals" if place in refused else "arrivals", message))
+            untold -= {kind} if is_new else set()
+    events = [event for event in events if event[0] <= play["duration_ms"]]
+    return sorted(events, key=lambda event: (event[0], _ORDER.index(event[1])))
 
 
-# --- The story ----------------------------------------------------------------------------------
+class _Narrator(Topic):
+    """Applies the events of a play to its scene, and keeps the claims that hold."""
 
-
-class _Narrator:
-    """Follows a play from event to event, and describes what matters."""
-
-    def __init__(self, play: Mapping[str, Any]) -> None:
-        self._is_raft: bool = play["is_raft"]
-        self._hosts = _Hosts(play["hosts"], play["votes_needed"], is_raft=self._is_raft)
-        self._promises = [row for row in play["messages"] if row[2] == "PrepareOk"]
-        self._taken_over: dict[int, float] = {}
-        """The first instance that each new leader has found, until it is decided."""
-        self._states: dict[int, ReplicaState] = {}
-        self._led: set[tuple[int, int]] = set()
-        """Who has led, and in which view."""
-        self._attempts = 0
-        """How often hosts have started phase 1 since the last leader was elected."""
-        self._prepared_at = 0.0
-        self._refused: set[tuple[str, str]] = set()
+    def __init__(self, scene: Scene, *, in_detail: bool) -> None:
+        super().__init__(scene)
+        self._in_detail = in_detail
+        self._values = Values(scene)
+        self._elections = Elections(scene, self._values)
+        self._handlers: dict[str, Callable[[Any], Iterable[Claim]]] = {
+            "faults": Faults(scene, self._values).on_faults,
+            "arrivals": self._on_arrivals,
+            "states": self._on_states,
+            "timers": self._on_timers,
+            "sends": self._on_sends,
+            "refusals": self._elections.on_refusals,
+            "replies": self._on_replies,
+        }
+        self._claims: list[Claim] = []
+        self._shows_outlook = True
+        self._obstacle = ""
         self._replied_at = 0.0
-        self.has_faults = False
-        """Whether anything has failed so far."""
 
-    @property
-    def leader(self) -> int | None:
-        """The running host that leads the highest view."""
-        return max(
-            (host for host, state in self._states.items() if state.is_leader),
-            key=lambda host: self._states[host].view,
-            default=None,
-        )
+    def step(self, events: Iterable[Event]) -> tuple[str, bool]:
+        """Apply the events of one time. Return the caption, and whether to stop for it."""
+        new: list[Claim] = []
+        kinds = set()
+        for kind, alike in groupby(events, key=lambda event: event[1]):
+            if claims := [*self._handlers[kind]([event[2] for event in alike])]:
+                new += claims
+                kinds.add(kind)
+        new = [claim for claim in (*new, *self._values.progress()) if claim.holds()]
+        if new:
+            self._claims, self._shows_outlook = new, kinds == {"faults"}
+        self._claims = [claim for claim in self._claims if claim.holds()]
+        obstacle = self._clients_elsewhere() or self._values.gap()
+        is_notable = self.once("start") or any(claim.is_notable for claim in new)
+        if obstacle and obstacle != self._obstacle and not new:
+            self._claims, is_notable = [], True
+        self._obstacle = obstacle
+        texts = [claim.text for claim in self._claims]
+        if self._shows_outlook or not texts:
+            texts.append(self._outlook(is_alone=not texts and not obstacle))
+        return " ".join(filter(None, (*texts, obstacle))), is_notable
 
-    def on_faults(self, _: float, faults: Sequence[Sequence[str]]) -> Iterator[str]:
-        """Describe what fails or is repaired, and what follows from it."""
-        hosts, leader = self._hosts, self.leader
-        down, cut, could_decide = {*hosts.down}, {*hosts.cut}, hosts.can_decide(leader)
-        for event, group in groupby(faults, key=lambda fault: fault[0]):
-            alike = list(group)
-            hit = [_numbers(f"{target} {detail}") for _, target, detail in alike]
-            who = sorted({each[0] for each in hit if each})
-            if event == "cut":
-                yield self._cut(hit)
-            elif event == "heal":
-                hosts.cut.clear()
-                yield "All links are restored."
-            elif event == "slow":
-                delay = re.sub(r"(?<=\d)ms", " ms", alike[0][2])
-                yield f"Messages from host {hit[0][0]} are delayed {delay}."
-            elif event in _FAULTS:
-                (hosts.down.update if event in _STOPPING else hosts.down.difference_update)(who)
-                title = ", the leader," if who == [leader] else ""
-                yield f"{_named(who)}{title} {_FAULTS[event][len(who) > 1]}."
-            else:
-                continue
-            self.has_faults = True
-        if hosts.down - down or hosts.cut - cut or hosts.can_decide(leader) != could_decide:
-            yield hosts.outlook(leader)
+    # --- What the state allows ---
 
-    def _cut(self, links: Collection[Sequence[int]]) -> str:
-        hosts = self._hosts
-        for one, *other in links:
-            others = other or [each for each in range(hosts.count) if each != one]
-            hosts.cut |= {frozenset({one, each}) for each in others}
-        groups = hosts.groups()
-        if len(groups) > 1:
-            are = "are" if len(groups[-1]) > 1 else "is"
-            return f"{_named(groups[-1])} {are} partitioned from {_named(groups[0]).lower()}."
-        one, *other = next(iter(links))
-        return f"The link between {_named([one, *other]).lower()} is cut."
+    def _outlook(self, *, is_alone: bool) -> str:
+        """Return whether the protocol can make progress, and why."""
+        scene, leader, needed = self.scene, self.scene.leader, self.play["votes_needed"]
+        if not self.play["has_ballots"]:
+            if self.play["owners"]:
+                return self.say("turns") if is_alone else ""
+            if not is_alone:
+                return "" if needed else self.say("no_quorums")
+            return self.say("leaderless" if leader is None else "fixed_leader", host=leader)
+        if leader is None:
+            return self.say("no_leader" if scene.can_elect() else "nobody_electable")
+        voters = scene.voters(leader)
+        keys = ("cannot_decide", "can_decide") if needed else ("has_no_quorum", "has_quorum")
+        numbers = {"votes": len(voters), "all": len(scene.hosts), "needed": needed}
+        key = keys[scene.can_decide(voters)]
+        return self.say(key, host=leader, view=scene.view(leader), **numbers)
 
-    def on_states(
-        self, at: float, changes: Sequence[tuple[int, ReplicaState | None]]
-    ) -> Iterator[str]:
-        """Describe who starts phase 1, who is elected, and who steps down."""
+    def _clients_elsewhere(self) -> str:
+        """Return that a leader could decide, but has no requests, if that is so."""
+        scene, leader = self.scene, self.scene.leader
+        if not self.play["clients_follow_leader"] or leader is None:
+            return ""
+        if scene.now < self._elections.elected_at + REDIRECT_MS:
+            return ""
+        if scene.clients_at in (None, leader) or not scene.can_decide(scene.voters(leader)):
+            return ""
+        if self._in_detail and self._replied_at:
+            return ""  # Their only request is answered.
+        return self.say("clients_elsewhere", host=leader, other=scene.clients_at)
+
+    # --- Events ---
+
+    def _on_states(self, changes: Sequence[tuple[int, ReplicaState | None]]) -> Iterator[Claim]:
+        scene = self.scene
+        replaced: dict[tuple[Instance, Cell, Cell], set[ReplicaId]] = defaultdict(set)
         for host, state in changes:
-            before = self._states.pop(host, None)
-            if state is None:
+            before = scene.states.get(host)
+            opened = scene.set_state(host, state)
+            if state is None or before is None:
                 continue
-            self._states[host] = state
-            has_prepared = state.promises and not (
-                before and before.promises and before.view == state.view
-            )
-            if has_prepared:
-                yield from self._prepared(host, before, at)
-            if state.is_leader and (host, state.view) not in self._led:
-                self._led.add((host, state.view))
-                yield self._elected(host, before, at)
-            elif before and before.is_leader and not state.is_leader and before.view == state.view:
-                yield f"Host {host} is not connected to a majority, so it steps down (CheckQuorum)."
-            elif before and before.is_leader and not state.is_leader and self.leader is not None:
-                yield f"Host {host} learns of the higher {self._ballot(host)} and steps down."
-            elif state.is_leader and self._taken_over.get(host, math.inf) < state.first_undecided:
-                yield self._decided(self._taken_over.pop(host))
+            yield from self._elections.on_state(host, before)
+            if self._in_detail and state.is_leader and before.is_leader:
+                yield from self._values.proposed(host, opened)
+            for instance, old in opened.items():
+                new = scene.logs[host].get(instance, old)
+                if (new.view != old.view) if scene.is_raft else (new.value != old.value):
+                    replaced[instance, old, new._replace(is_learned=False)].add(host)
+        if replaced:
+            yield from self._values.replaced(*min(replaced.items(), key=lambda each: each[0][0]))
 
-    def _ballot(self, host: int) -> str:
-        """Return the view of a host in the terms of its protocol, such as "ballot 7"."""
-        return f"{'term' if self._is_raft else 'ballot'} {self._states[host].view}"
-
-    def _prepared(self, host: int, before: ReplicaState | None, at: float) -> Iterator[str]:
-        """Describe that a host starts phase 1, and whom it competes with."""
-        self._attempts += 1
-        self._prepared_at = at
-        states = self._states
-        message = "RequestVote for" if self._is_raft else "Prepare with"
-        sends = f"sends {message} {self._ballot(host)}"
-        rivals = [each for each, state in states.items() if each != host and state.promises]
-        if rivals and self._attempts <= ATTEMPTS_NARRATED:
-            rival = max(rivals, key=lambda each: states[each].view)
-            order = "higher" if states[host].view > states[rival].view else "lower"
-            than = f"host {rival}'s {self._ballot(rival)}"
-            if states[host].view == states[rival].view:
-                yield f"Host {host} also {sends}, so the votes may split."
+    def _on_sends(self, messages: Sequence[Sent]) -> Iterator[Claim]:
+        for message in messages:
+            if message.kind == "Requests":
+                self.scene.clients_at = message.receiver
+            elif message.kind == "PrepareOk":
+                self.scene.votes[message.sender, message.view] = message.receiver
+            elif message.kind == "PreVote":
+                yield from self._elections.on_pre_vote(message)
             else:
-                yield f"Host {host} {sends}, which is {order} than {than}."
-        elif self._attempts == 1:
-            # A restarted host may replace its own former incarnation.
-            has_followed = before and (
-                self._is_raft or leader_of(before.view, self._hosts.count) != host
-            )
-            suspects = "suspects the leader and " if has_followed else ""
-            phase = "an election" if self._is_raft else "phase 1"
-            yield f"Host {host} {suspects}starts {phase}: it {sends}."
+                yield self._own_message(message)
 
-    def _elected(self, host: int, before: ReplicaState | None, at: float) -> str:
-        """Describe that a host leads, what it has learned, and who does not know yet."""
-        if before is None:
-            return f"Host {host} is the leader."
-        attempts, self._attempts = self._attempts, 0
-        ballot = self._ballot(host)
-        if not before.promises:  # As in an exercise that skips phase 1.
-            return f"Host {host} leads with {ballot}, without a promise from any other host."
-        sentences = [
-            f"A quorum has voted for host {host}, so it is the leader of {ballot}."
-            if self._is_raft
-            else f"A quorum has promised {ballot}, so host {host} is the leader."
-        ]
-        if attempts > 2:
-            sentences.append(f"The election took {attempts} attempts.")
-        sentences.extend(self._found(host, before.first_undecided, at))
-        sentences.extend(
-            f"Host {each} still acts as the leader of {self._ballot(each)}, but can no longer get "
-            "a quorum."
-            for each, state in self._states.items()
-            if state.is_leader and state.view < self._states[host].view
+    def _on_arrivals(self, messages: Sequence[Sent]) -> Iterable[Claim]:
+        for message in messages:
+            if message.kind == "PrepareOk":
+                self._elections.on_promise(message)
+        return ()
+
+    def _own_message(self, message: Sent) -> Claim:
+        """Describe the first message of a type that has a `caption`."""
+        _, about, caption = self.play["kinds"][message.kind]
+        fields = {name: str(field) for name, field in message.fields.items()}
+        return self.claim(
+            "own_message",
+            lambda: self.scene.now < message.arrived,
+            host=message.sender,
+            caption=re.sub(r"\{(\w+)\}", lambda name: fields.get(name[1], name[0]), caption),
+            kind=message.kind,
+            about=f" {about}".rstrip(),
         )
-        return " ".join(sentences)
 
-    def _found(self, host: int, undecided: int, at: float) -> Iterator[str]:
-        """Describe which value a new leader must preserve, and how it does."""
-        promised = [
-            row[7]
-            for row in self._promises
-            if row[1] == f"replica-{host}"
-            and None not in (row[6], row[7])
-            and self._prepared_at < row[6] <= at
-            and row[7] >= undecided
-        ]
-        state = self._states[host]
-        own = [each.instance for each in state.accepted if each.view < state.view]
-        found = self._taken_over[host] = min(promised or own, default=math.inf)
-        if self._is_raft and own:
-            yield f"Its log has entry {found}, which may be committed."
-            yield "It may count replicas only for entries of its own term, so it appends a no-op."
-        elif self._is_raft:
-            yield "It begins its term with a no-op entry."
-        elif promised:
-            yield f"A promise reports a value in instance {found}, which may have been chosen."
-            yield "So the leader proposes that value again in phase 2."
+    def _on_timers(self, changes: Sequence[tuple[ReplicaId, float | None]]) -> Iterable[Claim]:
+        self.scene.timers.update(changes)
+        return ()
 
-    def _decided(self, instance: float) -> str:
-        """Describe that the value which a new leader has preserved is decided."""
-        if self._is_raft:
-            return f"The no-op is committed, and with it entry {instance}."
-        return f"A quorum has accepted the value in instance {instance}, so it is chosen."
-
-    def on_refusals(self, _: float, messages: Sequence[Sequence[Any]]) -> Iterator[str]:
-        """Describe who rejects late proposals, once for each pair of hosts."""
-        for sender, alike in groupby(messages, key=lambda message: message[0]):
-            proposals = {(sender, each[1]) for each in alike if each[2] in _PROPOSALS}
-            hosts = [_numbers(receiver)[0] for _, receiver in proposals - self._refused]
-            self._refused |= proposals
-            if hosts:
-                rejects, they_have = ("reject", "they have") if hosts[1:] else ("rejects", "it has")
-                joined = "moved on to" if self._is_raft else "promised"
-                yield (
-                    f"{_named(hosts)} {rejects} a late proposal from host {_numbers(sender)[0]}, "
-                    f"because {they_have} {joined} the higher {self._ballot(min(hosts))}."
-                )
-
-    def on_replies(self, at: float, _: Sequence[int]) -> Iterator[str]:
+    def _on_replies(self, _: Sequence[int]) -> Iterator[Claim]:
         """Describe the end of an outage."""
-        waited_ms = at - self._replied_at
-        if self.has_faults and waited_ms > WAIT_MS:
-            yield f"Clients get replies again, after an outage of {waited_ms:.0f} ms."
-        self._replied_at = at
+        scene = self.scene
+        waited_ms, self._replied_at = scene.now - self._replied_at, scene.now
+        if scene.has_faults and waited_ms > WAIT_MS:
+            outage = f"{waited_ms:.0f}"
+            yield self.claim(
+                "replies", lambda: scene.now - self._replied_at < WAIT_MS, outage=outage
+            )
 
 
-def _who_has_sent(messages: Sequence[Sequence[Any]], leader: int | None) -> str:
+def _who_has_sent(messages: Sequence[Sequence[Any]]) -> str:
     """Return which hosts have disseminated the requests, as a sentence."""
     sent: Counter[int] = Counter()
     for sender, receiver, _, size, *_ in messages:
-        (one,), (other,) = _numbers(sender), _numbers(receiver)
-        if one != other and "client" not in f"{sender}{receiver}":
-            sent[one] += size
+        if host_of(sender) != host_of(receiver) and CLIENTS not in (sender, receiver):
+            sent[host_of(sender)] += size
     if not sent:
-        return "No host has sent anything to another."
-    (most, size), total = sent.most_common(1)[0], sent.total()
-    title = ", the leader," if most == leader else ""
-    if size > 0.6 * total:
-        return f"Host {most}{title} has sent {size / total:.0%} of the bytes between hosts."
-    return f"The hosts share the load: none has sent more than {size / total:.0%} of the bytes."
-
-
-# --- Words --------------------------------------------------------------------------------------
-
-_FAULTS = {
-    "kill": ("crashes", "crash"),
-    "restart": ("restarts", "restart"),
-    "pause": ("is paused", "are paused"),
-    "resume": ("resumes", "resume"),
-}
-"""What happens to a host, and to several."""
-
-_STOPPING = {"kill", "pause"}
-
-_PROPOSALS = {"Propose", "Append", "Relay", "RelayEntry"}
-"""The messages with which a leader proposes."""
-
-
-def _named(hosts: Collection[int]) -> str:
-    """Return hosts as the beginning of a sentence, such as "Hosts 1, 2 and 4"."""
-    *some, last = map(str, sorted(hosts))
-    return f"Hosts {', '.join(some)} and {last}" if some else f"Host {last}"
-
-
-def _numbers(text: str) -> list[int]:
-    return [int(number) for number in re.findall(r"\d+", text)]
+        return sentences.PAXOS["sent_nothing"]
+    host, size = sent.most_common(1)[0]
+    share = size / sent.total()
+    key = "sent_most" if share > 0.6 else "sent_alike"
+    return sentences.write(sentences.PAXOS[key], {"host": host, "share": round(100 * share)})

@@ -4,9 +4,12 @@ A script has some milliseconds of load and faults, with the same code, host limi
 run with `backend = "simulation"`. A test case is one seed of `paxoscope check`.
 """
 
+import io
 import math
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import redirect_stdout, suppress
+from functools import cache, partial
 from typing import Annotated, Any
 
 import msgspec
@@ -16,6 +19,7 @@ from actors.checker.scenarios import Case, run_case
 from actors.faults.schedule import FaultError, FaultSchedule, parse
 from actors.faults.validation import check
 from actors.protocols.config import AcceptTo, WorkloadConfig
+from actors.protocols.log.quorums import Quorums
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import NodeId, describe_error
 from actors.simulation.fault_injector import FaultInjector
@@ -100,7 +104,9 @@ def play(protocol: str, script: Script) -> dict[str, Any]:
     - faults: time, event, target, detail
     - hosts, and votes_needed: how many votes decide; None if it depends on whose they are, or if
       nobody votes
-    - story: the moments that a reader should notice, see `narrator`
+    - clients_follow_leader: whether all clients use one host, which they take for the leader
+    - story, updates: its captions, see `narrator`
+    - chosen: time, instance, ballot or term, and value of each decision, before any host learns it
     - safety: "ok", or the broken guarantee, or an error; empty if only the start was played
     """
     duration_s = script.duration_ms / 1e3
@@ -131,13 +137,14 @@ def play(protocol: str, script: Script) -> dict[str, Any]:
         problem = (
             problem or _attempt(protocol, lambda: _recover(system, script)) or _verdict(system)
         )
-    return _narrated(
-        config.protocol,
-        config.replicas,
-        cut_out(recording, start, end),
-        [(round(1e3 * time_s, 3), *event) for time_s, *event in faults],
-        problem,
-    )
+    # The numbers of a user's protocol stay, because its code may print them.
+    renumbers = recording.quorums is not None and protocol in PROTOCOLS.shipped()
+    played = {
+        **cut_out(recording, start, end, renumbers=renumbers),
+        "faults": [(round(1e3 * time_s, 3), *event) for time_s, *event in faults],
+        "safety": problem,
+    }
+    return _narrated(config.protocol, config.replicas, played, recording, script)
 
 
 def _elect(config: WorkloadConfig, world: HostSimulator, script: Script) -> System:
@@ -155,29 +162,56 @@ def _elect(config: WorkloadConfig, world: HostSimulator, script: Script) -> Syst
 
 
 def _narrated(
-    protocol: str, hosts: int, played: dict[str, Any], faults: list[Any], safety: str
+    name: str, hosts: int, played: dict[str, Any], recording: Recording, script: Script | None
 ) -> dict[str, Any]:
-    """Return a play with its faults, its verdict, and its story."""
-    has_votes = any(state and (state.accepted or state.promises) for *_, state in played["states"])
+    """Return the play of a script, or else of a test case, with its captions."""
+    protocol = PROTOCOLS.find(name)
+    # An exercise counts votes by its own rule, whatever it declares.
+    quorums = _Quorums(recording.quorums or protocol.quorums(hosts))
+    has_votes = played["has_ballots"] or any(
+        each.votes for *_, state in played["states"] if state for each in state.accepted
+    )
     whole = {
         **played,
-        "protocol": protocol,
+        "protocol": name,
         "hosts": hosts,
-        "votes_needed": _votes_needed(protocol, hosts) if has_votes else None,
-        "faults": faults,
-        "safety": safety,
+        "votes_needed": _votes_needed(quorums, hosts) if has_votes else None,
+        "clients_follow_leader": protocol.clients_go_to == "leader",
     }
-    return {**whole, "story": narrate(whole)}
+    in_detail = script is not None and script.one_request
+    return whole | narrate(whole, quorums, counts_votes=script is not None, in_detail=in_detail)
 
 
-def _votes_needed(protocol: str, hosts: int) -> int | None:
+class _Quorums:
+    """Asks a user's quorums once about each set, and takes an error for a no.
+
+    The verdict of the play reports that error.
+    """
+
+    def __init__(self, quorums: Quorums) -> None:
+        self.crashes_tolerated = quorums.crashes_tolerated
+        self._ask = cache(partial(self._answer, quorums))
+
+    def can_promise(self, replicas: int) -> bool:
+        return self._ask("can_promise", replicas)
+
+    def can_decide(self, replicas: int) -> bool:
+        return self._ask("can_decide", replicas)
+
+    @staticmethod
+    def _answer(quorums: Quorums, question: str, replicas: int) -> bool:
+        with suppress(Exception), redirect_stdout(io.StringIO()):
+            return bool(getattr(quorums, question)(replicas))
+        return False
+
+
+def _votes_needed(quorums: Quorums, hosts: int) -> int | None:
     """Return how many votes decide a value, or None if it depends on whose they are."""
-    quorums = PROTOCOLS.find(protocol).quorums(hosts)
     decides = {True: set[int](), False: set[int]()}
-    for voters in range(1 << hosts):
+    for voters in range(1, 1 << hosts):
         decides[quorums.can_decide(voters)].add(voters.bit_count())
-    needed = min(decides[True])
-    return needed if needed > max(decides[False]) else None
+    needed = min(decides[True], default=0)
+    return needed if needed > max(decides[False], default=0) else None
 
 
 def _attempt(protocol: str, run: Callable[[], object]) -> str:
@@ -311,13 +345,12 @@ def play_case(case: Case) -> dict[str, Any]:
         default=0.0,
     )
     ended_s = min([last_s + _WAITING_S, *(each.sent_s for each in recording.messages[-1:])])
-    return _narrated(
-        case.protocol,
-        case.replicas,
-        cut_out(recording, Position(0.0, 0, 0), Position.until(recording, ended_s)),
-        [fault for fault in injected if fault[0] <= 1e3 * ended_s],
-        problems[0] if problems else "ok",
-    )
+    played = {
+        **cut_out(recording, Position(0.0, 0, 0), Position.until(recording, ended_s)),
+        "faults": [fault for fault in injected if fault[0] <= 1e3 * ended_s],
+        "safety": problems[0] if problems else "ok",
+    }
+    return _narrated(case.protocol, case.replicas, played, recording, script=None)
 
 
 _WAITING_S = 0.2

@@ -1,25 +1,45 @@
 """Turns the recording of a simulation into a play: rows that JSON can hold, in milliseconds.
 
 - messages: sender, receiver, type, bytes, sent, left, arrived (None if lost), instance and view, if
-  it has them; the instance of a promise is the first in which its sender has accepted a value
+  it has them, and its place in `contents`. An end is "clients", "r2" for a replica or "c2" for a
+  coordinator
 - first: the number of the first of these messages
-- refused: the numbers of proposals and `Prepare`s whose receiver was in a higher view
-- empty: the numbers of proposals of a no-op
-- is_raft: whether the log follows Raft's rules, so that a play is described in Raft's terms
-- states: time, host, and its `ReplicaState`, or None once it has crashed
+- kinds, contents: the fields of messages, see `message_contents`
+- refused: the numbers of proposals and of requests for promises or votes that were rejected
+- states: time, host, and its `ReplicaState` with named values, or None once it has crashed
+- timers: time, host, and when its election timer expires, or None if it does not run
+- first_instance: the first instance to show. Earlier ones were decided before the play
+- owners: the host whose turn each instance is from there on, if hosts take turns
+- has_ballots: whether the replicas have a replicated log, and so promise ballots or terms
+- is_raft: whether that log follows Raft's rules, so that a play is described in Raft's terms
 - completed: time, and the number of requests answered by then
 - duration_ms: when the play ends
 """
 
 from bisect import bisect_left
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
-from actors.protocols.log.consensus import NO_OP
-from actors.protocols.messages import Accept, Append, Prepare, PrepareOk, Propose, RequestVote
-from actors.protocols.raft.entries import value_of
-from actors.protocols.types import Instance, NodeId, ReplicaId, View
-from actors.simulation.recording import MessageRecord, Recording
+from actors.protocols.messages import (
+    Accept,
+    Prepare,
+    PrepareOk,
+    PreVote,
+    PreVoteOk,
+    Propose,
+    RequestVote,
+)
+from actors.protocols.types import NodeId, ReplicaId, View
+from actors.simulation.recording import MessageRecord, Recording, ReplicaState, StateChange
+from experiments.teaching.message_contents import Contents, Naming
+
+BEFORE_MS = -1.0
+"""The time at which a play begins."""
+
+CLIENTS = "clients"
+
+TIMER_STEP_S = 0.003
+"""Each message of a leader restarts an election timer. A play has one restart in this time."""
 
 
 class Position(NamedTuple):
@@ -41,57 +61,52 @@ class Position(NamedTuple):
         return cls(time_s, messages, sum(each.time_s <= time_s for each in recording.states))
 
 
-def cut_out(recording: Recording, start: Position, end: Position) -> dict[str, Any]:
-    """Return the part of a recording between two positions, with times since the first one."""
+def cut_out(
+    recording: Recording, start: Position, end: Position, *, renumbers: bool = False
+) -> dict[str, Any]:
+    """Return the part of a recording between two positions, with times since the first one.
+
+    If it `renumbers`, the first instance that is open at the start is number 1, as in the papers.
+    """
 
     def ms(time_s: float) -> float:
-        return round(1e3 * (time_s - start.time_s), 3)
+        rounded = round(1e3 * (time_s - start.time_s), 3)
+        return int(rounded) if rounded.is_integer() else rounded  # Shorter in JSON.
 
-    # The load begins before time 0, when the requests that arrive then are sent.
-    before = {each.address.number: each.state for each in recording.states[: start.states]}
-    messages = recording.messages[start.messages : end.messages]
-    views = _views(recording)
-    voted_at = {
-        _vote(each, each.sender): each.sent_s
-        for each in recording.messages
-        if isinstance(each.message, Accept)
-    }
-    promised = {
-        (each.sender, each.message.view)
-        for each in recording.messages
-        if isinstance(each.message, PrepareOk)
-    }
+    before = _last_states(recording.states[: start.states])
+    first = max((state.first_undecided for state in before.values()), default=0)
+    naming = Naming(first, max(0, first - 1) if renumbers else 0, recording)
+    states = [
+        *((BEFORE_MS, host, naming.state(state)) for host, state in before.items()),
+        *(
+            (ms(time_s), address.number, state and naming.state(state))
+            for time_s, address, state in recording.states[start.states : end.states]
+            if time_s <= end.time_s
+        ),
+    ]
+    messages, contents = recording.messages[start.messages : end.messages], Contents(naming)
     answered = max(
         (each for time_s, each in recording.completed if time_s <= start.time_s), default=0
     )
     return {
         "duration_ms": ms(end.time_s),
         "first": start.messages,
-        "messages": [_row(record, ms, recording.views_per_term) for record in messages],
-        "refused": [
-            number
-            for number, record in enumerate(messages, start.messages)
-            if (
-                _is_refused(record, views, end.time_s, recording.views_per_term)
-                or _is_denied(record, promised, end.time_s)
-            )
-            # A wrong protocol may vote all the same, and its disk may delay that vote.
-            and voted_at.get(_vote(record, record.receiver), -1.0) < (record.arrived_s or 0.0)
+        "messages": [_row(record, ms, contents) for record in messages],
+        "kinds": contents.kinds,
+        "contents": contents.rows,
+        "refused": [start.messages + each for each in _refused(recording, messages, end.time_s)],
+        "states": states,
+        "timers": [
+            (max(BEFORE_MS, ms(time_s)), host, expires_s and ms(expires_s))
+            for time_s, host, expires_s in _timers(recording, start.time_s, end.time_s)
         ],
-        "empty": [
-            number for number, record in enumerate(messages, start.messages) if _is_empty(record)
+        "first_instance": naming.instance(first),
+        "owners": [
+            recording.owners.get(each)
+            for each in range(first, min(max(recording.owners, default=-1) + 1, first + 5000))
         ],
-        "is_raft": any(
-            isinstance(_proposal(each), Append | RequestVote) for each in recording.messages
-        ),
-        "states": [
-            *((BEFORE_MS, host, state) for host, state in before.items()),
-            *(
-                (ms(time_s), address.number, state)
-                for time_s, address, state in recording.states[start.states : end.states]
-                if time_s <= end.time_s
-            ),
-        ],
+        "has_ballots": recording.quorums is not None,
+        "is_raft": recording.is_raft,
         "completed": [
             (ms(time_s), completed - answered)
             for time_s, completed in recording.completed
@@ -100,40 +115,98 @@ def cut_out(recording: Recording, start: Position, end: Position) -> dict[str, A
     }
 
 
-BEFORE_MS = -1.0
-"""The time at which a play begins."""
+def _last_states(changes: Sequence[StateChange]) -> dict[ReplicaId, ReplicaState]:
+    """Return the last state of each host, with all that it has learned."""
+    last: dict[ReplicaId, ReplicaState] = {}
+    for _, address, state in changes:
+        if state is not None:
+            earlier = last[address.number].learned if address.number in last else ()
+            last[address.number] = state._replace(learned=earlier + state.learned)
+    return last
+
+
+def _timers(
+    recording: Recording, start_s: float, end_s: float
+) -> list[tuple[float, ReplicaId, float | None]]:
+    """Return the changes of election timers, from the last one before the start on."""
+    kept: dict[ReplicaId, list[tuple[float, ReplicaId, float | None]]] = {}
+    for change in recording.timers:
+        if change.time_s > end_s:
+            break
+        rows = kept.setdefault(change.host, [])
+        if change.time_s < start_s:
+            rows.clear()
+        elif len(rows) > 1 and change.time_s < rows[-2][0] + TIMER_STEP_S:
+            expiries = [rows[-2][2], rows[-1][2], change.expires_s]
+            running = [each for each in expiries if each is not None]
+            if expiries == sorted(running):
+                rows.pop()
+        rows.append(change)
+    return sorted((row for rows in kept.values() for row in rows), key=lambda row: row[0])
 
 
 def _row(
-    record: MessageRecord, ms: Callable[[float], float], views_per_term: int
+    record: MessageRecord, ms: Callable[[float], float], contents: Contents
 ) -> tuple[Any, ...]:
-    view = getattr(_proposal(record), "view", None)
     message, left_s, arrived_s = record.message, record.left_s, record.arrived_s
     return (
-        str(record.sender),
-        str(record.receiver),
+        _end(record.sender),
+        _end(record.receiver),
         type(message).__name__,
         record.size,
         ms(record.sent_s),
         None if left_s is None else ms(left_s),
         None if arrived_s is None else ms(arrived_s),
-        _instance(message),
-        None if view is None else view // views_per_term,
+        *contents.add(message),
     )
 
 
-def _instance(message: object) -> Instance | None:
-    if isinstance(message, PrepareOk):
-        return message.accepted[0].instance if message.accepted else None
-    return getattr(message, "instance", None)
+def _end(address: NodeId) -> str:
+    """Return a short name of a node, because the ends of messages are a third of a play."""
+    return CLIENTS if address.role == "client_actor" else f"{address.role[0]}{address.number}"
 
 
-Views = dict[ReplicaId, tuple[list[float], list[View]]]
-"""When each replica has joined which view."""
+# --- Rejected messages --------------------------------------------------------------------------
 
 
-def _views(recording: Recording) -> Views:
-    views: Views = {}
+def _refused(
+    recording: Recording, messages: Sequence[MessageRecord], end_s: float
+) -> Iterator[int]:
+    """Yield the places of the messages whose receivers have rejected them."""
+    views = _views(recording)
+    voted_at = {
+        _vote(each, each.sender): each.sent_s
+        for each in recording.messages
+        if isinstance(each.message, Accept)
+    }
+    granted = {
+        (_GRANTS[type(each.message)], each.sender, each.message.view)
+        for each in recording.messages
+        if isinstance(each.message, PrepareOk | PreVoteOk)
+    }
+    for place, record in enumerate(messages):
+        message, arrived_s = _proposal(record), record.arrived_s
+        if arrived_s is None or arrived_s > end_s:
+            continue
+        if isinstance(message, RequestVote | PreVote):
+            if (type(message), record.receiver, message.view) not in granted:
+                yield place
+        elif isinstance(message, Prepare | Propose):
+            times, joined = views[record.receiver.number]
+            before = bisect_left(times, arrived_s)
+            is_stale = before > 0 and message.view // recording.views_per_term < joined[before - 1]
+            # A wrong protocol may vote all the same, and its disk may delay that vote.
+            if is_stale and voted_at.get(_vote(record, record.receiver), -1.0) < arrived_s:
+                yield place
+
+
+_GRANTS: dict[type, type] = {PrepareOk: RequestVote, PreVoteOk: PreVote}
+"""What each answer grants in Raft. Refusals are not sent."""
+
+
+def _views(recording: Recording) -> dict[ReplicaId, tuple[list[float], list[View]]]:
+    """Return when each replica has joined which view."""
+    views: dict[ReplicaId, tuple[list[float], list[View]]] = {}
     for time_s, address, state in recording.states:
         if state is not None:
             times, joined = views.setdefault(address.number, ([], []))
@@ -149,37 +222,6 @@ def _vote(record: MessageRecord, voter: NodeId) -> tuple[Any, ...]:
     if isinstance(message, Accept | Propose):
         return voter, message.view, message.instance
     return ()
-
-
-def _is_refused(record: MessageRecord, views: Views, end_s: float, views_per_term: int) -> bool:
-    """Return whether a message asked for something that its receiver had promised not to do."""
-    message = _proposal(record)
-    if not isinstance(message, Prepare | Propose):
-        return False
-    if record.arrived_s is None or record.arrived_s > end_s:
-        return False
-    times, joined = views[record.receiver.number]
-    before = bisect_left(times, record.arrived_s)
-    return before > 0 and message.view // views_per_term < joined[before - 1]
-
-
-def _is_denied(record: MessageRecord, promised: set[tuple[NodeId, View]], end_s: float) -> bool:
-    """Return whether a candidate of Raft does not get the vote of the receiver."""
-    message, arrived_s = record.message, record.arrived_s
-    has_arrived = arrived_s is not None and arrived_s <= end_s
-    return (
-        has_arrived
-        and isinstance(message, RequestVote)
-        and (record.receiver, message.view) not in promised
-    )
-
-
-def _is_empty(record: MessageRecord) -> bool:
-    """Return whether a message proposes a no-op."""
-    message = _proposal(record)
-    if isinstance(message, Append):
-        return value_of(message.value) == NO_OP
-    return isinstance(message, Propose) and message.value == NO_OP
 
 
 def _proposal(record: MessageRecord) -> object:

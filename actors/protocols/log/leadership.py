@@ -49,6 +49,14 @@ class Leadership:
         self._window = config.window
         self._failure_detector = FailureDetector(stored.peers, quorums, out)
 
+    @property
+    def election_at(self) -> float | None:
+        """When this replica suspects a leader that stays silent; None if it watches none."""
+        leader = self._consensus.leader
+        if leader == self._me:
+            return None
+        return self._peers[leader].heard_at + self._peers.suspect_s
+
     def start(self, now: float) -> None:
         """Start the timers, as soon as this replica votes."""
         self._failure_detector.start(now)

@@ -1,9 +1,11 @@
 """What replicas have in common: those with a replicated log, and those without."""
 
+from collections import deque
 from collections.abc import Sequence
 from functools import cached_property
 
 from actors.protocols.config import Config
+from actors.protocols.display import Slot
 from actors.protocols.execution.client_sessions import ClientSessions
 from actors.protocols.execution.executor import Executor
 from actors.protocols.execution.service import Service
@@ -99,6 +101,7 @@ class BasicReplica:
         self.__leader = None if protocol and protocol.clients_go_to != "leader" else LEADER
         self.__created_with = me, config, records
         self.__no_ops = 0
+        self.__executed: deque[bytes] = deque(maxlen=16)  # The last ones, for the playground.
         self._sessions = ClientSessions(config, self.out)
         self._replicated = 0
         self._waiting: dict[int, bytes] = {}  # Batches that have overtaken earlier ones.
@@ -117,6 +120,7 @@ class BasicReplica:
         """
         self._waiting[number] = batch
         while (due := self._waiting.pop(self.executor.batches + self.__no_ops, None)) is not None:
+            self.__executed.append(due)
             if due == NO_OP:
                 self.__no_ops += 1
             else:
@@ -150,6 +154,13 @@ class BasicReplica:
         """Return who leads, if anyone does, and how many batches and no-ops were executed."""
         decided = self.executor.batches + self.__no_ops
         return Status(self.__leader, self.__leader == self.me, decided=decided)
+
+    def show_slot(self, instance: int) -> Slot:
+        """Return for the playground the batch that `execute` has got for this number, if any."""
+        age = self.executor.batches + self.__no_ops - instance
+        if age <= 0:
+            return Slot(self._waiting.get(instance), is_learned=instance in self._waiting)
+        return Slot(self.__executed[-age] if age <= len(self.__executed) else None, is_learned=True)
 
     def gauges(self) -> dict[str, float]:
         """Return who leads, and the number of pending requests."""

@@ -203,6 +203,11 @@ class ReplicatedLog(StoredLog):
         return self._consensus.promises
 
     @property
+    def election_at(self) -> float | None:
+        """When this replica gives up on a leader that stays silent; None if it waits for none."""
+        return None if self.is_recovering else self._leadership.election_at
+
+    @property
     def can_propose(self) -> bool:
         """Whether this replica leads and its window has a free slot."""
         return self._consensus.can_propose

@@ -47,6 +47,13 @@ class Elections(Leadership):
         """Who would vote for this replica, with one bit for each; 0 unless it has asked."""
         self._campaigned_at = 0.0
 
+    @property
+    def election_at(self) -> float | None:
+        """When the election timer expires; None while this replica leads."""
+        if self._consensus.is_leader:
+            return None
+        return max(self._timer_from, self._contact[1]) + self._timeout_s
+
     def start(self, now: float) -> None:
         """Start the timers, as if the leader had just sent a message."""
         super().start(now)

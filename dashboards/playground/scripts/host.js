@@ -1,45 +1,68 @@
-// Draws a host: its role, the last instances of its log, and the votes that it waits for.
+// Draws a host: its role, its ballot or its term and vote, some instances of its log, its election
+// timer, and the votes that it waits for.
 
 import { svg } from "./elements.js";
-import { bytes } from "./words.js";
+import { bytes, terms } from "./words.js";
 
-export const WIDTH = 158;
-export const HEIGHT = 60;
+export const WIDTH = 176;
+export const HEIGHT = 86;
 
 const SLOTS = 5; // Instances that are shown. They are the same for all hosts.
-const OPEN_SLOTS = 2; // Those of them that no host knows to be decided.
+const LEARNED_SLOTS = 3; // Those of them that some host has learned.
 const WAITING_BYTES = 1000; // Less than this is sent at once.
-const BEHIND = SLOTS - OPEN_SLOTS; // Then none of the shown instances is decided here.
+const LEFT = 9; // The margin inside a host.
+const INNER = WIDTH - 2 * LEFT;
+
+// Return the instances that all hosts show: the latest ones, and first an older one that a host has
+// still open. In that one, logs may disagree.
+export function shownInstances(play, { states }) {
+    const up = [...states.values()].filter(Boolean);
+    const undecided = Math.max(0, ...up.map((each) => each.undecided));
+    // If hosts take turns, later instances are decided before earlier ones.
+    const first = Math.max(play.first_instance, undecided - (play.owners.length ? 1 : LEARNED_SLOTS));
+    const oldest = Math.min(first, ...up.map(({ open }) => open[0]?.instance ?? first));
+    return Array.from({ length: SLOTS }, (_, at) => (at ? first + at : oldest));
+}
+
+// Fill a text with a value and, below the line, its ballot or term.
+export function label(text, value, view) {
+    const below = view === null || view === undefined ? [] : [svg("tspan", { class: "view", dy: 3 }, view)];
+    text.replaceChildren(value === "no-op" ? "∅" : value, ...below);
+}
 
 export class Host {
-    constructor(number, [x, y], votesNeeded) {
-        this.number = number;
-        this.votesNeeded = votesNeeded;
+    // Below the host there is room for so many `notes`.
+    constructor(number, [x, y], play, notes) {
+        Object.assign(this, { number, play });
         this.root = svg("g", {
             class: "host",
             transform: `translate(${x - WIDTH / 2} ${y - HEIGHT / 2})`,
             tabindex: 0,
             role: "button",
         });
-        this.name = svg("text", { class: "name", x: 10, y: 21 });
-        this.slots = Array.from({ length: SLOTS }, (_, at) => new Slot(10 + 28 * at));
-        this.notes = [17, 33].map((below) =>
-            svg("text", { class: "note", x: WIDTH / 2, y: HEIGHT + below, "text-anchor": "middle" }),
-        );
+        this.name = svg("text", { class: "name", x: LEFT, y: 17 });
+        this.ballot = svg("text", { class: "ballot", x: LEFT, y: 32 });
+        this.slots = Array.from({ length: SLOTS }, (_, at) => new Slot(LEFT + 32 * at, play));
+        this.left = svg("rect", { class: "left", x: LEFT, y: 77, height: 4, rx: 2 });
+        const track = svg("rect", { class: "track", x: LEFT, y: 77, width: INNER, height: 4, rx: 2 });
+        this.timer = svg("g", { class: "timer" }, svg("title"), track, this.left);
+        this.notes = [15, 30]
+            .slice(0, notes)
+            .map((below) => svg("text", { class: "note", x: WIDTH / 2, y: HEIGHT + below, "text-anchor": "middle" }));
         this.root.append(
             svg("rect", { class: "box", width: WIDTH, height: HEIGHT, rx: 9 }),
             this.name,
+            this.ballot,
             ...this.slots.map((slot) => slot.root),
+            this.timer,
             ...this.notes,
         );
     }
 
     // Draw the state of this host, among the states of all.
-    draw({ states, paused }, waiting) {
-        const state = states.get(this.number);
+    draw({ time, states, stored, paused }, instances, waiting) {
+        const [state, disk] = [states.get(this.number), stored.get(this.number)];
         const up = [...states.values()].filter(Boolean);
-        const newest = Math.max(...up.map((each) => each.view));
-        const undecided = Math.max(0, ...up.map((each) => each.undecided));
         const isReplaced = up.some((each) => each.leads && each.view > state?.view);
         const role = roleOf(state, paused.has(this.number), isReplaced);
         const name = `host ${this.number}${role && `, ${role}`}`;
@@ -49,27 +72,55 @@ export class Host {
             this.root.classList.toggle("leads", Boolean(state?.leads));
             this.root.classList.toggle("down", !state);
         }
-        const first = Math.max(0, undecided - SLOTS + OPEN_SLOTS);
-        this.slots.forEach((slot, at) => slot.draw(first + at, state, newest));
-        const notes = state ? [this.votes(state, states.size), this.problem(state, undecided, waiting)] : [];
+        this.ballot.textContent = state?.note || this.promise(disk, time);
+        this.slots.forEach((slot, at) => {
+            const isApart = at === 0 && instances[0] + 1 < instances[1];
+            slot.draw(instances[at], this.number, disk, time, isApart);
+        });
+        this.drawTimer(state ? this.play.timeLeft(this.number, time) : null);
+        const undecided = Math.max(0, ...up.map((each) => each.undecided));
+        const notes = state ? [queue(waiting), this.votes(state), lag(undecided - state.undecided)] : [];
         const shown = notes.filter(Boolean);
         this.notes.forEach((note, at) => (note.textContent = shown[at] ?? ""));
     }
 
-    // Return the votes for the first open instance of a leader, or the promises to a candidate.
-    votes({ leads, view, open, promises }, hosts) {
-        const [oldest] = leads ? open.filter((each) => each.view === view) : [];
-        const [number, what] = oldest ? [oldest.votes, "votes"] : [promises, "promises"];
-        const needed = this.votesNeeded ? `, ${this.votesNeeded} needed` : "";
-        return number ? `${number} of ${hosts} ${what}${needed}` : "";
+    // Return the ballot that this host has promised, or its term and its vote.
+    promise(disk, time) {
+        const { play, number } = this;
+        if (!disk || !play.has_ballots) {
+            return "";
+        } else if (!play.is_raft) {
+            return `promised ballot ${disk.view}`;
+        }
+        const vote = play.vote(number, disk.view, time);
+        return `term ${disk.view}, ${vote === undefined ? "no vote cast" : `voted for ${vote === number ? "itself" : `host ${vote}`}`}`;
     }
 
-    problem({ undecided }, newest, waiting) {
-        if (waiting >= WAITING_BYTES) {
-            return `${bytes(waiting)} queued`;
+    drawTimer(left) {
+        this.timer.style.display = left === null ? "none" : "";
+        if (left !== null) {
+            this.timer.classList.toggle("expired", left === 0);
+            this.timer.firstChild.textContent = `election timer: ${left ? `${left.toFixed(0)} ms left` : "expired"}`;
+            this.left.setAttribute("width", INNER * Math.min(1, left / this.play.longestTimeout));
         }
-        return newest - undecided > BEHIND ? `${newest - undecided} instances behind` : "";
     }
+
+    // Return the votes for the first open proposal of this host, or those for it as a candidate.
+    votes({ view, open, promises }) {
+        const { hosts, is_raft, has_ballots, votes_needed } = this.play;
+        const oldest = open.find((each) => each.votes && (!has_ballots || each.view === view));
+        const [forValue, forLeader] = is_raft ? ["copies", "votes"] : ["votes", "promises"];
+        const [number, what] = oldest ? [oldest.votes, forValue] : [promises, forLeader];
+        return number ? `${number} of ${hosts.length} ${what}${votes_needed ? `, ${votes_needed} needed` : ""}` : "";
+    }
+}
+
+function queue(waiting) {
+    return waiting >= WAITING_BYTES ? `${bytes(waiting)} queued` : "";
+}
+
+function lag(behind) {
+    return behind > LEARNED_SLOTS ? `${behind} instances behind` : "";
 }
 
 function roleOf(state, isPaused, isReplaced) {
@@ -83,41 +134,32 @@ function roleOf(state, isPaused, isReplaced) {
     return state.promises ? "candidate" : "";
 }
 
-// One instance of a log.
+// One instance of a log: its number, and below it the value with its ballot or term.
 class Slot {
-    constructor(x) {
-        this.box = svg("rect", { x, y: 30, width: 25, height: 20, rx: 3 });
-        this.number = svg("text", { x: x + 12.5, y: 44, "text-anchor": "middle" });
+    constructor(x, play) {
+        this.play = play;
+        this.index = svg("text", { class: "index", x: x + 15, y: 46, "text-anchor": "middle" });
+        this.value = svg("text", { class: "value", x: x + 15, y: 65, "text-anchor": "middle" });
         this.title = svg("title");
-        this.root = svg("g", {}, this.box, this.number, this.title);
+        const box = svg("rect", { x: x + 1, y: 50, width: 28, height: 22, rx: 3 });
+        this.root = svg("g", {}, box, this.index, this.value, this.title);
     }
 
-    draw(instance, state, newest) {
-        const what = whatIsKnown(instance, state, newest);
-        const key = `${instance} ${what}`;
+    draw(instance, host, disk, time, isApart) {
+        const { play } = this;
+        const cell = disk?.log.get(instance);
+        const isLearned = cell?.isLearned || instance < disk?.undecided;
+        const what = isLearned ? "decided" : !cell ? "empty" : play.isChosen(cell, time) ? "chosen" : "accepted";
+        const isOwn = play.owners[instance - play.first_instance] === host;
+        const key = [instance, what, cell?.value, cell?.view, isApart].join();
         if (this.key !== key) {
             this.key = key;
-            this.root.setAttribute("class", `slot ${what}`);
-            this.number.textContent = instance;
-            this.title.textContent = `instance ${instance}: ${TITLES[what]}`;
+            this.root.setAttribute("class", `slot ${what}${isOwn ? " own" : ""}`);
+            this.index.textContent = `${isOwn ? "▾" : ""}${instance}${isApart ? "…" : ""}`;
+            label(this.value, cell?.value ?? (isLearned ? "✓" : ""), cell?.view);
+            const words = terms(play);
+            const view = cell && cell.view !== null ? ` of ${words.view} ${cell.view}` : "";
+            this.title.textContent = `${words.instance} ${instance}: ${cell ? `${cell.value}${view}, ` : ""}${words[what]}`;
         }
     }
 }
-
-function whatIsKnown(instance, state, newest) {
-    if (!state) {
-        return "lost";
-    } else if (instance < state.undecided) {
-        return "decided";
-    }
-    const accepted = state.open.find((each) => each.instance === instance);
-    return !accepted ? "empty" : accepted.view < newest ? "accepted old" : "accepted";
-}
-
-const TITLES = {
-    decided: "known to be chosen (committed)",
-    accepted: "accepted, but not known to be chosen",
-    "accepted old": "accepted in a lower ballot (term), and may be replaced",
-    empty: "nothing accepted",
-    lost: "the host is down",
-};

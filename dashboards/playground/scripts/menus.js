@@ -1,6 +1,7 @@
 // What readers can do to hosts, links and messages, in menus that open at a click.
 
 import { button, element, openMenu } from "./elements.js";
+import { card } from "./message.js";
 import { withFaults, withMessage } from "./script.js";
 
 const DELAYS_MS = [5, 60]; // Shorter than an election, and longer.
@@ -64,14 +65,19 @@ export class Menus {
         return this.inject("Restore all links", "heal");
     }
 
+    // Show what a message contains. Unless the play is recorded, offer to lose or delay it.
     message(event, play, message) {
         const { playground } = this;
         const change = (delay) => () =>
             withMessage(playground.script, playground.plays, play, message, delay);
-        this.open(event, [
-            this.change("Lose this message", change(null)),
-            ...DELAYS_MS.map((delay) => this.change(`Delay this message by ${delay} ms`, change(delay))),
-        ]);
+        const choices = playground.recorded
+            ? [button("Close", () => {})]
+            : [
+                  this.change("Lose this message", change(null)),
+                  ...DELAYS_MS.map((delay) => this.change(`Delay this message by ${delay} ms`, change(delay))),
+              ];
+        playground.clock.pause();
+        openMenu(playground.root, event, [card(message, play), ...choices]);
     }
 
     // Lose the message that `step` went to.

@@ -8,23 +8,23 @@ const REFUSED_MS = 2; // So long a refused message stays visible.
 export class Play {
     constructor(content, { label, colour }) {
         Object.assign(this, content, { label, colour });
-        const [refused, empty] = [new Set(content.refused), new Set(content.empty)];
+        const refused = new Set(content.refused);
         this.messages = content.messages.map((row, at) => {
             const number = content.first + at;
-            return { ...readMessage(row, number, refused.has(number)), isEmpty: empty.has(number) };
+            return readMessage(row, number, refused.has(number), content);
         });
         this.hosts = Array.from({ length: content.hosts }, (_, number) => number);
-        this.ordersIds = this.messages.some((message) => message.kind === "BatchPayload");
+        this.ordersIds = "BatchPayload" in content.kinds;
+        this.captions = [...content.story, ...content.updates].sort(([one], [other]) => one - other);
+        this.chosen = new Map(content.chosen.map(([at, instance, view, value]) => [instance, { at, view, value }]));
+        this.ballots = this.messages.filter(({ kind }) => kind === "PrepareOk" || kind === "RequestVote");
+        this.longestTimeout = content.timers.reduce((most, [at, , expires]) => Math.max(most, (expires ?? at) - at), 1);
+        this.replayed = { time: Infinity };
     }
 
-    // Return the states of the hosts that are up, those that are paused, and which links are cut.
+    // Return the states of the hosts that are up, what each host stores, those that are paused, and
+    // which links are cut.
     situation(time) {
-        const states = new Map();
-        for (const [at, host, state] of this.states) {
-            if (at <= time || !states.has(host)) {
-                states.set(host, state && readState(state));
-            }
-        }
         const paused = new Set();
         let cuts = [];
         for (const [at, event, target, detail] of this.faults) {
@@ -44,12 +44,61 @@ export class Play {
         }
         const isCut = (one, other) =>
             cuts.some(([a, b]) => (a === one && (b === null || b === other)) || (b === null && a === other));
-        return { states, paused, isCut };
+        return { ...this.replay(time), paused, isCut };
     }
 
-    // Return the last moment of the story, as its time and text.
+    // Apply the states up to a time. While time advances, only the new ones are applied.
+    replay(time) {
+        if (time < this.replayed.time) {
+            this.replayed = { next: 0, states: new Map(), stored: new Map() };
+        }
+        const { replayed } = this;
+        const { states, stored } = replayed;
+        for (; replayed.next < this.states.length; replayed.next += 1) {
+            const [at, host, row] = this.states[replayed.next];
+            if (at > time && states.has(host)) {
+                break;
+            }
+            const [before, state] = [states.get(host), row && readState(row)];
+            states.set(host, state);
+            if (state) {
+                const log = before ? stored.get(host).log : new Map();
+                before?.open.forEach(({ instance }) => log.delete(instance));
+                [...state.open, ...state.learned].forEach((cell) => log.set(cell.instance, cell));
+                stored.set(host, { view: state.view, undecided: state.undecided, log });
+            }
+        }
+        replayed.time = time;
+        return { time, states, stored };
+    }
+
+    // Return whether a quorum has accepted what a cell holds, whoever knows that.
+    isChosen({ instance, view, value }, time) {
+        const chosen = this.chosen.get(instance);
+        return chosen?.at <= time && chosen.value === value && (!this.is_raft || chosen.view === view);
+    }
+
+    // Return the candidate for which a host of Raft has voted in a term, if it has.
+    vote(host, term, time) {
+        const cast = this.ballots.findLast(({ sender, view, sent }) => sender.host === host && view === term && sent <= time);
+        return cast && (cast.kind === "RequestVote" ? host : cast.receiver.host);
+    }
+
+    // Return how long the election timer of a host has left, or null if it does not run.
+    timeLeft(host, time) {
+        const expires = this.timers.findLast(([at, its]) => at <= time && its === host)?.[2] ?? null;
+        return expires === null ? null : Math.max(0, expires - time);
+    }
+
+    // Return the host to which the clients have last sent, if they all use the same.
+    clientsHost(time) {
+        const isSent = ({ kind, sent }) => kind === "Requests" && sent <= time;
+        return this.clients_follow_leader ? this.messages.findLast(isSent)?.receiver.host : undefined;
+    }
+
+    // Return the caption of a time, and since when it is shown.
     moment(time) {
-        return this.story.findLast(([at]) => at <= time) ?? [START_MS, ""];
+        return this.captions.findLast(([at]) => at <= time) ?? [START_MS, ""];
     }
 
     answered(time) {
@@ -60,9 +109,9 @@ export class Play {
         return this.messages.filter((each) => each.left <= time && time < each.gone);
     }
 
-    // Return the messages that left their hosts last, all at the same time.
+    // Return those of the messages in transit that left their hosts last, all at the same time.
     latest(time) {
-        const last = this.messages.findLast((each) => each.isNotable && each.left <= time);
+        const last = this.moving(time).findLast((each) => each.isNotable && time < each.arrived);
         const isTogether = (each) => each.isNotable && Math.abs(each.left - last.left) < 0.01;
         return last ? this.messages.filter(isTogether) : [];
     }
@@ -88,9 +137,16 @@ export class Play {
     }
 }
 
-function readState([view, leads, undecided, accepted, promises]) {
-    const open = accepted.map(([instance, itsView, votes]) => ({ instance, view: itsView, votes: count(votes) }));
-    return { view, leads, undecided, open, promises: count(promises) };
+function readState([view, leads, undecided, accepted, promises, learned, note]) {
+    return {
+        view,
+        leads,
+        undecided,
+        note,
+        promises: count(promises),
+        open: accepted.map(([instance, its, votes, value]) => ({ instance, view: its, votes: count(votes), value })),
+        learned: learned.map(([instance, its, value]) => ({ instance, view: its, value, isLearned: true })),
+    };
 }
 
 // Return how many hosts a number stands for: it has one bit for each.
@@ -98,7 +154,8 @@ function count(hosts) {
     return hosts.toString(2).replaceAll("0", "").length;
 }
 
-function readMessage([from, to, kind, size, sent, left, arrived, instance, view], number, isRefused) {
+function readMessage(row, number, isRefused, { kinds, contents }) {
+    const [from, to, kind, size, sent, left, arrived, instance, view, content] = row;
     const [sender, receiver] = [readEnd(from), readEnd(to)];
     const leaves = left ?? sent;
     const isLost = arrived === null;
@@ -112,6 +169,7 @@ function readMessage([from, to, kind, size, sent, left, arrived, instance, view]
         size,
         instance,
         view,
+        fields: Object.fromEntries(kinds[kind][0].map((name, at) => [name, contents[content][at]])),
         sent,
         left: leaves,
         arrived: arrives,
@@ -126,7 +184,6 @@ function readMessage([from, to, kind, size, sent, left, arrived, instance, view]
 }
 
 function readEnd(address) {
-    const [role, number] = address.split("-");
-    const isClient = role === "client_actor";
-    return { isClient, host: isClient ? null : Number(number) };
+    const isClient = address === "clients";
+    return { isClient, host: isClient ? null : Number(address.slice(1)) };
 }

@@ -6,12 +6,13 @@
 import { Clock } from "./clock.js";
 import { Controls } from "./controls.js";
 import { closeMenu } from "./elements.js";
+import { legend } from "./legend.js";
 import { Menus } from "./menus.js";
 import { Path } from "./path.js";
 import { Play, START_MS } from "./play.js";
 import { copyLink, savePage, savePicture } from "./saving.js";
 import { Screen } from "./screen.js";
-import { interventions, withSettings } from "./script.js";
+import { interventions, scriptOf, withSettings } from "./script.js";
 import { Stage } from "./stage.js";
 import { Timeline } from "./timeline.js";
 
@@ -35,11 +36,7 @@ const FRAME = `
     <p class="problem" role="alert"></p>
     <div class="tabs" role="group" aria-label="Shown protocol"></div>
     <div class="stages"></div>
-    <div class="legend">
-        <span><b></b> carries requests</span><span>• ids and votes</span>
-        <span><i class="accepted"></i> accepted</span><span><i class="decided"></i> chosen (committed)</span>
-        <span>❙ replies</span>
-    </div>
+    <div class="legend"></div>
     <footer>
         <button class="before" title="Previous event (Page Up)" aria-label="Previous event">«</button>
         <button class="back" title="Previous message (left arrow)" aria-label="Back">‹</button>
@@ -103,7 +100,7 @@ export class Playground {
         const { lessons, protocols, comparisons } = this.setup;
         this.path = new Path(lessons, (lesson) => this.choose(lesson));
         this.controls = new Controls(protocols, comparisons, (settings) =>
-            this.change(withSettings(this.script, settings)),
+            this.change(withSettings(this.script, settings, this.lesson)),
         );
         this.find(".bar").prepend(this.path.root);
         this.find(".bar").after(this.controls.root);
@@ -125,7 +122,7 @@ export class Playground {
         const { lesson: key, t: time = null, ...settings } = Object.fromEntries(query);
         const lesson = this.setup.lessons.find((each) => each.key === key);
         // Numbers of messages depend on all settings, and a link with numbers has them all.
-        const others = settings.lose || settings.delay ? {} : lesson?.script;
+        const others = settings.lose || settings.delay ? {} : lesson && scriptOf(lesson, settings.hosts);
         await (lesson
             ? this.choose(lesson, { ...others, ...settings }, time)
             : this.choose(this.setup.lessons[0]));
@@ -219,6 +216,8 @@ export class Playground {
         this.stages = this.plays.map((play) => new Stage(play, Number(this.script.clients ?? 3), this.menus));
         this.screen.show(this.stages);
         hosts()[focused]?.focus({ preventScroll: true });
+        this.find(".legend").replaceChildren(...legend(this.plays));
+        this.find(".legend").style.setProperty("--protocol", this.plays[0].colour);
         this.timeline.show(this.plays, duration, interventions(this.script, this.plays));
         this.draw();
         this.updateLink();

@@ -6,20 +6,35 @@
 
 const DURATION_MAX_MS = 500;
 const CONSEQUENCES_MS = 150; // Clients get replies again, even if only the leader was cut off.
+const CLIENT_TIMEOUT_MS = 80; // So much longer for each further host of a minority that they try.
 const RETRANSMITTED_MS = 60; // By then a lost message is retransmitted.
 
 const EVENT = /^(\+?) ?(\d+(?:\.\d+)?)( ?ms)?(?: ?\.\.\S+)?\s+(.*)$/; // Time and words of a fault.
 
-export function withSettings(script, settings) {
-    return { ...script, ...settings, lose: "", delay: "" };
+// Change the settings of a lesson's script. With another number of hosts, the lesson may have other
+// faults. Those of hosts that no longer exist are dropped.
+export function withSettings(script, settings, lesson) {
+    const changed = { ...script, ...settings, lose: "", delay: "" };
+    if (!settings.hosts || !script.faults) {
+        return changed;
+    }
+    const isOwn = script.faults === scriptOf(lesson, script.hosts).faults;
+    const exists = (event) => [...event.matchAll(/(?:host|replica|coordinator) (\d+)/g)].every(([, host]) => Number(host) < settings.hosts);
+    return { ...changed, faults: eventsOf(isOwn ? scriptOf(lesson, settings.hosts) : script).filter(exists).join("; ") };
+}
+
+// Return the script of a lesson for a number of hosts, apart from that number.
+export function scriptOf(lesson, hosts) {
+    return { ...lesson.script, ...lesson.for_hosts?.[hosts] };
 }
 
 // Add faults at a time, such as "kill host 0".
 export function withFaults(script, plays, time, faults) {
     const at = Math.max(0, time);
     const events = faults.map((fault) => `${Number((at / 1000).toFixed(6))} ${fault}`);
+    const side = new Set(faults.map((fault) => fault.split(" from ")[0])).size;
     return {
-        ...lasting(script, at + CONSEQUENCES_MS),
+        ...lasting(script, at + CONSEQUENCES_MS + CLIENT_TIMEOUT_MS * (side - 1)),
         ...settingsOf(changedMessages(script, plays).filter(({ message }) => message.sent <= at)),
         faults: [...eventsOf(script), ...events].join("; "),
     };

@@ -1,13 +1,24 @@
 // Shows one protocol: its hosts, its messages in transit, and the bytes that each host has sent.
 
 import { element, svg } from "./elements.js";
-import { HEIGHT, Host, WIDTH } from "./host.js";
-import { bytes, describe, describeLatest } from "./words.js";
+import { HEIGHT, Host, WIDTH, shownInstances } from "./host.js";
+import { Mark } from "./message.js";
+import { bytes, describeLatest } from "./words.js";
 
-const LARGE_BYTES = 300; // Larger messages carry requests, others ids and votes.
-const TOP = 96; // Where host 0 is. The clients are above it.
-const ROW = 98; // Distance of two hosts with notes between them.
-const NOTES = 38; // Height of two notes below a host.
+const CLIENTS_Y = 15;
+const NOTE = 17; // Height of a note below a host.
+
+// The places of the hosts in the right half, from host 0 down, by the number of hosts.
+const PLACES = {
+    3: [[0, 96], [190, 262]],
+    5: [[0, 88], [208, 160], [128, 298]],
+    7: [[0, 88], [208, 112], [208, 236], [112, 360]],
+};
+const NARROW_PLACES = {
+    3: [[0, 100], [95, 250]],
+    5: [[0, 84], [95, 196], [95, 308]],
+    7: [[0, 84], [95, 192], [95, 300], [95, 408]],
+};
 
 const FRAME = `
     <header>
@@ -24,32 +35,32 @@ const FRAME = `
 
 export class Stage {
     // `on` has the functions `host`, `link` and `message`, which are called on a click.
-    constructor(play, clients, on) {
+    constructor(play, clients, on, isNarrow = innerWidth < 600) {
         this.play = play;
         this.on = on;
-        this.isPhone = innerWidth < 600;
-        this.middle = this.isPhone ? 185 : 300;
+        this.isNarrow = isNarrow;
+        this.middle = this.isNarrow ? 185 : 300;
+        this.notes = this.isNarrow ? 1 : 2;
         this.root = element("section", { class: "stage", style: `--protocol:${play.colour}` });
         this.root.innerHTML = FRAME;
         this.find("h2").textContent = play.label;
         this.links = new Map();
         this.boxes = play.hosts.map((host) => this.host(host));
         this.messages = svg("g");
+        this.marks = [];
+        this.clients = clients ? `${clients} client${clients > 1 ? "s" : ""}` : "clients";
+        this.clientsText = svg("text", { x: this.middle, y: CLIENTS_Y + 5, "text-anchor": "middle" });
         const drawing = this.find("svg");
         const lowest = Math.max(...play.hosts.map((host) => this.place({ host })[1]));
-        drawing.setAttribute("viewBox", `0 0 ${2 * this.middle} ${lowest + HEIGHT / 2 + NOTES}`);
+        drawing.setAttribute("viewBox", `0 0 ${2 * this.middle} ${lowest + HEIGHT / 2 + this.notes * NOTE + 2}`);
         drawing.append(
             ...play.hosts.flatMap((one) =>
                 play.hosts.filter((other) => other > one).map((other) => this.link(one, other)),
             ),
-            this.messages, // Behind the hosts, so that names can be read and clicked.
-            svg("rect", { x: this.middle - 90, y: 4, width: 180, height: 28, rx: 14, class: "clients" }),
-            svg(
-                "text",
-                { x: this.middle, y: 23, "text-anchor": "middle" },
-                clients ? `${clients} client${clients > 1 ? "s" : ""}` : "clients",
-            ),
+            svg("rect", { x: this.middle - 115, y: CLIENTS_Y - 12, width: 230, height: 24, rx: 12, class: "clients" }),
+            this.clientsText,
             ...this.boxes.map((box) => box.root),
+            this.messages,
         );
         this.bars = play.hosts.map((host) =>
             element("div", {}, element("span", {}, `host ${host}`), element("i"), element("span")),
@@ -61,23 +72,22 @@ export class Stage {
         return this.root.querySelector(selector);
     }
 
-    // Return the place of a host on an ellipse that is flat at its sides, or that of the clients. On
-    // phones all but host 0 are in two columns, so that they are large enough.
+    // Return the place of a host, or that of the clients. Hosts are numbered clockwise.
     place({ host, isClient }) {
         if (isClient) {
-            return [this.middle, 18];
+            return [this.middle, CLIENTS_Y];
         }
-        const angle = (number) => (2 * Math.PI * number) / this.play.hosts.length - Math.PI / 2;
-        const down = this.isPhone ? ROW / (1 + Math.sin(angle(1))) : this.play.hosts.length > 5 ? 150 : 92;
-        const side = (this.isPhone ? 3 : 1.35) * Math.cos(angle(host));
-        return [
-            this.middle + (this.middle - WIDTH / 2 - 16) * Math.max(-1, Math.min(1, side)),
-            TOP + down * (1 + Math.sin(angle(host))),
-        ];
+        const count = this.play.hosts.length;
+        const isLeft = host > count / 2;
+        const row = isLeft ? count - host : host;
+        // A test case may have more hosts than a script.
+        const beyond = [row && this.middle - WIDTH / 2 - 2, 84 + 120 * row];
+        const [x, y] = (this.isNarrow ? NARROW_PLACES : PLACES)[count]?.[row] ?? beyond;
+        return [this.middle + (isLeft ? -x : x), y];
     }
 
     host(number) {
-        const host = new Host(number, this.place({ host: number }), this.play.votes_needed);
+        const host = new Host(number, this.place({ host: number }), this.play, this.notes);
         host.root.onclick = (event) => this.on.host(event, number, this.play);
         host.root.onkeydown = (event) => {
             if (event.key === "Enter") {
@@ -108,7 +118,10 @@ export class Stage {
         this.find(".story").textContent = play.moment(time)[1];
         this.find(".says").textContent = describeLatest(play, time);
         this.showSafety([...now.states.values()].filter(Boolean).length);
-        this.boxes.forEach((box, host) => box.draw(now, waiting.get(host) ?? 0));
+        const target = play.clientsHost(time);
+        this.clientsText.textContent = this.clients + (target === undefined ? "" : `, sending to host ${target}`);
+        const instances = shownInstances(play, now);
+        this.boxes.forEach((box, host) => box.draw(now, instances, waiting.get(host) ?? 0));
         this.bars.forEach((row, host) => {
             const [, bar, number] = row.children;
             bar.style.width = `${(100 * (sent.get(host) ?? 0)) / most}%`;
@@ -132,38 +145,24 @@ export class Stage {
     }
 
     drawMessages(time) {
-        const moving = this.play.moving(time);
-        while (this.messages.childElementCount < moving.length) {
-            const circle = svg("circle", {}, svg("title"));
-            circle.onpointerdown = (event) => {
-                event.stopPropagation();
-                this.on.message(event, this.play, circle.message);
-            };
-            this.messages.append(circle);
+        const moving = this.play.moving(time).filter((message) => !message.isLocal);
+        while (this.marks.length < moving.length) {
+            this.marks.push(new Mark(this.play, (...click) => this.on.message(...click)));
+            this.messages.append(this.marks.at(-1).root);
         }
-        [...this.messages.children].forEach((circle, at) => {
-            circle.style.display = at < moving.length ? "" : "none";
-            if (at < moving.length) {
-                this.drawMessage(circle, moving[at], time);
-            }
-        });
+        this.marks.forEach((mark, at) => mark.draw(moving[at], moving[at] && this.placeOnLink(moving[at], time)));
     }
 
-    drawMessage(circle, message, time) {
-        const { sender, receiver, size, isLost, isRefused, left, arrived } = message;
-        // Refused messages stay in front of the host.
-        const share = Math.min((time - left) / (arrived - left), isRefused ? 0.7 : 1);
+    // Return where a message is. It travels from the edge of its sender to that of its receiver,
+    // where it stays if it is rejected.
+    placeOnLink({ sender, receiver, left, arrived }, time) {
         const [x1, y1] = this.place(sender);
         const [x2, y2] = this.place(receiver);
-        const isLarge = size > LARGE_BYTES;
-        circle.setAttribute("cx", x1 + (x2 - x1) * share);
-        circle.setAttribute("cy", y1 + (y2 - y1) * share);
-        if (circle.message !== message) {
-            circle.message = message;
-            circle.setAttribute("r", isLarge ? Math.min(17, 5 + Math.sqrt(size) / 10) : 4.5);
-            const kind = isLost ? " lost" : isRefused ? " refused" : isLarge ? " requests" : "";
-            circle.setAttribute("class", `message${kind}`);
-            circle.firstChild.textContent = describe([message], this.play);
-        }
+        const inside = Math.min(0.42, (WIDTH / 2 + 6) / Math.abs(x2 - x1), (HEIGHT / 2 + 6) / Math.abs(y2 - y1));
+        const [from, to] = [sender.isClient ? 0.1 : inside, receiver.isClient ? 0.9 : 1 - inside];
+        const share = from + (to - from) * Math.min(1, (time - left) / (arrived - left));
+        // Messages in opposite directions pass each other.
+        const aside = 5 / Math.hypot(x2 - x1, y2 - y1);
+        return [x1 + (x2 - x1) * share - (y2 - y1) * aside, y1 + (y2 - y1) * share + (x2 - x1) * aside];
     }
 }

@@ -1,11 +1,33 @@
 // Describes messages in the terms of the textbooks: ballots and phases for Paxos, terms and entries for
 // Raft. The story of a whole play comes from experiments/teaching/narrator.py.
 
-const value = (m, play) => (m.isEmpty ? "a no-op" : play.ordersIds ? "only batch ids" : "the requests");
+const PAXOS = {
+    view: "ballot",
+    instance: "instance",
+    empty: "nothing accepted",
+    accepted: "accepted",
+    chosen: "chosen, not yet learned",
+    decided: "learned",
+};
+const RAFT = {
+    view: "term",
+    instance: "index",
+    empty: "no entry",
+    accepted: "stored",
+    chosen: "committed, not yet known",
+    decided: "known committed",
+};
+
+// Return what the paper of a protocol calls views, instances, and the states of a cell.
+export function terms(play) {
+    return play.is_raft ? RAFT : PAXOS;
+}
+
+const value = (m, play) => (m.value === "no-op" ? "a no-op" : `${m.value}${play.ordersIds ? " (only batch ids)" : ""}`);
 
 const relays = (m, play) => `${m.from} sends ${value(m, play)} to ${m.to}, to be relayed: ${m.bytes}.`;
 
-const relayed = (m, play) => `${m.from} relays ${m.isEmpty ? "the leader's no-op" : value(m, play)} to ${m.to}.`;
+const relayed = (m, play) => `${m.from} relays ${value(m, play)} to ${m.to}.`;
 
 const SENTENCES = {
     Requests: (m) => `Requests go to ${m.to}: ${m.bytes}.`,
@@ -13,8 +35,8 @@ const SENTENCES = {
     BatchPayload: (m) => `${m.from} ${m.are("disseminates", "disseminate")} a batch of requests to ${m.to}: ${m.bytes}.`,
     BatchAck: (m) => `${m.from} ${m.are("acknowledges", "acknowledge")} the batch to ${m.to}.`,
     BatchStatus: (m) => `${m.from} ${m.are("reports", "report")} to ${m.to} which replicas store the batch.`,
-    Propose: (m, play) => `Phase 2a: ${m.from} proposes ${value(m, play)} in instance ${m.instance} to ${m.to}, ${m.bytes}.`,
-    Append: (m, play) => `AppendEntries: ${m.from} sends entry ${m.instance} with ${value(m, play)} to ${m.to}, ${m.bytes}.`,
+    Propose: (m, play) => `Phase 2a: ${m.from} proposes ${value(m, play)} in instance ${m.instance} with ballot ${m.view} to ${m.to}, ${m.bytes}.`,
+    Append: (m, play) => `AppendEntries: ${m.from} sends ${value(m, play)} as entry ${m.instance} to ${m.to}, ${m.bytes}.`,
     Relay: relays,
     RelayEntry: relays,
     RelayedPropose: relayed,
@@ -23,7 +45,7 @@ const SENTENCES = {
     Accept: (m, play) =>
         play.is_raft
             ? `${m.from} ${m.are("acknowledges", "acknowledge")} entry ${m.instance}.`
-            : `Phase 2b: ${m.from} ${m.are("has", "have")} accepted the value in instance ${m.instance}.`,
+            : `Phase 2b: ${m.from} ${m.are("has", "have")} accepted the value of ballot ${m.view} in instance ${m.instance}.`,
     Decide: (m, play) =>
         `${m.from} announces to ${m.to} which ${play.is_raft ? "entries are committed" : "values are chosen"}.`,
     Decision: (m) => `${m.from} sends the chosen value of instance ${m.instance} to ${m.to}.`,
@@ -36,7 +58,7 @@ const SENTENCES = {
         play.is_raft
             ? `${m.from} ${m.are("votes", "vote")} for ${m.to} in term ${m.view}.`
             : `Phase 1b: ${m.from} ${m.are("promises", "promise")} ballot ${m.view} to ${m.to}` +
-              (m.instance === null ? "." : `, and ${m.are("reports", "report")} a value accepted in instance ${m.instance}.`),
+              (m.accepted === "none" ? "." : `, and ${m.are("reports", "report")} ${m.accepted}.`),
     CatchUpQuery: (m) => `${m.from} ${m.are("lags", "lag")} behind and ${m.are("asks", "ask")} ${m.to} for missed decisions.`,
     CatchUpResponse: (m) => `${m.from} ${m.are("sends", "send")} missed decisions to ${m.to}.`,
     Probe: (m) => `${m.from} has no answer yet, and probes the link to ${m.to}.`,
@@ -50,29 +72,29 @@ const SHARED = new Set([
     ...["PreVoteOk", "Replies", "CatchUpQuery", "CatchUpResponse", "ProbeReply"],
 ]);
 
-// Describe the messages that left their hosts last. Messages of the same kind share a sentence.
+// Describe the messages in transit that left their hosts last. Messages of the same kind share a sentence.
 export function describeLatest(play, time) {
-    const alike = ({ kind, instance, view, size, sender }) =>
-        [kind, instance, view, SHARED.has(kind) || sender.host, kind === "BatchPayload" && bytes(size)].join();
+    const alike = ({ kind, instance, view, size, sender, fields }) =>
+        [kind, instance, view, fields.accepted, SHARED.has(kind) || sender.host, kind === "BatchPayload" && bytes(size)].join();
     const groups = Map.groupBy(play.latest(time), alike);
     return [...groups.values()].map((each) => describe(each, play)).join(" ");
 }
 
 // Describe messages of the same kind, sent at the same time.
 export function describe(messages, play) {
-    const [{ kind, instance, view, size, isEmpty }] = messages;
+    const [{ kind, size, fields }] = messages;
     const [senders, receivers] = ["sender", "receiver"].map((end) => ends(messages.map((each) => each[end])));
     const isFromAll = senders.length === play.hosts.length;
     const words = {
-        instance,
-        view,
-        isEmpty,
+        ...fields,
         from: isFromAll ? "every host" : named(senders),
         to: addressed(messages, senders, receivers, play.hosts.length),
         bytes: `${bytes(size)}${receivers.length > 1 ? " each" : ""}`,
         are: (one, many) => (senders.length > 1 && !isFromAll ? many : one),
     };
-    const sentence = SENTENCES[kind]?.(words, play) ?? `${words.from} ${words.are("sends", "send")} ${kind} to ${words.to}.`;
+    const caption = play.kinds[kind][2].replace(/\{(\w+)\}/g, (whole, name) => fields[name] ?? whole);
+    const plain = `${words.from} ${words.are("sends", "send")} ${kind} to ${words.to}`;
+    const sentence = caption ? `${plain}: it ${caption}.` : (SENTENCES[kind]?.(words, play) ?? `${plain}.`);
     const lost = fate(messages, "isLost", "is lost", "are lost");
     const refused = fate(messages, "isRefused", "will be rejected", "will be rejected");
     return sentence[0].toUpperCase() + sentence.slice(1) + lost + refused;

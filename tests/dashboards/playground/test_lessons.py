@@ -1,21 +1,43 @@
 """Each lesson of the playground shows what it promises, in virtual time."""
 
 from collections.abc import Mapping
+from functools import cache
 from typing import Any
 
 import pytest
 
 from actors.simulation.recording import ReplicaState
-from dashboards.playground.lessons import LESSONS
+from dashboards.playground.lessons import LESSONS, Lesson
 from experiments.teaching.playground import play, read_script
-from tests.support.mentions import mentions, numbers
+from tests.support.captions import caption, claims, false_claims, told
+from tests.support.mentions import mentions
 
 Play = Mapping[str, Any]
 
 
-def lesson(key: str, protocol: str = "jpaxos") -> Play:
+@cache
+def lesson(key: str, protocol: str = "jpaxos", hosts: str = "") -> Play:
     (found,) = [each for each in LESSONS if each.key == key]
-    return play(protocol, read_script({name: str(value) for name, value in found.script.items()}))
+    script = {
+        **found.script,
+        **found.for_hosts.get(hosts, {}),
+        **({"hosts": hosts} if hosts else {}),
+    }
+    return play(protocol, read_script({name: str(value) for name, value in script.items()}))
+
+
+def protocols(each: Lesson) -> list[str]:
+    return str(each.script.get("protocols", "jpaxos,spaxos")).split(",")
+
+
+def terms(a_play: Play, at_ms: float) -> list[list[int]]:
+    """Return the terms of the entries of each host, from index 1 on, also of crashed hosts."""
+    logs: list[dict[int, int]] = [{} for _ in range(a_play["hosts"])]
+    for at, host, state in a_play["states"]:
+        if at <= at_ms and state:
+            kept = {index: term for index, term in logs[host].items() if index < state[2]}
+            logs[host] = kept | {each[0]: each[1] for each in (*state.learned, *state.accepted)}
+    return [[log[index] for index in sorted(log) if index > 0] for log in logs]
 
 
 def states(a_play: Play, at_ms: float) -> dict[int, ReplicaState]:
@@ -46,9 +68,38 @@ def elected_ms(a_play: Play, host: int) -> float:
 
 
 @pytest.mark.parametrize("each", LESSONS, ids=lambda each: each.name)
-def test_every_lesson_ends_with_replicas_that_agree(each: Any) -> None:
-    for protocol in each.script.get("protocols", "jpaxos,spaxos").split(","):
+def test_every_lesson_ends_with_replicas_that_agree(each: Lesson) -> None:
+    for protocol in protocols(each):
         assert lesson(each.key, protocol)["safety"] == "ok"
+
+
+@pytest.mark.parametrize("each", LESSONS, ids=lambda each: each.name)
+def test_every_caption_is_true_at_every_step_and_fits_the_screen(each: Lesson) -> None:
+    for protocol in protocols(each):
+        a_play = lesson(each.key, protocol)
+        assert [*false_claims(a_play)] == []
+        assert max(len(text) for _, text in (*a_play["story"], *a_play["updates"])) <= 280
+
+
+def test_a_caption_that_outlives_its_state_is_found() -> None:
+    """The sentence that host 2 has the higher ballot used to stay while host 1 had it."""
+    assert [*false_claims({**lesson("candidates"), "updates": []})]
+
+
+@pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
+def test_one_request_begins_with_empty_logs_and_is_chosen_before_it_is_learned(
+    protocol: str,
+) -> None:
+    a_play = lesson("1", protocol)
+    before = states(a_play, -0.5).values()
+    assert {(each.first_undecided, each.accepted) for each in before} == {(1, ())}
+    assert a_play["first_instance"] == 1
+    ((chosen_ms, chosen),), ((learned_ms, learned),) = (
+        told(a_play, "chosen"),
+        told(a_play, "learned"),
+    )
+    assert (chosen.instance, chosen.value) == (learned.instance, learned.value) == (1, "A")
+    assert chosen_ms < learned_ms
 
 
 def test_work_goes_on_after_two_of_five_crashes_and_stops_after_the_third() -> None:
@@ -60,7 +111,20 @@ def test_work_goes_on_after_two_of_five_crashes_and_stops_after_the_third() -> N
     (waiting,) = states(a_play, restart - 1)[0].accepted
     assert (waiting.votes.bit_count(), a_play["votes_needed"]) == (2, 3)
     assert replies(a_play, restart, 1e9) > 0
-    assert numbers(story(a_play, third)) == [2, 3, 5, 2], "host 2; a quorum is 3 of 5; 2 remain"
+    stalled = claims(story(a_play, third))["cannot_decide"]
+    assert (stalled.votes, stalled.all, stalled.needed) == (2, 5, 3)
+
+
+@pytest.mark.parametrize("hosts", [3, 5, 7])
+def test_one_crash_too_many_stalls_any_number_of_hosts(hosts: int) -> None:
+    """Three hosts used to be an error. A leader was replaced without a reason."""
+    a_play = lesson("majority", hosts=str(hosts))
+    *tolerated, last = fault_ms(a_play, "kill")
+    assert len(tolerated) == hosts // 2
+    assert [at for at, _ in told(a_play, "cannot_decide")] == [last]
+    assert [at for at, _ in told(a_play, "campaign")] == [at for at, _ in told(a_play, "reported")]
+    assert replies(a_play, last + 5, 1e9) > 0
+    assert [*false_claims(a_play)] == []
 
 
 def test_a_leader_that_is_cut_off_proposes_in_vain_while_another_decides() -> None:
@@ -83,11 +147,17 @@ def test_late_proposals_of_the_old_leader_are_refused_after_the_election() -> No
     a_play = lesson("late")
     elected = elected_ms(a_play, 1)
     refused = [a_play["messages"][number - a_play["first"]] for number in a_play["refused"]]
-    assert {message[1] for message in refused} == {"replica-1", "replica-2"}
-    for sender, receiver, kind, _, sent, _, arrived, instance, view in refused:
-        assert (sender, kind, view) == ("replica-0", "Propose", 0)
+    assert {message[1] for message in refused} == {"r1", "r2"}
+    for sender, receiver, kind, _, sent, _, arrived, instance, view, _ in refused:
+        assert (sender, kind, view) == ("r0", "Propose", 0)
         assert sent < elected < arrived
-        assert mentions(story(a_play, arrived)) == {"host 0", "host 1", "host 2", "ballot 1"}
+        assert mentions(story(a_play, arrived)) == {
+            "host 0",
+            "host 1",
+            "host 2",
+            "ballot 0",
+            "ballot 1",
+        }
         known = states(a_play, arrived)[int(receiver[-1])]
         assert instance < known.first_undecided, "something else was decided there"
 
@@ -96,10 +166,11 @@ def test_two_candidates_preempt_each_other_until_one_waits() -> None:
     a_play = lesson("candidates")
     first, second, third, *_ = fault_ms(a_play, "suspect")
     elected = elected_ms(a_play, 1)
-    assert mentions(story(a_play, first)) == {"host 1", "phase 1", "ballot 1"}
-    assert numbers(story(a_play, second)) == [2, 2, 1, 1], "host 2 and its ballot, then host 1"
-    assert numbers(story(a_play, third)) == [1, 4, 2, 2]
-    assert numbers(story(a_play, elected)) == [13, 1, 9], "the ballot, its leader, the attempts"
+    campaigns = [claims(story(a_play, at))["campaign"] for at in (first, second, third)]
+    assert [(each.host, each.view) for each in campaigns] == [(1, 1), (2, 2), (1, 4)]
+    last = claims(caption(a_play, fault_ms(a_play, "suspect")[-1]))
+    assert (last["campaign"].view, last["higher"].other, last["higher"].other_view) == (13, 2, 11)
+    assert mentions(story(a_play, elected)) == {"ballot 13", "host 1"}
     views = [state.view for at, _, state in a_play["states"] if state and first < at < elected]
     assert len(set(views)) >= 8
     assert not any(leaders(a_play, at) for at, *_ in a_play["states"] if first < at < elected)
@@ -115,17 +186,16 @@ def test_a_request_survives_that_a_majority_accepted_and_nobody_knew_to_be_decid
     accepted = [each.accepted[0].instance for each in before.values() if each.accepted]
     assert accepted == [instance] * 5, "all have accepted it, none knows that it is decided"
     elected = elected_ms(a_play, 1)
-    assert mentions(story(a_play, elected)) >= {f"instance {instance}", "phase 2"}
+    assert claims(story(a_play, crash)).keys() >= {"chosen", "unlearned"}
+    found = claims(story(a_play, elected))["found"]
+    assert (found.instance, found.value) == (instance, before[0].accepted[0].value)
     assert states(a_play, elected)[1].accepted[0].instance == instance
     assert states(a_play, elected + 5)[1].first_undecided > instance
 
 
-@pytest.mark.parametrize(
-    ("protocol", "found", "decided"),
-    [("raft", "entry 2", "committed"), ("jpaxos", "instance 2", "chosen")],
-)
+@pytest.mark.parametrize(("protocol", "found"), [("raft", "entry 2"), ("jpaxos", "instance 2")])
 def test_a_new_leader_of_raft_counts_votes_only_for_its_own_entry(
-    protocol: str, found: str, decided: str
+    protocol: str, found: str
 ) -> None:
     a_play = lesson("raft", protocol)
     (crash,) = fault_ms(a_play, "kill")
@@ -140,10 +210,50 @@ def test_a_new_leader_of_raft_counts_votes_only_for_its_own_entry(
     in_own_view = {each.instance: each.view == leader.view for each in leader.accepted}
     assert in_own_view == ({2: False, 3: True} if is_raft else {2: True})
     end = leader.accepted[-1].instance + 1
-    at, told = next(moment for moment in a_play["story"] if moment[0] > elected)
-    assert states(a_play, at)[host].first_undecided == end
-    assert (mentions(told), decided in told, "no-op" in told) == ({found}, True, is_raft)
-    assert len(a_play["empty"]) == (4 if is_raft else 0), "one for each other host"
+    ((at, learned),) = told(a_play, "learned")
+    assert states(a_play, at)[host].first_undecided == end == learned.instance + 1
+    assert (leader.accepted[-1].value == "no-op") == is_raft
+
+
+def test_a_host_without_a_link_to_the_leader_is_not_counted_as_a_voter() -> None:
+    for protocol in ("raft", "jpaxos"):
+        a_play = lesson("raft", protocol)
+        (cut,) = fault_ms(a_play, "cut")
+        assert claims(story(a_play, cut), is_raft=protocol == "raft")["can_decide"].votes == 4
+
+
+def test_two_election_timers_split_the_vote_and_the_next_term_has_a_leader() -> None:
+    a_play = lesson("split-vote", "raft")
+    assert fault_ms(a_play, "suspect") == [], "the timers expire by themselves"
+    ((split_ms, split),), ((elected_at, elected),) = told(a_play, "split"), told(a_play, "elected")
+    assert {each.host for _, each in told(a_play, "voted_itself")} == {1, 2}
+    assert (split.view, elected.view) == (1, 2)
+    assert split_ms < elected_at
+    assert replies(a_play, elected_at, 1e9) > 0
+
+
+def test_a_log_of_the_same_length_loses_by_its_last_term_and_is_overwritten() -> None:
+    a_play = lesson("old-log", "raft")
+    ((at, refusal),) = told(a_play, "older_term")
+    assert (refusal.hosts, refusal.other, refusal.other_view, refusal.view) == ({2}, 0, 0, 1)
+    assert terms(a_play, at)[::2] == [[0, 0], [0, 1]]
+    assert [(when, each.host) for when, each in told(a_play, "lost")] == [(at, 0)]
+    assert [(each.hosts, each.instance) for _, each in told(a_play, "replaced")] == [({0}, 2)]
+
+
+def test_figure_8_has_the_logs_of_the_paper() -> None:
+    a_play = lesson("figure-8", "raft")
+    a, b, c = fault_ms(a_play, "kill")
+    assert terms(a_play, a) == [[1, 2], [1, 2], [1], [1], [1]]
+    assert terms(a_play, b) == [[1, 2], [1, 2], [1], [1], [1, 3]]
+    assert terms(a_play, c) == [[1, 2, 4], [1, 2], [1, 2], [1], [1, 3]]
+    assert terms(a_play, a_play["duration_ms"])[1:] == [[1, 3, 5]] * 4
+    ((stored_ms, stored),), ((lost_ms, lost),) = (
+        told(a_play, "uncommitted"),
+        told(a_play, "replaced"),
+    )
+    assert (stored.instance, stored.other_view) == (lost.instance, lost.other_view) == (2, 2)
+    assert b < stored_ms < c < lost_ms
 
 
 def test_a_restarted_leader_does_not_take_the_lead_back() -> None:

@@ -1,11 +1,13 @@
 """What readers of the site see of the protocols that they edit."""
 
 import json
+import re
 from typing import Any
 
 import pytest
 
 from experiments.teaching.play_requests import FILES, PRINTED_MAX, answer_edited, answer_verdict
+from tests.support.captions import claims
 from tests.support.mentions import numbers
 
 
@@ -34,6 +36,16 @@ def test_no_majority_is_promised_to_a_protocol_without_votes() -> None:
     story = dict(played("primary_backup", faults="0.01 kill host 1")["story"])
     assert numbers(story[10]) == [1]
     assert "quorum" not in story[10]
+
+
+def test_captions_count_votes_by_the_rule_of_the_exercise() -> None:
+    """With a quorum of all, they used to say that 2 votes are needed and that work goes on."""
+    source = re.sub(r"return replicas .*", "return replicas == 3", FILES["small_quorum"].source)
+    query = "protocols=small_quorum&faults=0.01 kill host 2"
+    (a_play,) = json.loads(answer_edited(query, "small_quorum", source))["plays"]
+    stalled = claims(dict(a_play["story"])[10])["cannot_decide"]
+    assert (stalled.votes, stalled.needed, a_play["votes_needed"]) == (2, 3, 3)
+    assert all(at < 13 for at, _ in a_play["completed"])
 
 
 def test_no_quorum_is_claimed_for_a_leader_that_skips_phase_1() -> None:

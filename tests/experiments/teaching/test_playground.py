@@ -41,14 +41,14 @@ def copies(a_play: dict[str, Any]) -> Counter[str]:
     return Counter(
         sender
         for sender, receiver, _, size, *_ in a_play["messages"]
-        if size > LARGE_BYTES and "client_actor" not in sender and sender[-1] != receiver[-1]
+        if size > LARGE_BYTES and sender != "clients" and sender[-1] != receiver[-1]
     )
 
 
 def test_requests_are_copied_by_the_jpaxos_leader_but_by_any_spaxos_host() -> None:
     plays = lesson("1")
-    assert copies(plays["jpaxos"]) == {"replica-1": 4}
-    assert copies(plays["spaxos"]) == {"coordinator-0": 4}
+    assert copies(plays["jpaxos"]) == {"r1": 4}
+    assert copies(plays["spaxos"]) == {"c0": 4}
     assert [answered(each) for each in plays.values()] == [1, 1]
 
 

@@ -124,14 +124,55 @@ def test_a_minority_waits_for_votes_and_the_page_says_why(site: Site) -> None:
     page = site.open("/playground", lesson="majority", t="60")
     leader = page.get_by_role("button", name="host 0, leader")
     expect(leader).to_contain_text("2 of 5 votes, 3 needed")
-    expect(page.locator(".story")).to_contain_text(re.compile("quorum .*3 of 5.* 2 "))
+    expect(page.locator(".story")).to_contain_text(re.compile("2 of 5 votes.*quorum is 3"))
+
+
+def test_a_lesson_keeps_its_point_with_fewer_hosts(site: Site) -> None:
+    """Its faults named hosts that no longer existed."""
+    page = site.open("/playground", lesson="majority", t="60")
+    wait_for_whole_play(page)
+    page.get_by_role("button", name="Settings").click()
+    page.get_by_label("Hosts").select_option("3")
+    expect(page.get_by_role("button", name="host 0, leader")).to_contain_text("1 of 3 votes")
+    expect(page.locator(".host.down")).to_have_count(2)
+
+
+def test_a_late_proposal_shows_a_lower_ballot_than_its_receiver_has_promised(site: Site) -> None:
+    page = site.open("/playground", lesson="late", t="75.5")
+    wait_for_whole_play(page)
+    follower = page.get_by_role("button", name="host 2")
+    expect(follower.locator(".ballot")).to_have_text("promised ballot 1")
+    expect(follower.locator(".timer")).to_be_visible()
+    page.locator(".message.refused").first.click()
+    expect(page.locator(".card")).to_contain_text("Accept request: phase 2a")
+    expect(page.locator(".card dl")).to_contain_text("ballot0instance2valueB")
+
+
+def test_hosts_of_raft_show_their_terms_their_votes_and_logs_that_disagree(site: Site) -> None:
+    page = site.open("/playground", lesson="old-log", t="31.5")
+    wait_for_whole_play(page)
+    shown = ["term 2, voted for itself", "term 1, voted for itself", "term 2, no vote cast"]
+    expect(page.locator(".host .ballot")).to_have_text(shown)
+    expect(page.locator(".host .slot:nth-of-type(2) .value")).to_have_text(["B0", "∅1", "∅1"])
+    page.locator(".message.refused").click()
+    expect(page.locator(".card dl")).to_have_text("term2lastLogTerm0lastLogIndex2")
+
+
+def test_a_value_is_drawn_as_chosen_before_it_is_learned(site: Site) -> None:
+    page = site.open("/playground", lesson="1", protocols="jpaxos", t="0.5")
+    wait_for_whole_play(page)
+    for counts in ([1, 0, 0], [0, 5, 0], [0, 4, 1]):
+        for kind, count in zip(("accepted", "chosen", "decided"), counts, strict=True):
+            expect(page.locator(f".slot.{kind}")).to_have_count(count)
+            expect(page.locator(f".legend .sample.{kind}").first).to_be_attached()
+        page.get_by_role("button", name="Forward").click()
 
 
 def test_a_host_that_lags_shows_the_same_instances_as_the_others(site: Site) -> None:
     page = open_page(site, lesson="4", faults="0.01 cut host 3", t="100")
     cut_off, other = (page.locator(".stage").first.locator(".host").nth(host) for host in (3, 4))
     expect(cut_off).to_contain_text("instances behind")
-    numbers = [host.locator(".slot > text").all_text_contents() for host in (cut_off, other)]
+    numbers = [host.locator(".slot .index").all_text_contents() for host in (cut_off, other)]
     assert numbers[0] == numbers[1] != []
     expect(cut_off.locator(".decided")).to_have_count(0)
 
@@ -143,7 +184,7 @@ def test_the_story_goes_on_by_the_keys_of_a_remote_control(site: Site) -> None:
     expect(page.locator(".story")).to_contain_text("Host 4 crashes")
     expect(page.get_by_role("button", name="Play")).to_be_visible()
     page.keyboard.press("PageUp")
-    expect(page.locator(".story")).to_have_text(re.compile(r"^Host 0\D*leader\D*$"))
+    expect(page.locator(".story")).to_have_text(re.compile(r"^Host 0 leads.* 5 of 5"))
 
 
 def test_the_projector_shows_only_the_hosts_and_their_story(site: Site) -> None:
@@ -266,10 +307,10 @@ def test_a_link_to_a_lesson_has_its_settings(site: Site) -> None:
 
 
 def test_a_rejected_change_is_undone(site: Site) -> None:
-    page = open_page(site, lesson="4", faults="0.01 kill host 4", t="0")
+    page = open_page(site, lesson="4", leader="4", t="0")
     page.get_by_role("button", name="Settings").click()
     page.get_by_label("Hosts").select_option("3")
-    expect(page.get_by_role("alert")).to_contain_text("host 4")
+    expect(page.get_by_role("alert")).to_contain_text("leader")
     expect(page.get_by_label("Hosts")).to_have_value("5")
     site.errors.clear()  # The browser reports the refused request.
 

@@ -1,0 +1,28 @@
+"""How a protocol shows its own log and messages in the playground. See docs/protocols/display.md.
+
+Each part is optional, and only used while a play is recorded:
+
+- The replica's `show_slot(instance)` returns a `Slot`. It is asked from the first instance that it
+  has not learned on, and must not raise for one that it has dropped or does not know.
+- The replica's `show_state()` returns a few words that stand below the name of its host.
+- A message's class attribute `caption` says what its sender does: "suggests {value} in {instance}".
+"""
+
+from typing import NamedTuple
+
+from actors.protocols.types import ReplicaId
+
+
+class Slot(NamedTuple):
+    """What a replica knows of one instance of its log."""
+
+    value: bytes | None = None
+    """None if it has none, and empty for the no-op. Equal values get the same letter."""
+    is_learned: bool = False
+    """Whether the replica knows that the value is chosen."""
+    ballot: int | None = None
+    """The ballot in which it has accepted the value, if the protocol has ballots."""
+    votes: int = 0
+    """The replicas whose votes for the value it has counted, with one bit for each."""
+    owner: ReplicaId | None = None
+    """The host whose turn the instance is, if hosts take turns."""

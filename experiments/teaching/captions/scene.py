@@ -1,0 +1,172 @@
+"""The state of a play at one time, as the picture shows it, and what follows from that state.
+
+A scene sees all hosts at once. So it knows that a value is *chosen* when a quorum has accepted it,
+before any host has *learned* that.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+from typing import Any, NamedTuple
+
+from actors.protocols.log.quorums import Quorums, bits
+from actors.protocols.types import Instance, ReplicaId, View
+from actors.simulation.recording import ReplicaState
+
+
+class Cell(NamedTuple):
+    """A value in the log of a host."""
+
+    view: View | None
+    value: str
+    is_learned: bool = False
+
+
+class Scene:
+    """Hosts, logs, links and clients. The narrator applies the events of a play to it, in order.
+
+    Unless it `counts_votes`, only learned values count as chosen. A test case needs that, because
+    its crashes undo the votes that were not on disk yet.
+    """
+
+    def __init__(self, play: Mapping[str, Any], quorums: Quorums, *, counts_votes: bool) -> None:
+        self.play = play
+        self.hosts = range(play["hosts"])
+        self.is_raft: bool = play["is_raft"]
+        self.quorums = quorums
+        self.counts_votes = counts_votes
+        self.now = 0.0
+        self.states: dict[ReplicaId, ReplicaState] = {}
+        """Of the hosts that are up."""
+        self.logs: dict[ReplicaId, dict[Instance, Cell]] = {host: {} for host in self.hosts}
+        """A crashed host has the log that it had at its crash."""
+        self.paused: set[ReplicaId] = set()
+        self.cut: set[frozenset[ReplicaId]] = set()
+        """The ends of links that are cut, in one direction or in both."""
+        self.has_faults = False
+        """Whether anything has failed so far."""
+        self.forced: set[ReplicaId] = set()
+        """The hosts that a fault has forced to time out, until they campaign."""
+        self.timers: dict[ReplicaId, float | None] = {}
+        """When each election timer expires."""
+        self.votes: dict[tuple[ReplicaId, View], ReplicaId] = {}
+        """The candidate to which a host has promised a ballot, or given its vote of a term."""
+        self.clients_at: ReplicaId | None = None
+        """The host to which clients have last sent a request."""
+        self.chosen: dict[Instance, tuple[float, Cell]] = {}
+        """When each instance was chosen, and with which value."""
+        self._acceptors: dict[tuple[Instance, View, str], int] = defaultdict(int)
+
+    # --- Events ---
+
+    def set_state(self, host: ReplicaId, state: ReplicaState | None) -> dict[Instance, Cell]:
+        """Apply a new state of a host, or its crash. Return the open cells that it had before."""
+        before = self.states.pop(host, None)
+        if state is None:
+            self.paused.discard(host)
+            return {}
+        self.states[host] = state
+        log = self.logs[host] = self.logs[host] if before else {}
+        opened = (
+            {each.instance: log.pop(each.instance) for each in before.accepted} if before else {}
+        )
+        for instance, view, _, value in state.accepted:
+            log[instance] = Cell(view, str(value))
+        for instance, view, value in state.learned:
+            log[instance] = Cell(view, str(value), is_learned=True)
+        learned = [each.instance for each in state.learned]
+        for instance in learned + [each.instance for each in state.accepted]:
+            self._count(host, instance, log[instance])
+        if state.promises:
+            self.votes[host, state.view] = host
+        return opened
+
+    def _count(self, host: ReplicaId, instance: Instance, cell: Cell) -> None:
+        """Count that a host has accepted a value. Raft counts only within the term of the entry."""
+        if instance in self.chosen:
+            return
+        is_chosen = cell.is_learned
+        is_current = not self.is_raft or cell.view == self.states[host].view
+        if self.counts_votes and cell.view is not None and is_current:
+            self._acceptors[instance, cell.view, cell.value] |= 1 << host
+            is_chosen |= self.quorums.can_decide(self._acceptors[instance, cell.view, cell.value])
+        if is_chosen:
+            log = self.logs[host]
+            while instance in log and instance not in self.chosen:
+                self.chosen[instance] = self.now, log[instance]
+                instance -= self.is_raft  # A committed entry commits all before it.
+
+    # --- Hosts ---
+
+    @property
+    def running(self) -> list[ReplicaId]:
+        """The hosts that have neither crashed nor are paused."""
+        return sorted(self.states.keys() - self.paused)
+
+    @property
+    def leader(self) -> ReplicaId | None:
+        """The running host that leads the highest view."""
+        leaders = (host for host in self.running if self.states[host].is_leader)
+        return max(leaders, key=lambda host: self.states[host].view, default=None)
+
+    def view(self, host: ReplicaId) -> View | None:
+        """Return the ballot or term of a host; None if it has crashed."""
+        return self.states[host].view if host in self.states else None
+
+    def leads(self, host: ReplicaId, view: View) -> bool:
+        """Return whether a host acts as the leader of a view."""
+        return self.view(host) == view and self.states[host].is_leader
+
+    def campaigns(self, host: ReplicaId, view: View) -> bool:
+        """Return whether a host is a candidate in a view."""
+        return self.view(host) == view and self.states[host].promises > 0
+
+    def reaches(self, host: ReplicaId) -> list[ReplicaId]:
+        """Return the running hosts to which a host has a link, and itself."""
+        return [each for each in self.running if frozenset({host, each}) not in self.cut]
+
+    def voters(self, leader: ReplicaId) -> list[ReplicaId]:
+        """Return the hosts that a leader reaches, and that have promised no higher view."""
+        view = self.states[leader].view
+        return [each for each in self.reaches(leader) if self.states[each].view <= view]
+
+    def can_decide(self, hosts: Iterable[ReplicaId]) -> bool:
+        """Return whether these hosts are a quorum of phase 2."""
+        return self.quorums.can_decide(bits(hosts))
+
+    def can_elect(self) -> bool:
+        """Return whether any running host reaches a quorum of each phase."""
+        reached = [bits(self.reaches(host)) for host in self.running]
+        return any(self.quorums.can_promise(at) and self.quorums.can_decide(at) for at in reached)
+
+    def partitions(self) -> list[set[ReplicaId]]:
+        """Return the groups of running hosts that no link joins, the largest first."""
+        groups: list[set[ReplicaId]] = []
+        for host in self.running:
+            near = [each for each in groups if not each.isdisjoint(self.reaches(host))]
+            groups = [each for each in groups if each not in near]
+            groups.append({host}.union(*near))
+        return sorted(groups, key=len, reverse=True)
+
+    # --- Logs ---
+
+    def last_entry(self, host: ReplicaId) -> tuple[View, Instance]:
+        """Return the term and the index of a host's last entry. Raft compares logs by these."""
+        log = self.logs[host]
+        index = max(
+            log, default=self.states[host].first_undecided - 1 if host in self.states else 0
+        )
+        return (log[index].view or 0) if log else 0, index
+
+    def has_learned(self, host: ReplicaId, instance: Instance) -> bool:
+        """Return whether a host is up and knows the decision of an instance."""
+        state, cell = self.states.get(host), self.logs[host].get(instance)
+        is_learned = cell is not None and cell.is_learned
+        return state is not None and (is_learned or instance < state.first_undecided)
+
+    def is_learned(self, instance: Instance) -> bool:
+        """Return whether any host that is up knows the decision of an instance."""
+        return any(self.has_learned(host, instance) for host in self.hosts)
+
+    def holders(self, instance: Instance, cell: Cell) -> list[ReplicaId]:
+        """Return the hosts, crashed or not, that have this value with this view in an instance."""
+        return [host for host, log in self.logs.items() if log.get(instance, ())[:2] == cell[:2]]

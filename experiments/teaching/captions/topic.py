@@ -1,0 +1,60 @@
+"""Claims about a scene, and what all topics of a story need to make them."""
+
+import re
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple
+
+from actors.protocols.types import ReplicaId, View
+from experiments.teaching.captions import sentences
+from experiments.teaching.captions.scene import Scene
+
+WAIT_MS = 15.0
+"""A wait that is longer than this is an outage, not a round trip."""
+
+
+class Claim(NamedTuple):
+    """A sentence, and whether it is still true of the scene."""
+
+    text: str
+    holds: Callable[[], object]
+    is_notable: bool = True
+    """Whether the clock stops for it."""
+
+
+class Sent(NamedTuple):
+    """A message between two hosts. The clients are host -1."""
+
+    sender: ReplicaId
+    receiver: ReplicaId
+    kind: str
+    view: View
+    fields: Mapping[str, Any]
+    arrived: float
+
+
+class Topic:
+    """Makes claims about one subject, in the words of the protocol's paper."""
+
+    def __init__(self, scene: Scene) -> None:
+        self.scene, self.play = scene, scene.play
+        self.templates = sentences.RAFT if scene.is_raft else sentences.PAXOS
+        self._told: set[tuple[object, ...]] = set()
+
+    def say(self, key: str, **fields: object) -> str:
+        """Return one of `sentences`."""
+        return sentences.write(self.templates[key], fields)
+
+    def claim(self, key: str, holds: Callable[[], object], **fields: object) -> Claim:
+        """Return one of `sentences`, to be shown while it holds."""
+        return Claim(self.say(key, **fields), holds)
+
+    def once(self, *what: object) -> bool:
+        """Return whether something is told for the first time."""
+        is_new = what not in self._told
+        self._told.add(what)
+        return is_new
+
+
+def host_of(address: str) -> int:
+    """Return the number in an address, such as "host-2" or "r2"; -1 for the clients."""
+    return int(re.sub(r"\D", "", address) or -1)

@@ -1,0 +1,113 @@
+"""Follows values from their proposal until they are chosen and learned, or replaced."""
+
+from collections.abc import Iterator, Mapping
+from functools import partial
+
+from actors.protocols.types import Instance, ReplicaId
+from experiments.teaching.captions.scene import Cell, Scene
+from experiments.teaching.captions.topic import Claim, Topic
+
+
+class Values(Topic):
+    """The logs of all hosts."""
+
+    def __init__(self, scene: Scene) -> None:
+        super().__init__(scene)
+        self.followed: set[Instance] = set()
+        """The instances that are narrated until they are learned."""
+        self._gap: Instance | None = None
+
+    def proposed(self, host: ReplicaId, opened: Mapping[Instance, Cell]) -> Iterator[Claim]:
+        """Describe the first instance that a leader has opened beyond those that it had."""
+        scene = self.scene
+        for instance, view, _, value in scene.states[host].accepted:
+            if instance not in opened:
+                self.followed.add(instance)
+                fields = {"host": host, "value": value, "instance": instance, "view": view}
+                yield self.claim("proposed", partial(self._is_open, host, instance), **fields)
+                return
+
+    def _is_open(self, host: ReplicaId, instance: Instance) -> bool:
+        return host in self.scene.states and not self.scene.has_learned(host, instance)
+
+    def chosen(self, instance: Instance) -> Claim:
+        """Return that a quorum has accepted a value, and that no host knows."""
+        scene, (view, value, _) = self.scene, self.scene.chosen[instance][1]
+        chosen = self.say("chosen", value=value, instance=instance, view=view)
+        return Claim(f"{chosen} {self.say('unlearned')}", lambda: not scene.is_learned(instance))
+
+    def progress(self) -> Iterator[Claim]:
+        """Describe how far the followed values have come."""
+        scene, leader = self.scene, self.scene.leader
+        for instance in sorted(self.followed & scene.chosen.keys()):
+            at, cell = scene.chosen[instance]
+            if scene.is_learned(instance):
+                self.followed.remove(instance)
+                if leader is not None and scene.has_learned(leader, instance):
+                    value = scene.logs[leader].get(instance, cell).value
+                    fields = {"host": leader, "value": value, "instance": instance}
+                    yield self.claim(
+                        "learned", partial(scene.has_learned, leader, instance), **fields
+                    )
+            elif at == scene.now and cell.view == scene.view(leader or 0):
+                yield self.chosen(instance)
+        if scene.is_raft and scene.counts_votes and leader is not None:
+            yield from self._uncommitted(leader)
+        if (gap := self._gap) is not None and gap in scene.chosen and scene.is_learned(gap):
+            self._gap = None
+            fields = {"host": self._owner(gap), "value": scene.chosen[gap][1].value}
+            yield self.claim("gap_closed", partial(scene.is_learned, gap), instance=gap, **fields)
+
+    def _uncommitted(self, leader: ReplicaId) -> Iterator[Claim]:
+        """Describe an entry of an older term that a majority stores, as in figure 8 of Raft."""
+        scene, state = self.scene, self.scene.states[leader]
+        if not state.accepted or state.accepted[0].view == state.view:
+            return
+        instance, view, _, value = state.accepted[0]
+
+        def holds() -> bool:
+            is_stored = scene.can_decide(scene.holders(instance, Cell(view, str(value))))
+            return is_stored and instance not in scene.chosen and scene.leads(leader, state.view)
+
+        if holds() and self.once("uncommitted", state.view):
+            fields = {"instance": instance, "other_view": view, "view": state.view}
+            yield self.claim("uncommitted", holds, **fields)
+
+    def replaced(
+        self, change: tuple[Instance, Cell, Cell], hosts: set[ReplicaId]
+    ) -> Iterator[Claim]:
+        """Describe that hosts give up a value that was never chosen."""
+        scene, (instance, old, new) = self.scene, change
+        _, chosen = scene.chosen.get(instance, (0.0, new))
+        was_chosen = chosen.view == old.view if scene.is_raft else chosen.value == old.value
+        if scene.counts_votes and old.view is not None and not was_chosen:
+            yield self.claim(
+                "replaced",
+                lambda: hosts <= {*scene.holders(instance, new)},
+                hosts=hosts,
+                instance=instance,
+                old=old.value,
+                other_view=old.view,
+                value=new.value,
+                view=new.view,
+            )
+
+    def gap(self) -> str:
+        """Return that all wait for the instance of a host that has failed, if that is so."""
+        scene = self.scene
+        if not self.play["owners"] or not scene.running:
+            return ""
+        instance = max(scene.states[host].first_undecided for host in scene.running)
+        owner = self._owner(instance)
+        is_open = not any(scene.has_learned(host, instance) for host in scene.running)
+        if owner is None or not is_open or max(scene.chosen, default=-1) <= instance:
+            return ""
+        if owner in scene.running:
+            return ""
+        self._gap = instance
+        fault = "paused" if owner in scene.paused else "down"
+        return self.say("gap", instance=instance, host=owner, fault=fault)
+
+    def _owner(self, instance: Instance) -> ReplicaId | None:
+        owners, place = self.play["owners"], instance - self.play["first_instance"]
+        return owners[place] if 0 <= place < len(owners) else None

@@ -1,0 +1,156 @@
+"""Names the values of a play A, B, C and so on, and lists the fields of its messages.
+
+- kinds: for each type of message the names of its fields, the first paragraph of its docstring
+  unless all protocols share it, and its `caption` (see `actors.protocols.display`)
+- contents: the fields of a message as numbers and texts. Equal messages share a row
+"""
+
+import inspect
+from collections.abc import Iterator
+from string import ascii_uppercase
+from typing import Any
+
+from actors.protocols.log.consensus import NO_OP
+from actors.protocols.messages import Accepted, Message, Propose
+from actors.protocols.raft.entries import value_of
+from actors.protocols.request_batch import EMPTY
+from actors.protocols.types import Instance, View
+from actors.simulation.recording import LearnedInstance, OpenInstance, Recording, ReplicaState
+
+NO_OP_NAME = "no-op"
+
+FIELD_LENGTH_MAX = 80
+
+_INSTANCES = {"instance", "first", "last", "undecided", "executed", "end", "next", "awaited"}
+_VIEWS = {"view", "last_view", "previous_view"}
+_FOR_CLIENTS = {"requests", "replies"}
+"""These fields are no values of the log, but one may become a value as it is."""
+
+
+class Naming:
+    """What readers call values, instances and views.
+
+    The instances below `first` were decided before the play. `shift` is taken off each instance.
+    """
+
+    def __init__(self, first: Instance, shift: int, recording: Recording) -> None:
+        self._first, self._shift = first, shift
+        self._views_per_term, self.is_raft = recording.views_per_term, recording.is_raft
+        self._letters: dict[bytes | str, str] = {}
+
+    def instance(self, instance: Instance) -> Instance:
+        """Return the number of an instance in the play."""
+        return instance - self._shift
+
+    def view(self, view: View) -> int:
+        """Return the ballot or term of a view."""
+        return view // self._views_per_term
+
+    def value(self, value: bytes | str) -> str:
+        """Return the name of a value. A new one gets the next letter, and AA follows Z."""
+        if value in (NO_OP, _EMPTY_BATCH):
+            return NO_OP_NAME
+        if value not in self._letters:
+            name, number = "", len(self._letters) + 1
+            while number:
+                number, letter = divmod(number - 1, len(ascii_uppercase))
+                name = ascii_uppercase[letter] + name
+            self._letters[value] = name
+        return self._letters[value]
+
+    def has_named(self, value: bytes) -> bool:
+        """Return whether a value has a letter."""
+        return value in self._letters
+
+    def state(self, state: ReplicaState) -> ReplicaState:
+        """Return a state as the play has it.
+
+        Of the earlier instances only the last one stays, without a name: Raft compares its term.
+        """
+        learned = tuple(
+            LearnedInstance(self.instance(at), view, self.value(value) if at >= self._first else "")
+            for at, view, value in state.learned
+            if at >= self._first - 1
+        )
+        accepted = tuple(
+            OpenInstance(self.instance(at), view, votes, self.value(value))
+            for at, view, votes, value in state.accepted
+            if at >= self._first
+        )
+        first = self.instance(state.first_undecided)
+        return state._replace(first_undecided=first, accepted=accepted, learned=learned)
+
+
+_EMPTY_BATCH = EMPTY.encode()
+
+
+class Contents:
+    """The fields of the messages of a play."""
+
+    def __init__(self, naming: Naming) -> None:
+        self.kinds: dict[str, tuple[list[str], str, str]] = {}
+        self.rows: list[tuple[int | str, ...]] = []
+        self._naming = naming
+        self._places: dict[tuple[int | str, ...], int] = {}
+        self._last: tuple[Message | None, tuple[Any, Any, int]] = None, (None, None, 0)
+
+    def add(self, message: Message) -> tuple[Instance | None, View | None, int]:
+        """Return the instance and the view of a message, if it has them, and its row."""
+        if message is not self._last[0]:  # A broadcast is the same message many times.
+            fields = dict(self._fields(message))
+            if (kind := type(message)).__name__ not in self.kinds:
+                self.kinds[kind.__name__] = [*fields], _about(kind), _caption(kind)
+            row = tuple(fields.values())
+            place = self._places.setdefault(row, len(self.rows))
+            if place == len(self.rows):
+                self.rows.append(row)
+            self._last = message, (fields.get("instance"), fields.get("view"), place)
+        return self._last[1]
+
+    def _fields(self, message: Message) -> Iterator[tuple[str, int | str]]:
+        naming = self._naming
+        for name in message.__struct_fields__:
+            field = getattr(message, name)
+            if isinstance(field, Propose):
+                yield from self._fields(field)
+            elif type(field) is int and name in _INSTANCES:
+                yield name, naming.instance(field)
+            elif type(field) is int:
+                yield name, naming.view(field) if name in _VIEWS else field
+            elif name in _FOR_CLIENTS and isinstance(field, bytes) and not naming.has_named(field):
+                yield name, f"{len(field):,} bytes"
+            else:
+                is_entry = naming.is_raft and name in ("value", "values", "accepted")
+                text = self._text(field, is_entry=is_entry)
+                is_long = len(text) > FIELD_LENGTH_MAX
+                yield name, f"{text[:FIELD_LENGTH_MAX]}…" if is_long else text
+
+    def _text(self, field: object, *, is_entry: bool) -> str:
+        naming = self._naming
+        match field:
+            case bytes():
+                return naming.value(value_of(field) if is_entry else field)
+            case Accepted(instance, view, value):
+                where = f"in instance {naming.instance(instance)}"
+                when = f"with {'term' if naming.is_raft else 'ballot'} {naming.view(view)}"
+                return f"{self._text(value, is_entry=is_entry)} {where} {when}"
+            case list() | tuple():
+                shown = field[:FIELD_LENGTH_MAX]
+                return ", ".join(self._text(each, is_entry=is_entry) for each in shown) or "none"
+            case bool():
+                return "yes" if field else "no"
+            case float():
+                return f"{field:.4g}"
+        return str(field)
+
+
+def _about(kind: type[Message]) -> str:
+    if kind.__module__ == Message.__module__:
+        return ""  # The scripts describe these in the words of the papers.
+    paragraph = inspect.cleandoc(kind.__doc__ or "").partition("\n\n")[0]
+    return " ".join(paragraph.replace("`", "").split())
+
+
+def _caption(kind: type[Message]) -> str:
+    caption = getattr(kind, "caption", "")
+    return caption if isinstance(caption, str) else ""  # It may be a field.
