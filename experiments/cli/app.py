@@ -420,7 +420,17 @@ def exercises(
 
 @app.command(rich_help_panel=_TEACH)
 def grade(
-    files: Annotated[list[Path], typer.Argument(metavar="FILE...", help="Solutions of exercises.")],
+    files: Annotated[
+        list[Path],
+        typer.Argument(
+            metavar="PATH...",
+            help="Solutions, or a folder or zip file of them, as Moodle and Canvas hand it out.",
+        ),
+    ],
+    exercise: Annotated[
+        str | None,
+        typer.Option(metavar="NAME", help="Grade only this exercise, by its name or number."),
+    ] = None,
     hint: Annotated[
         int | None,
         typer.Option(
@@ -434,12 +444,17 @@ def grade(
         int, typer.Option("--memory", metavar="MB", help="Memory limit for each file.", min=50)
     ] = 500,
     json_file: options.JsonFile = None,
+    csv_file: Annotated[
+        Path | None,
+        typer.Option("--csv", metavar="FILE", dir_okay=False, help="Also write the grades as CSV."),
+    ] = None,
 ) -> int:
     """Grade solutions of the exercises. Exit with 1 if one fails."""
     from experiments.cli import grade as command
     from experiments.teaching.exercises.limited_judge import Limits
 
-    return command.grade(files, Limits(seconds, memory_mb), json_file, hint)
+    limits = Limits(seconds, memory_mb)
+    return command.grade(files, limits, json_file, hint, exercise=exercise, csv_file=csv_file)
 
 
 @app.command(rich_help_panel=_TEACH)

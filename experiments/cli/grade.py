@@ -9,11 +9,14 @@ from rich.progress import BarColumn, MofNCompleteColumn, Progress, TimeRemaining
 from rich.table import Table
 from rich.text import Text
 
+from actors.plugins.spelling import did_you_mean
 from experiments.checking.replaying import playground_address, playground_command
-from experiments.errors import EXIT_FAILED, InputError
+from experiments.errors import EXIT_FAILED, ArgumentError
 from experiments.results.atomic_files import make_folder, replace_file
-from experiments.teaching.exercises.catalogue import EXERCISES, find_exercise
-from experiments.teaching.exercises.judge import Verdict
+from experiments.teaching.exercises.catalogue import EXERCISES, Exercise, find_exercise
+from experiments.teaching.exercises.grade_sheet import as_csv
+from experiments.teaching.exercises.hand_ins import HandIn, collect
+from experiments.teaching.exercises.judge import Verdict, failure
 from experiments.teaching.exercises.limited_judge import Limits, judge_files
 from experiments.terminal import Terminal
 
@@ -31,57 +34,99 @@ def write_exercises(folder: Path) -> None:
     Terminal().print(table)
 
 
-def grade(files: Sequence[Path], limits: Limits, json_file: Path | None, hint: int | None) -> int:
-    """Judge files, print a table, and return the exit code. Raises InputError and OSError."""
-    for path in files:
-        if not path.is_file():
-            raise InputError(f"{path}: no such file")
-    if json_file is not None:
-        make_folder(json_file.parent)
+def grade(
+    files: Sequence[Path],
+    limits: Limits,
+    json_file: Path | None,
+    hint: int | None,
+    *,
+    exercise: str | None = None,
+    csv_file: Path | None = None,
+) -> int:
+    """Judge files, folders and zip files, print a table, and return the exit code.
+
+    Raises InputError and OSError.
+    """
+    wanted = None if exercise is None else _exercise_named(exercise)
+    hand_ins = collect(files, wanted)
+    for path in filter(None, (json_file, csv_file)):
+        make_folder(path.parent)
     console = Terminal()
-    verdicts = _judge(list(dict.fromkeys(files)), limits, console)
+    verdicts = _judge(hand_ins, limits, wanted, console)
     console.print(_table(verdicts))
     passed = sum(verdict.passed for verdict in verdicts.values())
     console.print(f"{passed} of {len(verdicts)} passed")
     if json_file is not None:
-        rows = [{"file": str(path), **msgspec.to_builtins(each)} for path, each in verdicts.items()]
-        replace_file(json_file, msgspec.json.format(msgspec.json.encode(rows)) + b"\n")
+        replace_file(json_file, _as_json(verdicts))
+    if csv_file is not None:
+        replace_file(csv_file, as_csv(verdicts))
     if len(verdicts) == 1:
         _help(*next(iter(verdicts.items())), hint, console)
     return 0 if passed == len(verdicts) else EXIT_FAILED
 
 
-def _judge(files: Sequence[Path], limits: Limits, console: Terminal) -> Mapping[Path, Verdict]:
-    """Return the verdict on each file, and show the progress."""
-    found: dict[Path, Verdict] = {}
+def _exercise_named(text: str) -> Exercise:
+    """Return an exercise by its name, its file or its number. Raises ArgumentError."""
+    for number, exercise in enumerate(EXERCISES, 1):
+        if text in (exercise.name, f"{exercise.name}.py", str(number)):
+            return exercise
+    names = [each.name for each in EXERCISES]
+    right = f"must be 1 to {len(names)}, or one of {', '.join(names)}"
+    raise ArgumentError("exercise", text, right + did_you_mean(text, names))
+
+
+def _judge(
+    hand_ins: Sequence[HandIn], limits: Limits, exercise: Exercise | None, console: Terminal
+) -> Mapping[HandIn, Verdict]:
+    """Return the verdict on each hand-in, and show the progress."""
+    found = {
+        each: failure(exercise or each.exercise, each.problem) for each in hand_ins if each.problem
+    }
+    files = [each for each in hand_ins if not each.problem]
     columns = (BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
     with Progress(*columns, console=console, transient=True) as progress:
         task = progress.add_task("files", total=len(files))
-        for path, verdict in judge_files(files, limits):
-            found[path] = verdict
+        for hand_in, verdict in judge_files(files, limits, exercise):
+            found[hand_in] = verdict
             progress.advance(task)
-    return {path: found[path] for path in files}
+    return {each: found[each] for each in hand_ins}
 
 
-def _table(verdicts: Mapping[Path, Verdict]) -> Table:
+def _table(verdicts: Mapping[HandIn, Verdict]) -> Table:
     """Return the verdicts. The exercises have a column if not all files are named after theirs."""
-    are_named = all(path.stem == verdict.exercise for path, verdict in verdicts.items())
-    table = Table("file", *([] if are_named else ["exercise"]), "result", box=None)
+    has_students = any(each.student for each in verdicts)
+    are_named = all(each.stem == verdict.exercise for each, verdict in verdicts.items())
+    table = Table(box=None)
+    table.add_column("student" if has_students else "file", overflow="fold")
+    if has_exercises := has_students or not are_named:
+        table.add_column("exercise", no_wrap=True)
+    table.add_column("result", no_wrap=True)
     table.add_column("reason", overflow="fold")
-    folder = os.path.commonpath([path.resolve().parent for path in verdicts])
-    for path, verdict in verdicts.items():
-        exercise = [] if are_named else [verdict.exercise or "?"]
+    folder = os.path.commonpath([os.path.dirname(os.path.abspath(each.path)) for each in verdicts])
+    for each, verdict in verdicts.items():
+        exercise = [verdict.exercise or "?"] * has_exercises
         result = Text("passed", "green") if verdict.passed else Text("failed", "red")
-        table.add_row(os.path.relpath(path, folder), *exercise, result, verdict.reason)
+        who = each.student or os.path.relpath(each.path, folder)
+        table.add_row(who, *exercise, result, verdict.reason)
     return table
 
 
-def _help(path: Path, verdict: Verdict, hint: int | None, console: Terminal) -> None:
+def _as_json(verdicts: Mapping[HandIn, Verdict]) -> bytes:
+    rows = [
+        {"file": each.path, "student": each.student, "id": each.student_id}
+        | msgspec.to_builtins(verdict)
+        for each, verdict in verdicts.items()
+    ]
+    return msgspec.json.format(msgspec.json.encode(rows)) + b"\n"
+
+
+def _help(hand_in: HandIn, verdict: Verdict, hint: int | None, console: Terminal) -> None:
     """Say how to go on with a file: by a hint, and by the play of its failure."""
     exercise = find_exercise("", verdict.exercise)
     if exercise and hint:
         console.print(f"hint {hint}: {exercise.hints[hint - 1]}")
-    if verdict.play and path.resolve() == Path(f"{verdict.exercise}.py").resolve():
-        link = playground_address(verdict.play)
+    if verdict.play and Path(hand_in.path).resolve() == Path(f"{verdict.exercise}.py").resolve():
+        moment = {} if verdict.moment_ms is None else {"t": f"{verdict.moment_ms:.3f}"}
+        link = playground_address(verdict.play | moment)
         command = playground_command(verdict.exercise)
         console.print(f"To watch it, start `{command}` and open {link}", soft_wrap=True)

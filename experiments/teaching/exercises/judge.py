@@ -51,9 +51,8 @@ def judge(source: str, name: str = "") -> Verdict:
     """
     exercise = find_exercise(source, name)
     if exercise is None:
-        return failure(
-            None, "this file matches no exercise: name it after the exercise that it solves"
-        )
+        advice = "name it after the exercise that it solves, or give --exercise"
+        return failure(None, f"this file matches no exercise: {advice}")
     return judge_for(exercise, source)
 
 

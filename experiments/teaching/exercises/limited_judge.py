@@ -14,16 +14,15 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
-from pathlib import Path
-from typing import Any, NamedTuple, NoReturn
+from typing import Any, NamedTuple, NoReturn, Protocol, TypeVar
 
 import msgspec
 
 from actors import operating_system
 from actors.runtime.cores import available_cores
-from experiments.teaching.exercises.catalogue import find_exercise
+from experiments.teaching.exercises.catalogue import Exercise, find_exercise
 from experiments.teaching.exercises.judge import Verdict, failure, judge
-from experiments.teaching.exercises.submission import line_of
+from experiments.teaching.exercises.submission import Mistake, decode, line_of
 
 GRACE_S = 2
 """CPU time that a file gets to end after its limit."""
@@ -44,43 +43,67 @@ class Limits(NamedTuple):
     """Memory beside that of Paxoscope itself."""
 
 
+class Readable(Protocol):
+    """A `Path`, or a file from an archive."""
+
+    @property
+    def stem(self) -> str:
+        """The name of the file without its suffix."""
+
+    def read_bytes(self) -> bytes:
+        """Return the content of the file."""
+
+
+File = TypeVar("File", bound=Readable)
+
+
 class _TimeIsUp(BaseException):
     """The CPU time of a file is up. Code that catches Exception does not catch it."""
 
 
-def judge_files(files: Sequence[Path], limits: Limits) -> Iterator[tuple[Path, Verdict]]:
-    """Yield the verdict on each file, in order of completion."""
+def judge_files(
+    files: Sequence[File], limits: Limits, exercise: Exercise | None = None
+) -> Iterator[tuple[File, Verdict]]:
+    """Yield the verdict on each file, in order of completion.
+
+    Without `exercise`, each file is judged for the one that it names.
+    """
     # Its children start at once, because it has already imported everything.
     context = multiprocessing.get_context("forkserver")
     context.set_forkserver_preload([__name__])
     os.environ["PYTHONHASHSEED"] = "0"  # Otherwise, sets have another order each time.
     waiting = list(files)[::-1]
-    running: dict[Any, tuple[Path, BaseProcess, float]] = {}
+    running: dict[Any, tuple[File, BaseProcess, float]] = {}
     try:
         while waiting or running:
             while waiting and len(running) < available_cores():
-                path = waiting.pop()
+                file = waiting.pop()
                 ours, theirs = context.Pipe(duplex=False)
-                process = context.Process(target=_serve, args=(theirs, path, limits), daemon=True)
+                arguments = theirs, file, _name(file, exercise), limits
+                process = context.Process(target=_serve, args=arguments, daemon=True)
                 process.start()
                 theirs.close()
-                running[ours] = path, process, time.monotonic() + SLOWDOWN_MAX * limits.seconds
+                running[ours] = file, process, time.monotonic() + SLOWDOWN_MAX * limits.seconds
             ended: set[Any] = {*wait([*running], timeout=1)}
             late = {each for each, (*_, until) in running.items() if time.monotonic() > until}
             for connection in ended | late:
-                path, child, _ = running.pop(connection)
+                file, child, _ = running.pop(connection)
                 verdict = _receive(connection) if connection in ended else None
                 child.kill()
                 child.join()
-                yield path, verdict or _lost(path, limits)
+                yield file, verdict or _lost(file, _name(file, exercise), limits)
     finally:
         for _, child, _ in running.values():
             child.kill()
 
 
-def _lost(path: Path, limits: Limits) -> Verdict:
+def _name(file: Readable, exercise: Exercise | None) -> str:
+    return exercise.name if exercise else file.stem
+
+
+def _lost(file: Readable, name: str, limits: Limits) -> Verdict:
     """Return the verdict on a file whose process has died, or was too slow."""
-    exercise = find_exercise(path.read_text(encoding="utf-8", errors="replace"), path.stem)
+    exercise = find_exercise(file.read_bytes().decode(errors="replace"), name)
     return failure(exercise, f"the code crashed Python, or ran for more than {limits.seconds} s")
 
 
@@ -91,30 +114,30 @@ def _receive(connection: Connection) -> Verdict | None:
     return None
 
 
-def _serve(connection: Connection, path: Path, limits: Limits) -> None:
+def _serve(connection: Connection, file: Readable, name: str, limits: Limits) -> None:
     """Judge a file in a process with limits."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # The parent process ends this one.
     nowhere = os.open(os.devnull, os.O_RDWR)
     for stream in range(3):  # The file may print, and read answers.
         os.dup2(nowhere, stream)
-    connection.send_bytes(msgspec.json.encode(_judge_within(path, limits)))
+    connection.send_bytes(msgspec.json.encode(_judge_within(file, name, limits)))
 
 
-def _judge_within(path: Path, limits: Limits) -> Verdict:
+def _judge_within(file: Readable, name: str, limits: Limits) -> Verdict:
     try:
-        source = path.read_text(encoding="utf-8")
+        content = file.read_bytes()
     except OSError as error:
         return failure(None, f"the file cannot be read: {error.strerror}")
-    except UnicodeError:
-        return failure(None, "the file is not UTF-8 text")
     signal.signal(signal.SIGXCPU, _end)
     soft_s = int(time.process_time()) + limits.seconds
     resource.setrlimit(resource.RLIMIT_CPU, (soft_s, soft_s + GRACE_S))
     reserve = mmap.mmap(-1, RESERVE_BYTES)
     operating_system.limit_memory(limits.memory_mb << 20)
-    exercise = find_exercise(source, path.stem)
+    exercise = find_exercise(content.decode(errors="replace"), name)
     try:
-        return judge(source, path.stem)
+        return judge(decode(content), name)
+    except Mistake as mistake:
+        return failure(exercise, str(mistake), line=mistake.line)
     except _TimeIsUp as error:
         reason = f"the code runs for more than {limits.seconds} s, probably in an infinite loop"
         return failure(exercise, reason, line=line_of(error, exercise))

@@ -5,8 +5,10 @@ files or change the judge. This is no protection from an attacker.
 """
 
 import ast
+import codecs
 import sys
 from collections.abc import Collection, Iterator, MutableMapping, MutableSequence, MutableSet
+from importlib.util import decode_source
 from types import ModuleType
 from typing import Any, NamedTuple
 
@@ -55,6 +57,22 @@ class Submission(NamedTuple):
                 line = next((each.lineno for each in names if each.id == word), None)
                 reason = f"all replicas share the variable {word}, but real hosts share no memory"
                 raise Mistake(f"{reason}: create it in __init__, as self.{word}", line)
+
+
+def decode(content: bytes) -> str:
+    """Return the text of a file in any encoding that Python runs. Raises Mistake for others."""
+    if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        raise Mistake("the file is in UTF-16, which Python does not run: save it as UTF-8")
+    try:
+        return decode_source(content)
+    except (SyntaxError, UnicodeError, LookupError):
+        text = content.decode("utf-8-sig", errors="replace")
+    # An import ignores other bytes in comments, such as a name in an encoding of Windows.
+    text = text.replace("\r\n", "\n").replace("\r", "\n")
+    for number, line in enumerate(text.split("\n"), 1):
+        if "\N{REPLACEMENT CHARACTER}" in line.partition("#")[0]:
+            raise Mistake("the file is not UTF-8 text: save it as UTF-8", number)
+    return text
 
 
 def load(exercise: Exercise, source: str) -> Submission:

@@ -1,5 +1,6 @@
 """`paxoscope exercises` writes files, and `grade` judges them, whatever some of them do."""
 
+import csv
 import json
 import re
 import subprocess
@@ -12,6 +13,7 @@ from typer.testing import CliRunner
 from experiments.cli.app import app
 from experiments.teaching.exercises.catalogue import find_exercise
 from tests.experiments.teaching.exercises.solutions import solution
+from tests.experiments.teaching.exercises.test_hand_ins import zipped
 
 RULE = "return replicas > (len(self.others) + 1) / 2"
 
@@ -52,15 +54,15 @@ def test_files_that_never_end_or_take_too_much_fail_alone(tmp_path: Path) -> Non
         (tmp_path / f"{name}.py").write_text(text, encoding="utf-8", errors="surrogateescape")
     paths = [str(tmp_path / f"{name}.py") for name in files]
     table = tmp_path / "grades" / "table.json"
-    shown = CliRunner().invoke(app, ["grade", *paths, "--seconds", "3", "--json", str(table)])
+    shown = CliRunner().invoke(app, ["grade", *paths, "--seconds", "5", "--json", str(table)])
     assert "1 of 5 passed" in shown.output
     rows = {Path(row["file"]).stem: row for row in json.loads(table.read_text())}
     assert [*rows] == [*files]
     assert rows["right"]["passed"]
     line = right.partition(RULE)[0].count("\n") + 1
-    assert re.match(rf"Line {line}: .* 3 s", rows["endless"]["reason"])
+    assert re.match(rf"Line {line}: .* 5 s", rows["endless"]["reason"])
     assert re.match(rf"Line {line}: .* memory", rows["greedy"]["reason"])
-    assert re.search("crashed.* 3 s", rows["stubborn"]["reason"])
+    assert re.search("crashed.* 5 s", rows["stubborn"]["reason"])
     assert "UTF-8" in rows["unreadable"]["reason"]
 
 
@@ -107,3 +109,28 @@ def test_a_student_gets_a_hint_and_a_link_to_the_failure(
     assert exercise is not None
     assert f"hint 2: {exercise.hints[1]}" in " ".join(shown.output.split())
     assert "8050/playground?protocol=busy_leader&replicas=5&faults=none&seed=0" in shown.output
+
+
+def test_the_zip_file_of_a_course_becomes_a_sheet_of_grades(tmp_path: Path) -> None:
+    exercise = find_exercise("", "forgetful_backup")
+    assert exercise is not None
+    right = solution(exercise).replace('"forgetful_backup"', '"mine"').replace("\n", "\r\n")
+    files = {
+        "Zoë_1_assignsubmission_file_/homework.py": right.encode("utf-8-sig"),
+        "=Bo_2_assignsubmission_file_/homework.pdf": b"%PDF",
+    }
+    (tmp_path / "all.zip").write_bytes(zipped(files))
+    options = ["--exercise", "1", "--csv", str(tmp_path / "grades.csv")]
+    shown = CliRunner().invoke(app, ["grade", str(tmp_path / "all.zip"), *options])
+    assert shown.exit_code == 1
+    rows = csv.DictReader((tmp_path / "grades.csv").read_text("utf-8-sig").splitlines())
+    assert [[row[key] for key in ("student", "id", "exercise", "points")] for row in rows] == [
+        ["'=Bo", "2", exercise.name, "0"],
+        ["Zoë", "1", exercise.name, "1"],
+    ]
+
+
+def test_an_unknown_exercise_is_refused_with_the_known_ones(tmp_path: Path) -> None:
+    shown = CliRunner().invoke(app, ["grade", str(tmp_path), "--exercise", "smal_quorum"])
+    assert shown.exit_code == 2
+    assert re.fullmatch(r"paxoscope: --exercise smal_quorum: .* small_quorum\?\n", shown.stderr)

@@ -1,0 +1,145 @@
+"""What students hand in is found in folders and zip files, and bad uploads fail alone."""
+
+import io
+import zipfile
+from collections.abc import Mapping
+from pathlib import Path
+
+import pytest
+
+from experiments.errors import InputError
+from experiments.teaching.exercises import hand_ins
+from experiments.teaching.exercises.catalogue import find_exercise
+from experiments.teaching.exercises.hand_ins import FILE_BYTES_MAX, HandIn, collect
+
+QUORUM = b'PROTOCOL = Protocol("small_quorum")'
+LATE = b'PROTOCOL = Protocol("late_message")'
+
+
+def zipped(files: Mapping[str, bytes], method: int = zipfile.ZIP_DEFLATED) -> bytes:
+    """Return a zip file."""
+    content = io.BytesIO()
+    with zipfile.ZipFile(content, "w", method) as archive:
+        for name, text in files.items():
+            archive.writestr(name, text)
+    return content.getvalue()
+
+
+def from_zip(folder: Path, content: bytes, exercise: str = "") -> list[HandIn]:
+    (folder / "all.zip").write_bytes(content)
+    return collect([folder / "all.zip"], find_exercise("", exercise))
+
+
+def who(found: list[HandIn]) -> list[tuple[str, str, bytes]]:
+    return [(each.student, each.student_id, each.content) for each in found]
+
+
+MOODLE = {
+    "Anna Bērziņa_101_assignsubmission_file_/small_quorum.py": QUORUM,
+    "Anna Bērziņa_101_assignsubmission_file_/notes.pdf": b"%PDF",
+    "Anna Bērziņa_102_assignsubmission_file/work/week 3/mine.py": LATE,
+    "Bo Li_103_assignsubmission_file_upload.zip": zipped(
+        {"ex/small_quorum.py": QUORUM, "__MACOSX/ex/._small_quorum.py": b"\0\5", "ex/._a.py": b""}
+    ),
+    "Cem Öz_104_assignsubmission_onlinetext_/onlinetext.html": b"<p>Sorry.</p>",
+    "__MACOSX/._small_quorum.py": b"\0\5",
+}
+
+
+@pytest.mark.parametrize("is_unpacked", [False, True])
+def test_each_student_of_moodle_has_a_row(tmp_path: Path, is_unpacked: bool) -> None:
+    found = from_zip(tmp_path, zipped(MOODLE))
+    if is_unpacked:
+        with zipfile.ZipFile(tmp_path / "all.zip") as archive:
+            archive.extractall(tmp_path / "all")
+        found = collect([tmp_path / "all"])
+    assert who(found) == [
+        ("Anna Bērziņa", "101", QUORUM),
+        ("Anna Bērziņa", "102", LATE),
+        ("Bo Li", "103", QUORUM),
+        ("Cem Öz", "104", b""),
+    ]
+    assert [bool(each.problem) for each in found] == [False, False, False, True]
+
+
+def test_students_of_canvas_are_named_also_if_they_are_late(tmp_path: Path) -> None:
+    files = {
+        "libo_31_2077_small_quorum-1.py": b"",
+        "ozcem_LATE_32_2078_hw.zip": zipped({"a.py": LATE}),
+    }
+    found = from_zip(tmp_path, zipped(files))
+    assert who(found) == [("libo", "31", b""), ("ozcem", "32", LATE)]
+    assert [each.exercise for each in found] == [
+        find_exercise("", name) for name in ("small_quorum", "late_message")
+    ]
+
+
+def test_other_students_are_named_after_their_folders(tmp_path: Path) -> None:
+    files = {
+        "week/anna/a/x.py": QUORUM,
+        "week\\bo\\x.py": LATE,
+        "week/cem.zip": zipped({"x.py": b""}),
+    }
+    assert {each.student for each in from_zip(tmp_path, zipped(files))} == {"anna", "bo", "cem"}
+
+
+def test_a_name_from_macos_is_read_as_utf_8(tmp_path: Path) -> None:
+    content = zipped({"Zo123/x.py": QUORUM, "bo/x.py": LATE})
+    found = from_zip(tmp_path, content.replace(b"Zo123", "Zoe\N{COMBINING DIAERESIS}".encode()))
+    assert found[0].student == "Zoë"
+
+
+def test_an_exercise_selects_its_files_and_misses_no_student(tmp_path: Path) -> None:
+    files = {
+        "anna/1.py": QUORUM,
+        "anna/2.py": LATE,
+        "anna/scratch.py": b"1",
+        "bo/unnamed.py": b"2",
+        "cem/late_message.py": LATE,
+    }
+    anna, bo, cem = from_zip(tmp_path, zipped(files), "small_quorum")
+    assert (anna.content, anna.problem, bo.content, bo.problem) == (QUORUM, "", b"2", "")
+    assert "small_quorum" in cem.problem
+
+
+def test_paths_in_an_archive_lead_nowhere(tmp_path: Path) -> None:
+    inner = tmp_path / "inner"
+    inner.mkdir()
+    found = from_zip(inner, zipped({"../up/x.py": QUORUM, f"{tmp_path}/absolute.py": LATE}))
+    assert {each.content for each in found} == {QUORUM, LATE}
+    assert all(
+        each.path.startswith(f"{inner}/all.zip/") and ".." not in each.path for each in found
+    )
+    assert sorted(tmp_path.rglob("*")) == [inner, inner / "all.zip"]
+
+
+def test_a_link_in_a_folder_is_not_followed(tmp_path: Path) -> None:
+    for name in ("anna", "bo"):
+        (tmp_path / name).mkdir()
+    (tmp_path / "anna" / "x.py").write_bytes(QUORUM)
+    (tmp_path / "bo" / "x.py").symlink_to(tmp_path / "anna" / "x.py")
+    assert who(collect([tmp_path])) == [("anna", "", QUORUM), ("bo", "", b"")]
+
+
+def test_a_bad_upload_fails_only_its_student(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(hand_ins, "UPLOAD_BYTES_MAX", 2 * FILE_BYTES_MAX)
+    files = {
+        "a/large.py": bytes(FILE_BYTES_MAX + 1),
+        "b/many.zip": zipped({f"{n}.py": bytes(FILE_BYTES_MAX) for n in range(3)}),
+        "c/cut.zip": zipped({"x.py": QUORUM})[:40],
+        "d/other.zip": zipped({"x.py": QUORUM}, zipfile.ZIP_BZIP2),
+        "e/deep.zip": zipped({"deeper.zip": zipped({"x.py": QUORUM})}),
+        "f/empty.zip": zipped({}),
+        "g/x.py": QUORUM,
+    }
+    *bad, good = from_zip(tmp_path, zipped(files))
+    assert [each.student for each in bad if each.problem] == [*"abcdef"]
+    assert (good.content, good.problem) == (QUORUM, "")
+
+
+@pytest.mark.parametrize("content", [b"<html>", zipped({}), zipped({"notes.pdf": b""})])
+def test_an_archive_with_nothing_to_judge_is_refused(tmp_path: Path, content: bytes) -> None:
+    with pytest.raises(InputError, match=r"all\.zip: "):
+        from_zip(tmp_path, content)
