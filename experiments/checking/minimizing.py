@@ -1,23 +1,24 @@
 """Makes failing test cases smaller, so that people understand them.
 
-It skips faults and requests, as long as the same checker finds something.
+It skips faults and requests, as long as the worst violation stays, or a worse one appears. So a
+violation of safety never shrinks to a mere stall.
 """
 
 from actors.checker.scenarios import Case, Outcome, run_case
+from actors.checker.violations import checker_of, severity
 
 
 def minimize(case: Case, outcome: Outcome) -> tuple[Case, Outcome]:
-    """Return a case that fails like `case`, with fewer faults and requests if there is one.
+    """Return a case that fails as badly as `case`, with fewer faults and requests if there is one.
 
     `outcome` is the outcome of `case`. The result comes with its own.
     """
-    failed = _failed_checkers(outcome)
     smallest = case, outcome
 
     def fails(smaller: Case) -> bool:
         nonlocal smallest
         found = run_case(smaller)
-        if has_failed := bool(_failed_checkers(found) & failed):
+        if has_failed := _is_as_bad(found, smallest[1]):
             smallest = smaller, found
         return has_failed
 
@@ -33,5 +34,9 @@ def minimize(case: Case, outcome: Outcome) -> tuple[Case, Outcome]:
     return smallest
 
 
-def _failed_checkers(outcome: Outcome) -> set[str]:
-    return {problem.partition(":")[0] for problem in outcome.problems}
+def _is_as_bad(outcome: Outcome, other: Outcome) -> bool:
+    return any(
+        checker_of(problem) == checker_of(worst) or severity(problem) < severity(worst)
+        for worst in other.problems[:1]
+        for problem in outcome.problems
+    )

@@ -18,8 +18,8 @@ from experiments.teaching.exercises.judge import Verdict, failure, judge_for
 from experiments.teaching.exercises.submission import Mistake, line_of, load
 from experiments.teaching.playground import play, play_case, read_script
 
-FILES = {each.name: each for each in (TUTORIAL, *EXERCISES)}
-"""The protocols that readers may edit, by name."""
+FILES = {each.name: each for each in (*EXERCISES, TUTORIAL)}
+"""The protocols that readers may edit, by name. The tutorial's comes last: it solves exercise 1."""
 
 PRINTED_MAX = 50_000
 """How many characters readers see of what a protocol prints."""

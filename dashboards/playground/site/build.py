@@ -89,14 +89,14 @@ def write(folder: Path, *, results: Iterable[Path] = (), offline: bool = False) 
 
 def _editable(file: Exercise) -> dict[str, Any]:
     """Return a protocol for the editor."""
-    is_first = file is TUTORIAL
+    is_tutorial = file is TUTORIAL
     lines = file.source.splitlines(keepends=True)
     head_lines = ast.parse(file.source).body[0].end_lineno or 0
     return {
         **player.looks([file.name])[0],
         "label": "Your code",
-        "title": "A first protocol" if is_first else file.title,
-        "task": f"{file.title}. Change the code, then play it." if is_first else file.task,
+        "title": "A protocol of your own" if is_tutorial else file.title,
+        "task": f"{file.title}. Change the code, then play it." if is_tutorial else file.task,
         "hints": file.hints,
         "hosts": file.hosts[0],
         "head": "".join(lines[: head_lines + 1]),

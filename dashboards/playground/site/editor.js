@@ -23,7 +23,7 @@ const FORM = `
 
 export class Editor {
     // Each file has a name, a title, a task, hints, a number of hosts and its source. The task is also
-    // in its head, which only the downloaded file has. The first one is no exercise.
+    // in its head, which only the downloaded file has. The last one is no exercise.
     // `onPlay` and `onCheck` get a file with its present source. They return a text, the line that it
     // is about if there is one, and a function that shows the result if there is something to see.
     // `onShow` is called after a click that has shown something.
@@ -31,8 +31,11 @@ export class Editor {
         Object.assign(this, { root, files });
         root.innerHTML = FORM;
         this.choice = this.find(".file");
-        const [first, ...exercises] = files.map(({ title, name }) => new Option(title, name));
-        this.choice.append(first, element("optgroup", { label: "Exercises" }, ...exercises));
+        const options = files.map(({ title, name }) => new Option(title, name));
+        this.choice.append(
+            element("optgroup", { label: "Exercises" }, ...options.slice(0, -1)),
+            element("optgroup", { label: "After the exercises" }, options.at(-1)),
+        );
         this.play = (...how) => this.attempt((file) => onPlay(file, ...how));
         this.check = () => this.attempt(onCheck);
         const watch = async (attempt) => (await attempt()) && onShow();
@@ -125,7 +128,7 @@ export class Editor {
     show({ text, line, passed = false }) {
         this.find(".verdict").textContent = text;
         this.find(".verdict").classList.toggle("passed", passed);
-        this.find(".next").hidden = !passed || this.file === this.files.at(-1);
+        this.find(".next").hidden = !passed || this.files.indexOf(this.file) >= this.files.length - 2;
         if (line) {
             this.goTo(line);
         }

@@ -83,11 +83,15 @@ function open(recorded) {
 
 // --- Edited protocols ---------------------------------------------------------------------------
 
+function firstScript({ name, hosts }) {
+    return { ...EDITED, hosts, protocols: name };
+}
+
 // Return the script of the last play of a file, because its faults are still of interest. Messages
 // may have other numbers after a change of the code.
-function lastScript({ name, hosts }) {
-    if (playground?.lesson?.key !== name) {
-        return { ...EDITED, hosts, protocols: name };
+function lastScript(file) {
+    if (playground?.lesson?.key !== file.name) {
+        return firstScript(file);
     }
     const { lose, delay, ...others } = playground.settings();
     return others;
@@ -112,6 +116,10 @@ async function check(file) {
     history.replaceState(history.state, "", code);
     const { play: recorded, printed, ...verdict } = await call("answer_verdict", file.name, file.source);
     editor.print(printed);
+    if (verdict.passed) {
+        // The picture shows older code, or faults that the exercise does not ask to tolerate.
+        return { ...(await play(file, firstScript(file))), ...verdict };
+    }
     if (!recorded) {
         // A play replaces the failure that is gone.
         return playground?.recorded ? { ...(await play(file)), ...verdict } : verdict;

@@ -89,7 +89,7 @@ def open_editor(page: Page, file: str) -> None:
 def link_to_first_file(page: Page) -> str:
     """Open the editor. Return the link to the code of its first file."""
     page.click("#edit")
-    expect(page).to_have_url(re.compile("#primary_backup:"))
+    expect(page).to_have_url(re.compile("#forgetful_backup:"))
     return page.url
 
 
@@ -136,10 +136,12 @@ def test_an_edited_protocol_is_played_checked_and_linked(page: Page) -> None:
 def test_a_solved_exercise_leads_to_the_next_one_and_is_kept(page: Page) -> None:
     wait_for_python(page)
     open_editor(page, "forgetful_backup")
+    expect(page.locator(".unsafe")).to_be_visible()
     right = solution(FILES["forgetful_backup"])
     write(page, right)
     page.click("#editor .check")
     expect(page.locator("#editor .verdict.passed")).to_be_visible()
+    expect(page.locator(".unsafe")).to_have_count(0)
     page.get_by_role("button", name="Next exercise").click()
     expect(page.locator("#playground h1")).to_have_text("A lost message")
     page.select_option("#editor .file", "forgetful_backup")
@@ -195,7 +197,7 @@ def test_a_reload_keeps_what_each_tab_has_written_since_its_last_play(page: Page
     other.goto(page.url)
     for tab, text in ((page, "# One."), (other, "# Two.")):
         tab.click("#edit")
-        expect(tab).to_have_url(re.compile("#primary_backup:"))
+        expect(tab).to_have_url(re.compile("#forgetful_backup:"))
         write(tab, text)
     for tab, text in ((page, "# One."), (other, "# Two.")):
         tab.reload()
@@ -233,7 +235,7 @@ def test_a_link_to_other_code_can_be_opened_in_the_same_tab(page: Page) -> None:
 
 def test_a_link_to_code_shows_no_lesson_while_python_starts(page: Page) -> None:
     address, code = link_to_first_file(page).split("#")
-    link = f"{address.partition('?')[0]}?lesson=primary_backup&hosts=5#{code}"
+    link = f"{address.partition('?')[0]}?lesson=forgetful_backup&hosts=5#{code}"
     page.goto(link)
     expect(page.locator("#editor")).to_have_attribute("aria-busy", "true")
     assert page.locator(".host").count() == 0

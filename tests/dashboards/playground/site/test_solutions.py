@@ -2,12 +2,14 @@
 
 import difflib
 import io
+import json
 import zipfile
 
 import pytest
 
 from dashboards.playground.site import build
 from experiments.teaching.exercises.catalogue import EXERCISES, Exercise
+from experiments.teaching.play_requests import FILES, answer_edited
 from tests.experiments.teaching.exercises.solutions import solution
 
 
@@ -39,3 +41,14 @@ def test_no_text_of_the_site_contains_what_fills_a_gap(
     ]
     assert added
     assert not any(all(part in text for part in added) for text in texts)
+
+
+def test_the_editor_opens_the_first_exercise_and_not_a_protocol_that_solves_it() -> None:
+    assert [*FILES.values()][: len(EXERCISES)] == [*EXERCISES]
+
+
+@pytest.mark.parametrize("exercise", EXERCISES, ids=lambda each: each.name)
+def test_the_play_beside_a_right_solution_shows_no_violation(exercise: Exercise) -> None:
+    query = f"protocols={exercise.name}&hosts={exercise.hosts[0]}&clients=2&duration_ms=60"
+    (played,) = json.loads(answer_edited(query, exercise.name, solution(exercise)))["plays"]
+    assert played["safety"] == "ok"
