@@ -1,7 +1,7 @@
 """Checkers: rules that every history must satisfy, whatever the protocol, service and faults.
 
 Each checker is a pure function. It returns violations, one line each, which begin with its name.
-All but `reads` take linear time.
+Most carry the events that prove them. On a correct history, all but `reads` take linear time.
 
 Linearizability is checked against the order of the log. `real_time` and `replies` check that this
 order explains everything that clients saw. So no search is needed, and the whole history is
@@ -15,6 +15,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from functools import wraps
 from typing import ParamSpec, cast
 
+from actors.checker import proofs
 from actors.checker.history import (
     FrameIndex,
     History,
@@ -25,6 +26,7 @@ from actors.checker.history import (
     untag_command,
     untagged,
 )
+from actors.checker.violations import Fact, Violation, proof_of
 from actors.protocols.execution.service import ReadableService
 from actors.protocols.log.durable_state import PromiseRecord
 from actors.protocols.request_batch import ByteStringArray
@@ -42,7 +44,9 @@ def checker(rule: Callable[P, Iterator[str]]) -> Callable[P, list[str]]:
 
     @wraps(rule)
     def check(*arguments: P.args, **options: P.kwargs) -> list[str]:
-        return [f"{name}: {what}" for what in rule(*arguments, **options)]
+        return [
+            Violation(f"{name}: {what}", proof_of(what)) for what in rule(*arguments, **options)
+        ]
 
     return check
 
@@ -62,17 +66,20 @@ def agreement(history: History) -> Iterator[str]:
         longest = history.distinct_orders[0]
         pairs = zip(longest.commands, order.commands, strict=False)
         position = next(i for i, (one, other) in enumerate(pairs) if one != other)
-        yield (
-            f"position {position}: {longest} executes {_named(longest.commands[position])}, "
-            f"{order} executes {_named(order.commands[position])}"
+        name = _named if longest.requests[position] == order.requests[position] else request_of
+        yield Violation(
+            f"position {position}: {longest} executes {name(longest.commands[position])}, "
+            f"{order} executes {name(order.commands[position])}",
+            [*proofs.execution(longest, position), *proofs.execution(order, position)],
         )
     settled = sorted(
         (order for order in history.orders if order.settled), key=lambda order: len(order.commands)
     )
     if settled and len(settled[0].commands) < len(settled[-1].commands):
-        yield (
+        yield Violation(
             f"{settled[0]} ends with {len(settled[0].commands)} executed requests, "
-            f"but {settled[-1]} with {len(settled[-1].commands)}"
+            f"but {settled[-1]} with {len(settled[-1].commands)}",
+            [*proofs.last_execution(settled[0]), *proofs.last_execution(settled[-1])],
         )
 
 
@@ -95,9 +102,10 @@ def specification(history: History) -> Iterator[str]:
     """
     if (rules := history.rules()) is None:
         return
-    for step in history.steps:
+    for taken, step in enumerate(history.steps, 1):
         if what := rules.broken_by(step.host, step.record, step.at_s):
-            yield f"at {step.at_s:.6f} s, replica {step.host} {what}"
+            proof = proofs.wrong_step(history.steps[:taken], what)
+            yield Violation(f"at {step.at_s:.6f} s, replica {step.host} {what}", proof)
             return
 
 
@@ -110,7 +118,8 @@ def integrity(history: History) -> Iterator[str]:
     for order in history.distinct_orders:
         for request, times in Counter(order.requests).items():
             if times > 1:
-                yield f"{order} executes {request} {times} times"
+                proof = [*proofs.call(history, request), *proofs.executions(order, request)]
+                yield Violation(f"{order} executes {request} {times} times", proof)
 
 
 @checker
@@ -134,11 +143,15 @@ def validity(history: History) -> Iterator[str]:
         ):
             call = history.calls.get(request)
             if call is None:
-                yield f"{order} executes {request}, which was never sent"
+                how = ", which was never sent"
             elif command != call.sent.command:
-                yield f"{order} executes {request} with a command that was not sent"
+                how = " with a command that was not sent"
             elif moment <= call.sent.moment:
-                yield f"{order} executes {request} before it is sent"
+                how = " before it is sent"
+            else:
+                continue
+            proof = [*proofs.call(history, request), *proofs.executions(order, request)]
+            yield Violation(f"{order} executes {request}{how}", proof)
 
 
 # --- Stability and durability -------------------------------------------------------------------
@@ -149,10 +162,12 @@ def stability(history: History) -> Iterator[str]:
     """At least f + 1 replicas store each batch that is proposed."""
     for proposal in history.proposals:
         if len(proposal.holders) < history.stable_holders:
-            yield (
+            text = f"replica {proposal.leader} proposes the batch in instance {proposal.instance}"
+            yield Violation(
                 f"instance {proposal.instance}: replica {proposal.leader} proposes at "
                 f"{proposal.at_s:.6f} s batch {proposal.batch.sequence} of origin "
-                f"{proposal.batch.origin}, which only replicas {list(proposal.holders)} hold"
+                f"{proposal.batch.origin}, which only replicas {list(proposal.holders)} hold",
+                [Fact(proposal.at_s, text, proposal.leader)],
             )
 
 
@@ -177,7 +192,10 @@ def _replied_too_early(history: History, acknowledged: list[Response]) -> Iterat
                 executed[request] = moment
     for replied in acknowledged:
         if replied.moment < executed.get(replied.request, 0):
-            yield f"{replied.request} is acknowledged before any replica executes it"
+            proof = proofs.call(history, replied.request)
+            proof += proofs.executions(history.distinct_orders[0], replied.request)
+            what = f"{replied.request} is acknowledged before any replica executes it"
+            yield Violation(what, proof)
 
 
 def _lost(history: History, acknowledged: list[Response]) -> Iterator[str]:
@@ -188,9 +206,10 @@ def _lost(history: History, acknowledged: list[Response]) -> Iterator[str]:
         kept = set(order.requests)
         for replied in acknowledged:
             if replied.request not in kept:
-                yield (
+                yield Violation(
                     f"{replied.request}, acknowledged at {replied.at_s:.6f} s, "
-                    f"is not among the {len(order.commands)} that {order} has executed"
+                    f"is not among the {len(order.commands)} that {order} has executed",
+                    [*proofs.call(history, replied.request), *proofs.last_execution(order)],
                 )
 
 
@@ -207,9 +226,15 @@ def real_time(history: History) -> Iterator[str]:
             if call is None:
                 continue  # Never sent, which `validity` reports.
             if latest and call.replied and call.replied.moment < latest.moment:
-                yield (
+                yield Violation(
                     f"{request} was acknowledged before {latest.request} was sent, "
-                    f"but {order} executes it later"
+                    f"but {order} executes it later",
+                    [
+                        proofs.client_event(call.replied),
+                        proofs.client_event(latest),
+                        *proofs.executions(order, latest.request),
+                        *proofs.executions(order, request),
+                    ],
                 )
             if latest is None or call.sent.moment > latest.moment:
                 latest = call.sent
@@ -224,9 +249,11 @@ def replies(history: History) -> Iterator[str]:
         expected.setdefault(request, reply)  # `integrity` reports repeated executions.
     for event in history.events:
         if isinstance(event, Response) and event.reply != expected.get(event.request, event.reply):
-            yield (
+            executed = proofs.executions(history.distinct_orders[0], event.request)
+            yield Violation(
                 f"{event.request} is answered {_shown(event.reply)} at {event.at_s:.6f} s, "
-                f"but executing the log gives {_shown(expected[event.request])}"
+                f"but executing the log gives {_shown(expected[event.request])}",
+                [*proofs.call(history, event.request), *executed, proofs.client_event(event)],
             )
 
 
@@ -258,9 +285,11 @@ def reads(history: History) -> Iterator[str]:
         command = untag_command(sent.command)
         states = (s for s in range(oldest, newest + 1) if answers[s][command] == replied.reply)
         if (shown := next(states, None)) is None:
-            yield (
+            seen = proofs.execution(history.distinct_orders[0], oldest - 1) if oldest else []
+            yield Violation(
                 f"{sent.request} reads {_shown(replied.reply)} at {replied.at_s:.6f} s, which is "
-                f"not the state after {oldest} to {newest} requests"
+                f"not the state after {oldest} to {newest} requests",
+                [*seen, *proofs.call(history, sent.request)],
             )
             return
         known.append((replied.moment, shown))
@@ -286,7 +315,8 @@ def state(history: History) -> Iterator[str]:
             order.state not in (None, expected)
             and order.commands == history.distinct_orders[0].commands
         ):
-            yield f"{order} has {_shown(order.state)}, but its log gives {_shown(expected)}"
+            what = f"{order} has {_shown(order.state)}, but its log gives {_shown(expected)}"
+            yield Violation(what, proofs.last_execution(order))
 
 
 SAFETY: tuple[Callable[[History], list[str]], ...] = (

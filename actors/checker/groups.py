@@ -9,6 +9,7 @@ import numpy as np
 
 from actors.checker.checkers import check_all, checker
 from actors.checker.history import History, RecordedReplica, Recorder, Request
+from actors.checker.violations import Violation, proof_of
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.execution.service import KeyedWorkload, Workload
 from actors.protocols.groups.group import Group, groups_of
@@ -123,4 +124,6 @@ def _sends_of(group: Group, effects: Sequence[Effect]) -> list[Effect]:
 def _in_group(group: Group, violation: str) -> str:
     name, _, what = violation.partition(": ")
     hosts = ", ".join(map(str, group.hosts))
-    return f"{name}: in group {group.number}, whose replicas are on hosts {hosts}: {what}"
+    line = f"{name}: in group {group.number}, whose replicas are on hosts {hosts}: {what}"
+    # Its replicas are numbered within the group, so they match no events of the trace.
+    return Violation(line, (fact._replace(host=None) for fact in proof_of(violation)))

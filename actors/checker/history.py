@@ -137,6 +137,8 @@ class ExecutionLog:
     """Whether the replica installed a snapshot that contradicts this log."""
     state: bytes | None = None
     """Snapshot of the service after these commands, if the replica has settled."""
+    times_s: Sequence[float] = ()
+    """The time of each of `moments`, for the proofs of violations."""
 
     @cached_property
     def requests(self) -> list[Request]:
@@ -249,24 +251,31 @@ class RecordedReplica:
     The replica uses it as its service. It executes tagged commands and records their order.
     """
 
-    def __init__(self, service: Service, moment: Callable[[], FrameIndex]) -> None:
+    def __init__(
+        self,
+        service: Service,
+        moment: Callable[[], FrameIndex],
+        clock: Callable[[], float] = lambda: 0.0,
+    ) -> None:
         self.order: list[bytes] = []
         """Tagged commands executed so far, including those in an installed snapshot."""
         self.moments: list[FrameIndex] = []
-        self.replaced: list[tuple[list[bytes], list[FrameIndex]]] = []
-        """Former `order` and `moments` that an installed snapshot contradicts."""
+        self.times_s: list[float] = []
+        self.replaced: list[tuple[list[bytes], list[FrameIndex], list[float]]] = []
+        """Former `order`, `moments` and `times_s` that an installed snapshot contradicts."""
         self.synced: int | None = None
         """Number of commands that a crash cannot undo, or None for all."""
         self.has_restored = False
         """Whether it has installed a snapshot."""
         self._service = service
         self._moment = moment
+        self._clock = clock
 
     def execute(self, commands: ByteStringArray) -> ByteStringArray:
         """Execute the commands without their tags."""
         values = list(commands.values())
         self.order += values
-        self.moments += [self._moment()] * len(values)
+        self._note_new_commands()
         return self._service.execute(untagged(values))
 
     def read(self, commands: ByteStringArray) -> ByteStringArray:
@@ -290,10 +299,15 @@ class RecordedReplica:
         self.has_restored = True
         self._service.restore(state)
         if order[: len(self.order)] != self.order:
-            self.replaced.append((self.order, self.moments))
-            self.moments = []
-        self.moments = [*self.moments, *[self._moment()] * (len(order) - len(self.moments))]
+            self.replaced.append((self.order, self.moments, self.times_s))
+            self.moments, self.times_s = [], []
         self.order = order
+        self._note_new_commands()
+
+    def _note_new_commands(self) -> None:
+        new = len(self.order) - len(self.moments)
+        self.moments += [self._moment()] * new
+        self.times_s += [self._clock()] * new
 
 
 class _Rationed(ClosedLoop):
@@ -395,7 +409,7 @@ class Recorder:
     def service(self, host: ReplicaId, group: int = 0) -> RecordedReplica:
         """Create the service for a new incarnation of a replica, in the only group."""
         assert not group, group
-        recorded = RecordedReplica(self._service(), lambda: self._frames)
+        recorded = RecordedReplica(self._service(), lambda: self._frames, self._clock)
         self._replicas[host].append(recorded)
         return recorded
 
@@ -445,9 +459,21 @@ class Recorder:
                 order, moments = recorded.order[:synced], recorded.moments[:synced]
                 undone = list(zip(recorded.order, recorded.moments, strict=True))[len(order) :]
                 state = recorded.state() if is_settled else None
-                yield ExecutionLog(host, number, order, moments, is_settled, undone, state=state)
-                for former in recorded.replaced:  # The replica was up, so unsynced commands count.
-                    yield ExecutionLog(host, number, *former, is_replaced=True)
+                yield ExecutionLog(
+                    host,
+                    number,
+                    order,
+                    moments,
+                    is_settled,
+                    undone,
+                    state=state,
+                    times_s=recorded.times_s[:synced],
+                )
+                # The replica was up, so unsynced commands count.
+                for order, moments, times_s in recorded.replaced:
+                    yield ExecutionLog(
+                        host, number, order, moments, is_replaced=True, times_s=times_s
+                    )
 
 
 def _rows(frame: bytes) -> Iterator[tuple[Request, bytes]]:

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 from unittest import mock
 
 from actors.checker.scenarios import Case, run_case
+from actors.checker.violations import checker_of
 from actors.protocols.log.log import ENTRY_BYTES, Entry, Log
 from actors.protocols.raft.entries import RaftEntries
 from actors.protocols.types import Instance, View
@@ -87,14 +88,14 @@ class DetectedMutant(NamedTuple):
 
     case: Case
     problem: str
-    """The first violation: the name of the checker, a colon and a description."""
+    """The worst violation: the name of the checker, a colon and a description."""
     seeds: int
     """Number of cases run, including this one."""
 
     @property
     def caught_by(self) -> str:
         """Name of the checker that found the bug."""
-        return self.problem.partition(":")[0]
+        return checker_of(self.problem)
 
 
 def find_failing_seed(

@@ -26,7 +26,9 @@ from actors.checker.groups import GroupsRecorder
 from actors.checker.history import History, RecordedClients, Recorder
 from actors.checker.memory import memory
 from actors.checker.nemesis import FaultGenerator
+from actors.checker.proofs import stall
 from actors.checker.settings import draw_config, draw_network
+from actors.checker.violations import Violation, checker_of, worst_first
 from actors.protocols.node import Node
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.status import status_of
@@ -122,7 +124,7 @@ class Outcome(NamedTuple):
     """Result of a case."""
 
     problems: list[str]
-    """Violations, one line each. Empty if the case passed."""
+    """Violations, one line each, the worst first. Empty if the case passed."""
     faults: list[str]
     """Descriptions of the faults, by number."""
     coverage: Counter[str]
@@ -136,10 +138,10 @@ def run_case(case: Case, log: Log | None = None, recording: Recording | None = N
     except Exception as error:  # A replica cannot be created.
         return Outcome([_failure(error, case.protocol)], [], Counter())
     try:
-        problems = list(run.problems())
+        problems = run.with_stall(list(run.problems()))
     except Exception as error:
         problems = [_failure(error, case.protocol), *run.violations()]
-    return Outcome(problems, run.faults(), run.coverage())
+    return Outcome(worst_first(problems), run.faults(), run.coverage())
 
 
 def _failure(error: Exception, protocol: str) -> str:
@@ -214,15 +216,18 @@ class _Run:
             self._system.cut(leader := self._system.leader)
             yield from self._late_leader(instead_of=leader)
         self._system.reconnect()
-        if not self._wait(lambda: not self._recovering):
+        # A stalled case has failed already, and its retransmissions take long to simulate.
+        deadline_s = RECOVERY_DEADLINE_S / (10 if awaited else 1)
+        if not self._world.wait(lambda: not self._recovering, deadline_s, STEP_S):
             yield f"liveness: a replica does not rejoin: {self._unsettled()}"
-        if not self._system.settle(RECOVERY_DEADLINE_S):
+        if not (has_settled := self._system.settle(deadline_s)):
             yield f"liveness: requests stay unanswered or replicas lag: {self._unsettled()}"
         elif silent := self._silent_hosts():
             yield f"liveness: hosts {silent} do not answer a client in {RECOVERY_DEADLINE_S:g} s"
         else:
             yield from self._excess()
-        settled = self._system.replicas.keys() - self._recovering
+        # A replica that lags in a stalled system has lost nothing yet, so it violates no safety.
+        settled = self._system.replicas.keys() - self._recovering if has_settled else ()
         history = self._recorder.history(settled)
         clients = range(self._config.clients)
         stuck = liveness(history, clients, healed_at_s, RECOVERY_DEADLINE_S, PROGRESS)
@@ -231,8 +236,15 @@ class _Run:
         if since_s is not None and self._system.has_leader:
             yield from leadership(history, since_s, healed_at_s)
         yield from self._unsafe(history, settled)
-        if (verdict := self._system.verdict()) != "ok":
+        if has_settled and (verdict := self._system.verdict()) != "ok":
             yield f"verdict: {verdict}"
+
+    def with_stall(self, problems: list[str]) -> list[str]:
+        """Return the problems of the run, those of liveness with the events where it stops."""
+        if "liveness" not in map(checker_of, problems):
+            return problems
+        proof = stall(self._recorder.history())
+        return [Violation(p, proof) if checker_of(p) == "liveness" else p for p in problems]
 
     def violations(self) -> Iterator[str]:
         """Check the history of a run that an error has ended."""
@@ -297,6 +309,10 @@ class _Run:
     def _recovered(self) -> list[ReplicaId]:
         return list(filter(self._system.has_recovered, self._hosts))
 
+    @property
+    def _crashes(self) -> int:
+        return self._fault_generator.restarts + len(self._hosts) - len(self._recovered)
+
     def _silent_hosts(self) -> list[ReplicaId]:
         """Send a request to each host that has not served a client. Return those without reply."""
         silent = self._recorder.silent
@@ -314,7 +330,7 @@ class _Run:
         """Return the hosts that store too much at the end. Pruning takes a few heartbeats."""
         end = self._world.now + RECOVERY_DEADLINE_S
         last = self._world.now + 10 * RECOVERY_DEADLINE_S  # A wrong protocol may never stop.
-        crashes = self._fault_generator.restarts + len(self._hosts) - len(self._recovered)
+        crashes = self._crashes
         decided = 0
         while excess := memory(self._nodes(), self._config, crashes):
             if (now_decided := self._decided()) > decided:
@@ -361,7 +377,7 @@ class _Run:
         found["local reads"] = int(self._system.reads.sum())
         found["cases with groups"] = int(self._config.group_count > 1)
         found["restarts"] = self._fault_generator.restarts
-        found["accept_to leader"] = int(self._config.accept_to == "leader")
+        found["crashes"] = self._crashes
         finished = self._fault_scheduler.attacks_finished
         found["adversarial scenarios finished"] = int(finished)
         as_planned = finished and self._fault_scheduler.went_as_planned

@@ -33,7 +33,7 @@ def replay_command(case: Case) -> str:
     options = itertools.chain(
         *((f"--{name}", value) for name, value in case_settings(case).items())
     )
-    return shlex.join(["paxoscope", "check", *options, "--trace"])
+    return shlex.join(["paxoscope", "check", *options])
 
 
 def playground_command(protocol: str) -> str:

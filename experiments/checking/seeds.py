@@ -12,6 +12,7 @@ from actors.checker.scenarios import (
     run_case,
     sizes_in_turn,
 )
+from actors.checker.violations import severity
 from actors.protocols.registry import replicated_protocols
 from experiments.checking import workers
 from experiments.checking.case_options import SEED_MAX, check_names
@@ -32,7 +33,7 @@ class CheckResult:
     coverage: Counter[str] = field(default_factory=Counter)
     """How often the cases reached each kind of event, such as a restart."""
     failures: dict[Case, list[str]] = field(default_factory=dict)
-    """The violations of each case that failed."""
+    """The violations of each case that failed, the worst first."""
     planned: int = 0
     """How many cases were asked for. Fewer run if the check stops early."""
 
@@ -40,11 +41,17 @@ class CheckResult:
         return not self.failures
 
     def __repr__(self) -> str:
-        """Return how many cases failed, and for each its violation and how to replay it."""
+        """Return how many cases failed, and for each its worst violation and how to replay it."""
         lines = [self.summary]
-        for case, problems in self.failures.items():
-            lines += [f"{describe(case)}: {problems[0]}", f"  replay: {replay_command(case)}"]
+        for case, problem in self.worst_failures.items():
+            lines += [f"{describe(case)}: {problem}", f"  replay: {replay_command(case)}"]
         return "\n".join(lines)
+
+    @property
+    def worst_failures(self) -> dict[Case, str]:
+        """The worst violation of each case that failed: safety first, and then by seed."""
+        worst = [(case, problems[0]) for case, problems in self.failures.items()]
+        return dict(sorted(worst, key=lambda each: (severity(each[1]), each[0].seed)))
 
     @property
     def summary(self) -> str:

@@ -344,14 +344,12 @@ def check(
         ),
     ] = "all",
     seed: Annotated[
-        int | None, typer.Option(metavar="N", help="Replay one seed of one --protocol.", min=0)
-    ] = None,
-    trace: Annotated[
-        bool,
+        int | None,
         typer.Option(
-            "--trace", help="With --seed: minimize a failing case, and print every event."
+            metavar="N", help="Replay one seed of one --protocol, and minimize a failure.", min=0
         ),
-    ] = False,
+    ] = None,
+    trace: Annotated[bool, typer.Option("--trace", help="With --seed: print every event.")] = False,
     requests: Annotated[
         int, typer.Option(metavar="N", help="With --seed: number of requests.", min=1, max=1000)
     ] = 50,

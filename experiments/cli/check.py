@@ -1,9 +1,11 @@
 """`paxoscope check`: print the failures of the checker, one replayed case, or the mutants.
 
-Each failure comes with the command that replays it, and with its link to the playground.
+The worst failure comes first, with the events that prove it. Each has the command that replays it,
+and its link to the playground.
 """
 
 import time
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import closing
 
@@ -11,9 +13,13 @@ from rich.table import Table
 from rich.text import Text
 
 from actors.checker.mutants import MUTANTS
-from actors.checker.scenarios import Case, run_case
+from actors.checker.scenarios import Case, Outcome, run_case
+from actors.checker.violations import Severity, checker_of, proof_of, severity
+from actors.simulation.trace import Event
 from experiments.checking import replaying
 from experiments.checking.case_options import SEED_MAX
+from experiments.checking.coverage import describe_coverage
+from experiments.checking.evidence import as_lines, with_causes
 from experiments.checking.minimizing import minimize
 from experiments.checking.mutation_testing import check_mutants
 from experiments.checking.replaying import (
@@ -28,6 +34,13 @@ from experiments.terminal import Terminal
 
 ALIKE_MAX = 5
 """How many cases to name that fail like the one before."""
+
+_FAILING = {
+    Severity.SAFETY: "Safety is violated in",
+    Severity.ERROR: "The protocol raises an exception in",
+    Severity.LIVENESS: "Liveness is violated in",
+    Severity.MEMORY: "Memory is not released in",
+}
 
 Findings = CheckResult
 """Its name in programs of 0.1.0."""
@@ -71,26 +84,33 @@ def run_seeds(
 def _show(console: Terminal, total: CheckResult, seconds: float) -> None:
     rate = total.cases / seconds if seconds else 0.0
     console.print(f"{total.cases:,} cases in {seconds:.1f} s: {rate:,.1f} cases/s")
-    console.print(f"coverage: {_join(total.coverage)}")
-    for case, *others in _alike(total.failures):
-        console.print(f"{describe(case)}: {total.failures[case][0]}", style="red")
+    console.print("\n".join(describe_coverage(total.coverage)))
+    for number, (case, *others) in enumerate(_alike(total.worst_failures)):
+        problem = total.failures[case][0]
+        console.print(f"\n{describe(case)}: {problem}", style="red")
+        for line in as_lines(proof_of(problem)) if number == 0 else ():
+            console.print(line, highlight=False)
         console.print(f"  replay: {replay_command(case)}", soft_wrap=True)
         console.print(f"  watch:  {playground_link(case)}", soft_wrap=True)
         if others:
             cases = [describe(each).removeprefix(f"{case.protocol} ") for each in others]
             rest = ", ..." if len(cases) > ALIKE_MAX else ""
             console.print(f"  {len(cases)} more like this: {', '.join(cases[:ALIKE_MAX])}{rest}")
+    if total.failures:
+        console.print()
     for server in sorted({playground_command(case.protocol) for case in total.failures}):
         console.print(f"To open these links, start `{server}`.")
+    worst = Counter(severity(problems[0]) for problems in total.failures.values())
+    for kind, count in sorted(worst.items()):
+        console.print(f"{_FAILING[kind]} {count} case{'s' * (count > 1)}.", style="red")
     console.print(total.summary, style="green" if total else "red")
 
 
-def _alike(failures: Mapping[Case, Sequence[str]]) -> Iterable[list[Case]]:
-    """Group cases by their protocol and by the checker that found the first violation."""
+def _alike(failures: Mapping[Case, str]) -> Iterable[list[Case]]:
+    """Group cases by their protocol and by the checker that found their worst violation."""
     groups: dict[tuple[str, str], list[Case]] = {}
-    for case, problems in failures.items():
-        checker = problems[0].partition(":")[0]
-        groups.setdefault((case.protocol, checker), []).append(case)
+    for case, problem in failures.items():
+        groups.setdefault((case.protocol, checker_of(problem)), []).append(case)
     return groups.values()
 
 
@@ -98,21 +118,25 @@ def _alike(failures: Mapping[Case, Sequence[str]]) -> Iterable[list[Case]]:
 
 
 def replay(case: Case, *, trace: bool) -> int:
-    """Run one case and print the result. With `trace`, minimize a failure and print all events."""
+    """Run one case, minimize it if it fails, and print the result. `trace` prints all events."""
     console, outcome = Terminal(highlight=False, soft_wrap=True), replaying.replay(case)
-    if outcome.problems and trace:
+    if outcome.problems:
         case, _ = minimize(case, outcome)
-        console.print(f"smallest failing case: {replay_command(case)}")
+    events: list[Event] = []
+    outcome = run_case(case, events.append)
     if trace:
-        outcome = run_case(case, lambda event: console.print(str(event)))
-    console.print(f"{describe(case)}: {len(outcome.faults) - len(case.skipped_faults)} faults")
-    for number, fault in enumerate(outcome.faults):
-        if number not in case.skipped_faults:
-            console.print(f"  {number:3} {fault}")
-    console.print(_join(outcome.coverage))
-    for problem in outcome.problems:
-        console.print(problem, style="red")
-    if not outcome.problems:
+        console.print("\n".join(map(str, events)))
+    faults = {n: fault for n, fault in enumerate(outcome.faults) if n not in case.skipped_faults}
+    console.print(f"{describe(case)}: {len(faults)} of {len(outcome.faults)} faults")
+    for number, fault in faults.items():
+        console.print(f"  {number:3} {fault}")
+    if outcome.problems:
+        _show_violations(console, outcome, events)
+        console.print(f"\nsmallest failing case: {replay_command(case)}")
+        if not trace:
+            console.print(f"Add --trace to see all its {len(events):,} events.")
+    else:
+        console.print("\n".join(describe_coverage(outcome.coverage)))
         console.print("ok: no violations", style="green")
     console.print(
         f"To watch it, start `{playground_command(case.protocol)}` and open {playground_link(case)}"
@@ -120,8 +144,19 @@ def replay(case: Case, *, trace: bool) -> int:
     return EXIT_FAILED if outcome.problems else 0
 
 
-def _join(coverage: Mapping[str, int]) -> str:
-    return ", ".join(f"{name} {count:,}" for name, count in sorted(coverage.items()))
+def _show_violations(console: Terminal, outcome: Outcome, events: Sequence[Event]) -> None:
+    """Print the worst violation with its proof, and the first of each other checker."""
+    worst = outcome.problems[0]
+    console.print(f"\n{worst}", style="red")
+    for line in as_lines(with_causes(proof_of(worst), events)):
+        console.print(line)
+    by_checker: dict[str, list[str]] = {}
+    for problem in outcome.problems[1:]:
+        by_checker.setdefault(checker_of(problem), []).append(problem)
+    if by_checker:
+        console.print("\nOther violations, which may follow from this one:")
+    for first, *others in by_checker.values():
+        console.print(f"  {first}" + f" (and {len(others):,} more)" * bool(others))
 
 
 # --- Deliberate bugs ----------------------------------------------------------------------------

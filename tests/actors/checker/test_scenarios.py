@@ -59,7 +59,7 @@ def test_an_error_names_its_replica_and_instance_and_the_history_is_still_checke
                 yield instance, value
 
     monkeypatch.setattr(ReplicatedLog, "take_decided", take_some)
-    error, violation, *_ = run_case(Case(1, "jpaxos", 3, "none")).problems
+    violation, *_, error = run_case(Case(1, "jpaxos", 3, "none")).problems
     assert error.startswith("error: replica-1, instance 5: KeyError: 'lost' (")
     assert violation.startswith("agreement: position ")
 

@@ -31,3 +31,16 @@ def test_minimizing_a_case_keeps_the_kind_of_failure(monkeypatch: pytest.MonkeyP
     monkeypatch.setattr(minimizing, "run_case", broken)
     case = Case(1, "jpaxos", 3, "all", 1)
     assert minimizing.minimize(case, broken(case)) == (case, broken(case))
+
+
+def test_a_violation_of_safety_never_shrinks_to_a_stall(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The case always stalls. Replicas disagree only without fault 0 and with fault 1."""
+
+    def broken(case: Case) -> Outcome:
+        disagree = case.skipped_faults & {0, 1} == {0}
+        return Outcome([*["agreement: broken"] * disagree, "liveness: stuck"], [*"abc"], Counter())
+
+    monkeypatch.setattr(minimizing, "run_case", broken)
+    case = Case(1, "jpaxos", 3, "all", 1, frozenset({0}))
+    smallest, outcome = minimizing.minimize(case, broken(case))
+    assert (smallest.skipped_faults, outcome.problems[0]) == ({0, 2}, "agreement: broken")

@@ -44,7 +44,7 @@ def test_the_command_of_a_case_contains_all_its_settings() -> None:
     case = Case(7, "spaxos", 5, "full", 12, frozenset({3, 1}))
     assert replay_command(case) == (
         "paxoscope check --protocol spaxos --replicas 5 --faults full --seed 7 "
-        "--requests 12 --without 1,3 --trace"
+        "--requests 12 --without 1,3"
     )
 
 

@@ -8,6 +8,8 @@ from typing import Any
 import pytest
 from typer.testing import CliRunner
 
+from actors.checker.mutant import find_failing_seed
+from actors.checker.mutants import MUTANTS
 from actors.checker.scenarios import SCENARIOS, Case
 from experiments.checking import case_options, mutation_testing, workers
 from experiments.checking.seeds import CheckResult
@@ -51,8 +53,8 @@ def test_a_failure_is_shown_with_the_command_that_replays_it(
     assert check.run_seeds(["spaxos"], [3], range(20), "all", None) == 1
     shown = capsys.readouterr().out
     assert "integrity: executed twice" in shown
-    assert "restarts 3" in shown
-    assert "paxoscope check --protocol spaxos --replicas 3 --faults all --seed 9 --trace" in (
+    assert "3 restarts" in shown
+    assert "paxoscope check --protocol spaxos --replicas 3 --faults all --seed 9 " in (
         shown.replace("\n", " ").replace("  ", " ")
     )
 
@@ -71,6 +73,8 @@ def test_failures_of_the_same_kind_are_shown_once(
     assert [shown.count(each) for each in ("liveness: ", "agreement: ", "replay: ")] == [1, 1, 2]
     assert "29 more like this: n = 3 faults crash seed 1, n = 3 faults crash seed 2, " in shown
     assert shown.endswith(" 31 failures")
+    assert shown.index("agreement: ") < shown.index("liveness: "), "safety comes first"
+    assert re.search(r"Safety .* 1 case\. Liveness .* 30 cases", shown)
 
 
 class LossyPool:
@@ -130,6 +134,22 @@ def test_a_seed_is_replayed_with_its_faults() -> None:
     assert result.exit_code == 0, result.output
     assert "suspect replica" in result.output
     assert "ok: no violations" in result.output
+
+
+def test_a_failed_seed_shows_a_few_events_and_keeps_the_rest_for_the_trace(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    mutant = next(each for each in MUTANTS if each.name == "quorum-short")
+    caught = find_failing_seed(mutant)
+    assert caught is not None
+    with mutant.patched():
+        assert check.replay(caught.case, trace=False) == 1
+        short = capsys.readouterr().out.splitlines()
+        assert check.replay(caught.case, trace=True) == 1
+        traced = capsys.readouterr().out.splitlines()
+    proof = [line for line in short if re.match(r" +[\d.]+ s  replica \d", line)]
+    assert 2 <= len(proof) < len(short) < 50 < len(traced)
+    assert set(proof) <= set(traced)
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,118 @@
+"""Picks the few events of a history that prove a violation, and puts them into words."""
+
+import re
+import zlib
+from collections.abc import Iterator, Sequence
+
+from actors.checker.history import ExecutionLog, History, Invocation, Request, Response
+from actors.checker.monitor import LogStep
+from actors.checker.violations import Fact
+from actors.protocols.log.durable_state import (
+    AcceptRecord,
+    CommitRecord,
+    LearnRecord,
+    PromiseRecord,
+    StartRecord,
+)
+from actors.protocols.messages import Message
+
+VOTES_MAX = 8
+"""How many earlier votes in an instance a proof shows."""
+
+
+def client_event(event: Invocation | Response) -> Fact:
+    """Return that a client sends a request, or receives a reply."""
+    verb = "sends" if isinstance(event, Invocation) else "receives the reply to"
+    client, sequence = event.request
+    return Fact(event.at_s, f"client {client} {verb} its request {sequence}")
+
+
+def call(history: History, request: Request) -> list[Fact]:
+    """Return when a request was first sent and answered."""
+    return [client_event(event) for event in history.calls.get(request, ()) if event]
+
+
+def execution(order: ExecutionLog, position: int) -> list[Fact]:
+    """Return when a replica executed a position of its log, if that was recorded."""
+    text = f"{order} executes {order.requests[position]} at position {position}"
+    return [Fact(at_s, text, order.host) for at_s in order.times_s[position : position + 1]]
+
+
+def executions(order: ExecutionLog, request: Request) -> list[Fact]:
+    """Return the first two executions of a request by a replica."""
+    positions = [position for position, each in enumerate(order.requests) if each == request]
+    return [fact for position in positions[:2] for fact in execution(order, position)]
+
+
+def last_execution(order: ExecutionLog) -> list[Fact]:
+    """Return after which request a replica executes nothing more."""
+    last = execution(order, len(order.commands) - 1) if order.commands else []
+    return [fact._replace(text=f"{fact.text}, and nothing after it") for fact in last]
+
+
+def stall(history: History) -> list[Fact]:
+    """Return where each replica stops, and the oldest request that is never answered."""
+    latest = {order.host: order for order in history.orders if not order.is_replaced}
+    facts = [fact for order in latest.values() for fact in last_execution(order)]
+    unanswered = [each.sent for each in history.calls.values() if each.replied is None]
+    oldest = map(client_event, unanswered[:1])
+    return facts + [fact._replace(text=f"{fact.text}, which is never answered") for fact in oldest]
+
+
+def wrong_step(steps: Sequence[LogStep], reason: str) -> list[Fact]:
+    """Return the last of these steps, which a specification forbids, and those that it rests on.
+
+    These are the votes in its instance, and the latest promises: that of its replica, and for a
+    vote those of all replicas.
+    """
+    *earlier, wrong = steps
+    named = re.search(r"instance (\d+)", reason)
+    instance = int(named[1]) if named else getattr(wrong.record, "instance", None)
+    votes = [
+        step
+        for step in earlier
+        if isinstance(step.record, AcceptRecord) and step.record.instance == instance
+    ]
+    promises = {
+        step.host: step
+        for step in earlier
+        if isinstance(step.record, PromiseRecord | StartRecord)
+        and (step.host == wrong.host or isinstance(wrong.record, AcceptRecord))
+    }
+    return [*_in_words([*promises.values(), *votes[-VOTES_MAX:], wrong])]
+
+
+def _in_words(steps: Sequence[LogStep]) -> Iterator[Fact]:
+    for step in steps:
+        match step.record:
+            case PromiseRecord(view):
+                text = f"promises view {view}"
+            case AcceptRecord(instance, view, value):
+                text = f"accepts {_value(value)} in instance {instance}, view {view}"
+            case LearnRecord(instance, value):
+                text = f"learns {_value(value)} in instance {instance}"
+            case CommitRecord(undecided):
+                text = f"treats all instances below {undecided} as chosen"
+            case StartRecord():
+                text = "restarts without its votes"
+            case other:
+                text = f"{'sends' if isinstance(other, Message) else 'stores'} {outline(other)}"
+        yield Fact(step.at_s, f"replica {step.host} {text}", step.host)
+
+
+def _value(value: bytes) -> str:
+    """Name a value by a checksum, so that a reader can tell two apart."""
+    return f"value {zlib.crc32(value) >> 16:04x}" if value else "a no-op"
+
+
+def outline(value: object) -> str:
+    """Return a message as its code would write it, but without payloads and long lists."""
+    if isinstance(value, bytes):
+        return f"<{len(value)} bytes>"
+    if fields := getattr(value, "__struct_fields__", None):
+        shown = (f"{name}={outline(getattr(value, name))}" for name in fields)
+        return f"{type(value).__name__}({', '.join(shown)})"
+    if isinstance(value, list | tuple):
+        items = ", ".join([*map(outline, value[:3]), *["..."] * (len(value) > 3)])
+        return f"[{items}]" if isinstance(value, list) else f"({items})"
+    return repr(value)
