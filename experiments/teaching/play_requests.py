@@ -11,6 +11,7 @@ from contextlib import redirect_stdout
 from typing import Any
 from urllib.parse import parse_qsl
 
+from actors.checker.violations import proof_of
 from experiments.checking.case_options import read_case
 from experiments.errors import InputError
 from experiments.teaching.exercises.catalogue import EXERCISES, TUTORIAL
@@ -85,17 +86,21 @@ def _show_failure(verdict: Verdict, title: str) -> dict[str, Any]:
 
 
 def read_recorded_case(settings: Mapping[str, str], label: str) -> dict[str, Any]:
-    """Return a test case of `paxoscope check` as the playground shows it. Raises InputError."""
-    case = read_case(settings)
+    """Return a test case of `paxoscope check` as the playground shows it. Raises InputError.
+
+    It opens at the time `t` of the link, or else at the last event that proves its violation.
+    """
+    case = read_case({name: value for name, value in settings.items() if name != "t"})
     played = play_case(case)
-    # A violation names the moments at which it happened. The play opens at the last one.
-    moments_s = re.findall(r"at ([\d.]+) s", played["safety"])
+    moments_ms = [1e3 * fact.at_s for fact in proof_of(played["safety"])]
+    if re.fullmatch(r"\d{1,9}(\.\d+)?", settings.get("t", "")):
+        moments_ms.append(float(settings["t"]))
     result = "passes all checks" if played["safety"] == "ok" else "fails"
     return _recorded(
         played,
         f"Seed {case.seed} of {label} {result}",
         f"A test case of paxoscope check, in the scenario {case.scenario}.",
-        1e3 * float(moments_s[-1]) if moments_s else None,
+        moments_ms[-1] if moments_ms else None,
     )
 
 

@@ -4,19 +4,19 @@ It needs no files, processes and threads, so it also works in a browser. Cases h
 the same file always gets the same verdict.
 """
 
-import re
 from collections import Counter
+from collections.abc import Iterator
 from typing import Any
 
 import msgspec
 
-from actors.checker.scenarios import Case, Outcome, run_case
+from actors.checker.scenarios import Case, run_case
 from actors.protocols.types import ReplicaId
 from actors.simulation.recording import Recording
 from experiments.checking.case_options import case_settings
-from experiments.checking.minimizing import minimize
 from experiments.errors import brief
 from experiments.teaching.exercises.catalogue import Exercise, find_exercise
+from experiments.teaching.exercises.feedback import explain
 from experiments.teaching.exercises.submission import Mistake, load
 
 CASES = 30
@@ -33,7 +33,7 @@ class Verdict(msgspec.Struct, frozen=True, kw_only=True):
     """The name of the exercise that the file is for; empty if that is unknown."""
     passed: bool = False
     reason: str = ""
-    """What is wrong, in one sentence; empty if the file has passed."""
+    """What is wrong, in a few sentences; empty if the file has passed."""
     line: int | None = None
     """The line of the file where it is wrong, if that is known."""
     cases: int = 0
@@ -86,17 +86,30 @@ def judge_as_json(source: str, name: str = "") -> str:
 
 def _run_cases(exercise: Exercise) -> Verdict:
     """Run test cases until one fails."""
-    for seed in range(CASES):
-        replicas = exercise.hosts[seed % len(exercise.hosts)]
-        scenario = exercise.scenarios[seed % len(exercise.scenarios)]
-        case = Case(seed, exercise.name, replicas, scenario)
+    cases = _cases(exercise)
+    for case in cases:
         recording = Recording() if exercise.shares_load else None
         outcome = run_case(case, recording=recording)
         if outcome.problems:
-            return _explain(exercise, *minimize(case, outcome), cases=seed + 1)
+            shown, (reason, at_s), line = explain(exercise, case, outcome, later=cases)
+            return failure(
+                exercise,
+                reason,
+                line=line,
+                cases=shown.seed + 1,
+                play=case_settings(shown),
+                moment_ms=None if at_s is None else 1e3 * at_s,
+            )
         if recording and (reason := _overload(recording)):
-            return failure(exercise, reason, cases=seed + 1, play=case_settings(case))
+            return failure(exercise, reason, cases=case.seed + 1, play=case_settings(case))
     return Verdict(exercise=exercise.name, passed=True, cases=CASES)
+
+
+def _cases(exercise: Exercise) -> Iterator[Case]:
+    for seed in range(CASES):
+        replicas = exercise.hosts[seed % len(exercise.hosts)]
+        scenario = exercise.scenarios[seed % len(exercise.scenarios)]
+        yield Case(seed, exercise.name, replicas, scenario)
 
 
 def _overload(recording: Recording) -> str:
@@ -112,50 +125,3 @@ def _overload(recording: Recording) -> str:
         if size > LOAD_MAX * once:
             return f"replica {host} sends every batch {size / once:.0f} times"
     return ""
-
-
-# --- Explaining a failure -----------------------------------------------------------------------
-
-_KINDS = ("error", "specification", "durability", "agreement: position", "liveness", "")
-"""Checkers whose results explain the most, in order. The empty one stands for all others."""
-
-_WORDS = (
-    (r"error: .*\bMemoryError\b.*", "the code needs too much memory"),
-    (r"error: .*?(\w+Error\b.*) \(.*", r"\1"),
-    (
-        r"specification: at .*, (replica \d+) (?:learns|treats) .*instance (\d+).* chosen.*",
-        r"\1 executes instance \2 before a quorum has accepted its batch",
-    ),
-    (
-        r"specification: at .*, (replica \d+) proposes a new value in instance (\d+) .*",
-        r"\1 proposes a new batch in instance \2, although an earlier one may be chosen",
-    ),
-    (
-        r"specification: at .*, (replica \d+) proposes in view (\d+), although .*",
-        r"\1 proposes in view \2 before a quorum has promised that view (phase 1)",
-    ),
-    (
-        r"durability: (request .*), acknowledged at .* that (replica \d+) has executed",
-        r"\2 has not executed \1, although the client has its reply",
-    ),
-    (r"liveness: .*", "clients wait for replies forever, although all faults have ended"),
-    (r"[\w ]+: (?:at [\d.]+ s, )?(.*)", r"\1"),
-)
-"""The violations of checkers, and their explanations for students. The first match counts."""
-
-
-def _explain(exercise: Exercise, case: Case, outcome: Outcome, *, cases: int) -> Verdict:
-    """Return the verdict for a case that fails."""
-    found = (each for kind in _KINDS for each in outcome.problems if each.startswith(kind))
-    problem = next(found)
-    pattern, words = next(each for each in _WORDS if re.fullmatch(each[0], problem))
-    place = re.search(rf"\({case.protocol}\.py:(\d+), in ", problem)
-    moment = re.search(r"\bat ([\d.]+) s\b", problem)
-    return failure(
-        exercise,
-        re.sub(pattern, words, problem),
-        line=int(place[1]) if place else None,
-        cases=cases,
-        play=case_settings(case),
-        moment_ms=1e3 * float(moment[1]) if moment else None,
-    )

@@ -14,9 +14,9 @@ from tests.experiments.teaching.exercises.solutions import solution
 from tests.support.mentions import mentions
 
 PROMISED = {
-    "forgetful_backup": r"request 1 of client 0\b.* reply",
+    "forgetful_backup": r"Replica \d never executes batch 0\b.* replies",
     "lost_message": "wait.* forever",
-    "small_quorum": r"executes instance \d+ .*quorum",
+    "small_quorum": r"quorums \{.*\} and \{.*\} do not intersect",
     "hasty_leader": r"view \d+ .*phase 1|new batch in instance \d+.* chosen",
     "wrong_choice": r"proposes .*instance \d+.* chosen",
     "late_message": r"accepts .*view \d+ .*promising view \d+",
