@@ -72,6 +72,9 @@ def _shares(used: pd.DataFrame, has: Mapping[str, float]) -> Iterator[str]:
         own = listed(f"{leader[key].mean():.0%} of its {RESOURCES[key].name}" for key in has)
         average = listed(f"{others[key].mean():.0%}" for key in has)
         yield f"The leader's host used {own}. The other hosts used {average} on average."
+    elif len(others):
+        average = listed(f"{others[key].mean():.0%} of its {RESOURCES[key].name}" for key in has)
+        yield f"On average, a host used {average}."
 
 
 def _on_this_machine(

@@ -11,7 +11,12 @@ from dashboards.findings.comparison import VARIED, Comparison, Row, protocols_of
 from dashboards.style import theme
 from dashboards.style.markup import listed
 from dashboards.style.setting_labels import sized_item
-from experiments.results.statistics import REPEATS_FOR_CONFIDENCE, Interval, ratio
+from experiments.results.statistics import (
+    REPEATS_FOR_CONFIDENCE,
+    Interval,
+    has_single_leader,
+    ratio,
+)
 
 
 def names_of(comparison: Comparison) -> tuple[str, str]:
@@ -87,7 +92,9 @@ def conditions_of(point: Row, repeats: Iterable[int], replicas: Iterable[int] = 
     """
     text = f"Measured on {hosts_of(point, replicas)}, with {with_value(point, 'request_bytes')}."
     if point["faults"]:
-        text += f" Followers suspect a silent leader after {point['suspect_timeout_ms']:,g} ms."
+        is_led = has_single_leader(point)
+        who = "Followers suspect a silent leader" if is_led else "Hosts suspect a silent peer"
+        text += f" {who} after {point['suspect_timeout_ms']:,g} ms."
     return f"{text} {how_often(point, repeats)}"
 
 

@@ -6,12 +6,13 @@ import pandas as pd
 
 from dashboards.findings import listed
 from dashboards.paper.about_systems import is_real
-from dashboards.paper.wording import count, either, for_each, percent, span, values
+from dashboards.paper.wording import count, either, for_each, percent, protocol_names, span, values
 from dashboards.plots.world_map import place_name
 from dashboards.style import theme
 from dashboards.style.setting_labels import defaults
 from experiments.analysis.fault_words import describe_faults
 from experiments.analysis.placement import placement
+from experiments.results.statistics import has_single_leader
 
 CPU_COSTS = {
     "cpu_us_per_client_request": "{} µs to receive a request and reply",
@@ -82,7 +83,8 @@ def _regions(runs: pd.DataFrame) -> str:
     hosts = listed(map(place_name, placed.hosts))
     if fewer := {*runs["replicas"]} - {most}:
         hosts += f" (smaller systems used the first {values(fewer)})"
-    if runs["protocol"].isin(theme.PROTOCOLS).all() and most > 1:  # Others may have no leader.
+    # In a user's protocol, another host may lead at first.
+    if runs["protocol"].isin(theme.PROTOCOLS).all() and are_led(runs).all() and most > 1:
         hosts += f", with the initial leader in {place_name(placed.hosts[0])}"
     of_clients = pd.Series(placed.client_actors).value_counts(sort=False)
     clients = listed(map(place_name, of_clients.index))
@@ -184,8 +186,21 @@ def faults(runs: pd.DataFrame) -> Iterator[str]:
     if runs["faults"].any():
         yield "We injected faults, timed from the start of the measurement."
         yield from for_each(runs, ["faults"], lambda some: describe_faults(some["faults"].iloc[0]))
+        yield from in_place_of_the_leader(runs)
         if runs["faults"].str.contains("restart.*; [+]").any():  # A restart may take long.
             yield "Events that would have followed the end of the measurement were skipped."
+
+
+def in_place_of_the_leader(runs: pd.DataFrame) -> Iterator[str]:
+    """Say which host the faults of the leader hit in runs without a single one."""
+    others = runs[~are_led(runs) & runs["faults"].str.contains("leader")]
+    if len(others):
+        yield f"In runs of {protocol_names(others)} without a single leader, host 0 took its place."
+
+
+def are_led(runs: pd.DataFrame) -> "pd.Series[bool]":
+    """Return whether each run had a single leader."""
+    return pd.Series(map(has_single_leader, runs.to_dict("records")), runs.index, bool)
 
 
 def timeouts(runs: pd.DataFrame) -> Iterator[str]:
@@ -196,8 +211,9 @@ def timeouts(runs: pd.DataFrame) -> Iterator[str]:
         if not some["faults"].any() and all((some[key] == usual[key]).all() for key in _TIMEOUTS):
             return ""
         heartbeat, suspect, client = (values(some[key]) for key in _TIMEOUTS)
+        whom = "the leader" if are_led(some).all() else "a host"
         return (
-            f"the heartbeat interval was {heartbeat} ms, the timeout for suspecting the leader "
+            f"the heartbeat interval was {heartbeat} ms, the timeout for suspecting {whom} "
             f"{suspect} ms, and the minimum client timeout {client} ms"
         )
 

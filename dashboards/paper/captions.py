@@ -13,7 +13,7 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.findings import listed
-from dashboards.paper.about_hosts import CPU_COSTS, bandwidth
+from dashboards.paper.about_hosts import CPU_COSTS, are_led, bandwidth, in_place_of_the_leader
 from dashboards.paper.about_measurement import kind_of_intervals
 from dashboards.paper.about_workload import served, workload_name
 from dashboards.paper.wording import count, either, protocol_names, sentence, span, values
@@ -68,7 +68,9 @@ def _low_load(runs: pd.DataFrame) -> str:
 def _faults(runs: pd.DataFrame) -> str:
     """Return the faults of runs as a sentence. Several schedules are left to the methods."""
     schedules = runs["faults"].unique()
-    return sentence(describe_faults(schedules[0])) if len(schedules) == 1 else ""
+    if len(schedules) != 1:
+        return ""
+    return " ".join([sentence(describe_faults(schedules[0])), *in_place_of_the_leader(runs)])
 
 
 def _worst_runs(runs: pd.DataFrame) -> str:
@@ -92,6 +94,7 @@ _PHRASES: Mapping[str, Callable[[pd.DataFrame], str]] = {
     "baseline": lambda runs: theme.protocol_name(unrelieved(runs)),
     "faults": _faults,
     "fewest_clients": lambda runs: count(runs["clients"].agg(["min"]), "client"),
+    "hatched": lambda runs: "Hatched bars belong to the leader's host." * bool(are_led(runs).any()),
     "high_load": _high_load,
     "low_load": _low_load,
     "medians": _if_repeated("Bars are medians of the repeats."),

@@ -1,6 +1,6 @@
 """Plots the figures at the top of the first page and of reports: throughput and host usage."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Hashable, Mapping
 from typing import Any
 
 import numpy as np
@@ -93,10 +93,8 @@ def host_usage(load: HostLoad) -> go.Figure:
     """Plot the usage of the leader's host and of the others in the compared runs."""
     hosts = load.hosts
     rows = hosts.to_dict("records")
-    names = [
-        f"{theme.label(str(row['protocol']))}, {'<b>leader</b>' if row['leads'] else 'other hosts'}"
-        for row in rows
-    ]
+    led = {row["protocol"] for row in rows if row["leads"]}
+    names = [f"{theme.label(str(row['protocol']))}, {_whose(row, led)}" for row in rows]
     texts = [
         theme.measured_in_lines(row, "used", load.unit) if load.unit else _share(row)
         for row in rows
@@ -142,3 +140,10 @@ def _share(row: Mapping[Any, Any]) -> str:
     """Return how much of a host is used, in whole percent, with its interval over repeats."""
     value, low, high = (f"{each:.0f}" for each in interval(row, "used"))
     return f"{value}%" if low == value == high else f"{value}%<br>({low}\N{EN DASH}{high})"
+
+
+def _whose(row: Mapping[Hashable, Any], led: Collection[str]) -> str:
+    """Return which hosts a bar stands for. `led` are the protocols with a single leader."""
+    if row["leads"]:
+        return "<b>leader</b>"
+    return "other hosts" if row["protocol"] in led else "all hosts"

@@ -67,8 +67,7 @@ def _usage_by_role(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
     "CPU and network usage of each host",
     "Each protocol is shown with its largest number of clients. Hatched bars belong to the "
     f"leader's host. Equal bars mean that the load is balanced. {theme.ERROR_BARS}",
-    caption="Resource usage of each host. Hatched bars belong to the leader's host. "
-    "{unmodelled_cpu}",
+    caption="Resource usage of each host. {hatched} {unmodelled_cpu}",
 )
 def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame) -> go.Figure:
     """Plot `usage_under_most_clients`, with a panel for each resource that was measured."""

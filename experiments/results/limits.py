@@ -212,7 +212,8 @@ def _busiest(shares: Mapping[str, ArrayLike], leads: ArrayLike) -> dict[str, Any
     used, most = by_host[name], peaks[name]
     if not most:
         return {"busiest_resource": "", "busiest_share": math.nan}
-    host = "the leader" if np.asarray(leads)[(used == most).argmax()] else "a follower"
+    other = "a follower" if np.any(leads) else "the busiest host"
+    host = "the leader" if np.asarray(leads)[(used == most).argmax()] else other
     if len(used) > 1 and most <= BALANCE_TOLERANCE * np.fmin.reduce(used):
         host = "every host"
     # Work counts when it is reserved, so the share may slightly exceed 1.

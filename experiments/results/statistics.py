@@ -40,11 +40,13 @@ OPERATIONS = (*READ_PERCENTILES, *WRITE_PERCENTILES, "missed_read_share", "loadi
 USAGE = ("cpu_cores", "network_mbit_s_out", "network_mbit_s_in")
 """Usage of a host in the window: busy cores, and Mbit/s to and from other hosts."""
 
+_WHOSE = ("leader_host", "other_hosts")
+
 METRICS = (
     "throughput_rps", "latency_ms_mean", *PERCENTILES, "cpu_us_per_request",
     "service_ms_p50", "service_ms_p99", *OPERATIONS, "in_flight", "lag_ms",
     "unavailability_s", "leaderless_s",
-    *(f"{each}_{whose}" for each in USAGE for whose in ("leader_host", "other_hosts")),
+    *(f"{each}_{whose}" for each in USAGE for whose in _WHOSE),
 )  # fmt: skip
 """The metrics of a point, each over its repeats."""
 
@@ -445,8 +447,9 @@ def distribution(latency: pd.DataFrame) -> pd.DataFrame:
 def usage_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) -> pd.DataFrame:
     """Return what each host of one run used in the window: host, leads (bool) and `USAGE`.
 
-    At most one host leads: the one that led for the longest time. `cpu_cores` is nan if no CPU was
-    counted, as in virtual time without modelled CPU.
+    At most one host leads: the one that led for the longest time. None does if the protocol has no
+    leader, or several. `cpu_cores` is nan if no CPU was counted, as in virtual time without
+    modelled CPU.
     """
     modelled = {
         "cpu_s": "modelled_cpu_s",
@@ -456,7 +459,7 @@ def usage_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) ->
     columns = ["leads", *modelled, *modelled.values()]
     of_hosts = counters[counters["host"] >= 0]
     sums = sums_in_window(of_hosts, warmup_s, duration_s, by="host", columns=columns)
-    longest = sums["leads"].max()
+    longest = 0.0 if _has_several_leaders(of_hosts) else sums["leads"].max()
     # Where a resource is modelled, its real usage is unrelated to the hosts.
     cpu_s, bytes_out, bytes_in = (
         sums[model if sums[model].any() else real] for real, model in modelled.items()
@@ -470,6 +473,25 @@ def usage_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) ->
             "network_mbit_s_in": bytes_in * 8e-6 / duration_s,
         }
     ).reset_index(drop=True)
+
+
+def _has_several_leaders(counters: pd.DataFrame) -> bool:
+    """Return whether several hosts lead from the start. Later, a deposed one may think it does."""
+    if "leads" not in counters:
+        return False
+    samples = counters[["bin", "host", "leads"]].dropna().sort_values("bin", kind="stable")
+    first = samples.drop_duplicates("host")  # That of a busy host may be late.
+    leaders = first.loc[first["leads"] > 0, "host"]
+    if len(leaders) < 2:
+        return False
+    leading = samples[samples["host"].isin(leaders) & (samples["leads"] > 0)]
+    return bool(leading.groupby("bin")["host"].nunique().max() > 1)
+
+
+def has_single_leader(run: Mapping[Any, Any]) -> bool:
+    """Return whether one host led a run or a point. It is assumed if no host was measured."""
+    leader, others = (run.get(f"network_mbit_s_out_{whose}", math.nan) for whose in _WHOSE)
+    return math.isnan(others) or not math.isnan(leader)
 
 
 def _busiest_client_actor_cores(config: RunConfig, counters: pd.DataFrame) -> float:

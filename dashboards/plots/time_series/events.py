@@ -9,7 +9,7 @@ import pandas as pd
 from dashboards.plots.curves import SETTINGS, split_into_curves
 from dashboards.style.markup import figure_text
 from dashboards.style.setting_labels import repeat_name
-from experiments.results.statistics import FAULTS, is_valid, measured_window
+from experiments.results.statistics import FAULTS, has_single_leader, is_valid, measured_window
 
 MAX_RUNS = 12
 """Maximum number of runs in a figure."""
@@ -75,15 +75,19 @@ def _name(curve: str, row: Mapping[Hashable, Any], runs: pd.DataFrame) -> str:
     return ", ".join(filter(None, (curve, clients, repeat)))
 
 
-def events_in_window(run: Mapping[Any, Any], events: pd.DataFrame) -> list[Event]:
+def events_in_window(
+    run: Mapping[Any, Any], events: pd.DataFrame, *, names_leader: bool = True
+) -> list[Event]:
     """Return the events in the window of a run, in order. `events` may contain other runs.
 
-    Of the row `run`, only `run_id` and the columns of its window are used.
+    The row `run` needs only `run_id` and the columns of its window. If it has a single leader, and
+    with `names_leader`, faults say whether they hit it.
     """
     of_run = events[events["run_id"] == run["run_id"]].sort_values("time_s", kind="stable")
     rows = of_run.to_dict("records")
     warmup_s, duration_s = measured_window(run)
     found = []
+    is_led = names_leader and has_single_leader(run)
     leader = "0"  # Of the first view.
     for index, row in enumerate(rows):
         _, _, number = row["target"].rpartition("-")
@@ -92,7 +96,7 @@ def events_in_window(run: Mapping[Any, Any], events: pd.DataFrame) -> list[Event
         since_s = row["time_s"] - warmup_s
         until_s = min(_ended_at(row, rows[index + 1 :]) - warmup_s, duration_s)
         is_fault = row["event"] in FAULTS
-        found.append(Event(since_s, _text(row, is_fault and leads), is_fault, until_s))
+        found.append(Event(since_s, _text(row, is_fault and leads and is_led), is_fault, until_s))
     return [event for event in found if 0 <= event.time_s < duration_s]
 
 

@@ -9,6 +9,7 @@ import plotly.graph_objects as go
 from dashboards.plots.time_series.events import Event, events_in_window
 from dashboards.plots.time_series.faults import event_texts, legend_above, phase_shapes
 from dashboards.style import theme
+from experiments.results.capacity import batch_settings
 from experiments.results.progress_file import CurrentRun, ProgressSample
 from experiments.results.store import EVENTS_COLUMNS
 
@@ -95,7 +96,9 @@ def fault_events(run: CurrentRun) -> list[Event]:
     """Return the events so far, in order. Times are relative to the start of the clients."""
     events = pd.DataFrame(run.events, columns=[*EVENTS_COLUMNS]).assign(run_id=run.run_id)
     whole = {"run_id": run.run_id, "warmup_s": 0.0, "duration_s": run.config.load_s}
-    return events_in_window(whole, events)
+    # Nothing is measured yet. A leader orders all batches if it makes them, or if they have ids.
+    batches = batch_settings(run.config)
+    return events_in_window(whole, events, names_leader=batches.hosts == 1 or batches.disseminates)
 
 
 def _lines(run: CurrentRun) -> Iterator[_Line]:

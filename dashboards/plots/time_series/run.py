@@ -20,6 +20,7 @@ from dashboards.plots.time_series.faults import (
 )
 from dashboards.style import theme
 from experiments.results.statistics import (
+    has_single_leader,
     measured_window,
     percentiles_by_bin,
     replies_by_bin,
@@ -82,7 +83,7 @@ def run_over_time(
         for column, panel in enumerate(pair, start=1):
             _add_panel(figure, panel, row, column, end_s)
     whole_run = {"run_id": run["run_id"], "warmup_s": 0.0, "duration_s": end_s}
-    found = events_in_window(whole_run, events)
+    found = events_in_window(whole_run, events, names_leader=has_single_leader(run.to_dict()))
     figure.add_trace(event_markers(found, figure.layout.yaxis.range[1]), row=1, col=1)
     for text in event_texts(found, end_s, gap_pixels=_LEGEND_PIXELS):
         figure.add_annotation(text)
@@ -265,9 +266,10 @@ def _host_lines(
     """Return one line per host. The leader's line is highlighted, and all others look the same."""
     protocol = run["protocol"]
     others = [host for host in found if not leads.get(host)]
+    rest = "other hosts" if any(leads.values()) else "each host"
     lines = []
     for host in [*others, *(host for host in found if leads.get(host))]:  # Draws the leader on top.
-        name = f"host {host}" if host not in others else "other hosts"
+        name = f"host {host}" if host not in others else rest
         line = _line(found[host].index, found[host], protocol, f"host {host}")
         line.update(
             name=f"{name} (leader)" if host not in others else name,
