@@ -201,6 +201,14 @@ _OFFLOADING_LESSONS = (
         "throughput, then remove the bandwidth limit and compare again.",
         {"clients": 24, "network_mbit_s": 16, "duration_ms": 160},
     ),
+    Lesson(
+        "mencius",
+        "Taking turns",
+        "What if every host leads?",
+        "In Mencius, the hosts own the instances in turn. Host 2 has no clients, so it skips its "
+        "own. Then it crashes. Can the others go on without a host that only skipped?",
+        {"protocols": "mencius", "clients": 2, "duration_ms": 60, "faults": "0.0105 kill host 2"},
+    ),
 )
 
 _FREE_PLAY = Lesson(

@@ -182,6 +182,7 @@ class _Narrator(Topic):
             yield from self._elections.on_state(host, before)
             if self._in_detail and state.is_leader and before.is_leader:
                 yield from self._values.proposed(host, opened)
+            yield from self._values.skipped(host)
             for instance, old in opened.items():
                 new = scene.logs[host].get(instance, old)
                 if (new.view != old.view) if scene.is_raft else (new.value != old.value):
@@ -208,7 +209,7 @@ class _Narrator(Topic):
 
     def _own_message(self, message: Sent) -> Claim:
         """Describe the first message of a type that has a `caption`."""
-        _, about, caption = self.play["kinds"][message.kind]
+        *_, caption = self.play["kinds"][message.kind]
         fields = {name: str(field) for name, field in message.fields.items()}
         return self.claim(
             "own_message",
@@ -216,7 +217,6 @@ class _Narrator(Topic):
             host=message.sender,
             caption=re.sub(r"\{(\w+)\}", lambda name: fields.get(name[1], name[0]), caption),
             kind=message.kind,
-            about=f" {about}".rstrip(),
         )
 
     def _on_timers(self, changes: Sequence[tuple[ReplicaId, float | None]]) -> Iterable[Claim]:

@@ -22,7 +22,6 @@ _HOSTS = r"[Hh]osts? \d(?:, \d)*(?: and \d)?"
 _VALUE = r"[A-Z]+|a no-op"
 _PATTERNS = {"hosts": _HOSTS, "others": _HOSTS, "value": _VALUE, "old": _VALUE}
 _PATTERNS |= {"delay": r"[\d.,]+", "fault": r"\w+", "kind": r"\w+", "caption": "[^.]+"}
-_PATTERNS |= {"about": r".*?(?= Instance \d+ (?:belongs|of host)|$)"}
 
 
 def caption(a_play: Play, at_ms: float) -> str:
@@ -320,11 +319,16 @@ _TRUTHS: dict[str, Callable[[_Picture, Any], object]] = {
     "leaderless": lambda p, _: not any(map(p.leads, p.running)),
     "no_quorums": lambda p, _: not p.needed,
     "turns": lambda p, _: not any(map(p.leads, p.up)) and len({*p.play["owners"]}) > 1,
+    "skipped": lambda p, c: (
+        _owner(p, c.instance) == c.host and p.logs[c.host][c.instance] == (None, "no-op")
+    ),
     "gap": lambda p, c: (
         _owner(p, c.instance) == c.host
-        and c.host not in p.running
-        and max(p.up[host].first_undecided for host in p.running) == c.instance
-        and any(max(p.logs[host], default=0) > c.instance for host in p.running)
+        and any(
+            c.host not in p.reached(host)
+            and p.up[host].first_undecided == c.instance < max(at for at, *_ in p.accepted)
+            for host in p.running
+        )
     ),
     "gap_closed": lambda p, c: (
         _owner(p, c.instance) == c.host and p.learned[c.instance] == {c.value}

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 
 from actors.protocols.config import Config, WorkloadConfig
+from actors.protocols.display import Slot
 from actors.protocols.execution.batcher import Batcher
 from actors.protocols.execution.client_sessions import ClientSessions
 from actors.protocols.execution.executor import Executor
@@ -17,7 +18,7 @@ from actors.protocols.presentation import Paper
 from actors.protocols.registry import NUMBER, Formula, Protocol, Round
 from actors.protocols.request_batch import RequestBatch
 from actors.protocols.status import Status
-from actors.protocols.types import NodeId, ReplicaId
+from actors.protocols.types import Instance, NodeId, ReplicaId
 
 BATCH = "batch"
 
@@ -115,6 +116,14 @@ class MenciusReplica:
     def status(self) -> Status:
         """Return the progress of the log. No replica leads."""
         return Status(decided=self.shared.log.first_undecided)
+
+    def show_slot(self, instance: Instance) -> Slot:
+        """Return for the playground what this replica knows of an instance."""
+        return self.shared.log.show_slot(instance, self.shared.peers.me)
+
+    def show_state(self) -> str:
+        """Return for the playground the instance in which this owner may suggest next."""
+        return f"next turn: instance {self.shared.owner.next}"
 
     def gauges(self) -> dict[str, float]:
         """Return the state of the log and the queues."""

@@ -8,6 +8,7 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
+from actors.protocols.display import Slot
 from actors.protocols.log.consensus import NO_OP
 from actors.protocols.log.log import ENTRY_BYTES, Log
 from actors.protocols.mencius.messages import AcceptedNoOps, Ballot, Range
@@ -86,6 +87,27 @@ class TurnLog(Log):
             if entry is None or not entry.decided:
                 return instance
             instance += self._replicas
+
+    def show_slot(self, instance: Instance, me: ReplicaId) -> Slot:
+        """Return what replica `me` knows of an instance, from its entry or from a range."""
+        owner, turns, entry = (
+            instance % self._replicas,
+            self.turns_at(instance),
+            self.find(instance),
+        )
+        if instance in turns.no_ops or (entry and entry.decided and entry.value == NO_OP):
+            return Slot(NO_OP, is_learned=True, owner=owner)
+        filled = [
+            vote.ballot for vote in turns.accepted_no_ops if vote.first <= instance < vote.end
+        ]
+        ballot = entry.accepted_view if entry else -1
+        if entry and entry.decided:
+            return Slot(entry.value, True, ballot if ballot >= 0 else None, owner=owner)
+        if filled and max(filled) > ballot:
+            return Slot(NO_OP, ballot=max(filled), owner=owner)
+        if entry and ballot >= 0:
+            return Slot(entry.value, False, ballot, entry.voters if owner == me else 0, owner)
+        return Slot(is_learned=instance < self.first_undecided, owner=owner)
 
     @property
     def backlog(self) -> int:

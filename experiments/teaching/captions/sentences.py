@@ -30,11 +30,12 @@ _SHARED = {
     "leaderless": "No host leads.",
     "no_quorums": "Progress depends on which hosts remain, not only on how many.",
     "turns": "No host leads: the hosts own the instances in turn.",
+    "skipped": "Host {host} skips its instance {instance}: there, a no-op is chosen without votes.",
     "gap": "Instance {instance} belongs to host {host}, which is {fault}. Later instances are "
     "chosen, but no host may execute them before this one.",
     "gap_closed": "Instance {instance} of host {host} is decided as {value}, so the instances "
     "behind it can be executed.",
-    "own_message": "Host {host} {caption} ({kind}).{about}",
+    "own_message": "Host {host} {caption} ({kind}).",
     # At the end of a play without faults
     "sent_nothing": "No host has sent anything to another.",
     "sent_most": "Host {host} has sent {share}% of the bytes between hosts.",

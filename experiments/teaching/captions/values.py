@@ -6,6 +6,7 @@ from functools import partial
 from actors.protocols.types import Instance, ReplicaId
 from experiments.teaching.captions.scene import Cell, Scene
 from experiments.teaching.captions.topic import Claim, Topic
+from experiments.teaching.message_contents import NO_OP_NAME
 
 
 class Values(Topic):
@@ -92,20 +93,37 @@ class Values(Topic):
                 view=new.view,
             )
 
+    def skipped(self, host: ReplicaId) -> Iterator[Claim]:
+        """Describe the first instance in which its owner has decided the no-op by itself."""
+        scene = self.scene
+        for instance, view, value in scene.states[host].learned:
+            is_own = value == NO_OP_NAME and view is None and self._owner(instance) == host
+            others = [each for each in scene.hosts if each != host]
+            is_alone = is_own and not any(instance in scene.logs[each] for each in others)
+            if is_alone and self.once("skipped"):
+                holds = partial(scene.has_learned, host, instance)
+                yield self.claim("skipped", holds, host=host, instance=instance)
+
     def gap(self) -> str:
         """Return that all wait for the instance of a host that has failed, if that is so."""
         scene = self.scene
         if not self.play["owners"] or not scene.running:
             return ""
-        instance = max(scene.states[host].first_undecided for host in scene.running)
+        side, *_ = scene.partitions()
+        instance = max(scene.states[host].first_undecided for host in side)
         owner = self._owner(instance)
-        is_open = not any(scene.has_learned(host, instance) for host in scene.running)
-        if owner is None or not is_open or max(scene.chosen, default=-1) <= instance:
+        if owner is None or owner in side or max(scene.chosen, default=-1) <= instance:
             return ""
-        if owner in scene.running:
+        if any(scene.has_learned(host, instance) for host in side):
             return ""
         self._gap = instance
-        fault = "paused" if owner in scene.paused else "down"
+        fault = (
+            "paused"
+            if owner in scene.paused
+            else "partitioned"
+            if owner in scene.states
+            else "down"
+        )
         return self.say("gap", instance=instance, host=owner, fault=fault)
 
     def _owner(self, instance: Instance) -> ReplicaId | None:

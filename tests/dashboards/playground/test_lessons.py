@@ -256,6 +256,20 @@ def test_figure_8_has_the_logs_of_the_paper() -> None:
     assert b < stored_ms < c < lost_ms
 
 
+def test_the_crash_of_an_idle_owner_stalls_all_hosts_of_mencius_until_it_is_revoked() -> None:
+    a_play = lesson("mencius", "mencius")
+    (crash,) = fault_ms(a_play, "kill")
+    ((skipped_ms, skipped),) = told(a_play, "skipped")
+    (gap_ms, gap), *_ = told(a_play, "gap")
+    ((closed_ms, closed),) = told(a_play, "gap_closed")
+    assert skipped.host == gap.host == closed.host == gap.instance % 3 == 2
+    assert (closed.instance, closed.value) == (gap.instance, "no-op")
+    assert skipped_ms < crash < gap_ms < closed_ms
+    assert "Revoke" in {each.kind for _, each in told(a_play, "own_message")}
+    periods = (0, crash), (gap_ms, closed_ms), (closed_ms, 1e9)
+    assert [replies(a_play, *each) > 0 for each in periods] == [True, False, True]
+
+
 def test_a_restarted_leader_does_not_take_the_lead_back() -> None:
     """It used to, after 4 ms, and readers took that for a rule."""
     for protocol in ("jpaxos", "spaxos"):
