@@ -222,12 +222,16 @@ def _slots_of(ordering: ReplicatedLog, first: Instance) -> Iterable[tuple[Instan
             yield instance, Slot(value, entry.decided, view if view >= 0 else None, votes)
 
 
+_SLOT_TYPES = bytes | None, int, int | None, int, int | None
+
+
 def _own_slots(replica: Any, first: Instance, decided: int) -> Iterable[tuple[Instance, Slot]]:
     """Yield what a replica shows of its own log, from `first` on."""
     if hasattr(replica, "show_slot"):
         # A replica may skip a long range at once, of which a picture shows only the end.
         for instance in range(max(first, decided - 4 * SLOTS_AHEAD), decided + SLOTS_AHEAD):
             slot = replica.show_slot(instance)
-            if not isinstance(slot, Slot):
-                raise TypeError(f"show_slot must return a Slot, not {slot!r:.40}")
+            if not (isinstance(slot, Slot) and all(map(isinstance, slot, _SLOT_TYPES))):
+                right = "a Slot whose value is bytes, and whose other fields are integers"
+                raise TypeError(f"show_slot must return {right}, not {slot!r:.60}")
             yield instance, slot

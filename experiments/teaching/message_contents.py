@@ -1,7 +1,7 @@
 """Names the values of a play A, B, C and so on, and lists the fields of its messages.
 
 - kinds: for each type of message the names of its fields, the first paragraph of its docstring
-  unless all protocols share it, and its `caption` (see `actors.protocols.display`)
+  (None if all protocols share it), and its `caption` (see `actors.protocols.display`)
 - contents: the fields of a message as numbers and texts. Equal messages share a row
 """
 
@@ -11,8 +11,8 @@ from string import ascii_uppercase
 from typing import Any
 
 from actors.protocols.log.consensus import NO_OP
-from actors.protocols.messages import Accepted, Message, Propose
-from actors.protocols.raft.entries import value_of
+from actors.protocols.messages import Accepted, Append, Message, Propose
+from actors.protocols.raft.entries import value_of, view_of
 from actors.protocols.request_batch import EMPTY
 from actors.protocols.types import Instance, View
 from actors.simulation.recording import LearnedInstance, OpenInstance, Recording, ReplicaState
@@ -88,7 +88,7 @@ class Contents:
     """The fields of the messages of a play."""
 
     def __init__(self, naming: Naming) -> None:
-        self.kinds: dict[str, tuple[list[str], str, str]] = {}
+        self.kinds: dict[str, tuple[list[str], str | None, str]] = {}
         self.rows: list[tuple[int | str, ...]] = []
         self._naming = naming
         self._places: dict[tuple[int | str, ...], int] = {}
@@ -124,6 +124,8 @@ class Contents:
                 text = self._text(field, is_entry=is_entry)
                 is_long = len(text) > FIELD_LENGTH_MAX
                 yield name, f"{text[:FIELD_LENGTH_MAX]}…" if is_long else text
+        if isinstance(message, Append):
+            yield "entry_term", naming.view(view_of(message.value))
 
     def _text(self, field: object, *, is_entry: bool) -> str:
         naming = self._naming
@@ -144,9 +146,9 @@ class Contents:
         return str(field)
 
 
-def _about(kind: type[Message]) -> str:
+def _about(kind: type[Message]) -> str | None:
     if kind.__module__ == Message.__module__:
-        return ""  # The scripts describe these in the words of the papers.
+        return None  # The scripts describe these in the words of the papers.
     paragraph = inspect.cleandoc(kind.__doc__ or "").partition("\n\n")[0]
     return " ".join(paragraph.replace("`", "").split())
 

@@ -75,16 +75,17 @@ def _events(play: Mapping[str, Any]) -> list[Event]:
         *((at, "timers", change) for at, *change in play["timers"]),
         *((at, "replies", number) for at, number in play["completed"]),
     ]
+    followed = {kind for kind, (_, about, _) in play["kinds"].items() if about is None} & _FOLLOWED
     refused = {number - play["first"] for number in play["refused"]}
     untold = {kind for kind, (*_, caption) in play["kinds"].items() if caption}
     for place, (sender, receiver, kind, _, sent, _, arrived, _, view, row) in enumerate(
         play["messages"]
     ):
         is_new = kind in untold and arrived is not None
-        if is_new or kind in _FOLLOWED or place in refused:
+        if is_new or kind in followed or place in refused:
             fields = dict(zip(play["kinds"][kind][0], play["contents"][row], strict=False))
             message = Sent(host_of(sender), host_of(receiver), kind, view, fields, arrived)
-            if is_new or kind in _FOLLOWED:
+            if is_new or kind in followed:
                 events.append((sent, "sends", message))
             if arrived is not None:
                 events.append((arrived, "refusals" if place in refused else "arrivals", message))
@@ -192,14 +193,14 @@ class _Narrator(Topic):
 
     def _on_sends(self, messages: Sequence[Sent]) -> Iterator[Claim]:
         for message in messages:
-            if message.kind == "Requests":
+            if self.play["kinds"][message.kind][2]:
+                yield self._own_message(message)
+            elif message.kind == "Requests":
                 self.scene.clients_at = message.receiver
             elif message.kind == "PrepareOk":
                 self.scene.votes[message.sender, message.view] = message.receiver
-            elif message.kind == "PreVote":
+            elif self.scene.is_raft:
                 yield from self._elections.on_pre_vote(message)
-            else:
-                yield self._own_message(message)
 
     def _on_arrivals(self, messages: Sequence[Sent]) -> Iterable[Claim]:
         for message in messages:

@@ -68,7 +68,10 @@ def test_captions_name_the_owner_for_which_all_wait(monkeypatch: pytest.MonkeyPa
     assert [*false_claims(a_play)] == []
 
 
-def test_a_wrong_answer_of_show_slot_is_one_line(monkeypatch: pytest.MonkeyPatch) -> None:
-    source = PARTS.replace("return slot._replace(", "return dict(") + REST
+@pytest.mark.parametrize("wrong", ["dict(", "slot._replace(value=[], "])
+def test_a_wrong_answer_of_show_slot_is_one_line(
+    monkeypatch: pytest.MonkeyPatch, wrong: str
+) -> None:
+    source = PARTS.replace("slot._replace(", wrong) + REST
     with pytest.raises(InputError, match="show_slot must return a Slot"):
         played(monkeypatch, source)

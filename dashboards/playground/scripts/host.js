@@ -10,17 +10,20 @@ export const HEIGHT = 86;
 const SLOTS = 5; // Instances that are shown. They are the same for all hosts.
 const LEARNED_SLOTS = 3; // Those of them that some host has learned.
 const WAITING_BYTES = 1000; // Less than this is sent at once.
+const LATE_MS = 4; // A round of consensus is faster.
 const LEFT = 9; // The margin inside a host.
 const INNER = WIDTH - 2 * LEFT;
 
 // Return the instances that all hosts show: the latest ones, and first an older one that a host has
-// still open. In that one, logs may disagree.
-export function shownInstances(play, { states }) {
+// still open, or that a late proposal is for. In that one, logs may disagree.
+export function shownInstances(play, { states, time }) {
     const up = [...states.values()].filter(Boolean);
     const undecided = Math.max(0, ...up.map((each) => each.undecided));
     // If hosts take turns, later instances are decided before earlier ones.
     const first = Math.max(play.first_instance, undecided - (play.owners.length ? 1 : LEARNED_SLOTS));
-    const oldest = Math.min(first, ...up.map(({ open }) => open[0]?.instance ?? first));
+    const late = play.moving(time).filter((each) => "value" in each.fields && each.arrived - each.left > LATE_MS);
+    const older = [...up.map(({ open }) => open[0]?.instance), ...late.map((each) => each.instance)];
+    const oldest = Math.min(first, ...older.filter((each) => Number.isInteger(each) && each >= play.first_instance));
     return Array.from({ length: SLOTS }, (_, at) => (at ? first + at : oldest));
 }
 

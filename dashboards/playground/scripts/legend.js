@@ -16,7 +16,8 @@ export function legend(plays) {
         !hasBallots && [cell("decided", "✓"), "learned, value not shown"],
         plays.some((play) => play.owners.length) && [svg("text", { x: 10, y: 15 }, "▾"), "own instance"],
         hasBallots && [timer(), "election timer, red if expired"],
-        [dot("requests", 8), "requests"],
+        [dot("", 10, "A", 2), `proposal of A, ${said("view")} 2`],
+        [dot("requests", 8), "carries requests"],
         hasBallots && [dot("election", 8, "2"), `election, ${said("view")} 2`],
         [dot("", 4.5), "other message"],
         [dot("heartbeat", 3), "heartbeat"],
@@ -43,7 +44,8 @@ function timer() {
     return svg("g", { class: "timer" }, bar("track", 30), bar("left", 18));
 }
 
-function dot(kind, r, text = "") {
-    const centred = { y: 4, "text-anchor": "middle" };
-    return svg("g", { class: `dot ${kind}`, transform: "translate(19 11)" }, svg("circle", { r }), svg("text", centred, text));
+function dot(kind, r, value = "", view = null) {
+    const text = svg("text", { y: 4, "text-anchor": "middle" });
+    label(text, value, view);
+    return svg("g", { class: `dot ${kind}`, transform: "translate(19 11)" }, svg("circle", { r }), text);
 }

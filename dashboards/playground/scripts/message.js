@@ -45,6 +45,7 @@ const RAFT_FIELDS = {
     view: "term",
     instance: "index",
     value: "entry",
+    entry_term: "term of the entry",
     previous_view: "prevLogTerm",
     last_view: "lastLogTerm",
     end: last("lastLogIndex"),
@@ -79,7 +80,7 @@ export class Mark {
             const [title, circle, text] = this.root.children;
             const isElection = ELECTION.has(kind) && view !== null;
             const value = /^([A-Z]+|no-op)$/.exec(fields.value ?? fields.requests)?.[0];
-            label(text, isElection ? String(view) : (value ?? ""), value && view);
+            label(text, isElection ? String(view) : (value ?? ""), value && (fields.entry_term ?? view));
             const type = size > LARGE_BYTES && !isElection ? "requests" : isElection ? "election" : kind === "Alive" ? "heartbeat" : "";
             const least = value ? 11 : isElection ? 9 : kind === "Alive" ? 3 : 4.5;
             circle.setAttribute("r", type === "requests" ? Math.max(least, Math.min(17, 5 + Math.sqrt(size) / 10)) : least);
@@ -93,7 +94,7 @@ export class Mark {
 export function card(message, play) {
     const { kind, sender, receiver, size, isLost, isRefused } = message;
     const [, about] = play.kinds[kind];
-    const [name, phase] = (!about && { ...BOTH, ...(play.is_raft ? RAFT : PAXOS) }[kind]) || [kind];
+    const [name, phase] = (about === null && { ...BOTH, ...(play.is_raft ? RAFT : PAXOS) }[kind]) || [kind];
     const fate = isLost ? ", lost" : isRefused ? ", rejected" : "";
     const route = `From ${named([sender.host])} to ${named([receiver.host])}, ${bytes(size)}${fate}.`;
     const rows = fieldsOf(message, play).flatMap(([field, value]) => [element("dt", {}, field), element("dd", {}, value)]);

@@ -6,6 +6,7 @@ import { Mark } from "./message.js";
 import { bytes, describeLatest } from "./words.js";
 
 const CLIENTS_Y = 15;
+const LANES = 2;
 const NOTE = 17; // Height of a note below a host.
 
 // The places of the hosts in the right half, from host 0 down, by the number of hosts.
@@ -145,24 +146,35 @@ export class Stage {
     }
 
     drawMessages(time) {
-        const moving = this.play.moving(time).filter((message) => !message.isLocal);
+        // Heartbeats and small messages come first, so that they cover nothing.
+        const moving = this.play
+            .moving(time)
+            .filter((message) => !message.isLocal)
+            .sort((one, other) => one.isNotable - other.isNotable || one.size - other.size);
         while (this.marks.length < moving.length) {
             this.marks.push(new Mark(this.play, (...click) => this.on.message(...click)));
             this.messages.append(this.marks.at(-1).root);
         }
-        this.marks.forEach((mark, at) => mark.draw(moving[at], moving[at] && this.placeOnLink(moving[at], time)));
+        const lanes = new Map(); // Messages that travel together are drawn side by side.
+        this.marks.forEach((mark, at) => {
+            const message = moving[at];
+            const key = message?.isNotable && [message.sender.host, message.receiver.host, message.left].join();
+            const lane = lanes.get(key) ?? 0;
+            lanes.set(key, key ? Math.min(lane + 1, LANES - 1) : 0);
+            mark.draw(message, message && this.placeOnLink(message, time, lane));
+        });
     }
 
     // Return where a message is. It travels from the edge of its sender to that of its receiver,
     // where it stays if it is rejected.
-    placeOnLink({ sender, receiver, left, arrived }, time) {
+    placeOnLink({ sender, receiver, left, arrived }, time, lane) {
         const [x1, y1] = this.place(sender);
         const [x2, y2] = this.place(receiver);
         const inside = Math.min(0.42, (WIDTH / 2 + 6) / Math.abs(x2 - x1), (HEIGHT / 2 + 6) / Math.abs(y2 - y1));
         const [from, to] = [sender.isClient ? 0.1 : inside, receiver.isClient ? 0.9 : 1 - inside];
         const share = from + (to - from) * Math.min(1, (time - left) / (arrived - left));
         // Messages in opposite directions pass each other.
-        const aside = 5 / Math.hypot(x2 - x1, y2 - y1);
+        const aside = (5 + 18 * lane) / Math.hypot(x2 - x1, y2 - y1);
         return [x1 + (x2 - x1) * share - (y2 - y1) * aside, y1 + (y2 - y1) * share + (x2 - x1) * aside];
     }
 }

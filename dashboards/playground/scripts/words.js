@@ -92,9 +92,12 @@ export function describe(messages, play) {
         bytes: `${bytes(size)}${receivers.length > 1 ? " each" : ""}`,
         are: (one, many) => (senders.length > 1 && !isFromAll ? many : one),
     };
-    const caption = play.kinds[kind][2].replace(/\{(\w+)\}/g, (whole, name) => fields[name] ?? whole);
+    const [, about, template] = play.kinds[kind];
+    const caption = template.replace(/\{(\w+)\}/g, (whole, name) => fields[name] ?? whole);
     const plain = `${words.from} ${words.are("sends", "send")} ${kind} to ${words.to}`;
-    const sentence = caption ? `${plain}: it ${caption}.` : (SENTENCES[kind]?.(words, play) ?? `${plain}.`);
+    // A protocol without our log may use our names for messages of its own.
+    const known = play.has_ballots || about === null ? SENTENCES[kind] : undefined;
+    const sentence = caption ? `${plain}: it ${caption}.` : (known?.(words, play) ?? `${plain}.`);
     const lost = fate(messages, "isLost", "is lost", "are lost");
     const refused = fate(messages, "isRefused", "will be rejected", "will be rejected");
     return sentence[0].toUpperCase() + sentence.slice(1) + lost + refused;
