@@ -29,6 +29,13 @@ def test_the_example_passes_the_check_without_faults(replicas: int) -> None:
         assert run_case(Case(seed, NAME, replicas, "none")).problems == []
 
 
+@pytest.mark.parametrize("scenario", ["network", "crash", "full"])
+def test_faults_block_the_example_but_it_stays_safe(scenario: str) -> None:
+    outcomes = (run_case(Case(seed, NAME, 3, scenario)) for seed in range(1, 4))
+    broken = {problem.partition(":")[0] for each in outcomes for problem in each.problems}
+    assert broken == {"liveness"}
+
+
 def test_every_host_serves_clients_and_none_leads() -> None:
     system = System(WorkloadConfig(protocol=NAME, replicas=5, clients=10))
     assert system.run_until(100, 1.0)
