@@ -108,7 +108,8 @@ def _recorded(
     played: dict[str, Any], title: str, about: str, moment_ms: float | None
 ) -> dict[str, Any]:
     """Return a played test case as the playground shows it, from this moment on."""
-    found = {} if moment_ms is None else {"time": moment_ms}
+    # Rounded as the times of the play are. A fraction less would show the state before.
+    found = {} if moment_ms is None else {"time": round(moment_ms, 3)}
     where = "The timeline is at the violation. " if found else ""
     return {
         **found,

@@ -36,11 +36,11 @@ class DisjointQuorums(NamedTuple):
     def finding(self) -> Finding:
         """Both quorums in words, at the moment when the second is complete."""
         voters, promisers, is_overwritten = self
-        harm = "proposes another batch there" if is_overwritten else "can miss that batch"
+        harm = "overwrites it" if is_overwritten else "can miss it"
         return Finding(
-            f"the quorums {voters} and {promisers} do not intersect. With the votes of {voters}, "
-            f"replica {voters.leader} executes instance {voters.instance}. With the promises of "
-            f"{promisers}, replica {promisers.leader} leads view {promisers.view}, and {harm}.",
+            f"the quorums {voters} and {promisers} do not intersect. The votes of {voters} choose "
+            f"a batch in instance {voters.instance}. The promises of {promisers} elect replica "
+            f"{promisers.leader}, which {harm}.",
             max(voters.at_s, promisers.at_s),
         )
 

@@ -80,3 +80,4 @@ def test_the_link_of_a_verdict_opens_at_its_moment() -> None:
     verdict = judge(wrong_program("off by one"))
     opened = read_recorded_case(verdict.play | {"t": f"{verdict.moment_ms:.3f}"}, "Mine")
     assert opened["time"] == pytest.approx(verdict.moment_ms, abs=0.001)
+    assert opened["time"] in {row[6] for row in opened["plays"][0]["messages"]}, "as it arrives"
