@@ -20,12 +20,12 @@ from actors.protocols.log.durable_state import (
     SkipRecord,
     decode,
 )
-from actors.protocols.log.quorums import Majority, bits
+from actors.protocols.log.quorums import Quorums, bits
 from actors.protocols.mencius.messages import Ballot
 from actors.protocols.mencius.replica import MenciusReplica
 from actors.protocols.mencius.turns import TurnLog
 from actors.protocols.node import Effect
-from actors.protocols.registry import ReplicaNode
+from actors.protocols.registry import ReplicaNode, quorums_of
 from actors.protocols.types import Instance, ReplicaId
 from actors.simulation.process import DrainObserver, Process
 
@@ -33,9 +33,9 @@ from actors.simulation.process import DrainObserver, Process
 class MenciusSpecification:
     """The state that the steps of all replicas lead to."""
 
-    def __init__(self, replicas: int) -> None:
+    def __init__(self, replicas: int, quorums: Quorums) -> None:
         self._replicas = replicas
-        self._quorums = Majority(replicas)
+        self._quorums = quorums
         self._promises = [[(0, 0)] * replicas for _ in range(replicas)]
         """By owner and replica: the promised ballot, and the end of its instances."""
         self._proposed: defaultdict[Instance, dict[Ballot, bytes]] = defaultdict(dict)
@@ -143,7 +143,7 @@ class MenciusMonitor(Monitor):
 
     def rules(self) -> MenciusSpecification:
         """Return the specification in its initial state."""
-        return MenciusSpecification(self._config.replicas)
+        return MenciusSpecification(self._config.replicas, quorums_of(self._config))
 
     def _note(self, host: ReplicaId, record: AnyRecord) -> None:
         self.steps.append(LogStep(self._clock(), host, record))

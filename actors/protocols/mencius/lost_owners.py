@@ -9,7 +9,7 @@
 
 from actors.protocols.log.failure_detector import SUSPECT, FailureDetector
 from actors.protocols.log.peers import Peers
-from actors.protocols.log.quorums import Majority, bits
+from actors.protocols.log.quorums import Quorums, bits
 from actors.protocols.log.stored_log import StoredLog
 from actors.protocols.messages import Alive
 from actors.protocols.node import EffectBuffer
@@ -22,14 +22,14 @@ VIEW = 0
 class LostOwners:
     """Sends the heartbeats of a replica. `stored` is the log whose progress they report."""
 
-    def __init__(self, peers: Peers, stored: StoredLog, out: EffectBuffer) -> None:
+    def __init__(self, peers: Peers, quorums: Quorums, stored: StoredLog, out: EffectBuffer) -> None:
         self.to_revoke: list[ReplicaId] = []
         """The lost owners that this replica revokes."""
         self._peers = peers
         self._stored = stored
         self._out = out
         self._others = other_replicas(peers.me, len(peers))
-        self._detector = FailureDetector(peers, Majority(len(peers)), out)
+        self._detector = FailureDetector(peers, quorums, out)
 
     def start(self, now: float) -> None:
         """Start the timers."""
@@ -60,7 +60,7 @@ class LostOwners:
         """Report this replica's links if they have changed, and choose whom it revokes."""
         peers, silent = self._peers, self._peers.suspects(now)
         is_new = peers.record_suspects(peers.me, silent)
-        has_quorum = self._detector.can_lead(now, is_candidate=False)
+        has_quorum = self._detector.can_lead(now, is_candidate=True)
         is_new |= self._detector.record_report(peers.me, VIEW, silent, has_leader=has_quorum)
         if is_new or is_heartbeat:
             undecided, executed = self._stored.log.first_undecided, self._stored.executed

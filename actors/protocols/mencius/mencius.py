@@ -22,11 +22,11 @@ from actors.protocols.log.consensus import NO_OP, RETRANSMIT
 from actors.protocols.log.durable_state import DurableState
 from actors.protocols.log.log import ENTRY_BYTES
 from actors.protocols.log.peers import Peers
-from actors.protocols.log.quorums import Majority
 from actors.protocols.log.retransmission import Retransmitter
 from actors.protocols.mencius.messages import Learn, Refuse, Skip, Suggest, SuggestOk
 from actors.protocols.mencius.turns import TurnLog
 from actors.protocols.node import EffectBuffer
+from actors.protocols.registry import quorums_of
 from actors.protocols.types import Instance, NodeId, RemoteProtocolError, ReplicaId, other_replicas
 
 ANNOUNCE = "announce"
@@ -52,7 +52,7 @@ class Mencius:
         self._replicas = config.replicas
         self._others = other_replicas(peers.me, config.replicas)
         self._numbers = [other.number for other in self._others]
-        self._quorums = Majority(config.replicas)
+        self._quorums = quorums_of(config)
         self._window = config.window
         self._accepts_to_all = config.accept_to == "all"
         # The paper's tau. With a longer wait, others would fetch the skips by catch-up.

@@ -54,6 +54,7 @@ from actors.protocols.messages import (
     SnapshotQuery,
 )
 from actors.protocols.node import EffectBuffer
+from actors.protocols.registry import quorums_of
 from actors.protocols.types import (
     Instance,
     NodeId,
@@ -82,7 +83,7 @@ class MenciusLog(StoredLog):
         self.owner = Mencius(self.peers, config, self.log, journal, out)
         """This replica as the owner of its instances."""
         self.revocation = Revocation(self.peers, config, self.log, journal, out)
-        self.lost_owners = LostOwners(self.peers, self, out)
+        self.lost_owners = LostOwners(self.peers, quorums_of(config), self, out)
         self._me = me
         self._others = other_replicas(me, config.replicas)
         self._out = out

@@ -17,7 +17,7 @@ from actors.protocols.config import Config
 from actors.protocols.log.consensus import ACCEPTED_BYTES
 from actors.protocols.log.durable_state import DurableState
 from actors.protocols.log.peers import Peers
-from actors.protocols.log.quorums import Majority, bits
+from actors.protocols.log.quorums import bits
 from actors.protocols.log.retransmission import Retransmitter
 from actors.protocols.mencius.messages import (
     AcceptedNoOps,
@@ -33,6 +33,7 @@ from actors.protocols.mencius.messages import (
 from actors.protocols.mencius.turns import TurnLog
 from actors.protocols.messages import Accepted
 from actors.protocols.node import EffectBuffer
+from actors.protocols.registry import quorums_of
 from actors.protocols.types import Instance, NodeId, RemoteProtocolError, ReplicaId, other_replicas
 
 REVOKE = "revoke"
@@ -66,7 +67,7 @@ class Revocation:
         self._me = peers.me
         self._replicas = config.replicas
         self._others = other_replicas(peers.me, config.replicas)
-        self._quorums = Majority(config.replicas)
+        self._quorums = quorums_of(config)
         # Each open suggestion may advance the log by a turn of all owners.
         open_max = min(config.replicas * config.window, config.clients)
         self._lead = min(LEAD_MAX, ROUND_TRIPS * open_max * config.replicas)

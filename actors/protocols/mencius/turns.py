@@ -120,6 +120,13 @@ class TurnLog(Log):
             self.end = end
             self._advance()
 
+    def decide(self, instance: Instance, value: bytes) -> None:
+        """Record a decision. A no-op after a gap, which a crash may leave, goes into the ranges."""
+        if value == NO_OP and instance > self.first_undecided:
+            self.decide_no_ops(instance, instance + self._replicas)
+        else:
+            super().decide(instance, value)
+
     def decide_no_ops(self, first: Instance, end: Instance) -> None:
         """Record that the no-op is decided in a range."""
         if end > first and end > self.first_undecided:

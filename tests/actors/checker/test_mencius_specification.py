@@ -12,6 +12,7 @@ from actors.protocols.log.durable_state import (
     PromiseRangeRecord,
     SkipRecord,
 )
+from actors.protocols.log.quorums import Majority
 
 Steps = list[tuple[int, AnyRecord]]
 
@@ -45,7 +46,7 @@ FORBIDDEN: dict[str, Steps] = {
 
 
 def wrong_steps(steps: Steps) -> list[int]:
-    rules = MenciusSpecification(3)
+    rules = MenciusSpecification(3, Majority(3))
     return [number for number, step in enumerate(steps) if rules.broken_by(*step)]
 
 

@@ -1,11 +1,13 @@
 """Tests of suggestions, skips and revocation, with scripts of deliveries."""
 
+from itertools import takewhile
 from typing import Any, cast
 
 import pytest
 
 from actors.protocols.config import AcceptTo
-from actors.protocols.log.durable_state import SkipRecord
+from actors.protocols.log.consensus import NO_OP
+from actors.protocols.log.durable_state import CommitRecord, SkipRecord
 from actors.protocols.mencius.messages import (
     Fill,
     Filled,
@@ -19,7 +21,8 @@ from actors.protocols.mencius.messages import (
     SuggestOk,
 )
 from actors.protocols.mencius.replica import MenciusReplica
-from actors.protocols.messages import Message
+from actors.protocols.messages import CatchUpResponse, Message
+from actors.protocols.node import Store
 from actors.protocols.types import RemoteProtocolError, ReplicaId
 from tests.actors.protocols.manual_network import Envelope, replica, replied, requests
 from tests.actors.protocols.restartable_system import RestartableSystem, commands
@@ -305,3 +308,17 @@ def test_a_restarted_replica_does_not_execute_a_suggestion_that_was_revoked() ->
     hosts.give(R1, R2, Suggest(1, requests(B), 1, 0))  # Its vote syncs the decision.
     hosts.restart(R2)
     assert (hosts.node(2).status().decided, hosts.executed(2)) == (1, [])
+
+
+def test_a_crash_may_leave_fetched_no_ops_in_the_journal_but_not_the_skips_before_them() -> None:
+    """The replica must neither suggest such a no-op, nor fail on a late suggestion there."""
+    hosts = Hosts(replicas=5, crash_model="full")
+    hosts.give(R0, R1, Skip([(0, 5)], 1, 0), CatchUpResponse(0, 1, [NO_OP, NO_OP]))
+    written = zip(hosts.stored[R1], hosts.written(R1), strict=True)
+    fetched = takewhile(lambda each: type(each[1]) not in (SkipRecord, CommitRecord), written)
+    hosts.stored[R1] = [Store(store.record) for store, _ in fetched]
+    hosts.lose()
+    hosts.restart(R1)
+    hosts.give(R2, R1, Suggest(2, requests(A), 2, 0), Skip([(0, 5)], 3, 0))
+    assert hosts.on_wire(Suggest) == []
+    assert (hosts.node(1).status().decided, hosts.executed(1)) == (3, [])
