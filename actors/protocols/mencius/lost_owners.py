@@ -22,7 +22,9 @@ VIEW = 0
 class LostOwners:
     """Sends the heartbeats of a replica. `stored` is the log whose progress they report."""
 
-    def __init__(self, peers: Peers, quorums: Quorums, stored: StoredLog, out: EffectBuffer) -> None:
+    def __init__(
+        self, peers: Peers, quorums: Quorums, stored: StoredLog, out: EffectBuffer
+    ) -> None:
         self.to_revoke: list[ReplicaId] = []
         """The lost owners that this replica revokes."""
         self._peers = peers

@@ -121,6 +121,14 @@ def test_the_window_counts_suggestions_but_no_skips() -> None:
     assert hosts.suggested(0) == {300, 303}
 
 
+def test_a_replica_that_is_far_behind_stores_no_more_suggestions_but_still_skips() -> None:
+    hosts = Hosts(replicas=5, frame_bytes_max=1000)
+    for instance in range(5, 1005, 5):
+        hosts.give(R0, R1, Suggest(instance, requests(A), instance, undecided=instance))
+    assert len(hosts.node(1).shared.log) < 25
+    assert hosts.on_wire(Skip, to=R0)[-1].message == Skip([(1, 1001)], 1000, 0)
+
+
 @pytest.mark.parametrize(
     "message",
     [
