@@ -157,7 +157,7 @@ def test_messages_have_a_table_with_formulas_and_a_play_of_a_request(folder: Pat
     message_counts.write(folder / "messages")
     html = render(folder, "messages")
     assert '<td class="number">n² + n + 2</td>' in html
-    assert html.count('<span class="verdict holds">equal</span>') == 48
+    assert html.count('<span class="verdict holds">equal</span>') == 56
     assert '"protocol": "spaxos"' in html[html.index('id="recorded"') :]
     assert Page(html).headings == [SUMMARY, FIGURES["messages"].title, "Repeating the runs"]
 
