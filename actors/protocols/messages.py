@@ -290,6 +290,9 @@ class Heartbeats(Message, frozen=True, tag=81):
     groups: list[tuple[int, Alive]]
 
 
+GROUP_MESSAGES = (InGroup, Heartbeats)
+"""With several groups, they carry all other messages."""
+
 URGENT_MESSAGES = (Alive, Heartbeats)
 """They overtake other messages in the network interface of a modelled host."""
 

@@ -24,7 +24,7 @@ from actors.protocols.config import (
 from actors.protocols.execution.executor import Executor
 from actors.protocols.execution.service import Service
 from actors.protocols.log.quorums import Majority, Quorums
-from actors.protocols.messages import SHARED_MESSAGES, Accept, Message, Propose
+from actors.protocols.messages import GROUP_MESSAGES, SHARED_MESSAGES, Accept, Message, Propose
 from actors.protocols.node import Node
 from actors.protocols.presentation import Paper, format_validation_error, presentation_of
 from actors.protocols.status import Status, log_of
@@ -223,7 +223,7 @@ def _check(protocol: Protocol) -> None:
     if not protocol.crash_models or any(each not in models for each in protocol.crash_models):
         raise ValueError(f"crash_models = {protocol.crash_models!r}: must be some of {models}")
     assert protocol.quorums(3).crashes_tolerated >= 0
-    tags = {message.__struct_config__.tag for message in SHARED_MESSAGES}
+    tags = {message.__struct_config__.tag for message in (*SHARED_MESSAGES, *GROUP_MESSAGES)}
     for message in [each for each in protocol.messages if each not in SHARED_MESSAGES]:
         tag = message.__struct_config__.tag
         if tag is None or tag in tags:

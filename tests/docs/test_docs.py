@@ -25,7 +25,7 @@ from actors.cluster.node_actors import ClientActor, CoordinatorActor, NodeActor,
 from actors.host_limits.profiles import DISKS, NONE, PROFILES
 from actors.protocols.config import AcceptTo, CrashModel, ReadsFrom, WorkloadConfig
 from actors.protocols.execution.service import Service
-from actors.protocols.messages import SHARED_MESSAGES
+from actors.protocols.messages import GROUP_MESSAGES, SHARED_MESSAGES
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.request_batch import ByteStringArray
 from actors.protocols.types import NodeId, is_host_local
@@ -271,7 +271,7 @@ def test_every_message_is_documented_with_its_tag() -> None:
     documented = {
         row[0].strip("`"): int(row[1]) for row in rows(section(WIRE_FORMAT_PAGE, "Messages"))
     }
-    kinds = (*SHARED_MESSAGES, *OWN_MESSAGES)
+    kinds = (*SHARED_MESSAGES, *GROUP_MESSAGES, *OWN_MESSAGES)
     assert documented == {kind.__name__: kind.__struct_config__.tag for kind in kinds}
 
 
