@@ -195,14 +195,15 @@ class Router:
 
         Only then may the reply arrive before its next request, which makes a host ignore this one.
         """
-        requests, is_mine = self._requests, self._is_in_group()
-        sent_at = self._timeouts.sent_at * is_mine
+        requests = self._requests
+        candidates = requests.share.start + np.flatnonzero(self._is_in_group()[requests.share])
+        if not len(candidates):
+            return  # All clients have gone on to other groups.
+        sent_at = self._timeouts.sent_at[candidates]
         if self._reads_elsewhere:  # Only the leader replies to other requests.
-            sent_at *= requests.is_read
+            sent_at *= requests.is_read[candidates]
+        client = candidates[np.argmax(sent_at)]
         for host in hosts:
-            client = requests.share.start + int(np.argmax(sent_at[requests.share]))
-            if not is_mine[client]:
-                return  # All clients have gone on to other groups.
             is_read = requests.is_read[client]
             receiver = NodeId("replica" if is_read else self._client_facing_role, host)
             kind = Reads if is_read else Requests
