@@ -193,7 +193,10 @@ def faults(runs: pd.DataFrame) -> Iterator[str]:
 
 def in_place_of_the_leader(runs: pd.DataFrame) -> Iterator[str]:
     """Say which host the faults of the leader hit in runs without a single one."""
-    others = runs[~are_led(runs) & runs["faults"].str.contains("leader")]
+    hit = runs[~are_led(runs) & runs["faults"].str.contains("leader")]
+    others = hit[hit["groups"] == 1]
+    if len(others) < len(hit):
+        yield "With several groups, the leader is that of the first group."
     if len(others):
         yield f"In runs of {protocol_names(others)} without a single leader, host 0 took its place."
 

@@ -157,7 +157,7 @@ def colour(protocol: str) -> str:
     if chosen := presentations.find(protocol).colour:
         return chosen
     plain, groups, size = Variant.named(protocol)
-    shift = (groups != 1) * (groups.bit_length() + size)  # The usual numbers of groups differ.
+    shift = (groups != 1) * (groups.bit_length() + 2 * size)  # So the usual variants differ.
     return _SPARE_COLOURS[(zlib.crc32(plain.encode()) + shift) % len(_SPARE_COLOURS)]
 
 

@@ -18,7 +18,7 @@ from actors.cluster.node_actors import (
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import NodeId
-from actors.protocols.verdict.safety_check import check_safety
+from actors.protocols.verdict.safety_check import ExecutionSummary, check_safety, most_advanced
 from actors.transport.transport import TransportAddress
 
 LOOPBACK = "127.0.0.1"
@@ -39,6 +39,10 @@ async def stop(actor: NodeActor) -> None:
     """Close the connections of an actor. It ignores all further events."""
     actor._runner.failed.cancel()
     await actor._runner.transport.close()
+
+
+async def _summaries(replicas: Iterable[ReplicaActor]) -> list[ExecutionSummary]:
+    return [each for replica in replicas for each in await replica.execution_summaries()]
 
 
 class System:
@@ -96,9 +100,10 @@ class System:
 
     async def settle(self, replicas: Iterable[ReplicaActor]) -> None:
         """Wait until each replica has executed as many batches as the most advanced one."""
-        batches = [(await replica.execution_summaries())[0].batches for replica in replicas]
+        ahead = most_advanced(await _summaries(replicas))
+        batches = {group: summary.batches for group, summary in ahead.items()}
         for replica in replicas:
-            assert await replica.wait_executed({0: max(batches)}, TIMEOUT_S)
+            assert await replica.wait_executed(batches, TIMEOUT_S)
 
     async def acknowledged(self) -> np.ndarray:
         return np.concatenate(
@@ -108,7 +113,7 @@ class System:
     async def verdict(self, replicas: Iterable[ReplicaActor]) -> str:
         results = [await client_actor.results() for client_actor in self.client_actors]
         return check_safety(
-            [(await replica.execution_summaries())[0] for replica in replicas],
+            await _summaries(replicas),
             np.concatenate([each.completed for each in results]),
             np.concatenate([each.reads for each in results]),
         )

@@ -42,6 +42,9 @@ SYSTEMS = {
     "multipaxos": WorkloadConfig(protocol="multipaxos", replicas=3, clients=20),
     "pigpaxos": WorkloadConfig(protocol="pigpaxos", replicas=3, clients=20),
     "mandator": WorkloadConfig(protocol="mandator", replicas=3, clients=20),
+    "raft in groups": WorkloadConfig(
+        protocol="raft", replicas=5, groups=5, group_replicas=3, clients=20, service="kv"
+    ),
     "unreplicated": WorkloadConfig(protocol="unreplicated", replicas=1, clients=20),
     "spaxos alone": WorkloadConfig(protocol="spaxos", replicas=1, clients=1),
     "spaxos": WorkloadConfig(protocol="spaxos", replicas=3, clients=50),
@@ -70,6 +73,20 @@ def test_every_client_is_answered_and_every_replica_agrees(config: WorkloadConfi
             await system.settle(system.replicas)
             assert (await system.acknowledged() > 0).all()
             assert await system.verdict(system.replicas) == "ok"
+
+    run(test)
+
+
+def test_groups_share_the_limits_and_the_journal_of_their_host(tmp_path: Path) -> None:
+    config = WorkloadConfig(groups=3, clients=6, egress_mbit_s=10, crash_model="full")
+
+    async def test() -> None:
+        async with System(config, str(tmp_path)) as system:
+            await system.run(LOAD_S)
+            await system.settle(system.replicas)
+            assert (await system.acknowledged() > 0).all()
+            assert await system.verdict(system.replicas) == "ok"
+            assert system.counts(NodeId("replica", 0))["modelled_messages_refused"] == 0
 
     run(test)
 

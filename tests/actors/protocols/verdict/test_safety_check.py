@@ -192,3 +192,33 @@ def test_a_run_without_replicas_is_not_ok() -> None:
 def test_acknowledged_requests_must_be_on_the_most_advanced_replica(behind: int) -> None:
     executors = [executed(*(RUN if host != behind else RUN[:1])) for host in range(3)]
     assert check(*executors) == OK
+
+
+# --- Groups ---------------------------------------------------------------------------------------
+
+
+def check_groups(*groups: list[Executor]) -> str:
+    summaries = [
+        ExecutionSummary.of(host, executor, group)
+        for group, executors in enumerate(groups)
+        for host, executor in enumerate(executors)
+    ]
+    return check_safety(summaries, ACKNOWLEDGED)
+
+
+def test_groups_may_split_the_requests_of_a_client() -> None:
+    first, second = [executed(RUN[0], RUN[2]), executed(RUN[0])], [executed(RUN[1])] * 2
+    assert check_groups(first, second) == OK
+
+
+def test_a_request_that_no_group_has_executed_is_found() -> None:
+    assert check_groups([executed(RUN[0])], [executed(RUN[1])]) != OK
+
+
+def test_requests_that_two_groups_have_executed_are_found() -> None:
+    assert check_groups([executed(*RUN)], [executed(*RUN)]) != OK
+
+
+def test_the_group_whose_replicas_have_diverged_is_named() -> None:
+    diverged = [executed(RUN[1]), executed(RUN[1][::-1])]
+    assert check_groups([executed(RUN[0], RUN[2])], diverged).startswith("group 1: ")
