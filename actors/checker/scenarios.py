@@ -84,7 +84,9 @@ SCENARIOS = {
 }
 """Kinds of faults, by name."""
 
-EXTRA_SCENARIOS = ("unsynced", "promises", "split-votes", "groups", "groups-restarts")
+GROUP_SCENARIOS = ("groups", "groups-restarts")
+
+EXTRA_SCENARIOS = ("unsynced", "promises", "split-votes", *GROUP_SCENARIOS)
 """Scenarios that the last seed of each rotation runs in addition to its own.
 
 A new scenario belongs here. In the rotation, it would change the case of every seed.
@@ -118,6 +120,11 @@ class Case(NamedTuple):
     requests: int = REQUESTS
     skipped_faults: frozenset[int] = frozenset()
     """Numbers of the faults to skip."""
+
+    @property
+    def has_groups(self) -> bool:
+        """Whether its system has several groups."""
+        return self.scenario in GROUP_SCENARIOS and PROTOCOLS.find(self.protocol).can_form_groups
 
 
 class Outcome(NamedTuple):
@@ -375,7 +382,7 @@ class _Run:
             found["views started"] += int(counts.get("views_begun", 0))
             found["ids ordered twice"] += int(counts.get("ids_repeated", 0))
         found["local reads"] = int(self._system.reads.sum())
-        found["cases with groups"] = int(self._config.group_count > 1)
+        found["cases with groups"] = int(self._case.has_groups)
         found["restarts"] = self._fault_generator.restarts
         found["crashes"] = self._crashes
         finished = self._fault_scheduler.attacks_finished

@@ -19,6 +19,7 @@ from experiments.results.statistics import (
     is_valid,
     medians,
 )
+from experiments.results.variants import with_variants
 
 _MEASURES = {
     "throughput_rps": "Throughput (requests/s)",
@@ -39,7 +40,7 @@ def result_table(runs: pd.DataFrame) -> pd.DataFrame:
 
     Only valid runs count. The titles of the columns contain their units.
     """
-    valid = runs[is_valid(runs)]
+    valid = with_variants(runs[is_valid(runs)])
     keys = ["protocol", *distinguishing_settings(valid, (*SETTINGS, "clients"))]
     hidden = {
         *(() if has_faults(valid).any() else _AFTER_FAULTS),

@@ -15,6 +15,7 @@ from experiments.analysis.result_checks import RuleSummary, at_percentile, group
 from experiments.results.limits import limit_name
 from experiments.results.peaks import AT
 from experiments.results.statistics import OPERATIONS, has_own_latencies, is_valid, medians
+from experiments.results.variants import with_variants
 from experiments.suite import SHOWN_CHOICES
 from experiments.suite.run_config import SYSTEM_SETTINGS, RunConfig
 
@@ -60,6 +61,7 @@ def run_table(runs: pd.DataFrame, warnings: pd.DataFrame, shown: Sequence[str] =
 
     Results have intervals over the valid repeats. The settings `shown` always get a column.
     """
+    runs = with_variants(runs)
     varied = [key for key in distinguishing_settings(runs, _SETTINGS[1:]) if key not in shown]
     swept = ["protocol", *varied, *shown]
     hidden = {"latency_ms_p99" if has_faults(runs).any() else "unavailability_s"}

@@ -148,7 +148,9 @@ def split_by_protocol(text: str) -> list[tuple[str, str]]:
     labels = {presentations.find(name).label: name for name in presentations.names()}
     colours = {label: text_colour(colour(name)) for label, name in labels.items() if label}
     longest_first = sorted(colours, key=len, reverse=True)
-    parts = re.split(rf"(?<!\w)({'|'.join(map(re.escape, longest_first))})(?!\w)", text)
+    names = "|".join(map(re.escape, longest_first))
+    # A protocol with groups does not have the colour of the plain one.
+    parts = re.split(rf"(?<!\w)({names})(?!\w| \((?:a|\d+) group)", text)
     return [(part, colours.get(part, "")) for part in parts if part]
 
 

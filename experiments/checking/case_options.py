@@ -92,9 +92,13 @@ def read_case(settings: Mapping[str, str]) -> Case:
         skipped = parse_without(options.without)
     except (msgspec.ValidationError, InputError) as error:
         raise InputError(f"no test case: {error}") from error
-    return Case(
+    case = Case(
         options.seed, options.protocol, options.replicas, options.faults, options.requests, skipped
     )
+    if case.has_groups:
+        instead = "replay it with `paxoscope check --trace`"
+        raise InputError(f"the playground shows one log, but this case has groups; {instead}")
+    return case
 
 
 def case_settings(case: Case) -> dict[str, str]:

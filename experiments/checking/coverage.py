@@ -14,7 +14,11 @@ _EXPECTED = {
 
 def describe_coverage(coverage: Mapping[str, int]) -> list[str]:
     """Return a line for what has happened, and one for what never has."""
-    counted = {"requests": ("answered request", "answered requests"), **_EXPECTED}
+    counted = {
+        "requests": ("answered request", "answered requests"),
+        **_EXPECTED,
+        "cases with groups": ("case with groups", "cases with groups"),
+    }
     seen = [
         f"{count:,} {one if count == 1 else many}"
         for key, (one, many) in counted.items()

@@ -91,14 +91,16 @@ def _show(console: Terminal, total: CheckResult, seconds: float) -> None:
         for line in as_lines(proof_of(problem)) if number == 0 else ():
             console.print(line, highlight=False)
         console.print(f"  replay: {replay_command(case)}", soft_wrap=True)
-        console.print(f"  watch:  {playground_link(case)}", soft_wrap=True)
+        if not case.has_groups:
+            console.print(f"  watch:  {playground_link(case)}", soft_wrap=True)
         if others:
             cases = [describe(each).removeprefix(f"{case.protocol} ") for each in others]
             rest = ", ..." if len(cases) > ALIKE_MAX else ""
             console.print(f"  {len(cases)} more like this: {', '.join(cases[:ALIKE_MAX])}{rest}")
     if total.failures:
         console.print()
-    for server in sorted({playground_command(case.protocol) for case in total.failures}):
+    watchable = (case for case in total.failures if not case.has_groups)
+    for server in sorted({playground_command(case.protocol) for case in watchable}):
         console.print(f"To open these links, start `{server}`.")
     worst = Counter(severity(problems[0]) for problems in total.failures.values())
     for kind, count in sorted(worst.items()):
@@ -138,9 +140,9 @@ def replay(case: Case, *, trace: bool) -> int:
     else:
         console.print("\n".join(describe_coverage(outcome.coverage)))
         console.print("ok: no violations", style="green")
-    console.print(
-        f"To watch it, start `{playground_command(case.protocol)}` and open {playground_link(case)}"
-    )
+    if not case.has_groups:  # The playground shows one log.
+        server = playground_command(case.protocol)
+        console.print(f"To watch it, start `{server}` and open {playground_link(case)}")
     return EXIT_FAILED if outcome.problems else 0
 
 

@@ -9,7 +9,9 @@ import paxoscope
 from actors.checker.mutant import Mutant
 from actors.checker.mutants import groups
 from actors.checker.scenarios import Case, run_case
+from experiments.checking.case_options import read_case
 from experiments.checking.seeds import cases
+from experiments.errors import InputError
 
 pytestmark = pytest.mark.slow
 
@@ -36,3 +38,10 @@ def test_several_cases_of_the_default_check_find_a_bug_of_groups(mutant: Mutant)
     with mutant.patched():
         failed = [*itertools.islice((case for case in likely if run_case(case).problems), 2)]
     assert [run_case(case).problems for case in failed] == [[], []]
+
+
+def test_the_playground_refuses_a_case_with_groups_because_it_shows_one_log() -> None:
+    link = {"seed": "1", "faults": "groups"}
+    assert not read_case(link | {"protocol": "spaxos"}).has_groups
+    with pytest.raises(InputError):
+        read_case(link | {"protocol": "raft"})
