@@ -16,18 +16,13 @@ Times are those of the browser's clock, from the request for the page.
 import argparse
 import statistics
 import tempfile
-from collections.abc import Iterator
-from contextlib import contextmanager
-from functools import partial
-from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from threading import Thread
-from typing import Any
 
 from playwright.sync_api import Browser, Page
 
 from dashboards.playground.site import build
 from tests.dashboards.app.browsing import chromium
+from tests.support.static_site import served
 
 # Notes the time when the page no longer waits for Python.
 _NOTE_READY = """
@@ -51,25 +46,6 @@ clients => new Promise(resolve => {
     choice.dispatchEvent(new Event('change', { bubbles: true }));
 })
 """
-
-
-class _Handler(SimpleHTTPRequestHandler):
-    def log_message(self, *arguments: Any) -> None:
-        """Print nothing."""
-
-
-@contextmanager
-def served(folder: Path) -> Iterator[str]:
-    """Serve a folder, and yield its address."""
-    handler = partial(_Handler, directory=str(folder))
-    with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
-        thread = Thread(target=server.serve_forever)
-        thread.start()
-        try:
-            yield f"http://127.0.0.1:{server.server_port}/"
-        finally:
-            server.shutdown()
-            thread.join()
 
 
 def ready_s(page: Page, address: str) -> float:

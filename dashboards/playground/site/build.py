@@ -40,7 +40,8 @@ def write(folder: Path, *, results: Iterable[Path] = (), offline: bool = False) 
     for path in results:
         if reports.setdefault(path.resolve().name, path) is not path:
             raise InputError(f"{path}: another report has this name; rename the folder")
-    pyodide = downloads.pyodide() if offline else {}
+    lock = downloads.lock(offline=offline)
+    pyodide = downloads.pyodide(lock) if offline else {}
     code_mirror = {
         f"codemirror/{name}": content
         for name, content in (downloads.code_mirror() if offline else {}).items()
@@ -48,9 +49,11 @@ def write(folder: Path, *, results: Iterable[Path] = (), offline: bool = False) 
     code = modules.archive()
     python = {
         # With another address after each change, because browsers keep files for a while.
-        "code": f"paxoscope.zip?{_digest(code)}",
+        "code": (f"paxoscope.zip?{_digest(code)}", downloads.integrity(code)),
         "image": _digest(downloads.PYODIDE.encode(), *pyodide.values(), code),
         "runtime": "pyodide/" if offline else downloads.PYODIDE,
+        "lock": lock,
+        "hashes": downloads.hashes(lock),
         "bytes": sum(map(len, pyodide.values())) or downloads.PYODIDE_BYTES,
     }
     setup = {
@@ -60,7 +63,11 @@ def write(folder: Path, *, results: Iterable[Path] = (), offline: bool = False) 
         "player": "player.js",
         "python": python,
         "files": [_editable(file) for file in FILES.values()],
-        "codeMirror": [(name, "") for name in code_mirror] if offline else downloads.LINKS,
+        "codeMirror": [
+            (name, downloads.integrity(content)) for name, content in code_mirror.items()
+        ]
+        if offline
+        else downloads.LINKS,
     }
     scripts = _scripts()
     page = _ENVIRONMENT.get_template(_PAGE).render(

@@ -1,14 +1,19 @@
-"""Finds the files of others that a site needs.
+"""Finds the files of others that a site needs, and checks their hashes.
 
-Pyodide is Python for browsers. CodeMirror colours the code in the editor.
+Pyodide is Python for browsers. CodeMirror colours the code in the editor. Hashes are written as in
+the attribute `integrity` of HTML, because browsers check them once more.
 """
 
 import gzip
+import hashlib
 import json
 import os
 import urllib.request
+from base64 import b64encode
 from collections.abc import Mapping
+from importlib import resources
 from pathlib import Path
+from typing import Any
 
 from experiments.errors import InputError
 
@@ -22,12 +27,20 @@ PYODIDE_BYTES = 17_000_000
 FOLDER = "PAXOSCOPE_PYODIDE"
 """The environment variable that names a folder with the files of `PYODIDE`.
 
-Those of `CODE_MIRROR` may be in its subfolder `codemirror`.
+Its packages may be other builds, which its own `pyodide-lock.json` lists with their hashes.
+The files of `CODE_MIRROR` may be in its subfolder `codemirror`.
 """
 
 _LOCK = "pyodide-lock.json"
-_RUNTIME = ("pyodide.mjs", "pyodide.asm.mjs", "pyodide.asm.wasm", "python_stdlib.zip")
-_PACKAGES = ("msgspec", "numpy")  # As in python.js.
+_PACKAGES = ("msgspec", "numpy")
+_RUNTIME = {
+    "pyodide.mjs": "VR+eYp8LZKGhhQ7Nql3TONJIMizM0VRxz87k6V7IyuQHElicjy7ULmkOuB2LFR3b",
+    "pyodide.asm.mjs": "zZV4ZBUhsbFzcmaHqwfipWI/BS8YH7Duesu1Rrtyx1HRqFAyz+Mt/HRiMtNyWdwU",
+    "pyodide.asm.wasm": "L3e25SSwmf8Q0I8qcgGD/PNkK1wyivO8lWFSko3xXQZ8uLNcYkZXJlX8LU3oVH/o",
+    "python_stdlib.zip": "ShW1Tjb4ytDLumQGuwRa/PTLxHcN6agBzp2wIRZSJNK8tEt2QMRDnG69N58KhHqM",
+}
+"""The files of Pyodide itself, with their SHA-384."""
+
 _EDITOR = {
     "lib/codemirror.css": "bsaAhvdduZPAwUb7RRLRvDgtEtOsggrgjkr/EjPO1i/vdoi+DmdLaG79UOt6M5hD",
     "lib/codemirror.js": "YbR2n4zUtdAz2YuqQsJFpjrgTl5SPEm0NG+y8/y3R63tAWTA3O7TOyIWyYYcqUqU",
@@ -39,13 +52,44 @@ LINKS = [(CODE_MIRROR + name, f"sha384-{digest}") for name, digest in _EDITOR.it
 """The address of each file of CodeMirror, with its checksum for browsers."""
 
 
-def pyodide() -> Mapping[str, bytes]:
-    """Return the files of Pyodide, each compressed. Raises InputError."""
-    lock = _read(PYODIDE, _LOCK)
-    packages = json.loads(lock)["packages"]
-    names = [*_RUNTIME, *(packages[name]["file_name"] for name in _PACKAGES)]
-    files = {_LOCK: lock} | {name: _read(PYODIDE, name) for name in names}
-    return {name: gzip.compress(content, mtime=0) for name, content in files.items()}
+def lock(*, offline: bool) -> dict[str, Any]:
+    """Return Pyodide's list of packages, with only those that we need. Raises InputError.
+
+    Only an `offline` site uses the list of the folder. Ours is a part of that of `PYODIDE`.
+    """
+    folder = os.environ.get(FOLDER) if offline else None
+    content = (
+        _read(PYODIDE, _LOCK) if folder else (resources.files(__package__) / _LOCK).read_bytes()
+    )
+    try:
+        whole = json.loads(content)
+        needed = {
+            "info": whole["info"],
+            "packages": {name: whole["packages"][name] for name in _PACKAGES},
+        }
+        hashes(needed)
+    except (ValueError, LookupError, TypeError) as error:
+        raise InputError(
+            f"{folder}: {_LOCK} must list {' and '.join(_PACKAGES)}, "
+            f"each with its file_name and sha256; take it from {PYODIDE}"
+        ) from error
+    return needed
+
+
+def hashes(listed: Mapping[str, Any]) -> dict[str, str]:
+    """Return the hash of each file of Pyodide and of the packages that a `lock` lists."""
+    return {name: f"sha384-{digest}" for name, digest in _RUNTIME.items()} | {
+        each["file_name"]: f"sha256-{b64encode(bytes.fromhex(each['sha256'])).decode()}"
+        for each in listed["packages"].values()
+    }
+
+
+def pyodide(listed: Mapping[str, Any] | None = None) -> Mapping[str, bytes]:
+    """Return the files of Pyodide and of a `lock`, each compressed. Raises InputError."""
+    return {
+        name: gzip.compress(_read(PYODIDE, name, expected=expected), mtime=0)
+        for name, expected in hashes(listed or lock(offline=True)).items()
+    }
 
 
 def code_mirror() -> Mapping[str, bytes]:
@@ -53,20 +97,34 @@ def code_mirror() -> Mapping[str, bytes]:
     folder = os.environ.get(FOLDER)
     if folder and not (Path(folder) / "codemirror").is_dir():
         return {}
-    return {name: _read(CODE_MIRROR, name, "codemirror") for name in _EDITOR}
+    return {
+        name: _read(CODE_MIRROR, name, "codemirror", expected=f"sha384-{digest}")
+        for name, digest in _EDITOR.items()
+    }
 
 
-def _read(address: str, name: str, subfolder: str = "") -> bytes:
+def integrity(content: bytes, algorithm: str = "sha384") -> str:
+    """Return the hash of a content."""
+    return f"{algorithm}-{b64encode(hashlib.new(algorithm, content).digest()).decode()}"
+
+
+def _read(address: str, name: str, subfolder: str = "", *, expected: str = "") -> bytes:
     folder = os.environ.get(FOLDER)
     place = Path(folder) / subfolder if folder else address
     try:
         if isinstance(place, Path):
-            return (place / name).read_bytes()
-        with urllib.request.urlopen(address + name, timeout=60) as response:  # noqa: S310 - HTTPS.
-            content: bytes = response.read()
-            return content
+            content = (place / name).read_bytes()
+        else:
+            with urllib.request.urlopen(address + name, timeout=60) as response:  # noqa: S310 - HTTPS.
+                content = response.read()
     except OSError as error:
         raise InputError(
             f"{place}: cannot read {name}: {error.strerror or error}; "
             f"to use local files, set {FOLDER} to the folder that holds them"
         ) from error
+    if expected and integrity(content, expected.partition("-")[0]) != expected:
+        raise InputError(
+            f"{place}: {name} is damaged or of another version: its hash is not {expected}; "
+            f"download it again from {address}"
+        )
+    return content

@@ -3,27 +3,38 @@
 // The worker belongs to a frame without an origin and without a network. So code from a link reaches
 // neither the page nor any host. The page loads all files, and passes them on.
 
-const RUNTIME = ["pyodide.mjs", "pyodide.asm.mjs", "pyodide.asm.wasm", "python_stdlib.zip"];
-const LOCK = "pyodide-lock.json";
-const PACKAGES = ["msgspec", "numpy"];
+import { download } from "./download.js";
+
 const LOADED_SHARE = 0.6; // Of the time to the first answer. The rest is the start of Python.
+const START = 0; // The number under which the start waits among the calls.
+
+// A browser says nothing if it blocks the script of a frame, or ends a worker for lack of memory.
+const WORKER_S = 20;
+const PYTHON_S = 180;
 
 // A worker from a blob needs an origin. One from a data URL does not, and also obeys this policy.
 const FRAME = `<!doctype html>
 <meta http-equiv="Content-Security-Policy"
     content="default-src 'none'; script-src 'unsafe-inline' 'unsafe-eval' blob:; worker-src data:">
 <script>
-    onmessage = ({ data: [script, ...rest], ports }) =>
-        new Worker("data:text/javascript," + encodeURIComponent(script), { type: "module" })
-            .postMessage(rest, ports);
+    onmessage = ({ data: [script, ...rest], ports: [calls, failures] }) => {
+        try {
+            const worker = new Worker("data:text/javascript," + encodeURIComponent(script), { type: "module" });
+            worker.onerror = ({ message }) => failures.postMessage(message ?? "the browser refuses to run it");
+            worker.postMessage(rest, [calls]);
+        } catch ({ message }) {
+            failures.postMessage(message);
+        }
+    };
 </script>`;
 
 export class Python {
-    // `code` and `runtime` are the addresses of our modules and of Pyodide, and `image` is a name that
-    // changes with their content. `bytes` is the size of all files. `onProgress` gets the share of the
-    // start that is over, from 0 to 1.
-    constructor({ code, runtime, image, bytes }, onProgress) {
-        Object.assign(this, { code, runtime, bytes, onProgress });
+    // `runtime` is the address of Pyodide, `lock` its list of packages, and `hashes` has the hash of
+    // each of its files. `code` is the address and the hash of our modules, and `image` a name that
+    // changes with any content. `bytes` is the size of all files. `onProgress` gets the share of the
+    // start that is over, from 0 to 1, and `onFailure` the reason why it has failed.
+    constructor({ runtime, lock, hashes, code, image, bytes }, onProgress, onFailure = () => {}) {
+        Object.assign(this, { runtime, lock, hashes, code, bytes, onProgress, onFailure });
         this.images = new Images(image);
         this.files = new Map(); // Contents by address, as promises.
         this.loadedBytes = 0;
@@ -35,54 +46,26 @@ export class Python {
 
     // Call a function, named as `module:function`, with texts, and return its answer.
     async call(name, ...texts) {
-        this.port ??= this.start().catch((error) => {
-            this.stop(error.message); // The next call tries again.
-            throw error;
-        });
+        this.port ??= this.start();
         const port = await this.port;
         const number = ++this.calls;
-        return new Promise((resolve, reject) => {
-            this.waiting.set(number, { resolve, reject });
-            port.postMessage({ number, name, texts });
-        });
+        port.postMessage({ number, name, texts });
+        const answer = await this.answerTo(number);
+        this.isReady = true;
+        return answer;
     }
 
     // End all calls, also one that never returns. The next one starts Python again.
     stop(reason) {
+        clearTimeout(this.deadline);
         this.frame?.remove();
         this.port = undefined;
         this.waiting.forEach(({ reject }) => reject(new Error(reason)));
         this.waiting.clear();
     }
 
-    async start() {
-        const opening = this.openFrame();
-        const image = await this.images.find();
-        const files = await this.load(image ? [] : PACKAGES);
-        const script = await text(this.file("worker.js"));
-        await opening;
-        const { port1: port, port2: other } = new MessageChannel();
-        let isFirst = !image;
-        port.onmessage = ({ data }) => {
-            // Later, the code of a reader could send an image. It would then run on each visit.
-            if (isFirst && data.image) {
-                this.images.keep(data.image);
-            } else {
-                this.receive(data);
-            }
-            isFirst = false;
-        };
-        this.frame.contentWindow.postMessage([script, files, PACKAGES, image], "*", [other]);
-        return port;
-    }
-
-    async openFrame() {
-        this.frame = document.createElement("iframe");
-        Object.assign(this.frame, { hidden: true, srcdoc: FRAME });
-        this.frame.sandbox = "allow-scripts";
-        const isReady = new Promise((resolve) => (this.frame.onload = resolve));
-        document.body.append(this.frame);
-        await isReady;
+    answerTo(number) {
+        return new Promise((resolve, reject) => this.waiting.set(number, { resolve, reject }));
     }
 
     receive({ number, answer, error }) {
@@ -91,33 +74,87 @@ export class Python {
         if (error) {
             call?.reject(new Error(error));
         } else {
-            this.isReady = true;
             call?.resolve(answer);
         }
     }
 
-    // Return the files of Pyodide by name, with our modules if there are packages to load.
-    async load(packages) {
-        const loading = RUNTIME.map((name) => this.file(this.runtime + name));
-        const code = packages.length ? this.file(this.code) : undefined;
-        const lock = JSON.parse(await text(this.file(this.runtime + LOCK)));
-        // Without the hundreds of packages that nobody needs here.
-        lock.packages = Object.fromEntries(PACKAGES.map((name) => [name, lock.packages[name]]));
-        const wheels = packages.map((name) => lock.packages[name].file_name);
-        loading.push(...wheels.map((name) => this.file(this.runtime + name)));
-        const contents = await Promise.all(loading);
-        const files = new Map([...RUNTIME, ...wheels].map((name, at) => [name, contents[at]]));
-        return files.set("paxoscope.zip", await code).set(LOCK, JSON.stringify(lock));
+    // Return the port of a worker in which Python has started.
+    start() {
+        const frame = (this.frame = document.createElement("iframe"));
+        Object.assign(frame, { hidden: true, srcdoc: FRAME, sandbox: "allow-scripts" });
+        const opening = new Promise((resolve) => (frame.onload = resolve));
+        document.body.append(frame);
+        const fail = (reason) => {
+            if (frame.isConnected) {
+                this.stop(`Python does not start: ${reason}`);
+                this.onFailure(reason);
+            }
+        };
+        this.load()
+            .then(async (loaded) => {
+                await opening;
+                return frame.isConnected && this.launch(loaded, fail);
+            })
+            .catch(({ message }) => fail(message));
+        return this.answerTo(START);
+    }
+
+    launch({ script, files, image }, fail) {
+        const [calls, failures] = [new MessageChannel(), new MessageChannel()];
+        const expect = (seconds, reason) => {
+            clearTimeout(this.deadline);
+            this.deadline = setTimeout(() => fail(reason), 1000 * seconds);
+        };
+        expect(WORKER_S, `its worker has not run within ${WORKER_S} s; the browser or the web server may forbid workers`);
+        failures.port1.onmessage = ({ data }) => fail(`its worker has failed: ${data}`);
+        calls.port1.onmessage = ({ data }) => {
+            if (data.failure) {
+                this.images.forget(); // It may be the cause.
+                fail(data.failure);
+            } else if (!data.hasStarted) {
+                expect(PYTHON_S, `it has not answered within ${PYTHON_S} s; the browser may be short of memory`);
+            } else {
+                clearTimeout(this.deadline);
+                // Later, the code of a reader could send an image. It would then run on each visit.
+                calls.port1.onmessage = ({ data: answer }) => this.receive(answer);
+                failures.port1.close();
+                this.receive({ number: START, answer: calls.port1 });
+                if (data.image) {
+                    this.images.keep(data.image);
+                }
+            }
+        };
+        const packages = Object.keys(this.lock.packages);
+        this.frame.contentWindow.postMessage([script, files, packages, image], "*", [calls.port2, failures.port2]);
+    }
+
+    // Return the script of the worker, the kept image if there is one, and the files by name. An image
+    // holds the packages and our modules.
+    async load() {
+        const image = await this.images.find();
+        const places = Object.entries(this.hashes)
+            .filter(([name]) => !(image && name.endsWith(".whl")))
+            .map(([name, hash]) => [name, this.runtime + name, hash]);
+        const own = image ? [] : [["paxoscope.zip", ...this.code]];
+        const [script, ...contents] = await Promise.all([
+            this.file("worker.js"),
+            ...[...places, ...own].map(async ([name, ...place]) => [name, await this.file(...place)]),
+        ]);
+        const files = new Map(contents).set("pyodide-lock.json", JSON.stringify(this.lock));
+        return { script: new TextDecoder().decode(script), files, image };
     }
 
     // Return the content of a file, which is loaded once.
-    file(address) {
+    file(address, hash) {
         const onBytes = (bytes) => {
             this.loadedBytes += bytes;
-            this.onProgress(LOADED_SHARE * Math.min(1, this.loadedBytes / this.bytes));
+            // Other files go on arriving after one has failed.
+            if (this.waiting.has(START)) {
+                this.onProgress(LOADED_SHARE * Math.min(1, this.loadedBytes / this.bytes));
+            }
         };
         if (!this.files.has(address)) {
-            const loading = download(address, onBytes);
+            const loading = download(address, hash, onBytes);
             this.files.set(address, loading);
             loading.catch(() => this.files.delete(address));
         }
@@ -138,37 +175,15 @@ class Images {
     }
 
     async keep(image) {
+        await this.forget();
+        await (await this.cache)?.put(this.address, new Response(image)).catch(() => {}); // No space.
+    }
+
+    // Remove all images of this site.
+    async forget() {
         const cache = await this.cache;
         const folder = new URL(".", this.address).href;
         const old = ((await cache?.keys()) ?? []).filter(({ url }) => url.startsWith(folder));
         await Promise.all(old.map((request) => cache.delete(request)));
-        await cache?.put(this.address, new Response(image)).catch(() => {}); // No space.
     }
-}
-
-async function text(content) {
-    return new TextDecoder().decode(await content);
-}
-
-async function download(address, onBytes) {
-    const response = await fetch(address).catch(({ message }) => {
-        throw new Error(`${address}: ${message}`);
-    });
-    if (!response.ok) {
-        throw new Error(`${address}: ${response.status} ${response.statusText}`);
-    }
-    const count = new TransformStream({
-        transform(chunk, stream) {
-            onBytes(chunk.length);
-            stream.enqueue(chunk);
-        },
-    });
-    const content = await new Response(response.body.pipeThrough(count)).arrayBuffer();
-    // The files of a site are compressed, because not every web server does it. Some unpack them.
-    const [first, second] = new Uint8Array(content, 0, 2);
-    if (first !== 0x1f || second !== 0x8b) {
-        return content;
-    }
-    const unpacked = new Blob([content]).stream().pipeThrough(new DecompressionStream("gzip"));
-    return new Response(unpacked).arrayBuffer();
 }

@@ -15,9 +15,11 @@ const ABOUT_EDITED = "This is your code. Click a host, a link or a message to in
 
 const find = (id) => document.getElementById(id);
 const setup = JSON.parse(find("setup").textContent);
-const python = new Python(setup.python, (share) => {
-    find("status").textContent = `Loading Python: ${Math.floor(100 * share)}%`;
-});
+const python = new Python(
+    setup.python,
+    (share) => showStatus(`Loading Python: ${Math.floor(100 * share)}%`),
+    (reason) => showStatus(`Python does not start: ${reason}. Only the unchanged lessons can be played.`, true),
+);
 let playground;
 let edited = {}; // The file that was played or checked last, with the answer to its first script.
 
@@ -33,12 +35,28 @@ async function call(name, ...texts) {
     }
     try {
         const answer = JSON.parse(await python.call(REQUESTS + name, ...texts));
-        find("status").textContent = "";
+        showStatus("");
         return answer;
     } finally {
         calls -= 1;
         watch();
     }
+}
+
+function showStatus(text, hasFailed = false) {
+    find("status").textContent = text;
+    find("status").classList.toggle("failed", hasFailed);
+    find("retry").hidden = !hasFailed;
+}
+
+// Start Python, and warm it up, so that the first change need not wait for it.
+function warmUp() {
+    showStatus("Loading Python: 0%");
+    call("answer_plays", String(new URLSearchParams(setup.lessons[0].script))).catch(({ message }) => {
+        if (find("retry").hidden) {
+            showStatus(`Python has failed: ${message.trim().split("\n").at(-1)}`, true);
+        }
+    });
 }
 
 // Offer to stop the call that Python begins now, if it needs long.
@@ -175,6 +193,7 @@ find("lessons").onclick = () => {
         open();
     }
 };
+find("retry").onclick = warmUp;
 find("stop").onclick = () => python.stop("The simulation was stopped. Does your code have an infinite loop?");
 
 // --- Start --------------------------------------------------------------------------------------
@@ -188,10 +207,7 @@ const linked = await readCode();
 if (!linked) {
     open();
 }
-// Start Python now, and warm it up, so that the first change need not wait for it.
-call("answer_plays", String(new URLSearchParams(setup.lessons[0].script))).catch(({ message }) => {
-    find("status").textContent = `Python does not start, so only the unchanged lessons can be played: ${message}`;
-});
+warmUp();
 if (linked) {
     edit(...linked);
     if (isCheck) {

@@ -23,25 +23,50 @@ playable()
 sys.dont_write_bytecode = True
 `;
 
-onmessage = ({ data: [files, packages, image], ports: [page] }) => {
+// Reports to the page that it runs, and then that Python has started, or why not.
+onmessage = async ({ data: [files, packages, image], ports: [page] }) => {
+    page.postMessage({ hasStarted: false });
     globalThis.fetch = async (address) => {
         const name = String(address).replace(PLACE, "");
         const type = TYPES[name.split(".").at(-1)] ?? "application/octet-stream";
         return new Response(files.get(name), { headers: { "Content-Type": type } });
     };
-    const started = start(files, packages, image, page);
-    page.onmessage = async ({ data: { number, name, texts } }) => {
-        const [module, attribute] = name.split(":");
-        try {
-            const answer = (await started).pyimport(module)[attribute](...texts);
-            page.postMessage({ number, answer });
-        } catch (error) {
-            page.postMessage({ number, error: error.message });
-        }
-    };
+    try {
+        const { python, made } = await Promise.race([refusal(), start(files, packages, image)]);
+        page.onmessage = ({ data }) => page.postMessage(answer(python, data));
+        page.postMessage({ hasStarted: true, image: made }, made ? [made.buffer] : []);
+    } catch (error) {
+        // The last line of a traceback names the error.
+        page.postMessage({ failure: String(error?.message || error).trim().split("\n").at(-1) });
+    }
 };
 
-async function start(files, packages, image, page) {
+function answer(python, { number, name, texts }) {
+    const [module, attribute] = name.split(":");
+    try {
+        return { number, answer: python.pyimport(module)[attribute](...texts) };
+    } catch (error) {
+        return { number, error: error.message };
+    }
+}
+
+// Reject if the browser does not run Pyodide's WebAssembly. Pyodide only logs that, and waits for ever.
+function refusal() {
+    return new Promise((_, reject) => {
+        if (!globalThis.WebAssembly) {
+            throw new Error("WebAssembly is switched off in this browser");
+        }
+        const { instantiateStreaming } = WebAssembly;
+        WebAssembly.instantiateStreaming = (...all) => {
+            const instance = instantiateStreaming(...all);
+            instance.catch(reject);
+            return instance;
+        };
+    });
+}
+
+// Return Python, and the image that was `made` if there was none.
+async function start(files, packages, image) {
     const load = (name) =>
         import(URL.createObjectURL(new Blob([files.get(name)], { type: "text/javascript" })));
     const { loadPyodide } = await load("pyodide.mjs");
@@ -51,7 +76,7 @@ async function start(files, packages, image, page) {
         const { [MEMORY]: memory, ...modules } = unpack(image);
         const python = await loadPyodide({ ...place, _loadSnapshot: memory });
         write(python.FS, modules);
-        return python;
+        return { python };
     }
     const python = await loadPyodide({ ...place, _makeSnapshot: true });
     python.runPython(LIBRARY);
@@ -60,8 +85,7 @@ async function start(files, packages, image, page) {
     python.unpackArchive(files.get("paxoscope.zip"), "zip");
     python.runPython(OURS);
     const modules = FOLDERS.flatMap((folder) => [...read(python.FS, folder)]);
-    page.postMessage({ image: pack([[MEMORY, memory], ...modules]) });
-    return python;
+    return { python, made: pack([[MEMORY, memory], ...modules]) };
 }
 
 // --- Images -------------------------------------------------------------------------------------

@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import sys
 import zipfile
+from hashlib import sha256
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
@@ -24,14 +25,19 @@ from tests.test_extending import example
 
 @pytest.fixture
 def pyodide(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Write a folder with files of these names."""
+    """Write a folder with files of these names, whose hashes are the expected ones."""
     folder = tmp_path / "pyodide"
     folder.mkdir()
-    packages = {name: {"file_name": f"{name}.whl"} for name in ("numpy", "msgspec")}
-    (folder / "pyodide-lock.json").write_text(json.dumps({"packages": packages}))
-    names = "pyodide.mjs pyodide.asm.mjs pyodide.asm.wasm python_stdlib.zip numpy.whl msgspec.whl"
-    for name in names.split():
+    packages = {
+        name: {"file_name": f"{name}.whl", "sha256": sha256(f"{name}.whl".encode()).hexdigest()}
+        for name in ("numpy", "msgspec")
+    }
+    (folder / "pyodide-lock.json").write_text(json.dumps({"info": {}, "packages": packages}))
+    runtime = ("pyodide.mjs", "pyodide.asm.mjs", "pyodide.asm.wasm", "python_stdlib.zip")
+    for name in (*runtime, "numpy.whl", "msgspec.whl"):
         (folder / name).write_text(name)
+    hashes = {name: downloads.integrity(name.encode()).partition("-")[2] for name in runtime}
+    monkeypatch.setattr(downloads, "_RUNTIME", hashes)
     monkeypatch.setenv(downloads.FOLDER, str(folder))
     return folder
 
@@ -56,6 +62,29 @@ def test_a_missing_file_of_pyodide_is_named(pyodide: Path, tmp_path: Path) -> No
     with pytest.raises(InputError, match=r"pyodide: cannot read numpy\.whl: No such file"):
         build.write(tmp_path / "site", offline=True)
     assert not (tmp_path / "site").exists()
+
+
+@pytest.mark.parametrize("name", ["pyodide.asm.wasm", "numpy.whl", "pyodide-lock.json"])
+def test_a_changed_file_of_pyodide_is_refused(pyodide: Path, tmp_path: Path, name: str) -> None:
+    (pyodide / name).write_text("Something else.")
+    with pytest.raises(InputError, match=re.escape(f"pyodide: {name} ")):
+        build.write(tmp_path / "site", offline=True)
+    assert not (tmp_path / "site").exists()
+
+
+def test_a_changed_download_is_refused(pyodide: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv(downloads.FOLDER)
+    monkeypatch.setattr(downloads, "CODE_MIRROR", f"{pyodide.as_uri()}/")
+    (pyodide / "lib").mkdir()
+    (pyodide / "lib" / "codemirror.css").write_text("Something else.")
+    with pytest.raises(InputError, match=r"codemirror\.css .*hash"):
+        downloads.code_mirror()
+
+
+@pytest.mark.usefixtures("pyodide")
+def test_a_site_that_loads_python_from_elsewhere_has_the_hashes_of_the_official_files() -> None:
+    wheels = [name for name in downloads.hashes(downloads.lock(offline=False)) if ".whl" in name]
+    assert [name.split("-")[:2] for name in wheels] == [["msgspec", "0.20.0"], ["numpy", "2.4.6"]]
 
 
 def test_the_modules_of_a_site_need_no_others(tmp_path: Path) -> None:

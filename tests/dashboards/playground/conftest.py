@@ -1,0 +1,18 @@
+"""Fixtures: the static site."""
+
+import os
+from pathlib import Path
+
+import pytest
+
+from dashboards.playground.site import build, downloads
+
+
+@pytest.fixture(scope="session")
+def offline_site(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Write a site that needs no other host. Skip the test without the files of Pyodide."""
+    if downloads.FOLDER not in os.environ:
+        pytest.skip(f"{downloads.FOLDER} names no folder")
+    folder = tmp_path_factory.mktemp("site")
+    build.write(folder, offline=True)
+    return folder
