@@ -9,7 +9,7 @@ export class Path {
         this.at = 0;
         this.list = element("select", { name: "lesson", "aria-label": "Lesson" });
         const option = (lesson) => new Option(`${lessons.indexOf(lesson) + 1}/${lessons.length} ${lesson.name}`, lesson.key);
-        for (const [label, ofPart] of Map.groupBy(lessons, ({ part }) => part ?? "Lessons")) {
+        for (const [label, ofPart] of Map.groupBy(lessons, ({ part }) => part)) {
             this.list.append(element("optgroup", { label }, ...ofPart.map(option)));
         }
         // What is clicked keeps no focus. Otherwise, the space bar would click it again.

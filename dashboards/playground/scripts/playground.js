@@ -176,9 +176,10 @@ export class Playground {
         this.root.setAttribute("aria-busy", isWaiting);
     }
 
-    // Return the script without empty settings.
+    // Return the script without empty settings, unless a link would then get those of the lesson.
     settings() {
-        return Object.fromEntries(Object.entries(this.script).filter(([, value]) => value !== ""));
+        const isNeeded = ([key, value]) => value !== "" || this.lesson.script?.[key];
+        return Object.fromEntries(Object.entries(this.script).filter(isNeeded));
     }
 
     updateLink() {
@@ -213,7 +214,8 @@ export class Playground {
         this.showScript();
         const hosts = () => [...this.root.querySelectorAll(".host")];
         const focused = hosts().indexOf(document.activeElement);
-        this.stages = this.plays.map((play) => new Stage(play, Number(this.script.clients ?? 3), this.menus));
+        const [clients, isNarrow] = [Number(this.script.clients ?? 3), this.screen.isNarrow(this.plays.length)];
+        this.stages = this.plays.map((play) => new Stage(play, clients, this.menus, isNarrow));
         this.screen.show(this.stages);
         hosts()[focused]?.focus({ preventScroll: true });
         this.find(".legend").replaceChildren(...legend(this.plays));

@@ -3,6 +3,7 @@
 import { button } from "./elements.js";
 
 const HEADER_SHARE = 0.25; // Of the window. Readers scroll to a playground that begins below that.
+const NARROW_PX = 450; // A narrower stage draws its hosts in two columns.
 
 export class Screen {
     constructor(root) {
@@ -28,11 +29,16 @@ export class Screen {
         this.markTabs();
     }
 
+    // Return whether stages are narrow if there are so many.
+    isNarrow(count) {
+        return this.stages.clientWidth / count < NARROW_PX;
+    }
+
     // Show other stages, with a tab for each.
     show(stages) {
         const { scrollLeft } = this.stages;
         for (const stage of stages) {
-            const captions = stage.play.story.map(([, text]) => text);
+            const captions = stage.play.captions.map(([, text]) => text);
             stage.find(".story").dataset.longest = captions.reduce(longer, "");
         }
         this.stages.replaceChildren(...stages.map((stage) => stage.root));

@@ -36,7 +36,7 @@ const FRAME = `
 
 export class Stage {
     // `on` has the functions `host`, `link` and `message`, which are called on a click.
-    constructor(play, clients, on, isNarrow = innerWidth < 600) {
+    constructor(play, clients, on, isNarrow) {
         this.play = play;
         this.on = on;
         this.isNarrow = isNarrow;

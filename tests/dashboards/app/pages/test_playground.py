@@ -51,6 +51,17 @@ def test_a_crash_by_keyboard_is_in_the_link_until_removed(
     expect(page.get_by_role("button", name="host 0, leader")).to_have_count(2)
 
 
+def test_a_fault_of_a_lesson_stays_removed_in_its_link(site: Site) -> None:
+    page = site.open("/playground", lesson="survivor", t="10")
+    wait_for_whole_play(page)
+    page.get_by_role("button", name="crash host 0 at").click()
+    page.get_by_role("button", name="Remove: crash host 0").click()
+    expect(page).not_to_have_url(re.compile("kill"))
+    page.reload()
+    wait_for_whole_play(page)
+    expect(page.locator(".marks button")).to_have_count(0)
+
+
 def test_a_crashed_host_stays_down_and_the_play_goes_on(site: Site) -> None:
     """It used to stop, and to restart the host at the end."""
     page = open_page(site, lesson="4", clients="1", duration_ms="500", t="490")

@@ -1,0 +1,90 @@
+"""Picture, caption and timeline are visible together, in the dashboard and on the site."""
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from playwright.sync_api import Browser, Page, ViewportSize, expect
+
+from dashboards.playground.lessons import LESSONS
+from tests.dashboards.app.browsing import Site
+from tests.support.static_site import served
+
+OUT_OF_SIGHT = Path(__file__).with_name("out_of_sight.js").read_text()
+
+LAPTOP: ViewportSize = {"width": 1280, "height": 800}
+PHONE: ViewportSize = {"width": 390, "height": 844}
+
+PICTURE_SHARE = 0.35
+"""How much of the height of the window the picture has at least."""
+
+
+@pytest.fixture
+def page(browser: Browser, offline_site: Path) -> Iterator[Page]:
+    """Open the site. Python, which lessons do not need, does not arrive."""
+    with served(offline_site) as address, browser.new_page(reduced_motion="reduce") as page:
+        page.route("**/pyodide/*", lambda _: None)
+        page.goto(address)
+        yield page
+
+
+def wait_for(page: Page, title: str) -> None:
+    expect(page.locator(".question h1")).to_have_text(title)
+    page.wait_for_selector("[aria-busy=false] .save:enabled", state="attached")
+
+
+def out_of_sight(page: Page, size: ViewportSize, *, is_projected: bool = False) -> list[str]:
+    page.set_viewport_size(size)
+    # A window that fills the screen cannot be resized.
+    page.evaluate("Element.prototype.requestFullscreen = undefined")
+    if is_projected:
+        page.dispatch_event(".projector", "click")
+    problems: list[str] = page.evaluate(OUT_OF_SIGHT, PICTURE_SHARE)
+    if is_projected:
+        page.dispatch_event(".projector", "click")
+    return [f"{size['width']} wide{', projected' * is_projected}: {each}" for each in problems]
+
+
+def out_of_sight_anywhere(page: Page) -> list[str]:
+    return [
+        *out_of_sight(page, PHONE),
+        *out_of_sight(page, {"width": 1024, "height": 768}, is_projected=True),
+        *out_of_sight(page, LAPTOP, is_projected=True),
+        *out_of_sight(page, LAPTOP),
+    ]
+
+
+def test_next_leads_through_all_lessons_and_each_fits_every_screen(page: Page) -> None:
+    onward = page.get_by_role("button", name="Next:")
+    found = {}
+    for lesson in LESSONS:
+        wait_for(page, lesson.title)
+        found[lesson.key] = out_of_sight_anywhere(page)
+        if lesson is not LESSONS[-1]:
+            onward.click()
+    assert {key: problems for key, problems in found.items() if problems} == {}
+    expect(onward).to_have_count(0)
+
+
+def test_the_longest_lesson_fits_every_screen_in_the_dashboard(site: Site) -> None:
+    side_by_side = [each for each in LESSONS if "," in each.script.get("protocols", ",")]
+    lesson = max(side_by_side, key=lambda each: len(each.title + each.text))
+    page = site.open("/playground", lesson=lesson.key, t="1")
+    wait_for(page, lesson.title)
+    assert out_of_sight_anywhere(page) == []
+
+
+def test_a_phone_shows_one_protocol_at_a_time(page: Page) -> None:
+    page.set_viewport_size(PHONE)
+    first, second = (page.locator(".story").nth(at) for at in range(2))
+    expect(first).to_be_in_viewport(ratio=1)
+    page.get_by_role("button", name="S-Paxos", exact=True).click()
+    expect(second).to_be_in_viewport(ratio=1)
+    expect(first).not_to_be_in_viewport()
+
+
+def test_a_remote_control_goes_on_to_the_next_lesson_at_the_end_of_a_play(page: Page) -> None:
+    wait_for(page, LESSONS[0].title)
+    page.get_by_role("slider").press("End")
+    page.keyboard.press("PageDown")
+    wait_for(page, LESSONS[1].title)
