@@ -3,48 +3,34 @@
 `PAXOSCOPE_PYODIDE` names a folder with the files of Pyodide. Without it, these tests are skipped.
 """
 
-import os
 import re
 from collections.abc import Iterator
-from functools import partial
-from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from threading import Thread
 from typing import Any
 
 import pytest
 from playwright.sync_api import Browser, BrowserContext, Page, expect
 
 from dashboards.playground.lessons import LESSONS
-from dashboards.playground.site import build, downloads
 from experiments.teaching.play_requests import FILES
+from tests.dashboards.playground.released_links import TO_CODE
 from tests.experiments.teaching.exercises.solutions import solution
-
-pytestmark = pytest.mark.skipif(
-    downloads.FOLDER not in os.environ, reason=f"{downloads.FOLDER} names no folder"
-)
+from tests.support.static_site import QuietHandler, served
 
 requested: list[str] = []
 """The paths that any page or worker has requested."""
 
 
-class _Handler(SimpleHTTPRequestHandler):
+class _Handler(QuietHandler):
     def log_message(self, *arguments: Any) -> None:
         requested.append(self.path)
 
 
 @pytest.fixture(scope="module")
-def address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+def address(offline_site: Path) -> Iterator[str]:
     """Serve an offline site."""
-    folder = tmp_path_factory.mktemp("site")
-    build.write(folder, offline=True)
-    handler = partial(_Handler, directory=str(folder))
-    with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
-        thread = Thread(target=server.serve_forever)
-        thread.start()
-        yield f"http://127.0.0.1:{server.server_port}/"
-        server.shutdown()
-        thread.join()
+    with served(offline_site, _Handler) as address:
+        yield address
 
 
 @pytest.fixture(scope="module")
@@ -252,6 +238,13 @@ def test_a_check_has_a_link_even_if_a_play_ends_meanwhile(page: Page) -> None:
     expect(page).to_have_url(re.compile(r"/\?check=1#"))
 
 
+@pytest.mark.slow
+def test_a_released_link_to_code_repeats_its_check(page: Page, address: str) -> None:
+    page.goto(address + TO_CODE)
+    expect(page.locator("#editor .file")).to_have_value("small_quorum")
+    expect(page.locator("#playground h1")).to_contain_text("fails")
+
+
 # --- Slow and broken networks -------------------------------------------------------------------
 
 
@@ -264,6 +257,7 @@ def test_python_starts_when_its_files_can_be_loaded_again(browser: Browser, addr
     choose_three_hosts(page)
     expect(page.locator(".problem")).to_contain_text("pyodide.asm.wasm: Failed to fetch")
     page.unroute("**/*.wasm")
+    page.get_by_role("button", name="Try again").click()
     choose_three_hosts(page)
     expect(page.locator(".host")).to_have_count(6)
     expect(page.locator("#status")).to_have_text("")

@@ -1,0 +1,68 @@
+"""Links of release 68e0449e open the same plays."""
+
+import json
+import re
+from collections.abc import Iterator
+from typing import Any
+from urllib.parse import parse_qsl
+
+import pytest
+from playwright.sync_api import Browser, Page
+
+from dashboards.playground import player
+from dashboards.playground.lessons import LESSONS
+from experiments.teaching.play_requests import answer_plays
+from tests.dashboards.playground.released_links import TO_LESSONS
+from tests.support.static_site import served
+
+OPEN = """
+async ([link, lessons]) => {
+    const { Playground } = await import("./playground.js");
+    history.replaceState(null, "", `?${link}`);
+    const setup = { lessons, protocols: [], comparisons: [] };
+    let query;
+    const ask = (asked) => new Promise(() => (query = asked));
+    const { lesson, clock } = new Playground(document.createElement("div"), { ...setup, ask });
+    query.delete("first_ms");
+    return [lesson.key, clock.time, String(query)];
+}
+"""
+"""Returns the lesson, the time and the script that the playground reads from a link."""
+
+
+@pytest.fixture(scope="module")
+def page(browser: Browser) -> Iterator[Page]:
+    """Open an empty page beside the modules of the playground."""
+    with served(str(player.SCRIPTS)) as address, browser.new_page() as page:
+        page.goto(address)
+        yield page
+
+
+@pytest.mark.parametrize("name", TO_LESSONS)
+def test_a_released_link_opens_the_same_plays_at_the_same_time(page: Page, name: str) -> None:
+    link, released = TO_LESSONS[name]["link"], TO_LESSONS[name]["plays"]
+    key, time_ms, query = page.evaluate(OPEN, [link, [each._asdict() for each in LESSONS]])
+    settings = dict(parse_qsl(link))
+    assert (key, time_ms) == (settings.pop("lesson"), float(settings.pop("t")))
+    assert dict(parse_qsl(query)) == settings, "today's lesson adds nothing to the script"
+    for old, new in zip(released, json.loads(answer_plays(query)), strict=True):
+        for fact in ("protocol", "hosts", "duration_ms"):
+            assert new[fact] == old[fact]
+        injected = [each[:3] for each in new["faults"] if each[1] not in ("view", "recovered")]
+        assert injected == old["faults"]
+        if old["changed"]:
+            assert message(new, old["changed"]["number"]) == old["changed"]
+        # The release elected Raft's leaders as Paxos does, and noticed a loss a little later.
+        if old["protocol"] != "raft":
+            assert new["completed"][-1][1] == pytest.approx(old["answered"], abs=1)
+
+
+def message(play: dict[str, Any], number: int) -> dict[str, Any]:
+    sender, receiver, kind, _, sent_ms, _, arrived_ms, *_ = play["messages"][number - play["first"]]
+    return {
+        "number": number,
+        "type": kind,
+        "hosts": [int(re.sub(r"\D", "", end)) for end in (sender, receiver)],
+        "sent_ms": sent_ms,
+        "arrived_ms": arrived_ms,
+    }
