@@ -8,7 +8,6 @@
 import inspect
 from collections.abc import Iterator
 from string import ascii_uppercase
-from typing import Any
 
 from actors.protocols.log.consensus import NO_OP
 from actors.protocols.messages import Accepted, Append, Message, Propose
@@ -92,19 +91,19 @@ class Contents:
         self.rows: list[tuple[int | str, ...]] = []
         self._naming = naming
         self._places: dict[tuple[int | str, ...], int] = {}
-        self._last: tuple[Message | None, tuple[Any, Any, int]] = None, (None, None, 0)
+        self._last: tuple[Message | None, int] = None, 0
 
-    def add(self, message: Message) -> tuple[Instance | None, View | None, int]:
-        """Return the instance and the view of a message, if it has them, and its row."""
+    def add(self, message: Message) -> int:
+        """Return the row of a message."""
         if message is not self._last[0]:  # A broadcast is the same message many times.
             fields = dict(self._fields(message))
             if (kind := type(message)).__name__ not in self.kinds:
                 self.kinds[kind.__name__] = [*fields], _about(kind), _caption(kind)
             row = tuple(fields.values())
-            place = self._places.setdefault(row, len(self.rows))
-            if place == len(self.rows):
+            if row not in self._places:
+                self._places[row] = len(self.rows)
                 self.rows.append(row)
-            self._last = message, (fields.get("instance"), fields.get("view"), place)
+            self._last = message, self._places[row]
         return self._last[1]
 
     def _fields(self, message: Message) -> Iterator[tuple[str, int | str]]:

@@ -78,12 +78,11 @@ def _events(play: Mapping[str, Any]) -> list[Event]:
     followed = {kind for kind, (_, about, _) in play["kinds"].items() if about is None} & _FOLLOWED
     refused = {number - play["first"] for number in play["refused"]}
     untold = {kind for kind, (*_, caption) in play["kinds"].items() if caption}
-    for place, (sender, receiver, kind, _, sent, _, arrived, _, view, row) in enumerate(
-        play["messages"]
-    ):
+    for place, (sender, receiver, kind, _, sent, _, arrived, row) in enumerate(play["messages"]):
         is_new = kind in untold and arrived is not None
         if is_new or kind in followed or place in refused:
             fields = dict(zip(play["kinds"][kind][0], play["contents"][row], strict=False))
+            view = fields.get("view", 0)
             message = Sent(host_of(sender), host_of(receiver), kind, view, fields, arrived)
             if is_new or kind in followed:
                 events.append((sent, "sends", message))

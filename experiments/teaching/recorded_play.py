@@ -1,8 +1,7 @@
 """Turns the recording of a simulation into a play: rows that JSON can hold, in milliseconds.
 
-- messages: sender, receiver, type, bytes, sent, left, arrived (None if lost), instance and view, if
-  it has them, and its place in `contents`. An end is "clients", "r2" for a replica or "c2" for a
-  coordinator
+- messages: sender, receiver, type, bytes, sent, left, arrived (None if lost), and its place in
+  `contents`. An end is "clients", "r2" for a replica or "c2" for a coordinator
 - first: the number of the first of these messages
 - kinds, contents: the fields of messages, see `message_contents`
 - refused: the numbers of proposals and of requests for promises or votes that were rejected
@@ -157,7 +156,7 @@ def _row(
         ms(record.sent_s),
         None if left_s is None else ms(left_s),
         None if arrived_s is None else ms(arrived_s),
-        *contents.add(message),
+        contents.add(message),
     )
 
 

@@ -165,7 +165,7 @@ class _Picture:
     def sent(self, *kinds: str, **ends: int) -> list[SimpleNamespace]:
         """Return the messages so far, with their fields. `ends` may name sender and receiver."""
         found = []
-        for sender, receiver, kind, _, sent, _, arrived, *_, row in self.play["messages"]:
+        for sender, receiver, kind, _, sent, _, arrived, row in self.play["messages"]:
             its = {"sender": _host(sender), "receiver": _host(receiver)}
             if kind in kinds and sent <= self.now and ends.items() <= its.items():
                 fields = dict(

@@ -155,7 +155,8 @@ function count(hosts) {
 }
 
 function readMessage(row, number, isRefused, { kinds, contents }) {
-    const [from, to, kind, size, sent, left, arrived, instance, view, content] = row;
+    const [from, to, kind, size, sent, left, arrived, content] = row;
+    const fields = Object.fromEntries(kinds[kind][0].map((name, at) => [name, contents[content][at]]));
     const [sender, receiver] = [readEnd(from), readEnd(to)];
     const leaves = left ?? sent;
     const isLost = arrived === null;
@@ -167,9 +168,9 @@ function readMessage(row, number, isRefused, { kinds, contents }) {
         receiver,
         kind,
         size,
-        instance,
-        view,
-        fields: Object.fromEntries(kinds[kind][0].map((name, at) => [name, contents[content][at]])),
+        fields,
+        instance: fields.instance ?? null,
+        view: fields.view ?? null,
         sent,
         left: leaves,
         arrived: arrives,

@@ -148,7 +148,8 @@ def test_late_proposals_of_the_old_leader_are_refused_after_the_election() -> No
     elected = elected_ms(a_play, 1)
     refused = [a_play["messages"][number - a_play["first"]] for number in a_play["refused"]]
     assert {message[1] for message in refused} == {"r1", "r2"}
-    for sender, receiver, kind, _, sent, _, arrived, instance, view, _ in refused:
+    for sender, receiver, kind, _, sent, _, arrived, row in refused:
+        view, instance, *_ = a_play["contents"][row]
         assert (sender, kind, view) == ("r0", "Propose", 0)
         assert sent < elected < arrived
         assert mentions(story(a_play, arrived)) == {
