@@ -129,10 +129,12 @@ class Mencius:
 
     def on_suggest_ok(self, sender: ReplicaId, message: SuggestOk, now: float) -> None:
         """Count the vote, and learn what its sender has skipped."""
+        # An owner must count every vote, because it does not ask that voter again.
+        if self._log.find(message.instance) is None and self._is_too_far_behind(message.undecided):
+            return
         self._retransmitter.record_answer(message.instance, sender, now)
-        if not self._is_too_far_behind(message.undecided):
-            self._learn_skips(sender, message.skipped_from, message.instance)
-            self._record_votes(message.instance, (sender,), now)
+        self._learn_skips(sender, message.skipped_from, message.instance)
+        self._record_votes(message.instance, (sender,), now)
 
     def _record_votes(self, instance: Instance, voters: tuple[ReplicaId, ...], now: float) -> None:
         if instance < self._log.first_undecided:

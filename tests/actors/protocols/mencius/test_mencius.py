@@ -129,6 +129,17 @@ def test_a_replica_that_is_far_behind_stores_no_more_suggestions_but_still_skips
     assert hosts.on_wire(Skip, to=R0)[-1].message == Skip([(1, 1001)], 1000, 0)
 
 
+def test_an_owner_that_is_far_behind_still_counts_the_votes_for_its_suggestion() -> None:
+    hosts = Hosts(replicas=5, accept_to="leader", frame_bytes_max=1000)
+    for instance in range(5, 205, 5):
+        hosts.give(R0, R1, Suggest(instance, requests(A), instance, undecided=instance))
+    hosts.ask(1, B)
+    (instance,) = hosts.suggested(1)
+    for voter in (R2, R3):
+        hosts.give(voter, R1, SuggestOk(instance, voter.number, undecided=instance))
+    assert {each.message for each in hosts.on_wire(Learn)} == {Learn(instance)}
+
+
 @pytest.mark.parametrize(
     "message",
     [
