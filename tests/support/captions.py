@@ -65,7 +65,9 @@ def false_claims(a_play: Play) -> Iterator[str]:
 def _parse(text: str, is_raft: bool) -> list[tuple[str, SimpleNamespace]]:
     if not text:
         return []
-    for key, template in (sentences.RAFT if is_raft else sentences.PAXOS).items():
+    templates = (sentences.RAFT if is_raft else sentences.PAXOS).items()
+    # The caption of a protocol's own message may be any text.
+    for key, template in sorted(templates, key=lambda each: each[0] == "own_message"):
         if found := _pattern(template).match(text):
             fields = {name: _read(name, each) for name, each in found.groupdict().items()}
             return [(key, SimpleNamespace(**fields)), *_parse(text[found.end() :].strip(), is_raft)]
@@ -184,12 +186,6 @@ class _Picture:
     def last(self, host: int) -> tuple[int, int]:
         index = max(self.logs[host])
         return self.logs[host][index][0], index
-
-    def asked_with(self, host: int) -> tuple[int, int]:
-        request = [
-            each for each in self.sent("RequestVote", "PreVote", sender=host) if each.is_here
-        ]
-        return request[-1].last_view, request[-1].end - 1
 
     def quorum_accepted(self, instance: int, **part: object) -> bool:
         return any(
@@ -381,12 +377,12 @@ _TRUTHS: dict[str, Callable[[_Picture, Any], object]] = {
     "voted": _has_voted,
     "voted_itself": lambda p, c: _has_voted(p, SimpleNamespace(**vars(c), hosts={c.host})),
     "older_term": lambda p, c: (
-        p.asked_with(c.other)[0] == c.other_view < c.view
+        p.last(c.other)[0] == c.other_view < c.view
         and all(p.last(host)[0] == c.view for host in c.hosts)
     ),
     "shorter_log": lambda p, c: (
-        p.asked_with(c.other) == (c.view, c.other_instance)
-        and all(p.last(host) == (c.view, c.instance) > p.asked_with(c.other) for host in c.hosts)
+        p.last(c.other) == (c.view, c.other_instance)
+        and all(p.last(host) == (c.view, c.instance) > p.last(c.other) for host in c.hosts)
     ),
     "lost": lambda p, c: p.campaigns(c.host, c.view) and _never_leads(p, c.view, c.host),
     "split": lambda p, c: p.rivals(-1).count(c.view) > 1 and _never_leads(p, c.view),

@@ -156,9 +156,12 @@ class Elections(Topic):
                     self._refused[sender, view].add(receiver)
         for (key, items), hosts in alike.items():
             if key:
-                text = self.say(key, hosts=hosts, **dict(items))
+                fields = dict(items)
+                text = self.say(key, hosts=hosts, **fields)
+                compares_logs = key in ("older_term", "shorter_log")
+                watched = hosts | {fields["other"]} if compares_logs else hosts
                 is_notable = key == "stale_proposal" or self._attempts < ATTEMPTS_NARRATED
-                yield Claim(text, self._stay(hosts, with_logs="stale" not in key), is_notable)
+                yield Claim(text, self._stay(watched, with_logs=compares_logs), is_notable)
         for host, view in {(each.sender, each.view) for each in messages} & self._refused.keys():
             yield from self._defeat(host, view)
 
@@ -187,6 +190,8 @@ class Elections(Topic):
         if kind in ("RequestVote", "PreVote"):
             term, index = scene.last_entry(voter)
             other_term, other_index = fields["last_view"], fields["end"] - 1
+            if scene.last_entry(other) != (other_term, other_index):
+                return "", {}  # The request is late, and the picture shows another log.
             if other_term < term:
                 return "older_term", {"other": other, "other_view": other_term, "view": term}
             if other_term == term and other_index < index:

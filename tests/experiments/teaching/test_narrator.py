@@ -57,6 +57,11 @@ def test_a_paused_leader_must_be_replaced() -> None:
     assert claims(story(faults="0.01 pause host 0")[10]).keys() == {"pause", "no_leader"}
 
 
+def test_a_leader_of_raft_without_a_majority_steps_down() -> None:
+    ((_, resigned),) = told(played("raft", faults="0.01 cut host 0", duration_ms=70), "resigned")
+    assert resigned.host == 0
+
+
 def test_a_slow_host_is_narrated_with_its_delay() -> None:
     slow = claims(story(faults="0.01 slow host 1 by 5ms")[10])["slow"]
     assert (slow.host, slow.delay) == (1, "5")
