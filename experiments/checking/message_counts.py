@@ -122,13 +122,13 @@ def one_request(
 
     Columns: sent_s and received_s, in seconds since the client sent its request; sender and
     receiver, such as "replica-0"; kind, the name of the message. Messages between hosts take
-    `DELAY_S`. The client sends to the leader, or to the coordinator of host 0.
+    `DELAY_S`. The client sends to the leader, or to host 0 if clients use the nearest one.
     """
     point = {"protocol": protocol, "accept_to": accept_to, "replicas": replicas, "clients": 1}
     config = msgspec.convert(point | _NO_HEARTBEATS, WorkloadConfig)
     events: list[Event] = []
     system = System(config, Network(delay_min_s=DELAY_S, delay_max_s=DELAY_S), events.append)
-    if leader != system.leader:
+    if system.has_leader and leader != system.leader:
         system.suspect(leader)
     client_actor = NodeId("client_actor", 0)
     for _ in range(ROUNDS):

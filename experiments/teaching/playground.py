@@ -151,7 +151,7 @@ def _elect(config: WorkloadConfig, world: HostSimulator, script: Script) -> Syst
     """Start the hosts, and let the first leader be elected. The clients wait."""
     system = System(config, world=world)
     system.pause(_CLIENTS)  # Their first requests are answered before the load.
-    if script.leader != system.leader:
+    if system.has_leader and script.leader != system.leader:
         system.suspect(script.leader)
         world.run(_ELECTION_S / 2)
         system.resume(_CLIENTS)
