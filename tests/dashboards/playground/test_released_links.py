@@ -48,13 +48,17 @@ def test_a_released_link_opens_the_same_plays_at_the_same_time(page: Page, name:
     for old, new in zip(released, json.loads(answer_plays(query)), strict=True):
         for fact in ("protocol", "hosts", "duration_ms"):
             assert new[fact] == old[fact]
-        injected = [each[:3] for each in new["faults"] if each[1] not in ("view", "recovered")]
-        assert injected == old["faults"]
+        assert injected(new) == injected(old)
         if old["changed"]:
             assert message(new, old["changed"]["number"]) == old["changed"]
         # The release elected Raft's leaders as Paxos does, and noticed a loss a little later.
         if old["protocol"] != "raft":
             assert new["completed"][-1][1] == pytest.approx(old["answered"], abs=1)
+
+
+def injected(play: dict[str, Any]) -> list[Any]:
+    """Return the faults of a play, without the elections and recoveries that follow from them."""
+    return [each[:3] for each in play["faults"] if each[1] not in ("view", "recovered")]
 
 
 def message(play: dict[str, Any], number: int) -> dict[str, Any]:
