@@ -118,8 +118,10 @@ class Revocation:
         owner = message.end % self._replicas
         attempt = self.attempts.get(owner)
         if attempt and type(attempt.message) is Revoke and attempt.message.ballot == message.ballot:
-            attempt.promises[sender] = message
-            # A restart may undo decisions that this revoker waits for. Then it must ask again.
+            # A restart may undo decisions that this revoker waits for. So it keeps the promise that
+            # needs the fewest, and asks again until it has them.
+            earlier = attempt.promises.get(sender, message)
+            attempt.promises[sender] = min(earlier, message, key=lambda each: each.undecided)
             if message.undecided <= self._log.first_undecided_of(owner):
                 self._retransmitter.record_answer(owner, sender, now)
             self._try_fill(owner, now)
