@@ -1,6 +1,7 @@
 """Writes the playground, with its editor and reports, as a folder for any web server."""
 
 import ast
+import gzip
 from collections.abc import Iterable, Mapping
 from hashlib import sha256
 from importlib import resources
@@ -79,7 +80,7 @@ def write(folder: Path, *, results: Iterable[Path] = (), offline: bool = False) 
         _PAGE: page.encode(),
         "paxoscope.zip": code,
         **scripts,
-        **{f"plays/{each.key}.json": _play(each.script) for each in LESSONS},
+        **{f"plays/{each.key}.json.gz": _play(each.script) for each in LESSONS},
         **{f"pyodide/{name}": content for name, content in pyodide.items()},
         **code_mirror,
         **{
@@ -125,7 +126,7 @@ def _scripts() -> Mapping[str, bytes]:
 
 
 def _play(script: Mapping[str, Any]) -> bytes:
-    return answer_plays(urlencode(script)).encode()
+    return gzip.compress(answer_plays(urlencode(script)).encode(), mtime=0)
 
 
 def _digest(*contents: bytes) -> str:

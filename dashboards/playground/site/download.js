@@ -7,8 +7,8 @@ const running = new Set();
 let timer;
 
 // Return the content of a file. `integrity` is its hash, as in the attribute of that name; our own
-// scripts have none. `onBytes` gets the size of each part that arrives.
-export async function download(address, integrity, onBytes) {
+// scripts and plays have none. `onBytes` gets the size of each part that arrives.
+export async function download(address, integrity, onBytes = () => {}) {
     // The browser may have kept a file of an earlier site.
     for (const cache of ["default", "reload"]) {
         const parts = await receive(address, cache, onBytes).catch(({ message }) => {

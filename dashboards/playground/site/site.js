@@ -3,6 +3,7 @@
 // The plays of the lessons are files, so that they can be seen at once. Python in the browser answers
 // all other requests: see experiments/teaching/play_requests.py.
 
+import { download } from "./download.js";
 import { Editor } from "./editor.js";
 import { readCode, writeCode } from "./links.js";
 import { Playground } from "./playground/playground.js";
@@ -77,7 +78,7 @@ async function ask(query) {
     }
     const lesson = setup.lessons.find(isAskedBy);
     if (lesson) {
-        return (await fetch(`plays/${lesson.key}.json`)).json();
+        return new Response(await download(`plays/${lesson.key}.json.gz`)).json();
     }
     const isEdited = settings.protocols?.split(",").includes(edited.name);
     return isEdited ? askEdited(query, edited) : call("answer_plays", String(query));

@@ -44,7 +44,10 @@ def pyodide(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def test_a_site_has_the_play_of_each_lesson(tmp_path: Path) -> None:
     build.write(tmp_path)
-    plays = {path.stem: json.loads(path.read_text()) for path in (tmp_path / "plays").iterdir()}
+    plays = {
+        path.name.removesuffix(".json.gz"): json.loads(gzip.decompress(path.read_bytes()))
+        for path in (tmp_path / "plays").iterdir()
+    }
     assert plays.keys() == {lesson.key for lesson in LESSONS}
     assert {play["safety"] for each in plays.values() for play in each} == {"ok"}
 

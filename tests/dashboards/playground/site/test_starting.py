@@ -55,6 +55,7 @@ def test_a_download_that_stalls_is_given_up(page: Page) -> None:
     page.route(re.compile(r"pyodide/|worker\.js|paxoscope\.zip"), lambda _: None)
     with page.expect_request("**/*.wasm"):
         page.goto("/")
+    expect(page.locator(".host").first).to_be_visible()  # The last download that ends.
     page.clock.fast_forward(35_000)
     expect_failure(page, "nothing has arrived")
 
