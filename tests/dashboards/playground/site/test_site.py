@@ -258,6 +258,7 @@ def test_python_starts_when_its_files_can_be_loaded_again(browser: Browser, addr
     expect(page.locator(".problem")).to_contain_text("pyodide.asm.wasm: Failed to fetch")
     page.unroute("**/*.wasm")
     page.get_by_role("button", name="Try again").click()
+    wait_for_python(page)
     choose_three_hosts(page)
     expect(page.locator(".host")).to_have_count(6)
     expect(page.locator("#status")).to_have_text("")
