@@ -277,21 +277,21 @@ class Redirect(Message, frozen=True, tag=12):
 Inner = TypeVar("Inner", bound=Message)
 
 
-class InGroup(Message, Generic[Inner], frozen=True, tag=80):
+class InGroup(Message, Generic[Inner], frozen=True, tag=-1):
     """A `message` of one of several groups. The replicas that it names are members of the group."""
 
     group: int
     message: Inner
 
 
-class Heartbeats(Message, frozen=True, tag=81):
+class Heartbeats(Message, frozen=True, tag=-2):
     """The heartbeat of a host: the `Alive` of each group that it has in common with the peer."""
 
     groups: list[tuple[int, Alive]]
 
 
 GROUP_MESSAGES = (InGroup, Heartbeats)
-"""With several groups, they carry all other messages."""
+"""With several groups, they carry all other messages. Their tags leave the others to protocols."""
 
 URGENT_MESSAGES = (Alive, Heartbeats)
 """They overtake other messages in the network interface of a modelled host."""

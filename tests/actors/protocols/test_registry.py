@@ -6,9 +6,11 @@ from actors.checker.scenarios import Case, run_case
 from actors.checker.specifications import MONITORS
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.log.quorums import Grid
+from actors.protocols.messages import SHARED_MESSAGES, InGroup
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.status import log_of
 from actors.simulation.system import System
+from actors.transport.codec import FrameDecoder, encode
 from tests.actors.protocols.manual_network import Echo
 from tests.support.own_protocols import load
 
@@ -104,3 +106,12 @@ def test_the_checker_refuses_a_specification_that_it_cannot_apply(
     load(monkeypatch, "own", own("BasicReplica", f"specification={specification!r}"))
     (reported,) = run_case(Case(1, "own", 3, "none")).problems
     assert problem in reported
+
+
+def test_groups_take_no_tag_from_a_protocol(monkeypatch: pytest.MonkeyPatch) -> None:
+    free = {*range(128)} - {kind.__struct_config__.tag for kind in SHARED_MESSAGES}
+    kinds = f"tuple(type(Message)(f'Own{{tag}}', (Message,), {{}}, tag=tag) for tag in {free})"
+    protocol = load(monkeypatch, "own", own("BasicReplica", f"messages={kinds}"))
+    decoder = FrameDecoder(protocol.messages)
+    for message in [each for kind in protocol.messages for each in (kind(), InGroup(1, kind()))]:
+        assert decoder.decode(b"\x91" + encode(message))[0] == [message]
