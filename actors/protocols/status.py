@@ -1,5 +1,6 @@
 """What a replica tells the checker, the simulator and a run on Ray about itself."""
 
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from actors.protocols.types import ReplicaId, View
@@ -56,7 +57,9 @@ def status_of(replica: Any) -> Status:
 
 def log_of(replica: object) -> "ReplicatedLog | None":
     """Return the replicated log of a replica, if it has one. It reveals more than the status."""
-    return vars(replica).get("ordering")  # `getattr` would make a `BasicReplica` create one.
+    if isinstance(getattr(type(replica), "ordering", None), cached_property):
+        return vars(replica).get("ordering")  # `getattr` would make a `BasicReplica` create one.
+    return getattr(replica, "ordering", None)
 
 
 def suspect_leader(replica: Any, now: float) -> None:

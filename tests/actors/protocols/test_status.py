@@ -77,3 +77,14 @@ def test_a_basic_replica_carries_no_log() -> None:
     server = StandaloneServer(0, WorkloadConfig(replicas=1), Echo())
     assert server.gauges()["leads"]
     assert log_of(server) is None
+
+
+def test_the_log_of_a_replica_that_wraps_another_is_found() -> None:
+    """Otherwise the checker would apply no specification to it."""
+    inner = JPaxosReplica(1, WorkloadConfig(), Echo())
+
+    class Wrapper:
+        __slots__ = ()
+        ordering = property(lambda _: inner.ordering)
+
+    assert log_of(Wrapper()) is inner.ordering
