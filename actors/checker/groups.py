@@ -11,7 +11,7 @@ from actors.checker.checkers import check_all, checker
 from actors.checker.history import History, RecordedReplica, Recorder, Request
 from actors.checker.violations import Violation, proof_of
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.execution.service import KeyedWorkload, Workload
+from actors.protocols.execution.service import Workload, is_keyed
 from actors.protocols.groups.group import Group, groups_of
 from actors.protocols.groups.journal import SharedJournal, decode_entry
 from actors.protocols.groups.nodes import replicas_by_group
@@ -104,7 +104,7 @@ def partition(histories: Sequence[History], workload: Workload) -> Iterator[str]
 
 
 def _keys(workload: Workload, requests: Sequence[Request]) -> Sequence[object]:
-    if not (requests and isinstance(workload, KeyedWorkload)):
+    if not (requests and is_keyed(workload)):
         return requests
     clients, sequences = np.array([*zip(*requests, strict=True)], U32)
     return [*map(int, workload.keys(clients, sequences))]

@@ -24,11 +24,11 @@ from actors.protocols.clients.arrivals import ClosedLoop
 from actors.protocols.clients.client_pool import ClientPool
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.execution.service import (
-    KeyedWorkload,
     ReadableService,
     ReadableWorkload,
     Service,
     Workload,
+    is_keyed,
 )
 from actors.protocols.groups.group import Group
 from actors.protocols.groups.nodes import routing_type
@@ -217,7 +217,7 @@ class TaggedWorkload:
 
     def __init__(self, workload: Workload) -> None:
         self._workload = workload
-        if isinstance(workload, KeyedWorkload):
+        if is_keyed(workload):
             self.keys = workload.keys
         self._drawn: dict[Request, bytes] = {}
 

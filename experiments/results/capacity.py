@@ -19,7 +19,7 @@ from actors.host_limits.overheads import carried_requests, client_bytes, cost_be
 from actors.protocols.clients.keys import partition
 from actors.protocols.clients.loading import loading_requests
 from actors.protocols.config import Config, WorkloadConfig
-from actors.protocols.execution.service import KeyedWorkload
+from actors.protocols.execution.service import is_keyed
 from actors.protocols.groups.group import groups_of
 from actors.protocols.messages import Message, Replies, Requests
 from actors.protocols.registry import LEADER, PROTOCOLS, Round, protocol_of
@@ -142,7 +142,7 @@ def _usage_with_groups(
 def _shares(config: WorkloadConfig, groups: int) -> list[float]:
     """Return the share of the requests that each group gets, once the store is loaded."""
     workload = SERVICES.find(config.service).workload(config)
-    if not isinstance(workload, KeyedWorkload):
+    if not is_keyed(workload):
         return [1 / groups] * groups
     rounds, clients = np.divmod(
         loading_requests(workload) + np.arange(SAMPLED_KEYS), config.clients

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.execution.service import CheckedWorkload, KeyedWorkload
+from actors.protocols.execution.service import CheckedWorkload, is_keyed
 from actors.services.kv_commands import Operation
 from actors.services.registry import SERVICES
 from actors.services.trace_file import read_trace
@@ -45,6 +45,6 @@ def _workload_conflicts(config: WorkloadConfig) -> Iterator[tuple[str, str]]:
             yield "groups", f"must be 1 with kv_reads = scan: {_NO_ORDER}"
     else:
         workload = SERVICES.find(config.service).workload(config)
-        if isinstance(workload, CheckedWorkload) and not isinstance(workload, KeyedWorkload):
+        if isinstance(workload, CheckedWorkload) and not is_keyed(workload):
             method = "`keys(clients, sequences)`"
             yield "groups", f"must be 1 unless the workload of {config.service} defines {method}"

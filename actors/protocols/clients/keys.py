@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from actors.protocols.execution.service import Workload
+from actors.protocols.execution.service import Workload, is_keyed
 from actors.protocols.request_batch import U32, U32s
 
 _ODD = np.uint64(0xBF58_476D_1CE4_E5B9), np.uint64(0x94D0_49BB_1331_11EB)
@@ -15,10 +15,10 @@ def partition(workload: Workload, clients: U32s, sequences: U32s, parts: int) ->
 
     Unless the workload is a `KeyedWorkload`, each request counts as having a key of its own.
     """
-    if (keys_of := getattr(workload, "keys", None)) is None:  # `isinstance` would take 5 µs.
-        keys = clients.astype(np.uint64) << _HALF | sequences
+    if is_keyed(workload):
+        keys = workload.keys(clients, sequences).astype(np.uint64)
     else:
-        keys = keys_of(clients, sequences).astype(np.uint64)
+        keys = clients.astype(np.uint64) << _HALF | sequences
     keys *= _ODD[0]
     keys ^= keys >> _HALF
     keys *= _ODD[1]

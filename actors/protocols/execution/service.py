@@ -1,6 +1,6 @@
 """The interfaces of a replicated service and of its workload."""
 
-from typing import Protocol, runtime_checkable
+from typing import Protocol, TypeGuard, runtime_checkable
 
 import numpy as np
 from numpy.typing import NDArray
@@ -48,12 +48,16 @@ class ReadableWorkload(Workload, Protocol):
         """Return which of the commands change nothing."""
 
 
-@runtime_checkable
 class KeyedWorkload(Workload, Protocol):
     """A workload whose requests each access one key, so that groups can split the keys."""
 
     def keys(self, clients: U32s, sequences: U32s) -> Numbers:
         """Return the key of each (client, sequence)."""
+
+
+def is_keyed(workload: Workload) -> TypeGuard[KeyedWorkload]:
+    """Return whether a workload has the method `keys`. It may use that name for their number."""
+    return callable(getattr(workload, "keys", None))
 
 
 REPLY_PREFIX_BYTES = 9

@@ -30,6 +30,13 @@ def test_the_requests_of_one_client_spread_evenly_if_they_have_no_key(parts: int
     assert np.bincount(chosen) == pytest.approx([100_000 / parts] * parts, rel=0.05)
 
 
+def test_an_attribute_named_keys_is_not_taken_for_the_method() -> None:
+    workload = NullWorkload(CONFIG)
+    expected = partition(workload, CLIENTS, FIRST, 4)
+    vars(workload)["keys"] = 100
+    assert (partition(workload, CLIENTS, FIRST, 4) == expected).all()
+
+
 def _hosts_of_requests(pool: ClientPool) -> dict[int, int]:
     sends = [each for each in pool.drain() if isinstance(each, Send)]
     return {
