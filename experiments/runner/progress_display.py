@@ -20,6 +20,7 @@ from experiments.results.offered_load import has_no_steady_value
 from experiments.results.peaks import AT
 from experiments.results.store import Row
 from experiments.results.tables import failure_reason
+from experiments.results.variants import Variant
 from experiments.results.window_latency import is_lower_bound
 from experiments.runner.peak_search import PeakPlan
 from experiments.runner.precision_plan import PrecisionPlan
@@ -146,6 +147,9 @@ def points_table(suite: Suite, rows: Mapping[str, Row], width: int = 80) -> Tabl
 
 def _points_table(suite: Suite, rows: Mapping[str, Row], omitted: Sequence[str]) -> Table:
     swept = [key for key in suite.varying_settings if key not in DEFAULT_POINT_KEYS]
+    for key, default in Variant._field_defaults.items():  # Groups make it another protocol.
+        if key not in swept and any(getattr(each, key) != default for each in suite.points()):
+            swept.append(key)
     table = Table(
         title=Text(suite.name),
         title_justify="left",

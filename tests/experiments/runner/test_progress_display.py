@@ -192,3 +192,10 @@ def test_an_unsafe_run_is_red_on_a_terminal() -> None:
         display.finished(RUNS[0], _row(safety="executed twice"))
     line = next(line for line in screen.getvalue().splitlines() if "unsafe" in line)
     assert "\x1b[1;31m" in line
+
+
+def test_a_point_shows_its_groups_although_they_are_not_swept() -> None:
+    suite = Suite(name="s", base={"protocol": "raft", "replicas": 5, "clients": 10, "groups": 7})
+    table = _printed({run.run_id: _row() for run in expand(suite)}, suite)
+    assert re.search(r"clients +groups", table)
+    assert re.search(r"raft +5 +10 +7 +1,000", table)
