@@ -35,7 +35,7 @@ from experiments.results.capacity import capacity
 from experiments.results.model_errors import FITTED, HELD_OUT, PREDICTED
 from experiments.suite.overrides import Overrides, as_list
 from experiments.suite.profile_file import Profile
-from experiments.suite.run_config import IMPLIED, Value, check_setting, one_of
+from experiments.suite.run_config import IMPLIED, Value, check_setting, conflicts, one_of
 from experiments.terminal import Terminal
 
 DEFAULT_STAND_IN = "raft"
@@ -181,7 +181,11 @@ def _questions(
     for axes in (usual, {**usual, **asked}):
         values = ([check_setting(key, each) for each in as_list(axes[key])] for key in axes)
         for chosen in product(*values):
-            yield {"protocol": stand_in, **main.shape, **dict(zip(axes, chosen, strict=True))}
+            settings = {"protocol": stand_in, **main.shape, **dict(zip(axes, chosen, strict=True))}
+            is_optional = "protocol" not in asked and settings["protocol"] != stand_in
+            # A variant that lacks an asked setting must not prevent the other predictions.
+            if not is_optional or asked.keys().isdisjoint(dict(conflicts(config_with(settings)))):
+                yield settings
 
 
 def _named(settings: Settings, peaks: Sequence[Measured]) -> dict[str, Value]:

@@ -7,11 +7,13 @@ import pytest
 import paxoscope
 from dashboards.report import folder_report
 from experiments.calibration import measured
+from experiments.calibration.calibrate import _questions
 from experiments.calibration.disk import fit_disk
 from experiments.errors import InputError
 from experiments.results.calibration_file import CalibratedPoint, Calibration
 from experiments.results.limits import RAY_CORES, is_undecided
 from experiments.results.model_errors import FITTED, HELD_OUT, PREDICTED
+from experiments.suite.overrides import Overrides
 from experiments.suite.profile_file import Profile
 
 SUITE = """
@@ -103,6 +105,24 @@ def test_wrong_arguments_are_refused_before_any_simulation(
     with pytest.raises(InputError, match=named):
         paxoscope.calibrate(results, out=tmp_path / "out", **arguments)
     assert not (tmp_path / "out").exists()
+
+
+@pytest.mark.parametrize(
+    ("asked", "expected"),
+    [
+        ({"reads_from": "any_replica"}, {"jpaxos", "pigpaxos", "spaxos"}),
+        ({"reads_from": "leader"}, {"jpaxos", "pigpaxos"}),
+        ({"reads_from": "leader", "protocol": "mencius"}, {"mencius"}),  # To be refused.
+    ],
+)
+def test_a_variant_that_lacks_an_asked_setting_is_left_out_unless_it_is_named(
+    asked: Overrides, expected: set[str]
+) -> None:
+    peak = measured.Measured({"replicas": 3, "service": "kv"}, {})
+    questions = list(_questions("jpaxos", [peak], peak, asked))
+    assert any(each["protocol"] == "mencius" and "reads_from" not in each for each in questions)
+    found = {each["protocol"] for each in questions if "reads_from" in each}
+    assert found & {"jpaxos", "pigpaxos", "spaxos", "mencius"} == expected
 
 
 def test_runs_on_different_hosts_are_refused(tmp_path: Path) -> None:
