@@ -77,10 +77,12 @@ class GroupsRecorder(Recorder):
         process.disk.observer = observe_disk
         return observe
 
-    def check(self, settled: Collection[ReplicaId] = ()) -> list[str]:
+    def check(self, settled: Collection[ReplicaId] = (), *, may_lag: bool = False) -> list[str]:
         """Return all violations of safety. `settled` are hosts, as in `history`."""
         histories = [
-            recorder.history([m for m, host in enumerate(group.hosts) if host in settled])
+            recorder.history(
+                [m for m, host in enumerate(group.hosts) if host in settled], may_lag=may_lag
+            )
             for group, recorder in zip(self._groups, self._recorders, strict=True)
         ]
         found = partition(histories, SERVICES.find(self._config.service).workload(self._config))

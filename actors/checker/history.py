@@ -136,7 +136,7 @@ class ExecutionLog:
     is_replaced: bool = False
     """Whether the replica installed a snapshot that contradicts this log."""
     state: bytes | None = None
-    """Snapshot of the service after these commands, if the replica has settled."""
+    """Snapshot of the service after these commands, if the replica is up in the end."""
     times_s: Sequence[float] = ()
     """The time of each of `moments`, for the proofs of violations."""
 
@@ -431,18 +431,18 @@ class Recorder:
 
     # --- The result ---
 
-    def history(self, settled: Collection[ReplicaId] = ()) -> History:
+    def history(self, settled: Collection[ReplicaId] = (), *, may_lag: bool = False) -> History:
         """Return the history so far.
 
         `settled` are the replicas that are up and had enough time, after the last fault, to execute
-        every acknowledged request.
+        every acknowledged request. If they `may_lag`, only what they did execute is judged.
         """
         monitor = self._monitor or Monitor(self._config, self._clock)
         return History(
             self._service,
             self._config.majority,
             list(self._events),
-            list(self._orders(settled)),
+            list(self._orders(settled, may_lag)),
             list(monitor.proposals),
             monitor.all_steps(),
             self._config.replicas,
@@ -451,7 +451,7 @@ class Recorder:
             monitor.rules,
         )
 
-    def _orders(self, settled: Collection[ReplicaId]) -> Iterator[ExecutionLog]:
+    def _orders(self, settled: Collection[ReplicaId], may_lag: bool) -> Iterator[ExecutionLog]:
         for host, incarnations in enumerate(self._replicas):
             for number, recorded in enumerate(incarnations):
                 is_settled = host in settled and recorded is incarnations[-1]
@@ -464,7 +464,7 @@ class Recorder:
                     number,
                     order,
                     moments,
-                    is_settled,
+                    is_settled and not may_lag,
                     undone,
                     state=state,
                     times_s=recorded.times_s[:synced],

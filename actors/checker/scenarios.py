@@ -33,6 +33,7 @@ from actors.protocols.node import Node
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.status import status_of
 from actors.protocols.types import NodeId, ReplicaId, describe_error
+from actors.protocols.verdict.safety_check import check_agreement
 from actors.simulation.process import Process
 from actors.simulation.recording import Recording
 from actors.simulation.simulator import Simulator, gc_disabled
@@ -233,17 +234,19 @@ class _Run:
             yield f"liveness: hosts {silent} do not answer a client in {RECOVERY_DEADLINE_S:g} s"
         else:
             yield from self._excess()
+        settled = self._system.replicas.keys() - self._recovering
         # A replica that lags in a stalled system has lost nothing yet, so it violates no safety.
-        settled = self._system.replicas.keys() - self._recovering if has_settled else ()
-        history = self._recorder.history(settled)
+        history = self._recorder.history(settled, may_lag=not has_settled)
         clients = range(self._config.clients)
         stuck = liveness(history, clients, healed_at_s, RECOVERY_DEADLINE_S, PROGRESS)
         yield from (f"{problem}{awaited}" for problem in stuck)
         since_s = self._fault_generator.leader_stays_from_s
         if since_s is not None and self._system.has_leader:
             yield from leadership(history, since_s, healed_at_s)
-        yield from self._unsafe(history, settled)
-        if has_settled and (verdict := self._system.verdict()) != "ok":
+        yield from self._unsafe(history, settled, may_lag=not has_settled)
+        system = self._system
+        verdict = system.verdict() if has_settled else check_agreement(system.execution_summaries())
+        if verdict != "ok":
             yield f"verdict: {verdict}"
 
     def with_stall(self, problems: list[str]) -> list[str]:
@@ -260,12 +263,13 @@ class _Run:
         except Exception as error:
             yield _failure(error, self._case.protocol)
 
-    def _unsafe(self, history: History, settled: Collection[ReplicaId] = ()) -> list[str]:
+    def _unsafe(
+        self, history: History, settled: Collection[ReplicaId] = (), *, may_lag: bool = False
+    ) -> list[str]:
         """Return the violations of safety. With groups, each has a history of its own."""
-        recorder = self._recorder
-        return (
-            recorder.check(settled) if isinstance(recorder, GroupsRecorder) else check_all(history)
-        )
+        if isinstance(self._recorder, GroupsRecorder):
+            return self._recorder.check(settled, may_lag=may_lag)
+        return check_all(history)
 
     def _have_faults_ended(self) -> bool:
         half = self._case.requests / 2

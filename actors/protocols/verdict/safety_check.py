@@ -75,6 +75,12 @@ def check_safety(
     return join_problems(*(f"group {at}: {each}" for at, each in verdicts.items() if each != OK))
 
 
+def check_agreement(replicas: Sequence[ExecutionSummary]) -> str:
+    """Return "ok", or how replicas of a group have diverged. They may lag by any amount."""
+    groups = ([each for each in replicas if each.group == at] for at in most_advanced(replicas))
+    return join_problems(*(_different_digests(of) or _different_requests(of) for of in groups))
+
+
 def most_advanced(replicas: Iterable[ExecutionSummary]) -> dict[int, ExecutionSummary]:
     """Return the replica of each group that has executed the most batches, by group."""
     ordered = sorted(replicas, key=lambda replica: (replica.group, replica.batches))

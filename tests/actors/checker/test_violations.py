@@ -7,9 +7,11 @@ import pytest
 
 from actors.checker import scenarios
 from actors.checker.checkers import check_all
+from actors.checker.history import RecordedReplica
 from actors.checker.scenarios import Case, run_case
 from actors.checker.violations import Fact, Violation, checker_of, proof_of, worst_first
 from actors.protocols.log.replicated_log import ReplicatedLog
+from actors.simulation.system import System
 from tests.actors.checker.test_checkers import (
     BAD,
     correct_history,
@@ -63,11 +65,36 @@ def test_a_proof_is_short(name: str) -> None:
 def test_a_replica_that_only_lags_violates_liveness_and_not_safety(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    take_decided = ReplicatedLog.take_decided
-    monkeypatch.setattr(
-        ReplicatedLog, "take_decided", lambda self: iter(()) if self._me else take_decided(self)
-    )
-    monkeypatch.setattr(scenarios, "RECOVERY_DEADLINE_S", 0.2)
+    _stall_replica_2(monkeypatch)
     problems = run_case(Case(1, "jpaxos", 3, "none")).problems
     assert set(map(checker_of, problems)) == {"liveness"}
     assert proof_of(problems[0])
+
+
+def _stall_replica_2(monkeypatch: pytest.MonkeyPatch) -> None:
+    take_decided = ReplicatedLog.take_decided
+    monkeypatch.setattr(
+        ReplicatedLog,
+        "take_decided",
+        lambda self: iter(()) if self._me == 2 else take_decided(self),
+    )
+    monkeypatch.setattr(scenarios, "RECOVERY_DEADLINE_S", 0.2)
+
+
+def test_a_stall_does_not_hide_a_wrong_state(monkeypatch: pytest.MonkeyPatch) -> None:
+    _stall_replica_2(monkeypatch)
+    monkeypatch.setattr(RecordedReplica, "state", lambda _: b"wrong")
+    problems = run_case(Case(1, "jpaxos", 3, "none")).problems
+    assert [*dict.fromkeys(map(checker_of, problems))] == ["state", "liveness"]
+
+
+def test_a_stall_does_not_hide_different_digests(monkeypatch: pytest.MonkeyPatch) -> None:
+    _stall_replica_2(monkeypatch)
+    summaries = System.execution_summaries
+    monkeypatch.setattr(
+        System,
+        "execution_summaries",
+        lambda self: [replace(each, digests={1: (each.host, 0)}) for each in summaries(self)],
+    )
+    problems = run_case(Case(1, "jpaxos", 3, "none")).problems
+    assert [*map(checker_of, problems)] == ["verdict", "liveness"]
