@@ -24,13 +24,9 @@ FILE_BYTES_MAX = 1 << 20
 UPLOAD_BYTES_MAX = 50 << 20
 """The limit of a student's own zip file, and of all that is unpacked from it."""
 
-_PLATFORMS = (
-    re.compile(r"(?P<student>.+?)_(?P<id>\d+)_assignsubmission_"),  # Moodle
-    re.compile(
-        r"(?P<student>[^\W\d][^_]*)_(?:LATE_|late_)?(?P<id>\d+)_(?:\d{3,}_|text|link)"
-    ),  # Canvas
-)
-"""How learning platforms begin the name of a student's folder or file."""
+# How learning platforms begin the name of a student's folder or file.
+_MOODLE = re.compile(r"(?P<student>.+?)_(?P<id>\d+)_assignsubmission_")
+_CANVAS = re.compile(r"(?P<student>[^\W\d][^_]*)_(?:LATE_|late_)?(?P<id>\d+)_(?:\d{3,}_|text|link)")
 
 _NO_WORK = {"__MACOSX", "__pycache__", "__init__.py", "site-packages", "venv"}
 _UNREADABLE = (OSError, EOFError, ValueError, RuntimeError, zipfile.BadZipFile, zlib.error)
@@ -207,9 +203,10 @@ def _with_students(files: Sequence[HandIn]) -> Iterator[HandIn]:
     shared = len(Path(os.path.commonpath([str(path.parent) for path in paths] or ["/"])).parts)
     for each, path in zip(files, paths, strict=True):
         *folders, name = path.parts[shared:]
-        # The last shared folder is the student's if only one has handed in.
-        parts = (*folders, name, *path.parts[shared - 1 : shared])
-        found = (pattern.match(part) for pattern in _PLATFORMS for part in parts)
+        # What all files share is a student's if only one has handed in. But a folder of the course,
+        # such as cs_101_2026_fall, may look like a file of Canvas.
+        archives = [part for part in path.parts[:shared] if part.lower().endswith(".zip")]
+        found = [*map(_MOODLE.match, path.parts), *map(_CANVAS.match, (*folders, name, *archives))]
         if named := next(filter(None, found), None):
             student, student_id = named["student"], named["id"]
         else:

@@ -83,6 +83,23 @@ def test_other_students_are_named_after_their_folders(tmp_path: Path) -> None:
     assert {each.student for each in from_zip(tmp_path, zipped(files))} == {"anna", "bo", "cem"}
 
 
+def test_a_folder_of_the_course_is_not_taken_for_a_student(tmp_path: Path) -> None:
+    files = {"cs_101_2026_fall/anna/x.py": QUORUM, "cs_101_2026_fall/bo/x.py": LATE}
+    found = from_zip(tmp_path, zipped(files), "small_quorum")
+    assert [(each.student, bool(each.problem)) for each in found] == [("anna", False), ("bo", True)]
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"bo_7_assignsubmission_file/work/x.py": QUORUM},
+        {"bo_7_2078_hw.zip": zipped({"work/x.py": QUORUM})},
+    ],
+)
+def test_the_only_student_is_named_too(tmp_path: Path, files: Mapping[str, bytes]) -> None:
+    assert who(from_zip(tmp_path, zipped(files))) == [("bo", "7", QUORUM)]
+
+
 def test_a_name_from_macos_is_read_as_utf_8(tmp_path: Path) -> None:
     content = zipped({"Zo123/x.py": QUORUM, "bo/x.py": LATE})
     found = from_zip(tmp_path, content.replace(b"Zo123", "Zoe\N{COMBINING DIAERESIS}".encode()))
