@@ -60,10 +60,11 @@ class HostActor(RunActor):
         if installed != version:
             found = f"its node has version {installed}, but this command has {version}"
             raise ClusterError(f"{found}; install the same version on all nodes")
-        if why := refusal(self._config, is_local=is_local):  # A cluster may have a single node.
+        ip = LOOPBACK if is_local else ray.util.get_node_ip_address()
+        # A cluster may have a single node, or several on the loopback interface of one machine.
+        if why := refusal(self._config, is_local=ip.startswith("127.")):
             raise ClusterError(why)
         self._pin_to_cores()  # The process inherits them.
-        ip = LOOPBACK if is_local else ray.util.get_node_ip_address()
         self._process = HostProcess(self._me.number, ip, host_node.command_to_heal())
         return self._process.host
 
