@@ -50,7 +50,7 @@ def write(folder: Path, *, results: Iterable[Path] = (), offline: bool = False) 
     code = modules.archive()
     python = {
         # With another address after each change, because browsers keep files for a while.
-        "code": (f"paxoscope.zip?{_digest(code)}", downloads.integrity(code)),
+        "code": (f"paxoscope.tar.xz?{_digest(code)}", downloads.integrity(code)),
         "image": _digest(downloads.PYODIDE.encode(), *pyodide.values(), code),
         "runtime": "pyodide/" if offline else downloads.PYODIDE,
         "lock": lock,
@@ -78,7 +78,7 @@ def write(folder: Path, *, results: Iterable[Path] = (), offline: bool = False) 
     )
     files = {
         _PAGE: page.encode(),
-        "paxoscope.zip": code,
+        "paxoscope.tar.xz": code,
         **scripts,
         **{f"plays/{each.key}.json.gz": _play(each.script) for each in LESSONS},
         **{f"pyodide/{name}": content for name, content in pyodide.items()},

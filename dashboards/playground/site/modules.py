@@ -3,7 +3,7 @@
 import ast
 import io
 import pkgutil
-import zipfile
+import tarfile
 from collections.abc import Iterator
 from contextlib import suppress
 from importlib.util import find_spec
@@ -16,16 +16,21 @@ _OURS = ("actors", "experiments", "paxoscope")
 
 
 def archive() -> bytes:
-    """Return the modules as a zip file. The same code gives the same bytes."""
+    """Return the modules as a tar.xz file. The same code gives the same bytes.
+
+    A zip file compresses each module by itself, and is half as large again.
+    """
     content = io.BytesIO()
-    with zipfile.ZipFile(content, "w") as packed:
+    with tarfile.open(fileobj=content, mode="w:xz") as packed:
         for name, path in sorted(needed().items()):
             is_package = path.name == "__init__.py"
-            # An entry without the time of its file.
-            entry = zipfile.ZipInfo(
+            source = path.read_bytes()
+            # An entry without the time and the owner of its file.
+            entry = tarfile.TarInfo(
                 name.replace(".", "/") + ("/__init__.py" if is_package else ".py")
             )
-            packed.writestr(entry, path.read_bytes(), zipfile.ZIP_DEFLATED)
+            entry.size = len(source)
+            packed.addfile(entry, io.BytesIO(source))
     return content.getvalue()
 
 

@@ -135,7 +135,7 @@ export class Python {
         const places = Object.entries(this.hashes)
             .filter(([name]) => !(image && name.endsWith(".whl")))
             .map(([name, hash]) => [name, this.runtime + name, hash]);
-        const own = image ? [] : [["paxoscope.zip", ...this.code]];
+        const own = image ? [] : [["paxoscope.tar.xz", ...this.code]];
         const [script, ...contents] = await Promise.all([
             this.file("worker.js"),
             ...[...places, ...own].map(async ([name, ...place]) => [name, await this.file(...place)]),

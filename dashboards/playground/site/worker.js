@@ -82,7 +82,7 @@ async function start(files, packages, image) {
     python.runPython(LIBRARY);
     const memory = python.makeMemorySnapshot();
     await python.loadPackage(packages, { messageCallback: () => {} });
-    python.unpackArchive(files.get("paxoscope.zip"), "zip");
+    python.unpackArchive(files.get("paxoscope.tar.xz"), "xztar");
     python.runPython(OURS);
     const modules = FOLDERS.flatMap((folder) => [...read(python.FS, folder)]);
     return { python, made: pack([[MEMORY, memory], ...modules]) };

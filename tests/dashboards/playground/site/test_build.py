@@ -7,7 +7,7 @@ import re
 import shutil
 import subprocess
 import sys
-import zipfile
+import tarfile
 from hashlib import sha256
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
@@ -91,8 +91,10 @@ def test_a_site_that_loads_python_from_elsewhere_has_the_hashes_of_the_official_
 
 
 def test_the_modules_of_a_site_need_no_others(tmp_path: Path) -> None:
-    with zipfile.ZipFile(io.BytesIO(modules.archive())) as packed:
-        packed.extractall(tmp_path)
+    with tarfile.open(fileobj=io.BytesIO(modules.archive())) as packed:
+        # Python 3.12 warns without a filter, and the first releases of 3.11 have none.
+        packed.extraction_filter = getattr(tarfile, "data_filter", None)
+        packed.extractall(tmp_path)  # noqa: S202 - the archive is ours
     code = (
         "import sys\n"
         "sys.modules['psutil'] = None\n"
@@ -135,7 +137,7 @@ def test_changed_code_has_another_address(tmp_path: Path, monkeypatch: pytest.Mo
     for code in (b"old", b"new"):
         monkeypatch.setattr(modules, "archive", lambda code=code: code)
         build.write(tmp_path)
-        pages += re.findall(r"paxoscope\.zip\?\w+", (tmp_path / "index.html").read_text())
+        pages += re.findall(r"paxoscope\.tar\.xz\?\w+", (tmp_path / "index.html").read_text())
     assert len({*pages}) == 2
 
 

@@ -1,9 +1,8 @@
 """The site has the exercises, but not their solutions."""
 
 import difflib
-import io
 import json
-import zipfile
+import tarfile
 
 import pytest
 
@@ -18,8 +17,8 @@ def texts(tmp_path_factory: pytest.TempPathFactory) -> list[str]:
     """Return the lines of each text on a site, also of those in its archive, without spaces."""
     folder = tmp_path_factory.mktemp("site")
     build.write(folder)
-    with zipfile.ZipFile(io.BytesIO((folder / "paxoscope.zip").read_bytes())) as archive:
-        packed = [archive.read(name) for name in archive.namelist()]
+    with tarfile.open(folder / "paxoscope.tar.xz") as archive:
+        packed = [file.read() for file in map(archive.extractfile, archive) if file]
     pages = [path.read_bytes() for path in folder.rglob("*") if path.suffix in {".html", ".js"}]
     return [_squeezed(text.decode()) for text in (*packed, *pages)]
 

@@ -52,7 +52,7 @@ def test_a_worker_that_never_answers_is_given_up(page: Page) -> None:
 
 def test_a_download_that_stalls_is_given_up(page: Page) -> None:
     page.clock.install()
-    page.route(re.compile(r"pyodide/|worker\.js|paxoscope\.zip"), lambda _: None)
+    page.route(re.compile(r"pyodide/|worker\.js|paxoscope\.tar\.xz"), lambda _: None)
     with page.expect_request("**/*.wasm"):
         page.goto("/")
     expect(page.locator(".host").first).to_be_visible()  # The last download that ends.
@@ -61,7 +61,7 @@ def test_a_download_that_stalls_is_given_up(page: Page) -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "has_https"), [("pyodide.mjs", True), ("paxoscope.zip", True), ("msgspec-", False)]
+    ("name", "has_https"), [("pyodide.mjs", True), ("paxoscope.tar.xz", True), ("msgspec-", False)]
 )
 def test_a_changed_file_is_refused(page: Page, name: str, has_https: bool) -> None:
     def replace(route: Route) -> None:
