@@ -110,7 +110,7 @@ RAFT = _SHARED | {
     "voted_itself": "Host {host} refuses host {other}, because it has already voted for itself in "
     "term {view}.",
     "older_term": "{hosts} [refuses|refuse] host {other}, whose log is less up to date: its last "
-    "entry has term {other_view}, and [the voter's|theirs] term {view}.",
+    "entry is of term {other_view}, but [the voter's last entry is|theirs are] of term {view}.",
     "shorter_log": "{hosts} [refuses|refuse] host {other}, whose log is less up to date: both end "
     "in term {view}, but its log at index {other_instance} and [the voter's|theirs] at {instance}.",
     "lost": "So host {host} gets no majority in term {view}.",
