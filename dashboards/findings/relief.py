@@ -45,7 +45,7 @@ def relief_in_words(
     found = gains(points)
     main, *others = in_order(found["protocol"])
     counts = sorted(found["replicas"].unique())
-    hosts = USUAL_HOSTS if USUAL_HOSTS in counts else counts[len(counts) // 2]
+    hosts = usual_hosts(found)
     plain = theme.protocol_name(unrelieved(points))
     facts = [
         *_cost(points, main, hosts),
@@ -62,6 +62,12 @@ def relief_in_words(
         counted = f"Of {len(busy)} points, {len(missed)} did not reach a peak. At one, {example}"
         reason = f"{reason} {counted} {how_to_reach_peaks(missed, folder)}".strip()
     return sentence, reason, facts, _conditions(points)
+
+
+def usual_hosts(points: pd.DataFrame) -> int:
+    """Return the number of hosts that the main sentence is about."""
+    counts = sorted(points["replicas"].unique())
+    return USUAL_HOSTS if USUAL_HOSTS in counts else int(counts[len(counts) // 2])
 
 
 def _at(found: pd.DataFrame, protocol: str, hosts: int) -> pd.DataFrame:

@@ -26,6 +26,7 @@ from dashboards.findings.comparison import (
     compared_point,
     part_at,
 )
+from dashboards.findings.designs import designs_in_words
 from dashboards.findings.facts import (
     Fact,
     before_gain,
@@ -54,6 +55,7 @@ from dashboards.findings.words import (
     with_value,
 )
 from dashboards.plots.curves import rows_of, split_into_curves
+from dashboards.plots.designs import designs, has_designs
 from dashboards.plots.latency import (
     has_regions,
     has_trials,
@@ -131,6 +133,9 @@ def find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None = None) -
 def _find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None) -> Findings:
     if points.empty:
         return Findings("No run is valid, so there is nothing to compare.")
+    if has_designs(points):
+        sentence, by_panel, where = designs_in_words(points)
+        return Findings(sentence, "", by_panel, designs, where + _invalid(runs))
     p99_ms_max = accepted_p99_ms(folder)
     points = with_variants(points[points["latency_ms_p99"].fillna(0.0) <= p99_ms_max])
     if points.empty:
@@ -139,23 +144,8 @@ def _find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None) -> Find
     if math.isfinite(p99_ms_max) or (not comparisons and has_many_settings(points)):
         best_settings = compare_best_settings(points, p99_ms_max)
         comparisons = sorted(best_settings, key=_importance, reverse=True)
-    if not comparisons and has_readers(points):
-        return _compare_readers(points, folder)
-    if not comparisons and points["protocol"].nunique() > 1:
-        sentence = "No two protocols have valid runs with the same settings."
-        return Findings(
-            sentence, "To compare protocols, run them with equal settings, or use --peak."
-        )
     if not comparisons:
-        best = points.sort_values("throughput_rps").to_dict("records")[-1]
-        rate = theme.measured(best, "throughput_rps", "requests/s")
-        sentence = f"{theme.protocol_name(best['protocol'])} reaches {rate}."
-        reason = ""
-        if is_peak(best):
-            reason = f"This is its peak throughput, which saturates {limit_in_words(best)}."
-        elif best["limited_by"]:
-            reason = f"{what_limited([best])} {how_to_reach_peaks([best], folder)}"
-        return Findings(sentence, reason, conditions=conditions_of(best, [best["repeats"]]))
+        return _without_comparison(points, folder)
     main, *others = comparisons
     found = _describe(main, others, runs, points, folder)
     where = found.conditions or conditions_of(
@@ -173,6 +163,26 @@ def _find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None) -> Find
     ):
         where = f"{where} The comparison is for {shared}."
     return found._replace(conditions=where + _invalid(runs) + _checked(runs), comparison=main)
+
+
+def _without_comparison(points: pd.DataFrame, folder: Path | None) -> Findings:
+    """Return the findings of points among which no two protocols have equal settings."""
+    if has_readers(points):
+        return _compare_readers(points, folder)
+    if points["protocol"].nunique() > 1:
+        sentence = "No two protocols have valid runs with the same settings."
+        return Findings(
+            sentence, "To compare protocols, run them with equal settings, or use --peak."
+        )
+    best = points.sort_values("throughput_rps").to_dict("records")[-1]
+    rate = theme.measured(best, "throughput_rps", "requests/s")
+    sentence = f"{theme.protocol_name(best['protocol'])} reaches {rate}."
+    reason = ""
+    if is_peak(best):
+        reason = f"This is its peak throughput, which saturates {limit_in_words(best)}."
+    elif best["limited_by"]:
+        reason = f"{what_limited([best])} {how_to_reach_peaks([best], folder)}"
+    return Findings(sentence, reason, conditions=conditions_of(best, [best["repeats"]]))
 
 
 def _describe(

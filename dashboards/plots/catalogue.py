@@ -15,6 +15,7 @@ import plotly.graph_objects as go
 from dashboards.findings import accepted_p99_ms, compared_runs, find, host_load, read_regions
 from dashboards.plots import headline, latency, model_validation, open_loop, throughput, tuning
 from dashboards.plots.curves import SETTINGS, busiest, split_into_curves, varies, varying_settings
+from dashboards.plots.designs import designs, has_designs
 from dashboards.plots.distribution import at_highest_load, latency_cdf
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.relief import has_relief, relief
@@ -165,6 +166,7 @@ _ENTRIES = (
     _of_reproduction(tuning.ablation),
     _of_reproduction(latency.latency_without_load),
     _of_reproduction(model_validation.calibration),
+    Entry(designs, has_designs, Role.MAIN),
     Entry(
         latency.waits_after_faults,
         latency.has_trials,

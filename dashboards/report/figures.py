@@ -17,6 +17,7 @@ from dashboards.plots.catalogue import (
     has_curves_by_clients,
     read_by_region,
 )
+from dashboards.plots.designs import designs, has_designs
 from dashboards.plots.distribution import latency_cdf
 from dashboards.plots.latency import latency_by_clients, latency_by_throughput
 from dashboards.plots.relief import has_relief
@@ -91,6 +92,9 @@ def of_report(points: pd.DataFrame, p99_ms_max: float) -> Iterator[theme.Plot[..
     `Role` says which figures replace the general ones, which are about clients.
     """
     if points.empty:
+        return
+    if has_designs(points):  # It shows their faults and regions, too.
+        yield designs
         return
     special = [
         each

@@ -22,6 +22,22 @@ def describe_faults(faults: str) -> str:
     return "; ".join(_clauses(parse(faults)))
 
 
+def first_verb(faults: str) -> str:
+    """Return what the first event of a schedule does, such as "kill"."""
+    return parse(faults)[0].action.verb
+
+
+def name_faults(faults: str) -> str:
+    """Return a short title for a schedule: its first event, without the time."""
+    action = parse(faults)[0].action
+    subject = _name(action.targets[0], "") if action.targets else ""
+    if action.verb == "slow":
+        title = f"{subject} was {action.delay_ms:,g} ms slower"
+    else:
+        title = _action(action, subject)
+    return title[0].upper() + title[1:]
+
+
 def _clauses(events: Sequence[Event]) -> Iterator[str]:
     before: Event | None = None
     subject = ""

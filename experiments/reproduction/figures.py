@@ -56,7 +56,7 @@ class Evaluation(NamedTuple):
     figures: tuple[str, ...]
 
 
-_OF_FAMILY = ("landscape", "family_on_ray")
+_OF_FAMILY = ("designs", "landscape", "family_on_ray")
 
 EVALUATIONS = {
     "spaxos": Evaluation(
@@ -67,8 +67,8 @@ EVALUATIONS = {
     ),
     "family": Evaluation(
         "Protocols that offload the leader",
-        "JPaxos and the protocols that offload its leader, on equal hosts, and what their papers "
-        "claim.",
+        "Relays, shared dissemination, rotating owners and groups, on equal hosts, and what the "
+        "papers claim.",
         (*_OF_FAMILY, "messages"),
     ),
 }

@@ -1,0 +1,224 @@
+"""Plots the ways to offload a leader side by side: their peaks, and the price of each.
+
+A *design* is a protocol with its groups. A *panel* shows one measure of all designs under one
+condition. The settings of a point say to which panel it belongs.
+"""
+
+import math
+from collections.abc import Hashable, Mapping
+from typing import Any, NamedTuple
+
+import pandas as pd
+import plotly.graph_objects as go
+
+from dashboards.plots.curves import hover_text, marker_attributes
+from dashboards.plots.relief import in_order
+from dashboards.style import theme
+from dashboards.style.markup import figure_text, shorten
+from experiments.analysis.fault_words import first_verb, name_faults
+from experiments.results import presentations
+from experiments.results.limits import is_peak
+from experiments.results.peaks import without_lower_loads
+from experiments.results.variants import Variant, has_groups, variant_of
+
+Row = Mapping[Hashable, Any]
+
+THROUGHPUT = "throughput_rps"
+
+_COLUMNS = 3
+_ROW_PIXELS = 250
+_LEGEND_PIXELS = 48
+_ROOM_FOR_LABELS = 1.3
+
+
+class Panel(NamedTuple):
+    """A condition, and the measure that shows its effect. Panels sort as the figure has them."""
+
+    place: tuple[int, int]
+    title: str
+    measure: str
+    axis: str
+    unit: str
+
+    @property
+    def is_price(self) -> bool:
+        """Whether it has a bar for each design, and not a line against the number of hosts."""
+        return self.place[0] > 0
+
+
+def panel_of(point: Row) -> Panel:
+    """Return the panel that shows a point."""
+    mean = "latency_ms_mean", "Mean latency", "ms"
+    peak = THROUGHPUT, "Peak throughput", "requests/s"
+    if point["faults"]:
+        title = name_faults(point["faults"])
+        if first_verb(point["faults"]) == "slow":
+            return Panel((3, 0), title, *mean)
+        return Panel((5, 0), title, "unavailability_s", "Longest wait", "s")
+    if point["regions"]:
+        return Panel((2, 0), "Hosts in several regions", *mean)
+    if point["arrival_rate_rps"]:
+        return Panel((1, 0), f"A load of {point['arrival_rate_rps']:,.0f} requests/s", *mean)
+    if hot := point["kv_conflict_fraction"]:
+        return Panel((4, 0), f"{hot:.0%} of the requests for one key", *peak)
+    size = point["request_bytes"]
+    return Panel((0, size), f"Requests of {size:,} bytes", *peak)
+
+
+def design_name(point: Row) -> str:
+    """Return the protocol of a point and its way of offloading, as plain text."""
+    variant = Variant.named(variant_of(point))
+    way = variant.groups_in_words or presentations.find(variant.protocol).offloading
+    return f"{theme.protocol_name(variant.protocol)} ({way or 'one leader'})"
+
+
+def classified(points: pd.DataFrame) -> pd.DataFrame:
+    """Return the points with the columns `design` and `panel`, in the order of the designs."""
+    points = without_lower_loads(points)
+    rows = points.to_dict("records")
+    protocols = in_order(points["protocol"])
+    order = [
+        (
+            row["groups"] != 1,
+            row["group_replicas"],
+            bool(presentations.find(row["protocol"]).offloading),
+            protocols.index(row["protocol"]),
+            row["replicas"],
+        )
+        for row in rows
+    ]
+    panels = pd.Series([*map(panel_of, rows)], points.index, object)
+    named = points.assign(design=[*map(design_name, rows)], panel=panels)
+    return named.iloc[sorted(range(len(rows)), key=order.__getitem__)]
+
+
+def has_designs(points: pd.DataFrame) -> bool:
+    """Return whether groups meet other protocols under several conditions, once under each."""
+    if not has_groups(points) or points["protocol"].nunique() < 2:
+        return False
+    found = classified(points)
+    is_price = found["panel"].map(lambda panel: panel.is_price)
+    places = found[["design", "panel"]].assign(hosts=found["replicas"].mask(is_price, 0))
+    rates = {*found["arrival_rate_rps"]} - {0}
+    return bool(
+        places[["panel", "hosts"]].drop_duplicates().shape[0] > 1
+        and not places.duplicated().any()
+        and (found.loc[is_price, ["replicas", "request_bytes"]].nunique() <= 1).all()
+        and len(rates) <= 1  # A sweep of the load has figures of its own.
+        and (is_price | (found["tuned"] != "")).all()
+    )
+
+
+@theme.plot(
+    "Ways to offload a leader, and their price",
+    "Lines show the peak throughput against the number of hosts. Find the size of your requests, "
+    "and the highest line at your number of hosts. A hollow marker is only a lower bound. Bars "
+    f"show what each design gives up. {theme.ERROR_BARS}",
+    caption="Peak throughput against the number of hosts (lines), or the effect of one condition "
+    "(bars), for each way to offload a leader.",
+)
+def designs(points: pd.DataFrame) -> go.Figure:
+    """Plot a panel of lines for each size of requests, and one of bars for each price."""
+    found = classified(points)
+    panels: list[Panel] = sorted({*found["panel"]})
+    peaks = [each for each in panels if not each.is_price]
+    grid = [*peaks, *[None] * (-len(peaks) % _COLUMNS), *panels[len(peaks) :]]
+    rows = math.ceil(len(grid) / _COLUMNS)
+    figure = theme.panels(
+        designs.title,
+        rows=rows,
+        cols=_COLUMNS,
+        subplot_titles=[figure_text(shorten(each.title, 44)) if each else " " for each in grid],
+        horizontal_spacing=0.05,
+        vertical_spacing=0.42 / rows,
+    )
+    for at, panel in enumerate(grid):
+        if panel:
+            own = found[[each == panel for each in found["panel"]]]
+            place = {"row": at // _COLUMNS + 1, "col": at % _COLUMNS + 1}
+            if panel.is_price:
+                _add_bars(figure, panel, own, [*found["design"].unique()], place)
+            else:
+                _add_lines(figure, panel, own, place)
+    in_legend = {trace.name: trace for trace in figure.select_traces({"mode": "lines+markers"})}
+    for trace in in_legend.values():
+        trace.showlegend = True
+    figure.update_annotations(font_size=14)
+    # The names of the bars already take the width that a legend on the right would need.
+    top = theme.TITLE_PIXELS + 48 + _LEGEND_PIXELS * bool(peaks)
+    height = _ROW_PIXELS * rows + top + 48
+    legend = {"orientation": "h", "x": 0, "yref": "container", "y": 1 - 40 / height}
+    return figure.update_layout(height=height, margin_t=top, legend=legend)
+
+
+def _add_lines(
+    figure: go.Figure, panel: Panel, points: pd.DataFrame, place: Mapping[str, int]
+) -> None:
+    for rank, (design, own) in enumerate(points.groupby("design", sort=False)):
+        rows, name = own.to_dict("records"), figure_text(str(design))
+        # Several designs reach the same ceiling, so their lines must differ in more than colour.
+        marker = theme.marker(variant_of(rows[0]), rank)
+        marker["symbol"] = [marker["symbol"] + ("" if is_peak(row) else "-open") for row in rows]
+        line = go.Scatter(
+            x=own["replicas"].tolist(),
+            y=own[panel.measure].tolist(),
+            error_y=theme.interval(own, panel.measure),
+            mode="lines+markers",
+            name=name,
+            legendgroup=name,
+            showlegend=False,
+            line=theme.line(variant_of(rows[0]), theme.dash(rank)),
+            marker=marker,
+            **marker_attributes(own, [hover_text(name, row) for row in rows]),
+        )
+        figure.add_trace(line, **place)
+    title = f"{panel.axis}<br>({panel.unit})" if place["col"] == 1 else ""
+    figure.update_yaxes(theme.linear_axis(title), **place)
+    hosts = sorted({*points["replicas"]})
+    figure.update_xaxes(title_text="Hosts (count)", tickvals=hosts, **place)
+
+
+def _add_bars(
+    figure: go.Figure,
+    panel: Panel,
+    points: pd.DataFrame,
+    order: list[str],
+    place: Mapping[str, int],
+) -> None:
+    rows, names = points.to_dict("records"), [*map(figure_text, points["design"])]
+    ends = points[f"{panel.measure}_high"].fillna(points[panel.measure])
+    bars = go.Bar(
+        x=points[panel.measure].tolist(),
+        y=names,
+        error_x=theme.interval(points, panel.measure),
+        orientation="h",
+        marker={"color": [theme.colour(variant_of(row)) for row in rows]},
+        showlegend=False,
+        **marker_attributes(points, [*map(hover_text, names, rows)]),
+    )
+    labels = go.Scatter(
+        x=ends.tolist(),
+        y=names,
+        text=[f" {_format(each, panel.unit)}" for each in points[panel.measure]],
+        mode="text",
+        textposition="middle right",
+        textfont={"size": 12},
+        showlegend=False,
+        hoverinfo="skip",
+    )
+    figure.add_trace(bars, **place).add_trace(labels, **place)
+    ticks = theme.SI_TICKS if panel.measure == THROUGHPUT else theme.PLAIN_TICKS
+    axis = theme.linear_axis(f"{panel.axis} ({panel.unit})", ticks)
+    figure.update_xaxes(axis, range=[0, _ROOM_FOR_LABELS * ends.max()], **place)
+    figure.update_yaxes(
+        theme.categories(pd.Series([*map(figure_text, order)])),
+        range=[len(order) - 0.5, -0.5],
+        showticklabels=place["col"] == 1,
+        showgrid=False,
+        ticks="",
+        **place,
+    )
+
+
+def _format(value: float, unit: str) -> str:
+    return f"{value:.2f}" if unit == "s" else theme.format_si(value)

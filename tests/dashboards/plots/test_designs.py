@@ -1,0 +1,99 @@
+"""The figure and the findings that compare the ways to offload a leader."""
+
+import math
+
+import pandas as pd
+import pytest
+
+from dashboards.findings import find
+from dashboards.plots.designs import designs, has_designs
+from dashboards.report import figures
+from experiments.results.statistics import aggregate_repeats
+from tests.dashboards.result_set import at_peak, runs_of
+from tests.support.facts import numbers
+
+GAINS = {("raft", 0): 4, ("mencius", 1): 3, ("raft", 1): 1, ("pigraft", 1): 2}
+
+
+def runs_with(replicas: tuple[int, ...] = (5,), **settings: object) -> pd.DataFrame:
+    """Return a run of each design. Its throughput, latency and wait are multiples of its gain."""
+    plain = runs_of(("jpaxos",), replicas, clients=(1000,), repeats=1)
+    tables = [
+        plain.assign(
+            protocol=protocol,
+            groups=groups,
+            throughput_rps=1000.0 * gain,
+            latency_ms_mean=0.5 * gain,
+            unavailability_s=0.1 * gain,
+            run_id=plain["run_id"] + f"{protocol}{groups}{settings}",
+            **{"tuned": "clients", "peak_role": "at", **settings},
+        )
+        for (protocol, groups), gain in GAINS.items()
+    ]
+    return at_peak(pd.concat(tables, ignore_index=True))
+
+
+PEAKS = runs_with((3, 5))
+PRICES = pd.concat(
+    [
+        runs_with(faults="1 pause host 0"),
+        runs_with(kv_conflict_fraction=1.0),
+        runs_with(arrival_rate_rps=200.0),
+    ],
+    ignore_index=True,
+)
+
+
+def test_peaks_are_lines_against_hosts_from_one_leader_to_groups() -> None:
+    figure = designs(aggregate_repeats(PEAKS))
+    assert [(line.x, line.y) for line in figure.data] == [
+        ((3, 5), (rate, rate)) for rate in (1000, 2000, 3000, 4000)
+    ]
+    assert len({line.name for line in figure.data}) == len(GAINS)
+    assert len({line.line.color for line in figure.data}) == len(GAINS)
+
+
+def test_each_price_has_the_measure_that_shows_it() -> None:
+    figure = designs(aggregate_repeats(pd.concat([PEAKS, PRICES], ignore_index=True)))
+    bars = [trace.x for trace in figure.data if trace.type == "bar"]
+    assert bars == [
+        pytest.approx([unit * gain for gain in (1, 2, 3, 4)]) for unit in (0.5, 1e3, 0.1)
+    ]
+
+
+def test_a_throughput_below_the_peak_has_a_hollow_marker() -> None:
+    runs = PEAKS.assign(limited_by=PEAKS["limited_by"].mask(PEAKS["replicas"] == 5, "clients"))
+    for line in designs(aggregate_repeats(runs)).data:
+        assert [symbol.endswith("-open") for symbol in line.marker.symbol] == [False, True]
+
+
+def test_the_finding_has_the_gain_of_each_design_over_one_leader() -> None:
+    found = find(PEAKS, aggregate_repeats(PEAKS))
+    assert found.plot is designs
+    assert numbers(found.sentence)[-3:] == ["2.0", "3.0", "4.0"]
+
+
+def test_the_best_design_has_the_highest_throughput_or_the_shortest_time() -> None:
+    low_load, hot_key, crash = find(PRICES, aggregate_repeats(PRICES)).facts
+    assert "one leader" in low_load.value
+    assert "group" in hot_key.value
+    assert "one leader" in crash.value
+
+
+def test_a_report_of_prices_has_no_other_figure() -> None:
+    assert [*figures.of_report(aggregate_repeats(PRICES), math.inf)] == [designs]
+
+
+@pytest.mark.parametrize(
+    "runs",
+    [
+        PEAKS[PEAKS["groups"] == 1],
+        PEAKS.assign(tuned="", peak_role=""),
+        runs_with(faults="1 pause host 0"),
+        pd.concat([runs_with(arrival_rate_rps=rate) for rate in (100.0, 200.0)]),
+        pd.concat([PEAKS, runs_with(egress_mbit_s=10.0)]),
+    ],
+    ids=["no groups", "no peaks", "one fault", "a sweep of the load", "two networks"],
+)
+def test_other_suites_keep_their_figures(runs: pd.DataFrame) -> None:
+    assert not has_designs(aggregate_repeats(runs))
