@@ -77,7 +77,8 @@ def test_figures_and_their_texts_mark_only_a_single_leader(folder: Path, case: s
 
 @CASES
 def test_a_paper_says_which_host_stood_in_for_the_leader(folder: Path, case: str) -> None:
-    assert ("host 0" in " ".join(faults(runs_of(folder, case)))) == (case != "one")
+    text = " ".join(faults(runs_of(folder, case)))
+    assert ("host 0" in text, "group" in text) == (case == "none", case == "several")
 
 
 def test_the_busiest_host_is_neither_leader_nor_follower(folder: Path) -> None:
