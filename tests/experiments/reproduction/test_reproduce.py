@@ -198,7 +198,7 @@ def test_an_unknown_figure_is_refused(stage: Stage) -> None:
     result = stage.run("--figure", "x")
     assert (result.stdout, result.exit_code) == ("", 2)
     assert result.stderr.startswith(
-        "paxoscope: --figure x: no such figure; there are landscape, family_on_ray, "
+        "paxoscope: --figure x: no such figure; there are designs, landscape, family_on_ray, "
     )
     assert result.stderr.count("\n") == 1
     assert not stage.folder.exists()
