@@ -37,7 +37,7 @@ def who(found: list[HandIn]) -> list[tuple[str, str, bytes]]:
 MOODLE = {
     "Anna Bērziņa_101_assignsubmission_file_/small_quorum.py": QUORUM,
     "Anna Bērziņa_101_assignsubmission_file_/notes.pdf": b"%PDF",
-    "Anna Bērziņa_102_assignsubmission_file/work/week 3/mine.py": LATE,
+    "Anna Bērziņa_102_assignsubmission_file/code/week 3/mine.py": LATE,
     "Bo Li_103_assignsubmission_file_upload.zip": zipped(
         {"ex/small_quorum.py": QUORUM, "__MACOSX/ex/._small_quorum.py": b"\0\5", "ex/._a.py": b""}
     ),
@@ -92,8 +92,8 @@ def test_a_folder_of_the_course_is_not_taken_for_a_student(tmp_path: Path) -> No
 @pytest.mark.parametrize(
     "files",
     [
-        {"bo_7_assignsubmission_file/work/x.py": QUORUM},
-        {"bo_7_2078_hw.zip": zipped({"work/x.py": QUORUM})},
+        {"bo_7_assignsubmission_file/code/x.py": QUORUM},
+        {"bo_7_2078_hw.zip": zipped({"code/x.py": QUORUM})},
     ],
 )
 def test_the_only_student_is_named_too(tmp_path: Path, files: Mapping[str, bytes]) -> None:
