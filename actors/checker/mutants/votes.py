@@ -7,10 +7,10 @@ from typing import Any
 
 from actors.checker.mutant import BOTH, mutant
 from actors.protocols.log.failure_detector import FailureDetector
+from actors.protocols.log.learner import Learner
 from actors.protocols.log.log import Entry, Log, VoteSet
 from actors.protocols.log.peers import Peers
 from actors.protocols.log.quorums import Quorums
-from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.log.retransmission import Retransmitter, Unanswered
 from actors.protocols.messages import (
     Accept,
@@ -248,8 +248,8 @@ def backoff_without_limit(
     return now >= message.sent_at[receiver] + wait_s
 
 
-@mutant(ReplicatedLog._on_probe, "network", protocols=BOTH)
-def probe_unanswered(_self: ReplicatedLog, *_: object) -> None:
+@mutant(Learner._on_probe, "network", protocols=BOTH)
+def probe_unanswered(_self: Learner, *_: object) -> None:
     """A replica answers no probe, so that lost messages count as queued for ever."""
 
 

@@ -1,7 +1,7 @@
 """The replicated log that all protocols share.
 
-It combines consensus with failure detection, catch-up, snapshots and recovery. A protocol uses it
-in a loop:
+It adds consensus, failure detection and recovery to the catch-up and snapshots of `Learner`. A
+protocol uses it in a loop:
 
 - The leader calls `propose` while `can_propose`.
 - Every replica executes the values from `take_decided`, in order, and calls `mark_executed`.
@@ -9,23 +9,19 @@ in a loop:
 A replica that needs instances which others have dropped fetches a snapshot.
 """
 
-from collections.abc import Callable
-from typing import Any
-
 from actors.protocols.config import Config
 from actors.protocols.execution.executor import Executor
-from actors.protocols.log.catch_up import CATCH_UP, CatchUp
 from actors.protocols.log.consensus import RETRANSMIT, Consensus
 from actors.protocols.log.durable_state import DurableState
 from actors.protocols.log.failure_detector import HEARTBEAT, SUSPECT
 from actors.protocols.log.leadership import Leadership
+from actors.protocols.log.learner import Learner
+from actors.protocols.log.log import Log
 from actors.protocols.log.peers import Peers
 from actors.protocols.log.quorums import Quorums
 from actors.protocols.log.reads import LeaderLease, LocalReads
 from actors.protocols.log.recovery import RECOVER, IncarnationVector, Recovery
-from actors.protocols.log.retransmission import on_probe_reply
-from actors.protocols.log.snapshot_transfer import SNAPSHOT, SnapshotTransfer
-from actors.protocols.log.stored_log import PayloadStore, StoredLog
+from actors.protocols.log.stored_log import PayloadStore
 from actors.protocols.messages import (
     Accept,
     Alive,
@@ -54,16 +50,12 @@ from actors.protocols.status import Status
 from actors.protocols.types import (
     Instance,
     NodeId,
-    RemoteProtocolError,
     ReplicaId,
     View,
-    other_replicas,
 )
 
-Handler = Callable[[ReplicaId, Any, float], None]
 
-
-class ReplicatedLog(StoredLog):
+class ReplicatedLog(Learner):
     """One replica's copy of the log.
 
     It takes snapshots of `executor`, and restores snapshots into it. Only if values contain ids, it
@@ -76,6 +68,7 @@ class ReplicatedLog(StoredLog):
 
     specification = "paxos"
     """The rules that it follows."""
+    _entries_type: type[Log] = Log
     _consensus_type: type[Consensus] = Paxos
     _leadership_type: type[Leadership] = Leadership
 
@@ -93,12 +86,10 @@ class ReplicatedLog(StoredLog):
         quorums: Quorums | None = None,
         announce_at_once: bool = False,
     ) -> None:
-        super().__init__(config, peers or Peers(me, config), journal, executor, payloads)
+        peers, log = peers or Peers(me, config), self._entries_type()
+        super().__init__(config, peers, log, journal, out, executor=executor, payloads=payloads)
         self.quorums = quorums or quorums_of(config)
-        self._me = me
         self._epochs = epochs or IncarnationVector(me, config, journal.epoch)
-        self._out = out
-        self._others = other_replicas(me, config.replicas)
         self._consensus = self._consensus_type(
             me,
             config,
@@ -112,8 +103,6 @@ class ReplicatedLog(StoredLog):
         )
         self.proposals = self._consensus.retransmitter
         """Decides when open proposals are retransmitted."""
-        self._catch_up = CatchUp(self.peers, config, self.log, journal, out)
-        self._snapshots = SnapshotTransfer(self.peers, config, out)
         self._recovery = Recovery(self.peers, config, self._epochs, out)
         self._answers_reads = config.reads_from != "log"
         self._lease = LeaderLease(me, config, self.quorums, out)
@@ -139,33 +128,23 @@ class ReplicatedLog(StoredLog):
             incarnation=journal.epoch,
         )
         self._last_persisted_commit: Instance = 0
-        self._snapshots_installed = 0
-        self._handlers: dict[type, Handler] = {
+        self._handlers |= {
             self._consensus.prepare_type: self._on_prepare,
             PrepareOk: self._on_prepare_ok,
             self._consensus.propose_type: self._on_propose,
             Accept: self._consensus.on_accept,
             Decide: self._on_decide,
             Alive: self._on_alive,
-            Probe: self._on_probe,
-            ProbeReply: self._on_probe_reply,
-            CatchUpQuery: self._on_catch_up_query,
-            CatchUpResponse: self._on_catch_up_response,
-            LogTruncated: self._on_log_truncated,
-            SnapshotQuery: self._on_snapshot_query,
-            SnapshotChunk: self._on_snapshot_chunk,
             RecoveryQuery: self._on_recovery_query,
             RecoveryResponse: self._on_recovery_response,
             Lease: self._on_lease,
             ReadIndexQuery: self.reads.on_query,
             ReadIndex: lambda sender, message, _: self.reads.on_index(sender, message),
         }
-        self._timers: dict[str, Callable[[float], None]] = {
+        self._timers |= {
             HEARTBEAT: self._on_heartbeat,
             SUSPECT: self._leadership.on_suspect,
-            CATCH_UP: lambda now: self._catch_up.on_timer(self.leader, now),
             RETRANSMIT: self._consensus.on_retransmit,
-            SNAPSHOT: self._snapshots.on_timer,
             RECOVER: self._recovery.send_queries,
         }
         self._restore(journal.recovered_records)
@@ -318,34 +297,22 @@ class ReplicatedLog(StoredLog):
 
     def counts(self) -> dict[str, float]:
         """Return the numbers of decisions, started views and transferred snapshots."""
-        return {
-            "instances_decided": self.log.first_undecided,
-            "views_begun": self._consensus.views_started,
-            "snapshots_given": self._snapshots.sent_count,
-            "snapshots_installed": self._snapshots_installed,
-        }
+        return {**super().counts(), "views_begun": self._consensus.views_started}
 
     # --- Events ---
-
-    def accepts(self, message: Message) -> bool:
-        """Return whether `message` is one of the log's messages."""
-        return type(message) in self._handlers
 
     def on_message(
         self, sender: NodeId, message: Message, now: float, *, is_relayed: bool = False
     ) -> None:
         """Handle a message of another replica, which `is_relayed` if a third one has sent it."""
         kind = type(message)
-        if kind not in self._handlers:
-            raise RemoteProtocolError(f"{sender} sends {kind.__name__} to a replica")
-        if sender not in self._others:
-            raise RemoteProtocolError(f"{sender} is not another replica")
+        handler = self._find_handler(sender, kind)
         if self._recovery.in_progress and kind not in _ALLOWED_WHILE_RECOVERING:
             return
         view = self._consensus.view
         if not is_relayed and kind not in _SENT_WHILE_RECOVERING:
             self.peers[sender.number].heard_at = now
-        self._handlers[kind](sender.number, message, now)
+        handler(sender.number, message, now)
         if self._consensus.view > view:
             self._leadership.check(now)
 
@@ -354,14 +321,6 @@ class ReplicatedLog(StoredLog):
         if peer in self._others:
             self.peers[peer.number].is_disconnected = True
         self._leadership.on_disconnect(peer, now)
-
-    def on_timer(self, name: str, now: float) -> bool:
-        """Handle a timer; return whether it is one of the log's timers."""
-        self._out.record_expiry(name)
-        handler = self._timers.get(name)
-        if handler is not None:
-            handler(now)
-        return handler is not None
 
     def _on_prepare(self, sender: ReplicaId, message: Prepare, now: float) -> None:
         if not self._lease.is_granted(now):  # Otherwise the candidate asks again.
@@ -389,30 +348,10 @@ class ReplicatedLog(StoredLog):
         self._consensus.observe_view(message.view)
         if sender == self.leader and message.view == self.view:
             self._consensus.learn_decided_below(message.view, message.undecided)
-        self._catch_up.record_peer_progress(sender, message.undecided, now)
+        self._record_progress(sender, message, now)
         self._catch_up_now(sender, now)
-        peer = self.peers[sender]
-        peer.executed, peer.is_disconnected = max(peer.executed, message.executed), False
-        self._snapshots.release(sender, message.executed)
-        self._truncate()
+        self.peers[sender].is_disconnected = False
         self._leadership.on_alive(sender, message, now)
-
-    def _on_probe(self, sender: ReplicaId, message: Probe, _: float) -> None:
-        self._out.send(NodeId("replica", sender), ProbeReply(message.sent_s))
-
-    def _on_probe_reply(self, sender: ReplicaId, message: ProbeReply, now: float) -> None:
-        on_probe_reply(self.peers, sender, message, self._out, now)
-
-    def _on_catch_up_query(self, sender: ReplicaId, message: CatchUpQuery, _: float) -> None:
-        self._catch_up.on_query(sender, message, self.view)
-
-    def _on_catch_up_response(
-        self, sender: ReplicaId, message: CatchUpResponse, now: float
-    ) -> None:
-        # Enter the view first: "Why announced decisions are safe" in docs/protocols/log.md.
-        self._consensus.observe_view(message.view)
-        self._catch_up.on_response(sender, message, self.leader, now)
-        self._consensus.try_become_leader(now)
 
     def _on_heartbeat(self, now: float) -> None:
         self._truncate()
@@ -425,29 +364,20 @@ class ReplicatedLog(StoredLog):
         elif message.view == self.view and sender == self.leader:
             self._lease.grant(sender, message, now)
 
-    # --- Snapshots ---
+    # --- Decisions of other replicas ---
+    # Enter their view first: "Why announced decisions are safe" in docs/protocols/log.md.
 
-    def _on_log_truncated(self, sender: ReplicaId, message: LogTruncated, now: float) -> None:
-        if message.instance >= self.executed:
-            self._snapshots.fetch(sender, now)
-
-    def _on_snapshot_query(self, sender: ReplicaId, message: SnapshotQuery, _: float) -> None:
-        self._snapshots.on_query(
-            sender, message, self._take_snapshot, self.view, self.log.first_retained
-        )
+    def _on_catch_up_response(
+        self, sender: ReplicaId, message: CatchUpResponse, now: float
+    ) -> None:
+        self._consensus.observe_view(message.view)
+        super()._on_catch_up_response(sender, message, now)
+        self._consensus.try_become_leader(now)
 
     def _on_snapshot_chunk(self, sender: ReplicaId, message: SnapshotChunk, now: float) -> None:
-        # Enter the view first: "Why announced decisions are safe" in docs/protocols/log.md.
         self._consensus.observe_view(message.view)
-        self._snapshots.abandon(self.executed)
-        snapshot = self._snapshots.on_chunk(sender, message, now)
-        if snapshot is not None and self._is_newer(snapshot):
-            self._install_snapshot(snapshot)
-            self._snapshots_installed += 1
-            if self.journal.persists_votes:
-                self._write_checkpoint()  # Before later votes, which do not fit the old journal.
-            self._catch_up.on_progress(sender, self.leader, now)
-            self._consensus.try_become_leader(now)
+        super()._on_snapshot_chunk(sender, message, now)
+        self._consensus.try_become_leader(now)
 
     # --- Recovery ---
 

@@ -37,13 +37,13 @@ class PayloadStore(Protocol):
 class StoredLog:
     """The log, the state after its executed instances, and the records of both."""
 
-    _entries_type: type[Log] = Log
-
     def __init__(
         self,
         config: Config,
         peers: Peers,
+        log: Log,
         journal: DurableState,
+        *,
         executor: Executor,
         payloads: PayloadStore | None,
     ) -> None:
@@ -51,7 +51,7 @@ class StoredLog:
         """The first instance that this replica has not executed."""
         self.peers = peers
         """What this replica knows of the others."""
-        self.log = self._entries_type()
+        self.log = log
         self.journal = journal
         """Stores the promises, votes and decisions of this replica."""
         self._executor = executor

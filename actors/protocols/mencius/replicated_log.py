@@ -1,4 +1,4 @@
-"""The replicated log of Mencius: its rules, with the shared catch-up, snapshots and journal.
+"""The replicated log of Mencius: its rules, with the catch-up and snapshots of `Learner`.
 
 A replica calls `suggest` while `can_suggest`, and executes the values from `take_decided`.
 
@@ -6,12 +6,10 @@ A decided instance holds the value that this replica has accepted there, or else
 journal has a `LearnRecord` for each exception.
 """
 
-from collections.abc import Callable, Iterable, Iterator
-from typing import Any
+from collections.abc import Iterable, Iterator
 
 from actors.protocols.config import Config
 from actors.protocols.execution.executor import Executor
-from actors.protocols.log.catch_up import CATCH_UP, CatchUp
 from actors.protocols.log.consensus import NO_OP, RETRANSMIT
 from actors.protocols.log.durable_state import (
     AcceptNoOpsRecord,
@@ -21,10 +19,8 @@ from actors.protocols.log.durable_state import (
     SkipRecord,
 )
 from actors.protocols.log.failure_detector import HEARTBEAT, SUSPECT
+from actors.protocols.log.learner import Learner
 from actors.protocols.log.peers import Peers
-from actors.protocols.log.retransmission import on_probe_reply
-from actors.protocols.log.snapshot_transfer import SNAPSHOT, SnapshotTransfer
-from actors.protocols.log.stored_log import StoredLog
 from actors.protocols.mencius.lost_owners import VIEW, LostOwners
 from actors.protocols.mencius.mencius import ANNOUNCE, Mencius
 from actors.protocols.mencius.messages import (
@@ -44,28 +40,19 @@ from actors.protocols.mencius.revocation import REVOKE, Revocation
 from actors.protocols.mencius.turns import TurnLog
 from actors.protocols.messages import (
     Alive,
-    CatchUpQuery,
-    CatchUpResponse,
-    LogTruncated,
     Message,
-    Probe,
-    ProbeReply,
-    SnapshotChunk,
-    SnapshotQuery,
 )
 from actors.protocols.node import EffectBuffer
 from actors.protocols.registry import quorums_of
 from actors.protocols.types import (
     Instance,
     NodeId,
-    RemoteProtocolError,
     ReplicaId,
     View,
-    other_replicas,
 )
 
 
-class MenciusLog(StoredLog):
+class MenciusLog(Learner):
     """One replica's copy of the log. It takes snapshots of `executor`, and restores them there."""
 
     log: TurnLog
@@ -78,21 +65,15 @@ class MenciusLog(StoredLog):
         out: EffectBuffer,
         executor: Executor,
     ) -> None:
-        super().__init__(config, Peers(me, config), journal, executor, None)
-        self.log = TurnLog(config.replicas)
+        log = TurnLog(config.replicas)
+        super().__init__(config, Peers(me, config), log, journal, out, executor=executor)
         self.owner = Mencius(self.peers, config, self.log, journal, out)
         """This replica as the owner of its instances."""
         self.revocation = Revocation(self.peers, config, self.log, journal, out)
         self.lost_owners = LostOwners(self.peers, quorums_of(config), self, out)
-        self._me = me
-        self._others = other_replicas(me, config.replicas)
-        self._out = out
-        self._catch_up = CatchUp(self.peers, config, self.log, journal, out)
-        self._snapshots = SnapshotTransfer(self.peers, config, out)
-        self._snapshots_installed = 0
         self._stored_undecided: Instance = 0
         self._reported_undecided: Instance = 0
-        self._handlers: dict[type, Callable[[ReplicaId, Any, float], None]] = {
+        self._handlers |= {
             Suggest: self.owner.on_suggest,
             SuggestOk: self.owner.on_suggest_ok,
             Learn: self.owner.on_learn,
@@ -104,22 +85,13 @@ class MenciusLog(StoredLog):
             Filled: self.revocation.on_filled,
             Refuse: self.revocation.on_refuse,
             Alive: self._on_alive,
-            Probe: self._on_probe,
-            ProbeReply: self._on_probe_reply,
-            CatchUpQuery: self._on_catch_up_query,
-            CatchUpResponse: self._on_catch_up_response,
-            LogTruncated: self._on_log_truncated,
-            SnapshotQuery: self._on_snapshot_query,
-            SnapshotChunk: self._on_snapshot_chunk,
         }
-        self._timers: dict[str, Callable[[float], None]] = {
+        self._timers |= {
             HEARTBEAT: self._on_heartbeat,
             SUSPECT: self.lost_owners.check,
             ANNOUNCE: self.owner.on_announce,
             RETRANSMIT: self.owner.on_retransmit,
             REVOKE: self.revocation.on_retransmit,
-            CATCH_UP: lambda now: self._catch_up.on_timer(me, now),
-            SNAPSHOT: self._snapshots.on_timer,
         }
         self._restore(journal.recovered_records)
 
@@ -150,22 +122,16 @@ class MenciusLog(StoredLog):
     def counts(self) -> dict[str, float]:
         """Return the numbers of decisions, skips, revocations and transferred snapshots."""
         return {
-            "instances_decided": self.log.first_undecided,
+            **super().counts(),
             "instances_skipped": self.owner.skipped,
             "revocations_begun": self.revocation.started,
-            "snapshots_given": self._snapshots.sent_count,
-            "snapshots_installed": self._snapshots_installed,
         }
 
     # --- Events ---
 
     def on_message(self, sender: NodeId, message: Message, now: float) -> None:
         """Handle a message of another replica."""
-        handler = self._handlers.get(type(message))
-        if handler is None:
-            raise RemoteProtocolError(f"{sender} sends {type(message).__name__} to a replica")
-        if sender not in self._others:
-            raise RemoteProtocolError(f"{sender} is not another replica")
+        handler = self._find_handler(sender, type(message))
         self.peers[sender.number].heard_at = now
         handler(sender.number, message, now)
 
@@ -173,12 +139,6 @@ class MenciusLog(StoredLog):
         """Suspect a replica soon if its connection has broken."""
         if peer in self._others:
             self.lost_owners.on_disconnect(peer.number, now)
-
-    def on_timer(self, name: str, now: float) -> None:
-        """Handle a timer, if it is one of the log's."""
-        self._out.record_expiry(name)
-        if name in self._timers:
-            self._timers[name](now)
 
     def _on_heartbeat(self, now: float) -> None:
         self._truncate()
@@ -190,11 +150,7 @@ class MenciusLog(StoredLog):
         self._reported_undecided = undecided
 
     def _on_alive(self, sender: ReplicaId, message: Alive, now: float) -> None:
-        self._catch_up.record_peer_progress(sender, message.undecided, now)
-        peer = self.peers[sender]
-        peer.executed = max(peer.executed, message.executed)
-        self._snapshots.release(sender, message.executed)
-        self._truncate()
+        self._record_progress(sender, message, now)
         self.lost_owners.on_alive(sender, message, now)
 
     def _on_revoke_ok(self, sender: ReplicaId, message: RevokeOk, now: float) -> None:
@@ -202,40 +158,6 @@ class MenciusLog(StoredLog):
         self.revocation.on_revoke_ok(sender, message, now)
         if message.undecided > self.log.first_undecided_of(message.end % len(self.peers)):
             self._catch_up.request_now(sender, now)  # The owner will not send these decisions.
-
-    def _on_probe(self, sender: ReplicaId, message: Probe, _: float) -> None:
-        self._out.send(NodeId("replica", sender), ProbeReply(message.sent_s))
-
-    def _on_probe_reply(self, sender: ReplicaId, message: ProbeReply, now: float) -> None:
-        on_probe_reply(self.peers, sender, message, self._out, now)
-
-    # --- Catch-up and snapshots ---
-
-    def _on_catch_up_query(self, sender: ReplicaId, message: CatchUpQuery, _: float) -> None:
-        self._catch_up.on_query(sender, message, VIEW)
-
-    def _on_catch_up_response(
-        self, sender: ReplicaId, message: CatchUpResponse, now: float
-    ) -> None:
-        self._catch_up.on_response(sender, message, self._me, now)
-
-    def _on_log_truncated(self, sender: ReplicaId, message: LogTruncated, now: float) -> None:
-        if message.instance >= self.executed:
-            self._snapshots.fetch(sender, now)
-
-    def _on_snapshot_query(self, sender: ReplicaId, message: SnapshotQuery, _: float) -> None:
-        start = self.log.first_retained
-        self._snapshots.on_query(sender, message, self._take_snapshot, VIEW, start)
-
-    def _on_snapshot_chunk(self, sender: ReplicaId, message: SnapshotChunk, now: float) -> None:
-        self._snapshots.abandon(self.executed)
-        snapshot = self._snapshots.on_chunk(sender, message, now)
-        if snapshot is not None and self._is_newer(snapshot):
-            self._install_snapshot(snapshot)
-            self._snapshots_installed += 1
-            if self.journal.persists_votes:
-                self._write_checkpoint()  # Before later votes, which do not fit the old journal.
-            self._catch_up.on_progress(sender, self._me, now)
 
     # --- The journal ---
 

@@ -17,6 +17,7 @@ from actors.cluster.node_actors import (
     addresses,
 )
 from actors.protocols.config import WorkloadConfig
+from actors.protocols.mencius.messages import Fill, Revoke, Skip, Suggest
 from actors.protocols.messages import (
     Alive,
     CatchUpResponse,
@@ -40,10 +41,12 @@ pytestmark = pytest.mark.usefixtures("frozen")
 
 JPAXOS = WorkloadConfig(protocol="jpaxos", clients=6, frame_bytes_max=4 << 20)
 SPAXOS = WorkloadConfig(protocol="spaxos", clients=6, frame_bytes_max=4 << 20, service="kv")
+MENCIUS = WorkloadConfig(protocol="mencius", clients=6, frame_bytes_max=4 << 20)
 
 ACTORS: dict[str, Callable[[], NodeActor]] = {
     "jpaxos replica": lambda: ReplicaActor(1, JPAXOS, SECRET),
     "spaxos replica": lambda: ReplicaActor(1, SPAXOS, SECRET),
+    "mencius replica": lambda: ReplicaActor(1, MENCIUS, SECRET),
     "coordinator": lambda: CoordinatorActor(1, SPAXOS, SECRET),
     "client actor that follows the leader": lambda: ClientActor(0, JPAXOS, SECRET),
     "client_actor": lambda: ClientActor(0, SPAXOS, SECRET),
@@ -172,6 +175,12 @@ WRONG_MESSAGES = {
         (NodeId("coordinator", 0), BatchPayload(0, 1, b"x" * 8)),
         (NodeId("client_actor", 0), BatchPayload(0, 1, b"x" * 8)),
     ],
+    "mencius replica": [
+        (NodeId("replica", 0), Suggest(2, b"x", 0, 0)),
+        (NodeId("replica", 0), Skip([(0, 4)], 4, 0)),
+        (NodeId("replica", 0), Revoke(5, 2, 8)),
+        (NodeId("replica", 0), Propose(0, 0, b"x", 0)),
+    ],
     "coordinator": [
         (NodeId("replica", 0), BatchReplies(b"")),
         (NodeId("replica", 1), BatchReplies(b"x" * 9)),
@@ -201,10 +210,10 @@ def test_messages_that_no_correct_peer_sends_are_rejected(kind: str) -> None:
 def has_trusted_values(message: Message) -> bool:
     """Return whether replicas trust the values in this message.
 
-    A replica that knows the secret and proposes an invalid batch can stop several hosts. No
-    protocol tolerates that.
+    A replica that knows the secret and proposes an invalid batch, or announces decisions that
+    nobody has made, can stop several hosts. No protocol tolerates that.
     """
-    return isinstance(message, Propose | CatchUpResponse)
+    return isinstance(message, Propose | CatchUpResponse | Suggest | Skip | Fill)
 
 
 @pytest.mark.parametrize("kind", ACTORS)
