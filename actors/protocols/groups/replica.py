@@ -27,7 +27,7 @@ from actors.protocols.node import (
     Throttle,
 )
 from actors.protocols.registry import Records, ReplicaNode
-from actors.protocols.status import Status, status_of, suspect_leader
+from actors.protocols.status import Status, log_of, status_of, suspect_leader
 from actors.protocols.types import NodeId, RemoteProtocolError
 
 _ADDED_GAUGES = ("leads", "pending_requests", "log_instances")
@@ -145,7 +145,8 @@ class GroupedReplica:
         return ()
 
     def _set_timer(self, group: int, timer: SetTimer) -> Sequence[Effect]:
-        if timer.name != HEARTBEAT:
+        # Other protocols may mean something else by that name.
+        if timer.name != HEARTBEAT or log_of(self.replicas[group]) is None:
             return (SetTimer(f"{group} {timer.name}", timer.at),)
         is_set = bool(self._await_heartbeat)  # A group that has just recovered is a little early.
         self._await_heartbeat.add(group)

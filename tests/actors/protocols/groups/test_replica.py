@@ -12,11 +12,12 @@ from actors.protocols.request_batch import U32, ByteStringArray, RequestBatch
 from actors.protocols.status import status_of, suspect_leader
 from actors.protocols.types import NodeId, RemoteProtocolError
 from actors.services.null import NullService
+from tests.support.own_protocols import load
 
 CLIENTS = NodeId("client_actor", 0)
 
 
-def _host(number: int, **settings: int) -> tuple[ReplicaNode, list[Effect]]:
+def _host(number: int, **settings: object) -> tuple[ReplicaNode, list[Effect]]:
     config = WorkloadConfig(**{"replicas": 5, "groups": 5, "group_replicas": 3, **settings})
     host = create_replica(number, config, lambda _: NullService(), ())
     host.start(0.0)
@@ -54,6 +55,23 @@ def test_each_peer_gets_one_heartbeat_for_all_common_groups() -> None:
     assert {type(each.message) for each in sends} == {Heartbeats}
     groups = sorted((each.to[0].number, [at for at, _ in each.message.groups]) for each in sends)
     assert groups == [(0, [0]), (1, [0, 1]), (3, [1, 2]), (4, [2])]
+
+
+OWN_HEARTBEAT = """
+from paxoscope.protocol import *
+
+class Replica(FixedLeaderReplica):
+    def start(self, now):
+        self.out.set_timer("heartbeat", 1.0 + self.me)
+
+PROTOCOL = Protocol("own", "a test", Replica)
+"""
+
+
+def test_a_protocol_keeps_its_own_timer_named_heartbeat(monkeypatch: pytest.MonkeyPatch) -> None:
+    load(monkeypatch, "own", OWN_HEARTBEAT)
+    _, effects = _host(2, protocol="own")
+    assert sorted(each.at for each in effects if isinstance(each, SetTimer)) == [1.0, 2.0, 3.0]
 
 
 @pytest.mark.parametrize(
