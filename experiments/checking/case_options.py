@@ -7,6 +7,7 @@ import msgspec
 from msgspec import Meta
 
 from actors.checker.scenarios import REQUESTS, SCENARIOS, Case
+from actors.checker.specifications import find_monitor
 from actors.protocols.registry import PROTOCOLS, replicated_protocols
 from actors.systems.registry import is_system
 from experiments.errors import ArgumentError, InputError
@@ -26,13 +27,14 @@ def parse_without(text: str) -> frozenset[int]:
 
 
 def check_protocols(protocols: Iterable[str]) -> None:
-    """Raise InputError for an unknown protocol, and for one without replicas."""
+    """Raise InputError for an unknown protocol or specification, and for a single host."""
     for name in protocols:
         if is_system(name):
             instead = "use `paxoscope run` with faults and service = kv, which checks its replies"
             raise ArgumentError("protocol", name, f"is a real system, not simulated; {instead}")
         try:
             protocol = PROTOCOLS.find(name)
+            find_monitor(protocol.specification or "none")
         except LookupError as error:
             raise ArgumentError("protocol", name, str(error)) from error
         if not protocol.is_replicated:

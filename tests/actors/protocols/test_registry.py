@@ -11,6 +11,8 @@ from actors.protocols.registry import PROTOCOLS
 from actors.protocols.status import log_of
 from actors.simulation.system import System
 from actors.transport.codec import FrameDecoder, encode
+from experiments.checking.case_options import check_protocols
+from experiments.errors import InputError
 from tests.actors.protocols.manual_network import Echo
 from tests.support.own_protocols import load
 
@@ -97,15 +99,18 @@ def test_a_wrong_declaration_is_refused_by_its_name(
         load(monkeypatch, "own", own("BasicReplica", field))
 
 
-@pytest.mark.parametrize(
-    ("specification", "problem"), [("paxos", "no replicated log"), ("zab", "must be none or")]
-)
-def test_the_checker_refuses_a_specification_that_it_cannot_apply(
-    monkeypatch: pytest.MonkeyPatch, specification: str, problem: str
-) -> None:
-    load(monkeypatch, "own", own("BasicReplica", f"specification={specification!r}"))
+def test_the_rules_of_paxos_need_a_replicated_log(monkeypatch: pytest.MonkeyPatch) -> None:
+    load(monkeypatch, "own", own("BasicReplica", "specification='paxos'"))
     (reported,) = run_case(Case(1, "own", 3, "none")).problems
-    assert problem in reported
+    assert "no replicated log" in reported
+
+
+def test_an_unknown_specification_is_refused_before_any_case(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    load(monkeypatch, "own", own("BasicReplica", "specification='zab'"))
+    with pytest.raises(InputError, match=r"zab.*paxos"):
+        check_protocols(["own"])
 
 
 def test_groups_take_no_tag_from_a_protocol(monkeypatch: pytest.MonkeyPatch) -> None:
