@@ -16,7 +16,7 @@ from msgspec.inspect import FloatType, IntType
 from msgspec.structs import replace
 
 from actors.protocols.clients import regions
-from actors.protocols.config import WINDOW_MAX, WorkloadConfig
+from actors.protocols.config import CLIENTS_MAX, WINDOW_MAX, WorkloadConfig
 from actors.services.kv_filling import filling_requests
 from actors.simulation.host_simulator import DISK_SYNC_MAX_S
 from actors.systems.registry import find_protocol, is_system
@@ -373,7 +373,8 @@ class PeakSettings:
         }
         changed = replace(config, **allowed)
         if "clients" in allowed:
-            changed = replace(changed, clients=max(changed.clients, changed.client_actors))
+            clients = min(changed.clients, CLIENTS_MAX // changed.group_count)
+            changed = replace(changed, clients=max(clients, changed.client_actors))
         return changed
 
     def _key(self, config: RunConfig) -> tuple[object, ...]:

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from actors.protocols.config import WorkloadConfig
+from actors.protocols.config import CLIENTS_MAX, WorkloadConfig
 from actors.protocols.execution.service import CheckedWorkload, is_keyed
 from actors.services.kv_commands import Operation
 from actors.services.registry import SERVICES
@@ -22,6 +22,9 @@ def group_conflicts(config: WorkloadConfig) -> Iterator[tuple[str, str]]:
     elif config.group_count < (fewest := hosts - size + 1):
         idle = f"with group_replicas = {size}, some of {hosts} hosts would have no group"
         yield "groups", f"must be at least {fewest}, or 0 for one per host: {idle}"
+    if config.group_count * config.clients > CLIENTS_MAX:
+        why = f"each of {config.group_count} groups keeps a record of every client"
+        yield "clients", f"must be at most {CLIENTS_MAX // config.group_count:,}, because {why}"
     if config.group_count > 1:
         yield from _workload_conflicts(config)
 

@@ -19,6 +19,7 @@ from tests.support.simulated import point
         ({"groups": 5, "replicas": 5, "group_replicas": 4}, "group_replicas"),
         ({"groups": 5, "replicas": 5, "group_replicas": 1}, "group_replicas"),
         ({"groups": 5, "group_replicas": 5}, "group_replicas"),
+        ({"groups": 256, "clients": 20_000}, "clients"),
     ],
     ids=str,
 )
