@@ -266,4 +266,4 @@ class ClientPool:
 
     def counts(self) -> dict[str, float]:
         """Return the numbers of completed and of retransmitted requests."""
-        return {"completed": self._completed, "retried": self.retried}
+        return {"completed": self._completed, "retried": self._router.retried}

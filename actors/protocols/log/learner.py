@@ -95,13 +95,11 @@ class Learner(StoredLog):
             handler(now)
         return handler is not None
 
-    def _find_handler(self, sender: NodeId, kind: type) -> Handler:
-        """Return the handler of a message. Raise RemoteProtocolError if no replica may send it."""
-        if kind not in self._handlers:
-            raise RemoteProtocolError(f"{sender} sends {kind.__name__} to a replica")
-        if sender not in self._others:
-            raise RemoteProtocolError(f"{sender} is not another replica")
-        return self._handlers[kind]
+    def _refusal(self, sender: NodeId, message: Message) -> RemoteProtocolError:
+        """Return the error for a message that has no handler, or is not from another replica."""
+        if self.accepts(message):
+            return RemoteProtocolError(f"{sender} is not another replica")
+        return RemoteProtocolError(f"{sender} sends {type(message).__name__} to a replica")
 
     def _record_progress(self, sender: ReplicaId, message: Alive, now: float) -> None:
         """Record how far a replica is, and drop what it no longer needs."""

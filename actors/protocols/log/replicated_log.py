@@ -306,13 +306,14 @@ class ReplicatedLog(Learner):
     ) -> None:
         """Handle a message of another replica, which `is_relayed` if a third one has sent it."""
         kind = type(message)
-        handler = self._find_handler(sender, kind)
+        if kind not in self._handlers or sender not in self._others:
+            raise self._refusal(sender, message)
         if self._recovery.in_progress and kind not in _ALLOWED_WHILE_RECOVERING:
             return
         view = self._consensus.view
         if not is_relayed and kind not in _SENT_WHILE_RECOVERING:
             self.peers[sender.number].heard_at = now
-        handler(sender.number, message, now)
+        self._handlers[kind](sender.number, message, now)
         if self._consensus.view > view:
             self._leadership.check(now)
 

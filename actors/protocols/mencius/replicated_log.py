@@ -131,9 +131,10 @@ class MenciusLog(Learner):
 
     def on_message(self, sender: NodeId, message: Message, now: float) -> None:
         """Handle a message of another replica."""
-        handler = self._find_handler(sender, type(message))
+        if not self.accepts(message) or sender not in self._others:
+            raise self._refusal(sender, message)
         self.peers[sender.number].heard_at = now
-        handler(sender.number, message, now)
+        self._handlers[type(message)](sender.number, message, now)
 
     def on_disconnect(self, peer: NodeId, now: float) -> None:
         """Suspect a replica soon if its connection has broken."""
