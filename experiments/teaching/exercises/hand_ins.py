@@ -80,6 +80,8 @@ def collect(paths: Sequence[Path], exercise: Exercise | None = None) -> list[Han
 # --- Reading ------------------------------------------------------------------------------------
 
 _NOT_PYTHON = "no Python file (.py) was handed in"
+_NOTHING = "(empty)"
+"""Stands for the files of an empty folder, so that its student gets a row."""
 
 _Opener = Callable[[], IO[bytes]]
 
@@ -104,6 +106,8 @@ def _in_folder(folder: Path) -> Iterator[HandIn]:
     except OSError as error:
         yield HandIn(str(folder), problem=f"the folder cannot be read: {_reason(error)}")
         return
+    if not paths:
+        yield HandIn(str(folder / _NOTHING), problem=_NOT_PYTHON)
     for path in paths:
         if path.is_symlink():  # It may lead to a file of the lecturer, or of another student.
             yield HandIn(str(path), problem="it is a link, not a file")
@@ -140,11 +144,16 @@ def _in_file(path: str, opener: _Opener) -> list[HandIn]:
 
 
 def _entries(path: str, archive: zipfile.ZipFile) -> Iterator[tuple[str, _Opener]]:
+    entries = []
     for entry in sorted(archive.infolist(), key=lambda entry: entry.filename):
         name = _name_of(entry).replace("\\", "/")
-        parts = [part for part in name.split("/") if part not in ("", ".", "..")]
-        if parts and not name.endswith("/") and all(map(_is_work, parts)):
-            yield "/".join([path, *parts]), partial(_open, archive, entry)
+        parts = tuple(part for part in name.split("/") if part not in ("", ".", ".."))
+        if parts and all(map(_is_work, parts)):
+            entries.append((parts, name.endswith("/"), entry))
+    parents = {parts[:end] for parts, _, _ in entries for end in range(len(parts))}
+    for parts, is_folder, entry in entries:
+        if not (is_folder and parts in parents):
+            yield "/".join([path, *parts, *[_NOTHING] * is_folder]), partial(_open, archive, entry)
 
 
 def _name_of(entry: zipfile.ZipInfo) -> str:

@@ -35,6 +35,7 @@ def who(found: list[HandIn]) -> list[tuple[str, str, bytes]]:
 
 
 MOODLE = {
+    "Anna Bērziņa_101_assignsubmission_file_/": b"",
     "Anna Bērziņa_101_assignsubmission_file_/small_quorum.py": QUORUM,
     "Anna Bērziņa_101_assignsubmission_file_/notes.pdf": b"%PDF",
     "Anna Bērziņa_102_assignsubmission_file/code/week 3/mine.py": LATE,
@@ -42,6 +43,7 @@ MOODLE = {
         {"ex/small_quorum.py": QUORUM, "__MACOSX/ex/._small_quorum.py": b"\0\5", "ex/._a.py": b""}
     ),
     "Cem Öz_104_assignsubmission_onlinetext_/onlinetext.html": b"<p>Sorry.</p>",
+    "Dee Ro_105_assignsubmission_file/": b"",
     "__MACOSX/._small_quorum.py": b"\0\5",
 }
 
@@ -58,8 +60,9 @@ def test_each_student_of_moodle_has_a_row(tmp_path: Path, is_unpacked: bool) -> 
         ("Anna Bērziņa", "102", LATE),
         ("Bo Li", "103", QUORUM),
         ("Cem Öz", "104", b""),
+        ("Dee Ro", "105", b""),
     ]
-    assert [bool(each.problem) for each in found] == [False, False, False, True]
+    assert [bool(each.problem) for each in found] == [False, False, False, True, True]
 
 
 def test_students_of_canvas_are_named_also_if_they_are_late(tmp_path: Path) -> None:
