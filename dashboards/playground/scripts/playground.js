@@ -56,7 +56,7 @@ export class Playground {
         this.requests = 0;
         root.className = "playground";
         root.innerHTML = `<div class="screen">${FRAME}</div>`;
-        this.screen = new Screen(root);
+        this.screen = new Screen(root, () => this.onResize());
         this.clock = new Clock(() => this.draw());
         this.menus = new Menus(this);
         this.timeline = new Timeline(this.find(".timeline"), {
@@ -212,17 +212,29 @@ export class Playground {
         }
         this.clock.show(this.plays, duration);
         this.showScript();
+        this.showStages();
+        this.find(".legend").replaceChildren(...legend(this.plays));
+        this.find(".legend").style.setProperty("--protocol", this.plays[0].colour);
+        this.timeline.show(this.plays, duration, interventions(this.script, this.plays));
+        this.draw();
+        this.updateLink();
+    }
+
+    showStages() {
         const hosts = () => [...this.root.querySelectorAll(".host")];
         const focused = hosts().indexOf(document.activeElement);
         const [clients, isNarrow] = [Number(this.script.clients ?? 3), this.screen.isNarrow(this.plays.length)];
         this.stages = this.plays.map((play) => new Stage(play, clients, this.menus, isNarrow));
         this.screen.show(this.stages);
         hosts()[focused]?.focus({ preventScroll: true });
-        this.find(".legend").replaceChildren(...legend(this.plays));
-        this.find(".legend").style.setProperty("--protocol", this.plays[0].colour);
-        this.timeline.show(this.plays, duration, interventions(this.script, this.plays));
-        this.draw();
-        this.updateLink();
+    }
+
+    // Draw the hosts in the other layout if the width of the window asks for it.
+    onResize() {
+        if (this.stages && this.stages[0].isNarrow !== this.screen.isNarrow(this.plays.length)) {
+            this.showStages();
+            this.draw();
+        }
     }
 
     showScript() {

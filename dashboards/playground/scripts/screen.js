@@ -6,8 +6,9 @@ const HEADER_SHARE = 0.25; // Of the window. Readers scroll to a playground that
 const NARROW_PX = 450; // A narrower stage draws its hosts in two columns.
 
 export class Screen {
-    constructor(root) {
-        this.root = root;
+    // `onResize` is called whenever the room for the playground may have changed.
+    constructor(root, onResize) {
+        Object.assign(this, { root, onResize });
         this.tabs = root.querySelector(".tabs");
         this.stages = root.querySelector(".stages");
         this.stages.onscroll = () => this.markTabs();
@@ -26,6 +27,7 @@ export class Screen {
         if (!this.isProjected) {
             this.root.style.setProperty("--above", `${top < HEADER_SHARE * innerHeight ? top : 0}px`);
         }
+        this.onResize();
         this.markTabs();
     }
 

@@ -83,6 +83,17 @@ def test_a_phone_shows_one_protocol_at_a_time(page: Page) -> None:
     expect(first).not_to_be_in_viewport()
 
 
+def test_hosts_move_closer_together_when_the_window_becomes_narrow(page: Page) -> None:
+    page.set_viewport_size(LAPTOP)
+    wait_for(page, LESSONS[0].title)
+    picture = page.locator(".stage > svg").first
+    wide = picture.get_attribute("viewBox") or ""
+    page.set_viewport_size(PHONE)
+    expect(picture).not_to_have_attribute("viewBox", wide)
+    page.set_viewport_size(LAPTOP)
+    expect(picture).to_have_attribute("viewBox", wide)
+
+
 def test_a_remote_control_goes_on_to_the_next_lesson_at_the_end_of_a_play(page: Page) -> None:
     wait_for(page, LESSONS[0].title)
     page.get_by_role("slider").press("End")
