@@ -148,8 +148,8 @@ def points_table(suite: Suite, rows: Mapping[str, Row], width: int = 80) -> Tabl
 def _points_table(suite: Suite, rows: Mapping[str, Row], omitted: Sequence[str]) -> Table:
     swept = [key for key in suite.varying_settings if key not in DEFAULT_POINT_KEYS]
     for key, default in Variant._field_defaults.items():  # Groups make it another protocol.
-        is_named = key in swept or ("case" in swept and key not in suite.base)
-        if not is_named and any(getattr(each, key) != default for each in suite.points()):
+        unnamed = (each for each in suite.points() if "group" not in each.case)
+        if key not in swept and any(getattr(each, key) != default for each in unnamed):
             swept.append(key)
     table = Table(
         title=Text(suite.name),

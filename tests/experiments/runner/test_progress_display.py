@@ -199,3 +199,10 @@ def test_a_point_shows_its_groups_although_they_are_not_swept() -> None:
     table = _printed({run.run_id: _row() for run in expand(suite)}, suite)
     assert re.search(r"clients +groups", table)
     assert re.search(r"raft +5 +10 +7 +1,000", table)
+
+
+@pytest.mark.parametrize(("name", "has_column"), [("sharded", True), ("7 groups", False)])
+def test_groups_have_a_column_unless_their_case_names_them(name: str, has_column: bool) -> None:
+    suite = Suite(name="s", base={"protocol": "raft"}, cases={"one": {}, name: {"groups": 7}})
+    table = _printed({run.run_id: _row() for run in expand(suite)}, suite)
+    assert bool(re.search(r"case +groups", table)) == has_column
