@@ -5,11 +5,11 @@ from collections.abc import Sequence
 import numpy as np
 import pandas as pd
 
-from dashboards.findings.comparison import SAME_SHARE
+from dashboards.findings.comparison import SAME_SHARE, Row
 from dashboards.findings.facts import NO_PEAK, Fact
 from dashboards.findings.relief import usual_hosts
-from dashboards.findings.words import how_often
-from dashboards.plots.designs import THROUGHPUT, Panel, Row, classified
+from dashboards.findings.words import how_often, kind_of_hosts
+from dashboards.plots.designs import THROUGHPUT, Panel, classified
 from dashboards.style import theme
 from dashboards.style.markup import listed
 from experiments.results.limits import is_peak
@@ -29,8 +29,10 @@ def designs_in_words(points: pd.DataFrame) -> tuple[str, list[Fact], str]:
     peaks = [each for each in panels if not each.is_price]
     main = peaks[len(peaks) // 2] if peaks else panels[0]
     facts = [_fact(each, by_panel[each], hosts) for each in panels]
-    where = "simulated hosts" if points["backend"].iloc[0] == "simulation" else "hosts on Ray"
-    conditions = f"Measured on {hosts} {where}. {how_often(by_panel[main][0], points['repeats'])}"
+    point = by_panel[main][0]
+    conditions = (
+        f"Measured on {hosts} {kind_of_hosts(point)}. {how_often(point, points['repeats'])}"
+    )
     return _sentence(main, by_panel[main], hosts), facts, conditions
 
 

@@ -10,7 +10,7 @@ from dashboards.findings.bottleneck import capacities
 from dashboards.findings.comparison import Row
 from dashboards.findings.facts import NO_PEAK, Fact
 from dashboards.findings.peaks import how_to_reach_peaks, what_limited
-from dashboards.findings.words import each_of, how_often
+from dashboards.findings.words import each_of, how_often, kind_of_hosts
 from dashboards.plots.relief import (
     GAIN,
     HELPS_FROM,
@@ -169,7 +169,7 @@ def _reason(points: pd.DataFrame, found: pd.DataFrame) -> str:
 
 def _conditions(points: pd.DataFrame) -> str:
     point: Row = with_most_clients(points).iloc[0].to_dict()
-    where = "simulated hosts" if point["backend"] == "simulation" else "hosts on Ray"
+    where = kind_of_hosts(point)
     cores = capacities(point)["cpu_cores"]
     has = f" ({cores:g} {'core' if cores == 1 else 'cores'} each)" if cores < float("inf") else ""
     busy = "at the peak" if has_peaks(points) else f"with {point['clients']:,} clients"

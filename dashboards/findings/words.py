@@ -109,6 +109,11 @@ def how_often(point: Row, repeats: Iterable[int]) -> str:
     return f"Values are medians of {often} repeats, with their {interval} in parentheses."
 
 
+def kind_of_hosts(point: Row) -> str:
+    """Return on which backend the hosts of a point ran, such as "simulated hosts"."""
+    return "simulated hosts" if point["backend"] == "simulation" else "hosts on Ray"
+
+
 def hosts_of(point: Row, replicas: Iterable[int] = ()) -> str:
     """Describe the hosts of a point. `replicas` are as for `conditions_of`."""
     numbers = {*replicas} or {point["replicas"]}

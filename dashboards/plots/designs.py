@@ -5,8 +5,8 @@ condition. The settings of a point say to which panel it belongs.
 """
 
 import math
-from collections.abc import Hashable, Mapping
-from typing import Any, NamedTuple
+from collections.abc import Mapping
+from typing import NamedTuple
 
 import pandas as pd
 import plotly.graph_objects as go
@@ -17,11 +17,9 @@ from dashboards.style import theme
 from dashboards.style.markup import figure_text, shorten
 from experiments.analysis.fault_words import first_verb, name_faults
 from experiments.results import presentations
-from experiments.results.limits import is_peak
+from experiments.results.limits import Row, is_peak
 from experiments.results.peaks import without_lower_loads
 from experiments.results.variants import Variant, has_groups, variant_of
-
-Row = Mapping[Hashable, Any]
 
 THROUGHPUT = "throughput_rps"
 
