@@ -116,9 +116,11 @@ _PAXOS_LESSONS = (
         "The late message",
         "What if a proposal from an old leader arrives late?",
         "The network delays the leader's last proposals, and then the leader crashes. Compare "
-        "their ballot with the one that the others have promised when they arrive.",
+        "their ballot with the one that the others have promised when they arrive. Which value is "
+        "decided in instance 2 by then?",
         {
             **_BASICS,
+            "clients": 2,
             "duration_ms": 90,
             "faults": "0.003 slow host 0 by 70ms; 0.0055 kill host 0",
         },

@@ -149,7 +149,7 @@ def test_late_proposals_of_the_old_leader_are_refused_after_the_election() -> No
     refused = [a_play["messages"][number - a_play["first"]] for number in a_play["refused"]]
     assert {message[1] for message in refused} == {"r1", "r2"}
     for sender, receiver, kind, _, sent, _, arrived, row in refused:
-        view, instance, *_ = a_play["contents"][row]
+        view, instance, value, _ = a_play["contents"][row]
         assert (sender, kind, view) == ("r0", "Propose", 0)
         assert sent < elected < arrived
         assert mentions(story(a_play, arrived)) == {
@@ -160,7 +160,10 @@ def test_late_proposals_of_the_old_leader_are_refused_after_the_election() -> No
             "ballot 1",
         }
         known = states(a_play, arrived)[int(receiver[-1])]
-        assert instance < known.first_undecided, "something else was decided there"
+        assert instance < known.first_undecided
+        proposals = (a_play["contents"][m[-1]] for m in a_play["messages"] if m[2] == "Propose")
+        (decided,) = {each[2] for each in proposals if each[:2] == (1, instance)}
+        assert decided != value, "accepting it would do no harm"
 
 
 def test_two_candidates_preempt_each_other_until_one_waits() -> None:
