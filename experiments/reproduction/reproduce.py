@@ -19,12 +19,13 @@ from experiments.reproduction import figures
 from experiments.reproduction.claims import CLAIMS, points_of, scorecard
 from experiments.results import store
 from experiments.results.atomic_files import link_out, replace_file
+from experiments.results.peaks import TRIAL
 from experiments.results.reproduction_files import COMMANDS, MESSAGES, OPTIONS_FILE, SCORECARD
 from experiments.results.store import RUNS_FILE, ResultsWriter
 from experiments.runner.progress_display import warn_of_other_version
-from experiments.runner.suite_run import run_suite, this_command
+from experiments.runner.suite_run import run_suite, runs_left, this_command, time_left_s
 from experiments.runner.sweep import pending_runs
-from experiments.runner.time_estimate import expected_s, format_duration
+from experiments.runner.time_estimate import format_duration
 from experiments.suite import RunSpec, Suite, load_suite
 from experiments.suite.overrides import from_texts
 from experiments.terminal import Terminal
@@ -80,10 +81,10 @@ def reproduce(
     pending: dict[Path, list[RunSpec]] = {}
     for path, suite in suites.items():
         with ResultsWriter(path, suite) as results:
-            pending[path] = pending_runs(suite, results)
+            pending[path] = runs_left(suite, results)
     missing = [run for of_suite in pending.values() for run in of_suite]
-    left = format_duration(expected_s(missing))
-    console.print(f"{len(wanted)} figures, {len(missing)} runs, about {left}")
+    left_s = sum(time_left_s(suite, pending[path]) for path, suite in suites.items())
+    console.print(_announcement(len(wanted), missing, left_s))
     has_succeeded = True
     for path, suite in suites.items():
         shown_on = console if pending[path] else Terminal(quiet=True)
@@ -99,6 +100,13 @@ def reproduce(
     _write_all(folder, scores, wanted)
     asked = {claim.claim_id for claim in CLAIMS if runs.keys() >= {*claim.suites}}
     return Reproduction(folder, [each for each in scores if each["id"] in asked], has_succeeded)
+
+
+def _announcement(figure_count: int, runs: Sequence[RunSpec], left_s: float) -> str:
+    counts = (figure_count, "figure"), (len(runs), "run")
+    what = ", ".join(f"{count} {noun}{'s' * (count != 1)}" for count, noun in counts)
+    has_searches = any(run.config.peak_role == TRIAL for run in runs)
+    return f"{what}{' or more' * has_searches}, about {format_duration(left_s)}"
 
 
 def _figures(figure_ids: Sequence[str], claim_ids: Sequence[str]) -> list[str]:

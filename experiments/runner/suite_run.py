@@ -146,12 +146,27 @@ def _sweep(  # noqa: PLR0917 # The first four are the same for all sweeps of a s
 
 def announcement(suite: Suite, runs: Sequence[RunSpec], at_once: int | None = None) -> str:
     """Return the line that says how many of the runs of a suite are left, and for how long."""
-    count, seconds = len(runs), expected_s(runs, at_once)
+    count = len(runs)
     what = f"{count} {'run' if count == 1 else 'runs'}{' or more' if suite.precision else ''}"
     if runs[0].config.peak_role == TRIAL:
         what = f"searching {count} {'peak' if count == 1 else 'peaks'}"
-        seconds *= TRIALS_EXPECTED + suite.repeats * (1 + suite.loads_below_peak) - 1
-    return f"{suite.name}: {what}, about {format_duration(seconds)}"
+    return f"{suite.name}: {what}, about {format_duration(time_left_s(suite, runs, at_once))}"
+
+
+def runs_left(suite: Suite, results: ResultsWriter) -> list[RunSpec]:
+    """Return the missing runs of a suite. A search for a peak counts as its next trial."""
+    if not suite.peak:
+        return pending_runs(suite, results)
+    searches = peak_plan(suite, results)
+    return [*searches.expected, *pending_runs(searches.suite_at_peaks(), results)]
+
+
+def time_left_s(suite: Suite, runs: Sequence[RunSpec], at_once: int | None = None) -> float:
+    """Return how long runs of a suite take, with all that follows on the trials among them."""
+    trials = [run for run in runs if run.config.peak_role == TRIAL]
+    others = [run for run in runs if run.config.peak_role != TRIAL]
+    per_search = TRIALS_EXPECTED + suite.repeats * (1 + suite.loads_below_peak) - 1
+    return per_search * expected_s(trials, at_once) + expected_s(others, at_once)
 
 
 def _resume_hint(

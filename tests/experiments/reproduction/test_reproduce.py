@@ -12,9 +12,13 @@ from typer.testing import CliRunner, Result
 from experiments.cli.app import app
 from experiments.errors import RunFailed
 from experiments.results import environment
+from experiments.results.peaks import TRIAL
+from experiments.results.store import ResultsWriter
 from experiments.results.tables import RunResult
 from experiments.runner import backends
-from experiments.suite import RunSpec
+from experiments.runner.suite_run import runs_left, time_left_s
+from experiments.runner.time_estimate import expected_s
+from experiments.suite import RunSpec, load_suite
 from experiments.suite.run_config import RunConfig
 from tests.support.fake_backend import FakeBackend, measured
 
@@ -104,6 +108,14 @@ def test_the_protocol_family_is_a_separate_evaluation(stage: Stage) -> None:
     assert {"pigpaxos-ratio", "compartmentalized-ratio", "mandator-messages"} <= ids
     assert "the fastest protocol" in (stage.folder / "report.html").read_text()
     assert "of another kind" in stage.run("--quick").stderr
+
+
+def test_the_announced_time_includes_all_that_a_search_for_a_peak_runs(tmp_path: Path) -> None:
+    suite = load_suite("design_prices")
+    with ResultsWriter(tmp_path, suite) as results:
+        runs = runs_left(suite, results)
+    assert {run.config.peak_role for run in runs} == {TRIAL, ""}
+    assert time_left_s(suite, runs) > expected_s(runs)
 
 
 def test_the_command_is_saved_next_to_the_report(reproduced: Stage) -> None:
