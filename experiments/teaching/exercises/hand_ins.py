@@ -207,17 +207,24 @@ def _reason(error: Exception) -> str:
 
 
 def _with_students(files: Sequence[HandIn]) -> Iterator[HandIn]:
-    """Name each file's student: as a platform does, or else after the first folder that differs."""
+    """Name each file's student: as a platform does, or else after the first folder that differs.
+
+    An empty folder counts only if a platform has named it, or if it lies beside those of students.
+    """
     paths = [PurePosixPath(_printable(os.path.abspath(each.path))) for each in files]
-    shared = len(Path(os.path.commonpath([str(path.parent) for path in paths] or ["/"])).parts)
+    parents = {str(path.parent) for path in paths if path.name != _NOTHING}
+    course = PurePosixPath(os.path.commonpath(parents or ["/"]))
+    shared = len(course.parts)
     for each, path in zip(files, paths, strict=True):
-        *folders, name = path.parts[shared:]
+        *folders, name = path.parts[shared:] or [path.name]
         # What all files share is a student's if only one has handed in. But a folder of the course,
         # such as cs_101_2026_fall, may look like a file of Canvas.
         archives = [part for part in path.parts[:shared] if part.lower().endswith(".zip")]
         found = [*map(_MOODLE.match, path.parts), *map(_CANVAS.match, (*folders, name, *archives))]
         if named := next(filter(None, found), None):
             student, student_id = named["student"], named["id"]
+        elif name == _NOTHING and not (len(parents) > 1 and course in path.parents):
+            continue
         else:
             own = folders[0] if folders else name if name.endswith(".zip") else ""
             student, student_id = own.removesuffix(".zip"), ""

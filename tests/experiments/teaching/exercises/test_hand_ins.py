@@ -86,6 +86,21 @@ def test_other_students_are_named_after_their_folders(tmp_path: Path) -> None:
     assert {each.student for each in from_zip(tmp_path, zipped(files))} == {"anna", "bo", "cem"}
 
 
+@pytest.mark.parametrize(
+    ("names", "students"),
+    [
+        ("subs/anna/x.py subs/bo/x.pdf subs/cem/ feedback/", ["anna", "bo", "cem"]),
+        ("a/b/c/anna/x.py a/b/c/bo/x.py feedback/", ["anna", "bo"]),
+        ("anna.py bo.py results/", ["", ""]),
+    ],
+)
+def test_only_an_empty_folder_beside_those_of_students_gets_a_row(
+    tmp_path: Path, names: str, students: list[str]
+) -> None:
+    found = from_zip(tmp_path, zipped(dict.fromkeys(names.split(), b"")))
+    assert [each.student for each in found] == students
+
+
 def test_a_folder_of_the_course_is_not_taken_for_a_student(tmp_path: Path) -> None:
     files = {"cs_101_2026_fall/anna/x.py": QUORUM, "cs_101_2026_fall/bo/x.py": LATE}
     found = from_zip(tmp_path, zipped(files), "small_quorum")
