@@ -148,7 +148,7 @@ def points_table(suite: Suite, rows: Mapping[str, Row], width: int = 80) -> Tabl
 def _points_table(suite: Suite, rows: Mapping[str, Row], omitted: Sequence[str]) -> Table:
     swept = [key for key in suite.varying_settings if key not in DEFAULT_POINT_KEYS]
     for key, default in Variant._field_defaults.items():  # Groups make it another protocol.
-        unnamed = (each for each in suite.points() if "group" not in each.case)
+        unnamed = (each for each in suite.points() if key in suite.base or "group" not in each.case)
         if key not in swept and any(getattr(each, key) != default for each in unnamed):
             swept.append(key)
     table = Table(
