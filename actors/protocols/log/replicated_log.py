@@ -15,7 +15,7 @@ from actors.protocols.log.consensus import RETRANSMIT, Consensus
 from actors.protocols.log.durable_state import DurableState
 from actors.protocols.log.failure_detector import HEARTBEAT, SUSPECT
 from actors.protocols.log.leadership import Leadership
-from actors.protocols.log.learner import Learner
+from actors.protocols.log.learner import Handler, Learner
 from actors.protocols.log.log import Log
 from actors.protocols.log.peers import Peers
 from actors.protocols.log.quorums import Quorums
@@ -128,7 +128,7 @@ class ReplicatedLog(Learner):
             incarnation=journal.epoch,
         )
         self._last_persisted_commit: Instance = 0
-        self._handlers |= {
+        handlers: dict[type, Handler] = {
             self._consensus.prepare_type: self._on_prepare,
             PrepareOk: self._on_prepare_ok,
             self._consensus.propose_type: self._on_propose,
@@ -141,6 +141,7 @@ class ReplicatedLog(Learner):
             ReadIndexQuery: self.reads.on_query,
             ReadIndex: lambda sender, message, _: self.reads.on_index(sender, message),
         }
+        self._handlers |= handlers
         self._timers |= {
             HEARTBEAT: self._on_heartbeat,
             SUSPECT: self._leadership.on_suspect,

@@ -11,8 +11,8 @@ but makes a queue longer. So a sender finds out which it is:
    sent again, unless the receiver reports that it suspects the sender.
 4. Without such evidence the timeout decides, and doubles with each retransmission.
 
-`Prepare` and proposals go again to the same replicas, always directly. Queries for decisions and
-payloads go to the next replica that has them.
+`Prepare` and proposals go again to the same replicas, always directly. So do the suggestions and
+revocations of Mencius. Queries for decisions and payloads go to the next replica that has them.
 
 A *routed* message passes other replicas, so a probe may overtake it, and any of them may have it in
 a queue. It is due only after its timeout, and when it is due for all receivers but one: a

@@ -179,6 +179,7 @@ WRONG_MESSAGES = {
         (NodeId("replica", 0), Suggest(2, b"x", 0, 0)),
         (NodeId("replica", 0), Skip([(0, 4)], 4, 0)),
         (NodeId("replica", 0), Revoke(5, 2, 8)),
+        (NodeId("replica", 0), Fill(3, 2, 7, [])),
         (NodeId("replica", 0), Propose(0, 0, b"x", 0)),
     ],
     "coordinator": [

@@ -139,6 +139,17 @@ def test_with_the_settings_of_etcd_a_crash_costs_between_one_and_two_timeouts(
     assert max(waits_s) - min(waits_s) > TIMEOUT_S / 4
 
 
+@pytest.mark.parametrize("protocol", ["raft", "pigraft"])
+def test_the_wait_after_a_silent_crash_does_not_follow_the_retransmission_timeout(
+    protocol: str,
+) -> None:
+    for seed in range(3):
+        settings = {"protocol": protocol, "replicas": 5, "seed": seed, "client_timeout_ms": 200}
+        system = running(0.0005, retransmit_timeout_ms=5000, **settings)
+        system.crash(0)
+        assert silence_s(system, 10.0) < 2 * TIMEOUT_S
+
+
 def terms_until_a_leader(spread: float, seed: int) -> int | None:
     """Crash the leader of five, with the dissertation's timeouts. Give up after 10 s."""
     system = running(
