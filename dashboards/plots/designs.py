@@ -145,7 +145,7 @@ def designs(points: pd.DataFrame) -> go.Figure:
     # The names of the bars already take the width that a legend on the right would need.
     top = theme.TITLE_PIXELS + 48 + _LEGEND_PIXELS * bool(peaks)
     height = _ROW_PIXELS * rows + top + 48
-    legend = {"orientation": "h", "x": 0, "yref": "container", "y": 1 - 40 / height}
+    legend = {"orientation": "h", "x": 0, "yanchor": "bottom", "y": 1 + 30 / (height - top)}
     return figure.update_layout(height=height, margin_t=top, legend=legend)
 
 
