@@ -220,10 +220,11 @@ def _figure(folder: Path, figure: Figure) -> Mapping[str, Any]:
         played = player.record(LESSONS[0], ["jpaxos", "spaxos"])
         return {**figure._asdict(), "counts": counts, "played": played, "description": ""}
     runs, drawn = _runs(folder, figure.suites), draw(folder, figure)
+    repeats = sorted({*runs.groupby("suite")["repeat"].nunique()}) or [0]
     return {
         **figure._asdict(),
         "runs": len(runs),
-        "repeats": runs["repeat"].nunique(),
+        "repeats": f"{repeats[0]} to {repeats[-1]}" if repeats[1:] else repeats[0],
         "backends": [provenance.BACKENDS[each] for each in sorted(runs["backend"].unique())],
         "profiles": sorted(set(runs["profile"])),
         "excluded": int((~statistics.is_valid(runs)).sum()),
