@@ -13,6 +13,8 @@ pytestmark = pytest.mark.slow
 PLOTLY = "application/vnd.plotly.v1+json"
 SHORT = "warmup_s=0.1, duration_s=0.3"
 """Settings with which a suite takes less time."""
+SLOW_LINKS = "network_delay_ms=5"
+"""Fewer round trips take less time to simulate."""
 
 
 @pytest.fixture(autouse=True)
@@ -38,7 +40,7 @@ def test_the_notebook_of_the_documentation_leads_to_figures(tmp_path: Path) -> N
     notebook = nbformat.read(path, as_version=4)
     code = [cell for cell in notebook.cells if cell.cell_type == "code"]
     assert not any(cell.outputs for cell in code), "remove the outputs: they change each time"
-    code[0].source = code[0].source.replace('"demo"', f'"demo", {SHORT}')
+    code[0].source = code[0].source.replace('"demo"', f'"demo", {SHORT}, {SLOW_LINKS}')
     execute(notebook, tmp_path)
     assert [sum(PLOTLY in each.data for each in cell.outputs) for cell in code] == [1, 0, 1]
 
@@ -48,7 +50,8 @@ import os, signal, paxoscope
 from experiments.runner.progress_display import ProgressDisplay
 
 ProgressDisplay.finished = lambda *_: os.kill(os.getpid(), signal.SIGINT)  # The stop button.
-paxoscope.run("demo", clients=50, protocol="jpaxos", repeats=2, backend="simulation", {SHORT})
+paxoscope.run("demo", clients=50, protocol="jpaxos", repeats=2, backend="simulation", {SHORT},
+    case="100 Mbit/s hosts", {SLOW_LINKS})
 """
 
 

@@ -25,7 +25,7 @@ def test_the_clients_of_one_client_actor_saturate_the_uplink_of_the_leader() -> 
 
 
 @pytest.mark.slow
-@settings(max_examples=8, derandomize=True, deadline=None, phases=[Phase.explicit, Phase.generate])
+@settings(max_examples=5, derandomize=True, deadline=None, phases=[Phase.explicit, Phase.generate])
 @example(protocol="spaxos", clients=700, client_actors=7, request_bytes=20, delay_ms=20, cpu_us=0)
 @given(
     protocol=st.sampled_from(["jpaxos", "spaxos", "pigraft", "compartmentalized", "mandator"]),

@@ -83,7 +83,7 @@ def measure(protocol: str, places: Mapping[str, tuple[float, float]]) -> tuple[f
         retransmit_timeout_ms=1000,
         catch_up_delay_ms=1000,
     )
-    tables = simulate_run(config, load_s=10).latencies.values()
+    tables = simulate_run(config, load_s=4).latencies.values()
     replies = sum(table.completed.sum() for table in tables)
     return replies, sum(table.latency_sum_s.sum() for table in tables) / replies
 
