@@ -46,6 +46,9 @@ PAGES = {
 
 _log = logging.getLogger(__name__)
 
+_LAST_WORK_S = 5.0
+"""How long Ctrl-C waits for a page that is being prepared. Waitress waits as long for requests."""
+
 _THREADS = 8
 """Requests that are processed at the same time. A browser sends up to six."""
 
@@ -131,17 +134,19 @@ def serve(root: Path, host: str, port: int, page: str = "") -> NoReturn:
     raised = _signals_raise()
     with _listen(host, port) as listening:
         results = ResultIndex(root)
-        read_ahead(results)
+        reader = read_ahead(results)
         app = create(results, _allowed_host_names(host))
         if not _is_loopback(host):
             _warn(host)
         name = f"[{host}]" if ":" in host else host
         print(f"dashboard: http://{name}:{listening.getsockname()[1]}/{page}", flush=True)
         serve_requests(app.server, listening)
+    # If Python ends while a thread is in the C++ of pyarrow, the process may abort.
+    reader.join(_LAST_WORK_S)
     raise raised[-1]
 
 
-def read_ahead(results: ResultIndex) -> None:
+def read_ahead(results: ResultIndex) -> Thread:
     """Prepare pages in the background, before the reader has opened them: the first one first."""
 
     def prepare() -> None:
@@ -149,7 +154,8 @@ def read_ahead(results: ResultIndex) -> None:
         for address in ("/", "/paper"):
             _shown(PAGES[address], results, "")
 
-    Thread(target=prepare, daemon=True).start()
+    (reader := Thread(target=prepare, daemon=True)).start()
+    return reader
 
 
 def serve_requests(app: Flask, listening: socket.socket) -> None:

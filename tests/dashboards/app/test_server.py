@@ -7,6 +7,7 @@ import signal
 import socket
 import subprocess
 import sys
+import threading
 import urllib.request
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
@@ -287,6 +288,23 @@ def test_the_server_answers_once_its_address_is_printed_and_ends_cleanly(
     connection.close()
     command.signal(signal.SIGINT)
     assert command.ended() == (130, "paxoscope: interrupted\n")
+
+
+def test_the_server_ends_only_after_the_pages_that_it_reads_ahead(
+    root: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Otherwise Python may end in the middle of pyarrow, which aborts the process."""
+    is_interrupted, prepared = threading.Event(), []
+    show = server._shown
+    monkeypatch.setattr(server, "_signals_raise", lambda: [KeyboardInterrupt()])
+    monkeypatch.setattr(server, "serve_requests", lambda *_: is_interrupted.set())
+    monkeypatch.setattr(server, "_LAST_WORK_S", TIMEOUT_S)
+    monkeypatch.setattr(
+        server, "_shown", lambda *page: is_interrupted.wait() and prepared.append(show(*page))
+    )
+    with pytest.raises(KeyboardInterrupt):
+        server.serve(root, "127.0.0.1", 0)
+    assert len(prepared) == 2
 
 
 def assert_answers(address: str) -> None:
