@@ -238,7 +238,7 @@ def test_the_example_of_the_readme_shows_a_figure(
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(go.Figure, "show", show)
     (source,) = blocks(README, "python")
-    short = source.replace('"demo"', '"demo", clients=[3, 10], warmup_s=0.1, duration_s=0.3')
+    short = source.replace('"demo"', '"demo", clients=[3, 10], warmup_s=0.1, duration_s=0.1')
     exec(short, {})  # noqa: S102 - our own text.
     assert {"JPaxos", "S-Paxos"} <= {trace.name for figure in shown for trace in figure.data}
 
@@ -462,9 +462,9 @@ def test_the_examples_for_notebooks_run(tmp_path: Path, monkeypatch: pytest.Monk
     """Runs all examples as one notebook, with a suite that takes less time."""
     monkeypatch.chdir(tmp_path)
     notebook = types.ModuleType("notebook")
+    short = 'case="100 Mbit/s hosts", warmup_s=0.1, duration_s=0.3, network_delay_ms=5'
     for cell in blocks((DOCS / "python.md").read_text(), "python"):
-        short = cell.replace('"demo"', '"demo", warmup_s=0.1, duration_s=0.3')
-        exec(short, notebook.__dict__)  # noqa: S102 - our own text.
+        exec(cell.replace('"demo"', f'"demo", {short}'), notebook.__dict__)  # noqa: S102 - our own text.
     names = notebook.__dict__
     assert {*names["results"].points["clients"]} == {100, 1000}
     assert len(names["by_bin"]) == 3
