@@ -13,6 +13,7 @@ import zipfile
 import zlib
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from itertools import pairwise
 from pathlib import Path, PurePosixPath
 from typing import IO, NamedTuple
 
@@ -150,7 +151,8 @@ def _entries(path: str, archive: zipfile.ZipFile) -> Iterator[tuple[str, _Opener
         parts = tuple(part for part in name.split("/") if part not in ("", ".", ".."))
         if parts and all(map(_is_work, parts)):
             entries.append((parts, name.endswith("/"), entry))
-    parents = {parts[:end] for parts, _, _ in entries for end in range(len(parts))}
+    in_order = sorted({parts for parts, _, _ in entries})  # A folder is followed by its content.
+    parents = {one for one, following in pairwise(in_order) if following[: len(one)] == one}
     for parts, is_folder, entry in entries:
         if not (is_folder and parts in parents):
             yield "/".join([path, *parts, *[_NOTHING] * is_folder]), partial(_open, archive, entry)
