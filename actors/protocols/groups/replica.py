@@ -196,7 +196,10 @@ class _Executors:
 
     @property
     def executed_here(self) -> int:
-        return sum([executor.executed_here for executor in self._executors])
+        executed = 0
+        for executor in self._executors:  # Each message asks, and this is faster than `sum`.
+            executed += executor.executed_here
+        return executed
 
     @property
     def batches(self) -> int:

@@ -37,6 +37,13 @@ def test_an_attribute_named_keys_is_not_taken_for_the_method() -> None:
     assert (partition(workload, CLIENTS, FIRST, 4) == expected).all()
 
 
+def test_a_request_has_the_same_part_alone_and_among_others() -> None:
+    clients, sequences = np.random.default_rng(1).integers(1 << 32, size=(2, 100), dtype=np.uint32)
+    workload = NullWorkload(WorkloadConfig())
+    alone = [partition(workload, clients[[i]], sequences[[i]], 7).item() for i in range(100)]
+    assert alone == partition(workload, clients, sequences, 7).tolist()
+
+
 def _hosts_of_requests(pool: ClientPool) -> dict[int, int]:
     sends = [each for each in pool.drain() if isinstance(each, Send)]
     return {
