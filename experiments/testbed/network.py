@@ -9,14 +9,16 @@ All names begin with that of the network, so that its remains can be found and r
 """
 
 import os
-import select
 import shutil
 import signal
 import subprocess
+import time
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
+
+import psutil
 
 from actors import operating_system
 from experiments.errors import InputError, RunFailed
@@ -183,13 +185,14 @@ class Network:
 
 def _wait_for_end(processes: Iterable[int]) -> None:
     """Wait until processes have ended. They need not be children of this one."""
+    deadline_s = time.monotonic() + KILL_TIMEOUT_S
     for process in processes:
-        with suppress(ProcessLookupError):
-            descriptor = os.pidfd_open(process)
-            ended, _, _ = select.select([descriptor], [], [], KILL_TIMEOUT_S)
-            os.close(descriptor)
-            if not ended:
-                raise RunFailed(f"process {process} cannot be killed")
+        with suppress(psutil.NoSuchProcess):  # Some builds of Python lack `os.pidfd_open`.
+            found = psutil.Process(process)
+            while found.status() != psutil.STATUS_ZOMBIE or found.num_threads() > 1:
+                if time.monotonic() > deadline_s:
+                    raise RunFailed(f"process {process} cannot be killed")
+                time.sleep(0.005)
 
 
 def _call(command: str) -> str:
