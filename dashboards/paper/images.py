@@ -22,7 +22,19 @@ COLUMN_CM = 8.4
 _FORMATS = (".pdf", ".svg", ".png")
 _PNG_SCALE = 600 / 96
 """Pixels of a PNG for each pixel of a figure: 600 dots per inch."""
-_FONT = "Helvetica, Arial, 'Liberation Sans', sans-serif"
+_FONT = "Helvetica, Arial, 'Liberation Sans', 'Narrowed Sans', sans-serif"
+
+STYLE = """<style>
+@page { margin: 0 }
+@font-face { font-family: 'Narrowed Sans'; src: local('DejaVu Sans'); size-adjust: 86% }
+@font-face {
+  font-family: 'Narrowed Sans'; font-weight: bold; src: local('DejaVu Sans Bold'); size-adjust: 82%
+}
+</style>"""
+"""For the page on which figures are drawn. With a margin, a PDF would be smaller than its page.
+
+Texts are laid out for Helvetica. Many servers have only DejaVu Sans, which is wider.
+"""
 
 _CM = {"": 1.0, "cm": 1.0, "mm": 0.1, "in": 2.54, "pt": 2.54 / 72.27}
 _WIDTHS_CM = (5.0, 50.0)
@@ -49,7 +61,7 @@ def save(figures: Mapping[Path, go.Figure], width_cm: float) -> None:
         if path.suffix.lower() not in _FORMATS:
             raise InputError(f"{path}: must end with .pdf, .svg or .png")
     page = kaleido.PageGenerator(mathjax=False)  # It would come from the network.
-    page.header += "<style>@page { margin: 0 }</style>"  # Or a PDF is smaller than its page.
+    page.header += STYLE
     browser = {"path": _browser(), "page_generator": page, "n": 1}
     with TemporaryDirectory() as folder:
         files = {
