@@ -7,18 +7,21 @@ PYTHON ?= $(shell for each in /usr/bin/python3 python3; do \
 	done; echo $$each)
 BIN := .venv/bin
 
-# The tests start hundreds of processes. Without bytecode, each would compile the code again.
-test test-fast: export PYTHONDONTWRITEBYTECODE =
-test: export PATH := $(PATH):$(abspath $(BIN))
+# Runs and tests start many processes. Without bytecode, each would compile the code again.
+export PYTHONDONTWRITEBYTECODE =
+test test-long: export PATH := $(PATH):$(abspath $(BIN))
 
-.PHONY: demo test test-fast check packages chromium etcd bytecode site bench clean
+.PHONY: demo test test-long test-fast check packages chromium etcd bytecode site bench clean
 
 demo: .venv/ready ## Sweep JPaxos and S-Paxos over the clients; print a table, write the report
 	$(BIN)/paxoscope run demo
 
-test: ## All checks and all tests
+# Three processes for two cores: tests with Ray or a browser wait for a part of their time.
+test: ## All checks, and the tests of every feature
+test-long: ## The same, with more seeds, more values and long commands
+test test-long:
 	@$(MAKE) --no-print-directory --jobs=2 check packages bytecode
-	$(BIN)/pytest --numprocesses=2
+	$(BIN)/pytest --numprocesses=3 $(if $(filter test-long,$@),--long)
 
 test-fast: .venv/ready ## For daily work: without Ray, browser and long simulations
 	$(BIN)/ruff check .
@@ -67,4 +70,6 @@ clean: ## Remove the virtual environment and what the tools left
 		{ echo "paxoscope needs Python 3.11 or newer; $$($(PYTHON) --version 2>&1) found. Try make PYTHON=python3.12"; exit 1; }
 	$(PYTHON) -m venv .venv
 	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile -c constraints.txt -e '.[dev]'
+	@# Compile what a run imports. All packages would take a minute.
+	@$(BIN)/python -c 'import experiments.cli.run, experiments.runner.ray_backend, dashboards.report.suite_report'
 	@touch $@

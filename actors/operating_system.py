@@ -108,6 +108,14 @@ def pin_thread(cores: Collection[int]) -> bool:
     return True
 
 
+def release_free_memory() -> None:
+    """Return the free memory of this process to the system, if the C library is that of GNU."""
+    import ctypes  # noqa: PLC0415 - browsers lack it.
+
+    with suppress(AttributeError):
+        ctypes.CDLL(None).malloc_trim(0)
+
+
 def has_stopped(process: int) -> bool:
     """Return whether all threads of a process are suspended, or it has ended."""
     if not is_linux():

@@ -3,8 +3,12 @@
 It handles signals before it imports anything slow, so that Ctrl-C never shows a stack trace.
 """
 
+import gc
 import os
 import signal
+
+GC_OBJECTS = 50_000
+"""New objects between two searches for garbage. At Python's 700, imports take a fifth longer."""
 
 
 def main() -> None:
@@ -12,6 +16,7 @@ def main() -> None:
     for each in (signal.SIGINT, signal.SIGTERM):
         if signal.getsignal(each) != signal.SIG_IGN:
             signal.signal(each, _exit)
+    gc.set_threshold(GC_OBJECTS)
     from experiments.cli import app  # noqa: PLC0415 # See above.
 
     app.main()

@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING
 import pytest
 from hypothesis import settings
 
-from tests import file_scheduling
+from tests import file_scheduling, selection
 from tests.file_scheduling import FileScheduling
+from tests.support import shared_browser
 
 if TYPE_CHECKING:
     from experiments.runner.ray_backend import RayBackend
@@ -31,12 +32,17 @@ gc.set_threshold(100_000)
 # Waiting for the disk takes a fifth of the time of tests that store results.
 os.fsync = lambda _: None
 
+# These would lead the tests to a cluster of the developer's.
+for name in ("RAY_ADDRESS", "RAY_API_SERVER_ADDRESS"):
+    os.environ.pop(name, None)
+
 # If a shell starts the tests in the background, they and their children would ignore Ctrl-C.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add the flag of the fixture `golden`."""
+    """Add the flags of the fixture `golden`, and of `make test-long`."""
+    parser.addoption("--long", action="store_true", help="run long tests and all variants, too")
     parser.addoption("--rewrite", action="store_true", help="store new texts in the golden files")
 
 
@@ -46,12 +52,17 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> FileSched
 
 
 @pytest.hookimpl(tryfirst=True)
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Mark the tests that need a browser, and run the slowest files first.
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Leave out long tests, mark those that need a browser, and run the slowest files first.
 
     Tests with real processes depend on the load of the machine. If one fails, it runs once more,
     and the summary names it. A violation of safety fails at once, and so does any other test.
     """
+    is_named = any("::" in each for each in config.args)
+    if not (config.getoption("--long") or is_named):
+        left_out = {*selection.long_tests(items)}
+        config.hook.pytest_deselected(items=[*left_out])
+        items[:] = [item for item in items if item not in left_out]
     items.sort(key=lambda item: file_scheduling.rank(item.path))
     for item in items:
         if "browser" in getattr(item, "fixturenames", ()):
@@ -60,12 +71,25 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
             item.add_marker(pytest.mark.flaky(reruns=1, rerun_except=UNSAFE))
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> Iterator[None]:
+    """End the browser after the last of the files that share it."""
+    try:
+        return (yield)
+    finally:
+        is_same_file = nextitem and nextitem.path == item.path
+        if not (is_same_file or (nextitem and file_scheduling.shares_browser(nextitem.path))):
+            shared_browser.stop()
+
+
 @pytest.fixture(scope="session")
 def live() -> "Iterator[RayBackend]":
     """Return a backend on a local Ray that runs until the last test has ended."""
     from experiments.runner.ray_backend import RayBackend  # Imports Ray, which takes seconds.
+    from tests.support import on_ray
 
     with RayBackend() as backend:
+        on_ray.SHARED.append(backend)
         yield backend
 
 

@@ -2,9 +2,9 @@
 
 All files with tests on the local Ray go to the same process. They share this Ray, check that no
 actors are left on it, and need a core for their measurements. Files that start their own clusters
-go to another process. Any other file goes to one process, but the tests of a slow file are
-distributed one by one. The slowest files come first, so that all processes end at about the same
-time.
+go to another process, and those that share a browser to a third. Any other file goes to one
+process, but the tests of a slow file are distributed one by one. The slowest files come first, so
+that all processes end at about the same time.
 
 The scheduler knows only the names of tests. This module therefore searches the text of each file
 for markers and imports.
@@ -17,13 +17,13 @@ from typing import Any
 
 from xdist.scheduler import LoadScopeScheduling
 
-_RAY, _SLOW, _BROWSER, _OTHER = range(4)
+_RAY, _BROWSER, _SLOW, _OTHER = range(4)
 """Kinds of files, in the order in which they start."""
 
 _SIGNS = {
     _RAY: re.compile(r"pytest\.mark\.(ray|testbed)\b"),
+    _BROWSER: re.compile(r"^from playwright\b", re.MULTILINE),
     _SLOW: re.compile(r"pytest\.mark\.slow\b"),
-    _BROWSER: re.compile(r"\bplaywright\b"),
 }
 _OWN_CLUSTER = re.compile(r"\b(ray_head|pytest\.mark\.testbed)\b")
 _SHARED = re.compile(r'scope="(module|session)"|^@cache$', re.MULTILINE)
@@ -41,7 +41,14 @@ class FileScheduling(LoadScopeScheduling):
         path = self.config.rootpath / file
         if rank(path) == _RAY:
             return "clusters" if _OWN_CLUSTER.search(_text(path)) else "ray"
+        if shares_browser(path):
+            return "browser"
         return nodeid if rank(path) == _SLOW and not _SHARED.search(_text(path)) else file
+
+
+def shares_browser(path: Path) -> bool:
+    """Return whether a file can use the browser of the file before it."""
+    return rank(path) == _BROWSER
 
 
 @cache

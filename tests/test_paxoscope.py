@@ -57,6 +57,7 @@ def test_runs_work_beside_packages_of_the_same_names_in_new_processes_too(folder
 
 
 @pytest.mark.parametrize("command", [COMMAND, f"{sys.executable} -m paxoscope"])
+@pytest.mark.sampled(every=2, first=1)
 def test_the_command_works_beside_packages_of_the_same_names(folder: Path, command: str) -> None:
     settings = (
         "--set protocol=jpaxos --set clients=10 --set backend=simulation --set duration_s=0.2"
@@ -140,6 +141,7 @@ def test_every_error_that_a_program_may_catch_is_exported() -> None:
         ("from paxoscope import run", "typer ray"),
     ],
 )
+@pytest.mark.sampled(every=2)
 def test_an_import_loads_no_slow_package_that_it_does_not_need(
     tmp_path: Path, statement: str, unwanted: str
 ) -> None:

@@ -1,7 +1,7 @@
 """The lifecycle of the actors of a run: created, connected, started; killed and restarted.
 
 A kill is a SIGKILL to the process of an actor, which loses its memory. A restarted actor runs on
-the same Ray node, restores what it had stored there, and has a new endpoint.
+the same Ray node in a new process, restores what it had stored there, and has a new endpoint.
 """
 
 import asyncio
@@ -16,6 +16,7 @@ import ray
 
 from actors.cluster import ray_nodes
 from actors.cluster.actor_group import ActorGroup, Member
+from actors.cluster.actor_pool import ActorKind, ActorPool
 from actors.cluster.node_actors import (
     ClientActor,
     CoordinatorActor,
@@ -60,6 +61,8 @@ class ActorLifecycle:
         run_id: str,
         agents: NodeAgents,
         classes: ActorClasses = ACTOR_CLASSES,
+        *,
+        pool: ActorPool | None = None,
     ) -> None:
         self.group = ActorGroup()
         self.placement = PlacementGroups(config, placement)
@@ -68,6 +71,8 @@ class ActorLifecycle:
         self._secret = secrets.token_bytes(32)  # Authenticates the actors to each other.
         self._agents = agents
         self._classes = classes
+        self._pool = pool
+        self._kinds: dict[NodeId, ActorKind] = {}
         self._starting: set[NodeId] = set()
         self._lost_nodes: set[str] = set()
 
@@ -93,23 +98,41 @@ class ActorLifecycle:
 
     async def _launch(self, addresses: Collection[NodeId]) -> set[NodeId]:
         """Create actors; return those that have not been killed meanwhile."""
-        needs_directory = self._config.is_limited or self._config.crash_model != "crash_stop"
-        for address in addresses:
-            ray_node, directory = self.placement.node_of_actor(address), None
-            if needs_directory and address.role != "client_actor":
-                directory = await self._agents.call(ray_node, "run_directory", self._run_id)
-            peers = sum(map(len, peers_of(address, self._config)))
-            actor = self._classes[address.role].options(**self.placement.options(address, peers))
-            arguments = address.number, self._config, self._secret, directory
-            handle = actor.remote(*arguments, run_id=self._run_id)
-            self.group.members[address] = Member(handle, ray_node)
         start_s = _start_timeout_s(addresses)
+        pool = None if self._kinds else self._pool  # A restart takes as long in every run.
+        reused = {}
+        for address in addresses:
+            peers = sum(map(len, peers_of(address, self._config)))
+            ray_node = self.placement.node_of_actor(address)
+            kind = self._kinds[address] = ActorKind.of(self._classes[address.role], ray_node, peers)
+            arguments = await self._arguments(address, ray_node)
+            if pool is not None and (handle := await pool.take(kind)) is not None:
+                reused[address] = arguments
+            else:
+                handle = kind.create(*arguments)
+            self.group.members[address] = Member(handle, ray_node)
+        if pool is not None:
+            pool.trim()
+        await asyncio.gather(
+            *(
+                self.group.call_all([each], "reuse", *reused[each], work_s=start_s)
+                for each in reused
+            )
+        )
         launched = await self.group.call_all(addresses, "launch", code_digest(), work_s=start_s)
         alive = launched.keys() & self.group.members.keys()
         for address in alive:
             member = self.group.members[address]
             member.process, member.endpoint = launched[address]
         return alive
+
+    async def _arguments(self, address: NodeId, ray_node: str) -> tuple[object, ...]:
+        """Return the arguments of the constructor of an actor."""
+        directory = None
+        needs_directory = self._config.is_limited or self._config.crash_model != "crash_stop"
+        if needs_directory and address.role != "client_actor":
+            directory = await self._agents.call(ray_node, "run_directory", self._run_id)
+        return address.number, self._config, self._secret, directory, self._run_id
 
     async def join_run(self, addresses: Collection[NodeId], ago_s: float) -> None:
         """Have restarted actors rejoin a run that began so long ago."""
@@ -191,8 +214,17 @@ class ActorLifecycle:
 
     # --- The end ---
 
+    async def keep_actors(self) -> None:
+        """Return the actors of a run that has succeeded to the pool, if there is one."""
+        if (pool := self._pool) is not None:
+            members = self.group.members
+            await asyncio.gather(
+                *(pool.put_back(self._kinds[each], members[each].handle) for each in members)
+            )
+            members.clear()
+
     def close(self) -> None:
-        """Kill all actors, wait until they are gone, and remove their files."""
+        """Kill all remaining actors, wait until they are gone, and remove their files."""
         if ray_nodes.is_ray_gone():
             return  # Its actors are gone, too, and calls to Ray would end this process.
         for member in self.group.members.values():

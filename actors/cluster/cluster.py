@@ -19,6 +19,7 @@ from actors.cluster.actor_lifecycle import (
     ActorClasses,
     ActorLifecycle,
 )
+from actors.cluster.actor_pool import ActorPool
 from actors.cluster.errors import ClusterError
 from actors.cluster.fault_injector import FaultInjector
 from actors.cluster.node_actors import ClientResults, drain_timeout_s
@@ -47,7 +48,7 @@ class Cluster:
 
     Raise ClusterError as soon as an actor dies that no fault has killed. Logs name the `run_id`.
     `agents` may serve several runs. Without them the run has its own. `classes` are those of its
-    actors.
+    actors. They come from the `pool` and return to it, if there is one.
     """
 
     _lifecycle_class = ActorLifecycle
@@ -59,11 +60,13 @@ class Cluster:
         run_id: str = "",
         agents: NodeAgents | None = None,
         classes: ActorClasses = ACTOR_CLASSES,
+        *,
+        pool: ActorPool | None = None,
     ) -> None:
         self._config = config
         self._own_agents = NodeAgents()
         self._lifecycle = self._lifecycle_class(
-            config, placement, run_id, agents or self._own_agents, classes
+            config, placement, run_id, agents or self._own_agents, classes, pool=pool
         )
         self._group = self._lifecycle.group
         self._measured: dict[tuple[NodeId, int], tuple[MetricsTable, CpuInterval]] = {}
@@ -76,6 +79,7 @@ class Cluster:
         async with AsyncExitStack() as starting:
             starting.callback(self._own_agents.shut_down)
             starting.callback(self._lifecycle.close)
+            starting.push_async_exit(self._keep_actors)
             await starting.enter_async_context(self._group.run_supervised())
             await self._lifecycle.start_all()
             self._running = starting.pop_all()
@@ -83,6 +87,10 @@ class Cluster:
 
     async def __aexit__(self, *failure: object) -> None:
         await self._running.__aexit__(*failure)  # type: ignore[arg-type]
+
+    async def _keep_actors(self, failure: object, *_: object) -> None:
+        if failure is None:
+            await self._lifecycle.keep_actors()
 
     async def run(
         self,

@@ -11,7 +11,7 @@ import os
 import random
 import time
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from contextlib import AsyncExitStack, suppress
 from functools import cache, partial
 from pathlib import Path
 from typing import Any, NamedTuple, Protocol
@@ -48,7 +48,7 @@ from actors.runtime.journal import RecordFile
 from actors.runtime.machine import CpuInterval, CpuUsed, clock_id, cpu_used
 from actors.runtime.metrics import MetricsTable
 from actors.runtime.node_runner import NodeRunner
-from actors.runtime.sampled_runner import SampledRunner
+from actors.runtime.sampled_runner import POLL_S, SampledRunner
 from actors.services.registry import SERVICES
 from actors.systems.registry import find_protocol
 from actors.transport.clock import Clock
@@ -85,14 +85,12 @@ class ClientResults(NamedTuple):
 
 
 class RunActor:
-    """An actor of a run: it is named, started, watched and measured.
+    """An actor of a run: it is started, watched and measured, and may then serve another run.
 
     `directory` is that of the run on this Ray node, if the node stores records or its host has
     limits. Logs name the `run_id`.
     """
 
-    _name = "an actor that is being created"
-    """Ray reads it even if the constructor fails."""
     _role: Role
     _runner: SampledRunner
 
@@ -102,15 +100,16 @@ class RunActor:
         config: WorkloadConfig,
         secret: bytes,
         directory: str | None = None,
-        *,
         run_id: str = "",
     ) -> None:
+        _freeze_imports()
         self._me = NodeId(self._role, number)
         self._run_id = run_id
-        self._name = f"{self._me} of {run_id}" if run_id else str(self._me)
         self._config = config
         self._secret = secret
         self._directory = Path(directory) if directory else None
+        self._undo = AsyncExitStack()
+        """Releases all that would outlive the run in this process."""
         # If this actor is restarted during a run, the CPU of its start belongs to the run.
         self._cpu_used_before = cpu_used()._replace(process_s=0.0)
         self._restore()
@@ -118,9 +117,18 @@ class RunActor:
     def _restore(self) -> None:
         """Build what the actor runs from the files of the run, if it has any."""
 
-    def __repr__(self) -> str:
-        """Return the name of this actor in Ray's lists. After a crash, Ray's own may be taken."""
-        return self._name
+    async def close(self) -> None:
+        """End the run, if there is one, and keep nothing of it."""
+        if hasattr(self, "_undo"):
+            await self._undo.aclose()
+            await asyncio.sleep(2 * POLL_S)  # The calls and callbacks of the run end meanwhile.
+            vars(self).clear()
+            gc.collect()
+            operating_system.release_free_memory()  # It would count as memory of the next run.
+
+    async def reuse(self, *arguments: Any) -> None:
+        """Begin another run after `close`, with the arguments of the constructor."""
+        type(self).__init__(self, *arguments)
 
     async def launch(self, code: str) -> tuple[int, TransportAddress]:
         """Listen, and have all that this process logs name the actor; return its id and endpoint.
@@ -129,8 +137,13 @@ class RunActor:
         """
         if code != code_digest():
             raise ClusterError(f"its code differs from that of this command; {OTHER_CODE_ADVICE}")
+        self._undo.callback(logging.setLogRecordFactory, logging.getLogRecordFactory())
         configure_logs(self._run_id, self._me)
         return os.getpid(), await self.listen()
+
+    def _use_runner(self, runner: SampledRunner) -> None:
+        self._runner = runner
+        self._undo.push_async_callback(runner.close)
 
     async def listen(self) -> TransportAddress:
         """Return the endpoint. An actor that receives no messages has no port."""
@@ -149,9 +162,11 @@ class RunActor:
 
     async def wait_for_failure(self) -> str:
         """Wait until the node of this actor stops; return the reason in one line."""
-        await asyncio.wait((self._runner.failed,))
-        error = self._runner.failed.exception()
-        assert error is not None, "a node stops only because of an error"
+        # Without a runner, only the end of this process ends the call.
+        failed = self._runner.failed if hasattr(self, "_runner") else asyncio.Future()
+        await asyncio.wait((failed,))
+        if (error := failed.exception()) is None:
+            return "its run has ended"
         return str(error) if isinstance(error, ClusterError) else describe_error(error)
 
     async def latest_metrics(self) -> tuple[dict[str, float], Counts | None]:
@@ -169,14 +184,9 @@ class RunActor:
         if (count := self._config.cores_per_host) and self._me.role != "client_actor":
             cores, first = sorted(operating_system.allowed_cores()), self._me.number * count
             own = {cores[core % len(cores)] for core in range(first, first + count)}
+            self._undo.callback(operating_system.pin_thread, cores)
             if not operating_system.pin_thread(own):  # This thread does all the work.
                 raise ClusterError("only Linux can pin hosts to cores; set cores_per_host=0")
-
-    def _freeze_imports(self) -> None:
-        # Imported modules are no garbage. To search them again and again would pause the node.
-        # Not at its start, which it would delay, while others measure already.
-        gc.collect()
-        gc.freeze()
 
 
 class Load(Protocol):
@@ -269,6 +279,7 @@ class NodeActor(RunActor):
         self._journal: RecordFile | None = None
         if self._directory is not None and self._config.crash_model != "crash_stop":
             self._journal = RecordFile(self._directory / str(self._me))
+            self._undo.callback(self._journal.close)
         self._node = self._build(self._journal.records if self._journal else ())
 
     def _build(self, records: Sequence[bytes]) -> Node:
@@ -290,14 +301,14 @@ class NodeActor(RunActor):
             # The actors of a host share its resources by a file.
             path = self._directory / f"host-{self._me.number}{BUDGET_SUFFIX}"
             resources = HostResources(self._config, path)
+            self._undo.callback(resources.close)
             executor = getattr(self._node, "executor", None)
             limits = ActorLimits(self._config, resources, executor, self._clock)
-            self._runner = LimitedNodeRunner(*arguments, limits=limits)
+            self._use_runner(LimitedNodeRunner(*arguments, limits=limits))
         else:
-            self._runner = NodeRunner(*arguments)
+            self._use_runner(NodeRunner(*arguments))
         self._delay_links({})
         endpoint = await self._runner.transport.listen(ip or ray.util.get_node_ip_address())
-        self._freeze_imports()
         _log.info("%s listens at %s", self._me, endpoint.host)
         return endpoint
 
@@ -311,13 +322,14 @@ class NodeActor(RunActor):
 
     async def accept_connection(self, number: int, actor: Any) -> None:
         """Accept a connection of a peer that sends messages as calls of Ray actors."""
-        self._calls.accept(number, actor)
+        if hasattr(self, "_calls"):  # Peers may close later than this actor.
+            self._calls.accept(number, actor)
 
     # Ray would record every message for its dashboard, which is a load of its own.
     @ray.method(enable_task_events=False)
     async def deliver(self, call: bytes) -> bool:
         """Deliver messages of such a peer; return whether it is still connected."""
-        return await self._calls.receive(call)
+        return hasattr(self, "_calls") and await self._calls.receive(call)
 
     async def connect(self, endpoints: dict[NodeId, TransportAddress], timeout_s: float) -> None:
         """Connect to the peers with an endpoint; raise TimeoutError, which names those missing."""
@@ -436,6 +448,14 @@ class ClientActor(LoadActor, NodeActor):
         )
 
 
+@cache  # Once: what is frozen is never freed.
+def _freeze_imports() -> None:
+    """Exempt imported modules from searches for garbage, which would pause the node."""
+    PROTOCOLS.shipped()
+    gc.collect()
+    gc.freeze()
+
+
 @cache
 def code_digest() -> str:
     """Return a digest of the code of replicas, coordinators and client actors."""
@@ -479,8 +499,7 @@ def peers_of(me: NodeId, config: WorkloadConfig) -> tuple[list[NodeId], list[Nod
 
 def configure_logs(run_id: str, actor: NodeId) -> None:
     """Write logs of this process as JSON, with `run_id` and `actor` in each line."""
-    # As an argument of `ray.init` it would also change the output of the command.
-    ray.LoggingConfig(encoding="JSON", log_level="INFO")._apply()
+    _log_as_json()
     make_record = logging.getLogRecordFactory()
 
     def make_record_with_context(*arguments: Any, **options: Any) -> logging.LogRecord:
@@ -489,3 +508,9 @@ def configure_logs(run_id: str, actor: NodeId) -> None:
         return record
 
     logging.setLogRecordFactory(make_record_with_context)
+
+
+@cache  # Each call adds a handler.
+def _log_as_json() -> None:
+    # As an argument of `ray.init` it would also change the output of the command.
+    ray.LoggingConfig(encoding="JSON", log_level="INFO")._apply()

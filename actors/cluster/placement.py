@@ -1,25 +1,24 @@
 """Placement of the actors of a run on the nodes of a Ray cluster.
 
-A host is one bundle of a placement group. Its replica and its coordinator share the bundle, also
-after a restart. Client actors have a placement group of their own.
+A host is one bundle of a placement group. Its replica and its coordinator run on the node of that
+bundle, also after a restart. Client actors have a placement group of their own. The groups only
+choose nodes and reserve their CPUs: an actor inside a group would end with it, after a single run.
 """
 
 import asyncio
 import time
 from collections import Counter
 from collections.abc import Sequence
-from typing import Any, Literal, NamedTuple
+from typing import Literal, NamedTuple
 
 import ray
 from ray.util.placement_group import PlacementGroup, placement_group, remove_placement_group
-from ray.util.scheduling_strategies import PlacementGroupSchedulingStrategy
 
 from actors.cluster import ray_nodes
 from actors.cluster.errors import ClusterError
 from actors.cluster.node_selector import NodeSelector, format_selectors
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.types import NodeId, ReplicaId
-from actors.transport.ray_calls import CALLS_PER_PEER
 
 Spread = Literal["spread", "strict_spread"]
 Group = Literal["hosts", "client_actors"]
@@ -38,10 +37,6 @@ CLIENTS_APART_S = 5.0
 POLL_S = 0.02
 
 BUNDLE = {"CPU": 1}
-ACTOR_CPUS = {"replica": 0.5, "coordinator": 0.5, "client_actor": 1}
-
-SPARE_CONCURRENCY = 1000
-"""Concurrent calls that an actor accepts beside those of connected peers. It is Ray's default."""
 
 
 class PlacementConfig(NamedTuple):
@@ -80,20 +75,6 @@ class PlacementGroups:
             free = ray.available_resources().get("CPU", 0)
             reason = f"after {PLACE_TIMEOUT_S:g} s the cluster has {free:g} CPUs free"
             raise ClusterError(f"hosts and clients need {needed} CPUs; {reason}") from None
-
-    def options(self, address: NodeId, peers: int) -> dict[str, Any]:
-        """Return Ray's options for the actor of an address.
-
-        Calls that are under way may never end. Ray must accept those of all peers, and more.
-        """
-        bundle = PlacementGroupSchedulingStrategy(
-            self._groups[_group(address)], placement_group_bundle_index=address.number
-        )
-        return {
-            "scheduling_strategy": bundle,
-            "num_cpus": ACTOR_CPUS[address.role],
-            "max_concurrency": CALLS_PER_PEER * peers + SPARE_CONCURRENCY,
-        }
 
     def node_of_actor(self, address: NodeId) -> str:
         """Return the id of the Ray node of an actor."""

@@ -77,6 +77,12 @@ class HostResources:
         """Return how long a host needs to send `size` bytes. All hosts are alike."""
         return size * self._egress_s_per_byte
 
+    def close(self) -> None:
+        """Stop sharing the budget."""
+        if self._file >= 0:
+            os.close(self._file)
+            self._file = -1
+
     def __enter__(self) -> None:
         if self._file >= 0:
             fcntl.flock(self._file, fcntl.LOCK_EX)
@@ -99,7 +105,9 @@ class HostResources:
     def _work(self, start: float, cpu_s: float) -> float:
         if not cpu_s:
             return start
-        core = min(self._cores, key=self._free_at.__getitem__)
+        core = _FIRST_CORE
+        if len(self._cores) > 1:
+            core = min(self._cores, key=self._free_at.__getitem__)
         self._free_at[core] = end = max(start, self._free_at[core]) + cpu_s
         return end
 

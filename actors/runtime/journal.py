@@ -56,6 +56,10 @@ class RecordFile:
         self._counts["stored_bytes"] += _LENGTH.size + len(body)
         self._counts["stored_records"] += len(records)
 
+    def close(self) -> None:
+        """Close the file."""
+        self._file.close()
+
     def counts(self) -> dict[str, float]:
         """Return what was written since this journal was opened, with framing."""
         return self._counts

@@ -55,13 +55,16 @@ class NodeRunner(SampledRunner):
         self._has_started = False
         self._timers: dict[str, asyncio.TimerHandle] = {}
 
-    # --- Start ---
+    # --- Start and end ---
 
     def start(self) -> None:
         """Start the node."""
         self._has_started = True
         self._node.start(self._clock.now())
         self._drain()
+
+    async def _disconnect(self) -> None:
+        await self.transport.close()
 
     def step(self, act: Callable[[float], None]) -> None:
         """Call `act`, a method of the node, with the time; then drain the node."""

@@ -25,7 +25,7 @@ class SampledRunner(ABC):
         self.me = me
         self._loop = asyncio.get_running_loop()
         self.failed: asyncio.Future[None] = self._loop.create_future()
-        """Ends with the exception that stopped this runner, if one did."""
+        """Ends with the exception that stopped this runner, or with None when it is closed."""
         self._clock = clock or Clock()
         self.metrics = ActorMetrics(BIN_S, cpu_s=time.process_time, rss_bytes=resident_bytes)
         self._began_at = self._sample_at = self._sampled_late_s = 0.0
@@ -51,9 +51,20 @@ class SampledRunner(ABC):
 
     def fail(self, error: Exception) -> None:
         """Ignore all further events, because of an error."""
-        _log.error("%s stops", self.me, exc_info=error)
         if not self.failed.done():
+            _log.error("%s stops", self.me, exc_info=error)
             self.failed.set_exception(error)
+
+    async def close(self) -> None:
+        """Ignore all further events, and leave no connection, task or timer on the event loop."""
+        if not self.failed.done():
+            self.failed.set_result(None)
+        await self._disconnect()
+        self._clock.cancel_timers()
+
+    @abstractmethod
+    async def _disconnect(self) -> None:
+        """End all connections and tasks."""
 
     async def wait_for(self, holds: Callable[[], bool], timeout_s: float) -> bool:
         """Wait until a condition holds; return whether it did in time.
@@ -64,7 +75,7 @@ class SampledRunner(ABC):
         while not holds():
             if self.failed.done():
                 self.failed.result()
-            if self._loop.time() >= until:
+            if self.failed.done() or self._loop.time() >= until:
                 return False
             await asyncio.sleep(POLL_S)
         return True

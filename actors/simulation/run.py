@@ -4,6 +4,7 @@ It is the counterpart of `actors.cluster.cluster`.
 """
 
 import math
+from collections.abc import Callable
 
 from actors.faults.schedule import FaultSchedule
 from actors.protocols.clients.loading import loading_failure
@@ -23,6 +24,9 @@ SETTLE_S = 60.0
 It has twice the timeout of clients more, so that they can repeat requests that were lost.
 """
 
+PROGRESS_CALLS = 100
+"""How often a run reports its progress at least. With many hosts, one bin takes many seconds."""
+
 
 class SimulationError(Exception):
     """A simulated run did not finish. The message gives the reason in one line."""
@@ -36,6 +40,7 @@ def simulate_run(
     is_enough: EnoughRule | None = None,
     *,
     load_store_first: bool = False,
+    on_progress: Callable[[float], None] | None = None,
 ) -> RunMetrics:
     """Load a system for `load_s` seconds, and wait until every request is answered.
 
@@ -43,6 +48,8 @@ def simulate_run(
     seconds after the load begins. With `load_store_first`, the window, its faults and the end of
     the load are postponed until the workload has loaded its store. Raises SimulationError if a node
     fails, loading is too slow, a request is not answered, or a replica lags in the end.
+
+    `on_progress` is called again and again with the seconds that are simulated.
     """
     with gc_disabled():
         world = HostSimulator(config)
@@ -51,6 +58,8 @@ def simulate_run(
             for address in world.nodes:
                 world.process(address).disk.keeps_records = faults is not None
             began_at = world.now
+            if on_progress is not None:
+                _keep_calling(world, on_progress, min(BIN_S, max(load_s, BIN_S) / PROGRESS_CALLS))
             loaded_s = _load_store(system) if load_store_first else 0.0
             postponed_s = max(0.0, loaded_s - window_start_s)
             to_window_s = max(0.0, window_start_s - loaded_s)
@@ -99,6 +108,12 @@ def simulate_run(
             if address in world.nodes
         },
     )
+
+
+def _keep_calling(world: HostSimulator, act: Callable[[float], None], interval_s: float) -> None:
+    """Call `act` with the simulated time, now and after each interval."""
+    act(world.now)
+    world.schedule(world.now + interval_s, lambda: _keep_calling(world, act, interval_s))
 
 
 def _load_store(system: System) -> float:

@@ -4,6 +4,7 @@ import asyncio
 import time
 from collections import deque
 from collections.abc import Callable
+from weakref import WeakSet
 
 TIMER_RESOLUTION_S = 0.000_5
 """Half of the resolution of event loops, so that early and late timers balance."""
@@ -20,6 +21,7 @@ class Clock:
         """The precision of timers. Whatever is due within this time may happen now."""
         self._dilation = dilation
         self._loop = asyncio.get_running_loop()
+        self._timers: WeakSet[asyncio.TimerHandle] = WeakSet()
 
     def now(self) -> float:
         """Return the time of the run."""
@@ -30,7 +32,14 @@ class Clock:
     ) -> asyncio.TimerHandle:
         """Call `act` at this time, or as soon as possible if it has passed."""
         delay_s = max(0.0, at * self._dilation - time.monotonic())
-        return self._loop.call_later(delay_s, act, *arguments)
+        timer = self._loop.call_later(delay_s, act, *arguments)
+        self._timers.add(timer)
+        return timer
+
+    def cancel_timers(self) -> None:
+        """Cancel all calls that have not been made yet."""
+        for timer in self._timers:
+            timer.cancel()
 
 
 class DelayQueue:

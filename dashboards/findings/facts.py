@@ -178,7 +178,8 @@ def least_load(main: Comparison) -> Iterator[Fact]:
     # The number of open-loop clients is no load.
     if main.along == "clients" and spread and not main.slower["arrival_rate_rps"]:
         few = min(spread)
-        title = f"With only {few:,} clients"
+        only = "" if is_peak(slow[few]) and is_peak(fast[few]) else "only "
+        title = f"With {only}{few:,} clients"
         yield _latency_fact(title, [slow[few], fast[few]], {"clients": few})
 
 
@@ -232,7 +233,9 @@ def elsewhere(main: Comparison, others: Sequence[Comparison]) -> Iterator[Fact]:
     if main.is_limited and shared:
         # The table has a column for the profile only if the name of the case does not imply it.
         key = "case" if shared[0].slower["case"] != main.slower["case"] else "profile"
-        yield compared_fact("Without resource limits", main, shared[0], key)
+        case = f'In the case "{shared[0].slower["case"]}", without resource limits'
+        title = case if key == "case" and " = " not in case else "Without resource limits"
+        yield compared_fact(title, main, shared[0], key)
 
 
 def compared_fact(title: str, main: Comparison, other: Comparison, key: str) -> Fact:

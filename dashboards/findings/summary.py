@@ -226,7 +226,16 @@ def _describe(
     ]
     texts = [fact.text for fact in facts]
     new = [fact for at, fact in enumerate(facts) if fact.text not in texts[:at]]
-    return Findings(*headline_of(main, runs, folder), new)
+    return Findings(*headline_of(main, runs, folder, _case_among_others(main, others)), new)
+
+
+def _case_among_others(main: Comparison, others: Sequence[Comparison]) -> str:
+    """Return the opening of a sentence that names its case, if other cases have other results."""
+    case = main.slower["case"]
+    is_named = case and " = " not in case and case == main.faster["case"]
+    is_one_of_several = any(each.slower["case"] != case for each in others)
+    is_by_load = main.along in LOADS and not math.isfinite(main.last)  # Else it has an opening.
+    return f"With {case}, " if is_named and is_one_of_several and is_by_load else ""
 
 
 def _importance(comparison: Comparison) -> tuple[bool, bool, bool, int, int]:

@@ -18,13 +18,14 @@ from experiments.results.variants import with_variants
 
 
 class HostLoad(NamedTuple):
-    """How much of one resource each host used, in the compared runs."""
+    """How much each host used of the busiest resource of its protocol, in the compared runs."""
 
     resource: str
+    """The names of these resources."""
     unit: str
     """Empty if `used` is a share of the capacity, in percent."""
     hosts: pd.DataFrame
-    """`statistics.medians` of `used`, by protocol and leads. Other hosts share a row."""
+    """`statistics.medians` of `used`, by protocol, resource and leads. Other hosts share a row."""
 
 
 def compared_runs(runs: pd.DataFrame, comparison: Comparison) -> pd.DataFrame:
@@ -39,21 +40,27 @@ def compared_runs(runs: pd.DataFrame, comparison: Comparison) -> pd.DataFrame:
 
 
 def host_load(runs: pd.DataFrame, counters: pd.DataFrame) -> HostLoad:
-    """Return how much each host used of the bottleneck resource.
+    """Return how much each host used of the bottleneck resource of its protocol.
 
-    This is the resource with the highest utilisation in the first run, or the CPU without limits.
-    `runs` are `compared_runs`, and `counters` are their counters.
+    This is the resource with the highest utilisation, or the CPU without limits. `runs` are
+    `compared_runs`, and `counters` are their counters.
     """
     has = capacities(runs.iloc[0].to_dict())
     hosts = usage_by_run(runs, counters).merge(runs[["run_id", "protocol"]], on="run_id")
-    first = hosts[hosts["run_id"] == runs["run_id"].iloc[0]]
-    limited = [key for key, most in has.items() if math.isfinite(most)]
-    measure = max(limited, key=lambda key: first[key].max() / has[key], default="cpu_cores")
-    used = hosts[measure]
+    limited = {key: most for key, most in has.items() if math.isfinite(most)}
+    shares = hosts[["cpu_cores"]]
     if limited:
+        shares = 100 * hosts[[*limited]] / pd.Series(limited)
+    busiest = shares.groupby(hosts["protocol"]).max().fillna(0.0).idxmax(axis=1)
+    measures = hosts["protocol"].map(busiest)
+    used = shares.to_numpy()[np.arange(len(hosts)), shares.columns.get_indexer(pd.Index(measures))]
+    hosts = hosts.assign(
         # Modelled usage includes work that has only begun, so it can slightly exceed the capacity.
-        used = (100 * used / has[measure]).clip(upper=100.0)
-    keys = ["protocol", "leads"]
-    means = hosts.assign(used=used).groupby([*keys, "run_id"])["used"].mean().reset_index()
-    table = medians(means, keys, ["used"]).sort_values(keys, ascending=[True, False])
-    return HostLoad(RESOURCES[measure].name, "" if limited else "cores", table)
+        used=used.clip(max=100.0 if limited else math.inf),
+        resource=[RESOURCES[str(each)].name for each in measures],
+    )
+    keys = ["protocol", "resource", "leads"]
+    means = hosts.groupby([*keys, "run_id"])["used"].mean().reset_index()
+    table = medians(means, keys, ["used"]).sort_values(keys, ascending=[True, True, False])
+    names = " or ".join(table["resource"].unique())
+    return HostLoad(names, "" if limited else "cores", table)

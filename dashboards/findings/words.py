@@ -17,6 +17,7 @@ from experiments.results.statistics import (
     has_single_leader,
     ratio,
 )
+from experiments.suite.run_config import config_of
 
 
 def names_of(comparison: Comparison) -> tuple[str, str]:
@@ -91,11 +92,28 @@ def conditions_of(point: Row, repeats: Iterable[int], replicas: Iterable[int] = 
     `replicas` are the numbers of hosts of all points, if they differ.
     """
     text = f"Measured on {hosts_of(point, replicas)}, with {with_value(point, 'request_bytes')}."
+    if is_modelled_on_ray(point):
+        text += f" {_real_machines(point)}"
     if point["faults"]:
         is_led = has_single_leader(point)
         who = "Followers suspect a silent leader" if is_led else "Hosts suspect a silent peer"
         text += f" {who} after {point['suspect_timeout_ms']:,g} ms."
     return f"{text} {how_often(point, repeats)}"
+
+
+def is_modelled_on_ray(point: Row) -> bool:
+    """Return whether real processes ran a point, but a model gave its hosts their limits."""
+    return bool(point["backend"] != "simulation" and config_of({"seed": 0, **point}).is_limited)
+
+
+def _real_machines(point: Row) -> str:
+    """Return a sentence on where and how fast the modelled hosts of a point really ran."""
+    nodes, dilation = point.get("nodes", 1), point["dilation"]
+    where = f"{nodes:.0f} Ray nodes" if nodes > 1 else "one machine"
+    if dilation == 1:
+        return f"They ran as Ray actors on {where}."
+    speed = f"{100 / dilation:.3g}% of real speed"
+    return f"They ran as Ray actors on {where}, at {speed}. Results are in modelled time."
 
 
 def how_often(point: Row, repeats: Iterable[int]) -> str:
@@ -109,18 +127,18 @@ def how_often(point: Row, repeats: Iterable[int]) -> str:
     return f"Values are medians of {often} repeats, with their {interval} in parentheses."
 
 
-def kind_of_hosts(point: Row) -> str:
-    """Return on which backend the hosts of a point ran, such as "simulated hosts"."""
-    return "simulated hosts" if point["backend"] == "simulation" else "hosts on Ray"
+def kind_of_hosts(point: Row, noun: str = "hosts") -> str:
+    """Return what the hosts of a point were, such as "simulated hosts"."""
+    if point["backend"] == "simulation":
+        return f"simulated {noun}"
+    return f"modelled {noun}" if is_modelled_on_ray(point) else f"{noun} on Ray"
 
 
 def hosts_of(point: Row, replicas: Iterable[int] = ()) -> str:
     """Describe the hosts of a point. `replicas` are as for `conditions_of`."""
     numbers = {*replicas} or {point["replicas"]}
     number = " to ".join(map(str, sorted({min(numbers), max(numbers)})))
-    hosts = "host" if numbers == {1} else "hosts"
-    is_simulated = point["backend"] == "simulation"
-    where = f"{number} simulated {hosts}" if is_simulated else f"{number} {hosts} on Ray"
+    where = f"{number} {kind_of_hosts(point, 'host' if numbers == {1} else 'hosts')}"
     has = capacities(point)
     cores, mbit_s = has["cpu_cores"], has["network_mbit_s_out"]
     if math.isfinite(cores) and point.get("host_cores", math.nan) > 0:

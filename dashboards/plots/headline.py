@@ -20,6 +20,7 @@ _LINE_PIXELS = 19
 _CHARACTER_PIXELS = 9
 """Approximate width of a character in the bold label of a line."""
 _ROOM_FOR_NUMBERS = 1.35
+_ROOM_FOR_RESOURCES = 1.6
 
 
 @theme.plot(
@@ -87,7 +88,7 @@ def _label_ends(figure: go.Figure, comparison: Comparison) -> None:
 
 @theme.plot(
     "Load on each host",
-    "Equal bars mean that the load is balanced across the hosts.",
+    "Each protocol shows its busiest resource. Equal bars mean that its load is balanced.",
 )
 def host_usage(load: HostLoad) -> go.Figure:
     """Plot the usage of the leader's host and of the others in the compared runs."""
@@ -99,6 +100,10 @@ def host_usage(load: HostLoad) -> go.Figure:
         theme.measured_in_lines(row, "used", load.unit) if load.unit else _share(row)
         for row in rows
     ]
+    room = _ROOM_FOR_NUMBERS
+    if hosts["resource"].nunique() > 1:
+        texts = [f"{text} of {row['resource']}" for text, row in zip(texts, rows, strict=True)]
+        room = _ROOM_FOR_RESOURCES
     resource = f"{load.resource[:1].upper()}{load.resource[1:]} ({load.unit or '% of capacity'})"
     widest = max(0.0 if load.unit else 100.0, hosts["used"].max())
     figure = theme.figure(
@@ -108,7 +113,7 @@ def host_usage(load: HostLoad) -> go.Figure:
         margin={"l": 10, "r": 10, "b": 48},
         xaxis={
             "title": {"text": resource},
-            "range": [0, _ROOM_FOR_NUMBERS * widest],
+            "range": [0, room * widest],
             "showticklabels": False,
             "showgrid": False,
             "showline": False,

@@ -39,6 +39,7 @@ from experiments.analysis.warm_up import enough_warmup_s
 from experiments.results import statistics, store
 from experiments.results.atomic_files import replace_file
 from experiments.results.store import ResultsError
+from experiments.suite.definition import split_description
 from experiments.suite.profile_file import Profile, is_own
 
 _FILE = "report.html"
@@ -73,9 +74,9 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
     points = statistics.aggregate_repeats(runs)
     main = summary(folder, runs, points)
     regions = main["found"].regions if main["found"].runs is None else None
-    figures, unread = [], []
+    figures, unread, description = [], [], ""
     try:
-        store.read_suite(folder)
+        description = str(store.read_suite(folder).get("description", ""))
     except ResultsError as error:
         unread.append(str(error))
     for plot in of_report(points, accepted_p99_ms(folder)):
@@ -90,6 +91,7 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
         title=f"Paxoscope: {runs['suite'].iloc[0]}",
         period=days[0] if len(days) == 1 else f"{days[0]} to {days[-1]}",
         **main,
+        introduction=split_description(description)[1],
         notes=[*_predictions(runs), *_places(runs), *_warm_up(folder, runs)],
         unread=dict.fromkeys(unread),
         warnings=summarise_warnings(at_percentile(warnings), runs),

@@ -38,6 +38,9 @@ ROUNDING = 1e-6
 SAMPLES_MIN = 10
 """Independent samples that must lie above a percentile. Noise alone makes these 7 to 13."""
 
+PLATEAU_GAIN_MAX = 1.33
+"""If twice the clients raise the throughput by less, something else than their number limits it."""
+
 TOO_SHORT = "too-short"
 """The only rule that is checked for each percentile."""
 
@@ -179,6 +182,7 @@ RULES: Mapping[str, Rule] = {
         ),
         "Use --set repeats=3.",
         lambda runs: (runs["repeats"] < 3) & _depends_on_seed(runs),
+        severity="note",
         counts_points=True,
     ),
     "saturated-client-actor": Rule(
@@ -390,6 +394,7 @@ RULES: Mapping[str, Rule] = {
         lambda runs: (
             runs["is_top"]
             & (runs["limited_by"] == limits.CLIENTS)
+            & ~runs["is_on_plateau"]
             & (runs["regions"] == "")
             & (runs["clients"] > runs["replicas"])
         ),
@@ -558,10 +563,18 @@ def _with_facts(runs: pd.DataFrame) -> pd.DataFrame:
         "duration_s": duration_s,
         "rejected_per_s": runs["rejected"] / (duration_s * runs["dilation"]),
         "is_top": runs["clients"] == runs["clients"].groupby(curves).transform("max"),
+        "is_on_plateau": _is_on_plateau(runs, curves),
         "nodes_max": runs.groupby(placement)["nodes"].transform("max"),
         "frames": _frames_differ(runs),
     }
     return runs.assign(**facts)
+
+
+def _is_on_plateau(runs: pd.DataFrame, curves: "pd.Series[int]") -> "pd.Series[bool]":
+    """Return for each run whether half of the most clients of its curve got nearly as much."""
+    is_half = 2 * runs["clients"] <= runs["clients"].groupby(curves).transform("max")
+    with_half = runs["throughput_rps"].where(is_half).groupby(curves).transform("max")
+    return runs["throughput_rps"] < PLATEAU_GAIN_MAX * with_half
 
 
 def _weakness_of_verdict(run: limits.Row) -> str:

@@ -6,7 +6,7 @@ from typing import TypeVar
 from rich.progress import BarColumn, MofNCompleteColumn, TimeRemainingColumn
 
 from experiments.runner.backends import worker_pool
-from experiments.runner.local_pool import map_unordered
+from experiments.runner.local_pool import Report, map_unordered
 from experiments.terminal import LiveProgress, PlainColumn, Terminal
 
 T = TypeVar("T")
@@ -22,7 +22,7 @@ def results_of(work: Callable[[T], R], items: Iterable[T], address: str | None) 
         for _, result in map_unordered(workers, work, items, tries=TRIES):
             if isinstance(result, Exception):
                 raise result
-            if result is not None:
+            if not isinstance(result, Report | None):
                 yield result
 
 

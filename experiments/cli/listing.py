@@ -11,6 +11,7 @@ from actors.services.registry import SERVICES
 from actors.systems.registry import SYSTEMS
 from experiments.runner.time_estimate import expected_s, format_duration
 from experiments.suite import expand, load_suite, shipped_suites
+from experiments.suite.definition import split_description
 from experiments.terminal import Terminal
 
 
@@ -23,7 +24,7 @@ def show() -> None:
         size = f"{len(runs) // suite.runs_per_point} peaks"
         if not suite.peak:
             size = f"{len(runs)} runs, about {format_duration(expected_s(runs))}"
-        suites[name] = f"{suite.description} ({size})"
+        suites[name] = f"{split_description(suite.description)[0]} ({size})"
     for title, descriptions in {
         "Suites": suites,
         "Protocols": _descriptions(PROTOCOLS),

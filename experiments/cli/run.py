@@ -17,6 +17,7 @@ from experiments.errors import EXIT_FAILED
 from experiments.results import statistics, store
 from experiments.runner.progress_display import peak_settings, points_table
 from experiments.runner.suite_run import load_runnable, run_suite
+from experiments.suite.definition import split_description
 from experiments.suite.overrides import Overrides
 from experiments.terminal import Terminal, visible
 
@@ -41,6 +42,8 @@ def run(
     """Run a suite, and print its points, warnings and main finding; return the exit code."""
     console = Terminal()
     suite = load_runnable(path_or_name, overrides, console)
+    if introduction := split_description(suite.description)[1]:
+        console.print(Text(f"{introduction}\n"))
     ended = run_suite(suite, out, console, address=address, parallel=parallel)
     suite, of_suite = ended.suite, ended.runs
     if len(of_suite) > POINTS_MAX * suite.runs_per_point:
@@ -53,7 +56,8 @@ def run(
     warnings = check_results(of_folder)
     shown = at_percentile(warnings[warnings["run_id"].isin(of_suite["run_id"])])
     if len(shown):
-        console.print(warnings_table("Warnings", shown))
+        title = "Notes" if (shown["severity"] == "note").all() else "Warnings"
+        console.print(warnings_table(title, shown), "")
     if report:
         # Plotly is slow to import, and not needed until here.
         from dashboards.findings import find  # noqa: PLC0415
@@ -63,7 +67,7 @@ def run(
         console.print(Text(found.sentence, "bold"), soft_wrap=True)
         if found.reason:
             console.print(Text(found.reason), soft_wrap=True)
-        if found.runs is not None:  # The folder also has runs with earlier settings.
+        if found.conditions:
             console.print(Text(found.conditions), soft_wrap=True)
         write_report(ended.folder, warnings)
     return 0 if ended.has_succeeded else EXIT_FAILED

@@ -575,7 +575,7 @@ def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
     points = valid.groupby(varying(valid, POINT), sort=False, dropna=False)
     # Its capacity follows from the configuration: all repeats have the same.
     of_all = dict.fromkeys(("run_length", "capacity_rps", "bottleneck"), "first")
-    of_all |= {key: "min" for key in REAL_LIMITS if key in valid}
+    of_all |= {key: "min" for key in (*REAL_LIMITS, "nodes") if key in valid}
     observed = dict.fromkeys(("latency_ms_p50", "latency_ms_p99"), "median")
     same = points.agg({"dilation": "max"} | of_all | observed)
     same = same.rename(columns=lambda column: column.replace("latency", "observed"))

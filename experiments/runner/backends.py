@@ -5,7 +5,13 @@ from collections.abc import Sequence
 from actors.cluster.real_systems.host_node import why_links_cannot_be_cut
 from actors.cluster.telemetry import LiveMetrics
 from actors.faults import schedule
-from actors.systems.registry import NotInstalledError, installed_version, is_system, refusal
+from actors.systems.registry import (
+    NotInstalledError,
+    find_protocol,
+    installed_version,
+    is_system,
+    refusal,
+)
 from experiments.errors import InputError
 from experiments.runner.local_pool import LocalWorkerPool, WorkerPool
 from experiments.runner.simulated_backend import SimulatedBackend
@@ -38,9 +44,17 @@ def backends_for(
         from experiments.runner.ray_backend import RayBackend  # noqa: PLC0415
         from experiments.runner.ray_connection import check_own_ray  # noqa: PLC0415
 
+        # The first run starts the actors that the later ones reuse.
+        live.insert(0, live.pop(live.index(max(live, key=_first_with_most_actors))))
         check_own_ray(address, max(run.config.replicas + run.config.client_actors for run in live))
         backends.append((RayBackend(address, telemetry), live))
     return backends
+
+
+def _first_with_most_actors(run: RunSpec) -> tuple[int, int]:
+    config = run.config
+    per_host = 2 if find_protocol(config.protocol).coordinator else 1
+    return -run.repeat, per_host * config.replicas + config.client_actors
 
 
 def worker_pool(address: str | None) -> WorkerPool:

@@ -7,16 +7,18 @@ import multiprocessing
 import os
 import signal
 import sys
+import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, suppress
+from contextvars import ContextVar
 from itertools import islice
 from multiprocessing import resource_tracker
 from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
 from threading import Thread
 from types import ModuleType
-from typing import Any, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol, TypeVar
 
 from actors.runtime.cores import available_cores
 from experiments.errors import RunFailed, WorkerLost
@@ -24,6 +26,23 @@ from experiments.results import environment
 
 T = TypeVar("T")
 R = TypeVar("R")
+
+REPORT_INTERVAL_S = 0.5
+"""The least time between two reports of a call."""
+
+_send_report: ContextVar[Callable[[float], None]] = ContextVar("send_report")
+
+
+class Report(NamedTuple):
+    """How far a call that is still running has come, in a unit of its own choice."""
+
+    done: float
+
+
+def report(done: float) -> None:
+    """Report the progress of the current call to its caller, if that is a `LocalWorkerPool`."""
+    if send := _send_report.get(None):
+        send(done)
 
 
 class WorkerPool(AbstractContextManager["WorkerPool"], Protocol):
@@ -41,8 +60,8 @@ class WorkerPool(AbstractContextManager["WorkerPool"], Protocol):
     def wait(self, calls: Sequence[Any]) -> Iterator[tuple[Any, Any]]:
         """Wait until a call has ended, or for a few seconds; yield those that have ended.
 
-        Each comes with what it returned or raised, or with WorkerLost if its process died. Raises
-        ConnectionFailed if all workers are lost.
+        Each comes with what it returned or raised, or with WorkerLost if its process died. A call
+        that comes with a `Report` has not ended. Raises ConnectionFailed if all workers are lost.
         """
 
 
@@ -52,11 +71,11 @@ def map_unordered(
     items: Iterable[T],
     at_once: int | None = None,
     tries: int = 1,
-) -> Iterator[tuple[T, R | Exception | None]]:
+) -> Iterator[tuple[T, R | Exception | Report | None]]:
     """Yield each item with None when its call starts, and again with what it returned or raised.
 
-    At most `at_once` calls run at the same time. A call that is lost starts again, up to `tries`
-    times in all.
+    In between, it comes with each `Report` of its call. At most `at_once` calls run at the same
+    time. A call that is lost starts again, up to `tries` times in all.
     """
     items = iter(items)
     limit = min(workers.count, at_once or workers.count)
@@ -72,6 +91,9 @@ def map_unordered(
             return
         ended = []
         for call, result in workers.wait(list(running)):
+            if isinstance(result, Report):
+                yield running[call][0], result
+                continue
             item, tried = running.pop(call)
             if isinstance(result, WorkerLost) and tried < tries:
                 running[workers.submit(work, item)] = item, tried + 1
@@ -124,12 +146,13 @@ class LocalWorkerPool(WorkerPool):
         return ours
 
     def wait(self, calls: Sequence[Connection]) -> Iterator[tuple[Any, Any]]:
-        """Wait until a call has ended; yield those that have, with their results."""
+        """Wait until a call has ended or reported; yield those that have, with what they sent."""
         for ended in wait(calls):
             assert isinstance(ended, Connection)
             try:
                 result = ended.recv()
-                self._idle.append(ended)
+                if not isinstance(result, Report):
+                    self._idle.append(ended)
             except (EOFError, OSError):  # It may have died in the middle of its result.
                 del self._processes[ended]
                 result = WorkerLost("its process died")
@@ -164,12 +187,26 @@ def _serve(connection: Connection) -> None:
     with suppress(EOFError):
         while True:
             work, item = connection.recv()
+            _send_report.set(_reporter(connection))
             try:
                 result = work(item)
             except Exception as error:
                 error.add_note(traceback.format_exc())  # The stack is lost on the way.
                 result = error
             connection.send(result)
+
+
+def _reporter(connection: Connection) -> Callable[[float], None]:
+    """Return the function that sends the reports of a call that begins now, but not too many."""
+    sent_at = time.monotonic()
+
+    def send(done: float) -> None:
+        nonlocal sent_at
+        if time.monotonic() >= sent_at + REPORT_INTERVAL_S:
+            sent_at = time.monotonic()
+            connection.send(Report(done))
+
+    return send
 
 
 def _exit_with_parent() -> None:

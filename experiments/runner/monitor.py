@@ -15,7 +15,7 @@ from collections.abc import Iterator, Sequence
 from functools import cached_property
 from pathlib import Path
 from threading import Event, Lock, Thread
-from typing import TYPE_CHECKING, NamedTuple, Self
+from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
 import numpy as np
 
@@ -89,11 +89,13 @@ BOUNDS = (*(f"{end_s:.4g}" for end_s in bucket_end_s(_LAST_BELOW_BOUND[:-1])), "
 class ProgressWriter(SweepProgress):
     """Shows the progress of `runs` of a suite in the folder of their results, while entered.
 
-    `telemetry` receives the live metrics of its runs.
+    `telemetry` receives the live metrics of its runs. `estimate` are options of `SweepProgress`.
     """
 
-    def __init__(self, folder: Path, suite: Suite, runs: Sequence[RunSpec]) -> None:
-        super().__init__(runs)
+    def __init__(
+        self, folder: Path, suite: Suite, runs: Sequence[RunSpec], **estimate: Any
+    ) -> None:
+        super().__init__(runs, suite=suite, **estimate)
         self.telemetry = LiveMetrics()
         self._file = ProgressFile(folder)
         self._suite = suite

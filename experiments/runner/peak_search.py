@@ -15,6 +15,7 @@ from experiments.results import store
 from experiments.results.peaks import AT, TRIAL
 from experiments.results.store import ResultsError, ResultsWriter, Row
 from experiments.results.tables import OK, is_valid
+from experiments.runner.observer import SweepObserver
 from experiments.runner.peak_settings import PeakSettings, Trial
 from experiments.runner.time_estimate import SweepProgress, run_s
 from experiments.suite import RunSpec, Suite, run_of
@@ -53,6 +54,12 @@ class Search:
             yield self._settings.below(peak, rate, clients)
         yield peak
 
+    def runs_after_trials(self) -> list[RunSpec]:
+        """Return the runs of `points` that no trial has carried out already."""
+        repeats = range(self._suite.repeats)
+        runs = [run_of(self._suite, point, each) for point in self.points() for each in repeats]
+        return [run for run in runs if not _repeats_a_trial(run)]
+
 
 class SuiteAtPeaks(Suite, frozen=True, kw_only=True):
     """A suite whose points are those that its searches have found."""
@@ -64,7 +71,7 @@ class SuiteAtPeaks(Suite, frozen=True, kw_only=True):
         return iter(self.found)
 
 
-class PeakPlan:
+class PeakPlan(SweepObserver):
     """The searches of a suite, given the rows of trials that have ended.
 
     It observes a sweep, and changes what `progress` expects with each result.
@@ -111,18 +118,15 @@ class PeakPlan:
             self._under_way[run.run_id] = waiting[run]
             yield run
 
-    def started(self, run: RunSpec) -> None:
-        """Do nothing: `parts` knows."""
-
-    def repeated(self, run: RunSpec, reason: str) -> None:
-        """Do nothing: the run is still under way."""
-
     def finished(self, run: RunSpec, row: Row) -> None:
-        """Expect the next trial of the search that `run` belongs to."""
+        """Expect the next trial of the search that `run` belongs to, or the runs at its peak."""
         search = self._under_way.pop(run.run_id)
         search.add(row)
         for progress in self.progress:
-            progress.expect([search.next] if search.next else [], instead_of=[])
+            if search.next:
+                progress.expect([search.next], instead_of=[])
+            else:
+                progress.expect_later(search.runs_after_trials())
 
 
 _settings = lru_cache(maxsize=4096)(PeakSettings)
@@ -153,14 +157,17 @@ def at_peaks(suite: Suite, results: ResultsWriter) -> Suite:
     return peak_plan(suite, results, again=False).suite_at_peaks() if suite.peak else suite
 
 
+def _repeats_a_trial(run: RunSpec) -> bool:
+    return run.config.peak_role == AT and run.config.backend == "simulation" and not run.repeat
+
+
 def copy_trials(suite: Suite, runs: Iterable[RunSpec], results: ResultsWriter) -> None:
     """Store the results of those runs at peaks that would only repeat a simulated trial."""
     rows = results.rows()
     for run in runs:
-        config = run.config
-        if config.peak_role != AT or config.backend != "simulation" or run.repeat:
+        if not _repeats_a_trial(run):
             continue
-        trial = rows.get(run_of(suite, replace(config, peak_role=TRIAL)).run_id)
+        trial = rows.get(run_of(suite, replace(run.config, peak_role=TRIAL)).run_id)
         if trial is not None and trial["outcome"] == OK:
             with suppress(ResultsError):  # A job that continues a search has no tables.
                 tables = {

@@ -25,6 +25,7 @@ from experiments.results.precision import (
 )
 from experiments.results.store import Row
 from experiments.results.tables import is_valid
+from experiments.runner.observer import SweepObserver
 from experiments.runner.time_estimate import SweepProgress, run_s
 from experiments.suite import RunSpec, Suite, repeats
 from experiments.suite.run_config import RunConfig
@@ -138,7 +139,7 @@ class PointPlan:
         self._judge()
 
 
-class PrecisionPlan:
+class PrecisionPlan(SweepObserver):
     """The runs that a suite with a precision still needs, given the rows of those that ended.
 
     Of these, the runs `again` are repeated. It observes a sweep, and changes what `progress`
@@ -179,12 +180,6 @@ class PrecisionPlan:
     def _choose(self, points: Sequence[PointPlan]) -> Iterator[RunSpec]:
         while candidates := [point for point in points if point.expected]:
             yield max(candidates, key=PointPlan.urgency).start()
-
-    def started(self, run: RunSpec) -> None:
-        """Do nothing: `choose` knows."""
-
-    def repeated(self, run: RunSpec, reason: str) -> None:
-        """Do nothing: the run is still under way."""
 
     def finished(self, run: RunSpec, row: Row) -> None:
         """Expect more runs of the points that `run` tells about, or fewer."""

@@ -4,7 +4,7 @@ import math
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice
 from textwrap import wrap
-from typing import Self
+from typing import Any, Self
 
 import numpy as np
 import pandas as pd
@@ -47,12 +47,20 @@ _UNDER_FAULTS = {"wait\ns": "unavailability_s", "recovery\ns": "recovery_s"}
 _OPTIONAL = ("cpu_us_per_request", "limited_by", "latency_ms_p50")
 """The columns that a narrow terminal does not show, the least important first."""
 _SHORT_LIMITS = {**dict.fromkeys(WINDOWS, "window"), BACKPRESSURE: "pending requests", "": "-"}
+_ERROR_FACTOR_MAX, _ERROR_S_MAX = 1.3, 5.0
+"""An announced time is corrected if it is wrong by both."""
 _WORD_MAX = 10
 """The longest word of a swept setting, or of its values, that is not broken in two."""
+_VALUE_MAX = 16
+"""The longest value of the only swept setting that stays on one line, such as a case's name."""
 
 
 class ProgressDisplay(SweepProgress):
-    """Prints runs as they finish and, on a terminal, a progress bar with the remaining time."""
+    """Prints runs as they finish and, on a terminal, a progress bar with the remaining time.
+
+    Elsewhere it prints that time whenever it has changed much. `estimate` are options of
+    `SweepProgress`.
+    """
 
     def __init__(
         self,
@@ -60,8 +68,10 @@ class ProgressDisplay(SweepProgress):
         suite: Suite,
         runs: Sequence[RunSpec],
         plan: PrecisionPlan | PeakPlan | None = None,
+        **estimate: Any,
     ) -> None:
-        super().__init__(runs)
+        super().__init__(runs, suite=suite, **estimate)
+        self._began_at_s, self._announced_s = self._clock_s(), self.remaining_s()
         self._suite = suite
         self._plan = plan
         self._console = console
@@ -92,6 +102,11 @@ class ProgressDisplay(SweepProgress):
         super().started(run)
         self._update()
 
+    def advanced(self, run: RunSpec, simulated_s: float) -> None:
+        """Correct the remaining time."""
+        super().advanced(run, simulated_s)
+        self._correct_announcement()
+
     def repeated(self, run: RunSpec, reason: str) -> None:
         """Print why `run` starts again."""
         self._print(f"{describe_run(self._suite, run)}: {reason}", "yellow")
@@ -107,6 +122,15 @@ class ProgressDisplay(SweepProgress):
             self._console.print_progress(Text(line))
         else:
             self._print(line, "bold red")
+        self._correct_announcement()
+
+    def _correct_announcement(self) -> None:
+        total_s = self._clock_s() - self._began_at_s + self.remaining_s()
+        shorter_s, longer_s = sorted((total_s, self._announced_s))
+        is_wrong = longer_s > max(_ERROR_FACTOR_MAX * shorter_s, shorter_s + _ERROR_S_MAX)
+        if is_wrong and self.remaining_s() >= 1 and self._progress.disable:
+            self._announced_s = total_s
+            self._console.print_progress(f"{self._suite.name}: about {self.remaining} left")
 
     def _print(self, line: str, style: str) -> None:
         self._console.print(Text(line, style), soft_wrap=True)
@@ -170,11 +194,10 @@ def _points_table(suite: Suite, rows: Mapping[str, Row], omitted: Sequence[str])
         table.add_column(header, justify="right", no_wrap=True)
     for key in swept:
         values = [getattr(each, key) for each in suite.points()]
-        words = " ".join([_broken(key), *map(format_value, values)]).split()
         table.add_column(
             _broken(key),
             justify="left" if isinstance(values[0], str) else "right",
-            min_width=min(_WORD_MAX, max(map(len, words))),
+            min_width=_width(key, values, is_alone=len(swept) == 1),
             overflow="fold",
         )
     for header in [*measures, *(["\N{PLUS-MINUS SIGN}\n%"] if plan else [])]:
@@ -219,6 +242,14 @@ def _limit(rows: Sequence[Row]) -> str:
     ordered = sorted(rows, key=lambda row: row["throughput_rps"])
     limit = ordered[(len(rows) - 1) // 2]["limited_by"] if rows else ""
     return _SHORT_LIMITS.get(limit, limit)
+
+
+def _width(key: str, values: Sequence[object], *, is_alone: bool) -> int:
+    """Return the least width of the column of a swept setting."""
+    texts = [*map(format_value, values)]
+    word = min(_WORD_MAX, max(map(len, " ".join([_broken(key), *texts]).split())))
+    longest = max(map(len, texts))
+    return max(word, longest) if is_alone and longest <= _VALUE_MAX else word
 
 
 def _broken(key: str) -> str:

@@ -1,7 +1,7 @@
 """The live backend: carries out runs with real actors on a Ray cluster."""
 
 from collections.abc import Iterable, Iterator
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from functools import partial
 from typing import Self
 
@@ -9,6 +9,7 @@ import msgspec
 
 from actors.cluster import ray_nodes
 from actors.cluster.actor_lifecycle import ACTOR_CLASSES
+from actors.cluster.actor_pool import ActorPool
 from actors.cluster.cluster import Cluster
 from actors.cluster.errors import ClusterError
 from actors.cluster.node_agent import NodeAgents
@@ -30,13 +31,22 @@ from experiments.runner.ray_connection import RayConnection
 from experiments.runner.signals import run_async
 from experiments.runner.sweep import RunEvent, carry_out, limit_of
 from experiments.suite import RunSpec
-from experiments.suite.run_config import RunConfig
+from experiments.suite.run_config import RunConfig, digest_own_files
 
 LAG_MS_MAX = 1.0
-"""The mean lateness at which limited hosts are still valid: timers alone fire up to 1 ms late."""
+"""The mean lateness that limited hosts may always have: timers alone fire up to 1 ms late."""
 
 REGIONS_LAG_MS_MAX = 0.25
-"""The same in regions. A request waits for up to six messages there, whose lateness adds up."""
+"""The same in regions, whose latencies are compared with round trips."""
+
+LATE_MESSAGES = 6
+"""How many messages a request waits for, one after the other. Their lateness adds up."""
+
+LAG_ERROR_SHARE_MAX = 0.05
+"""By how much a larger lateness may raise the median latency, and so lower the throughput."""
+
+QUEUED_LAG_SHARE_MAX = 0.1
+"""The lateness at a peak, as a share of the median latency. There it only shortens a queue."""
 
 STANDSTILL_SHARE_MAX = 0.05
 """The share of the window for which all actors may stand still."""
@@ -68,17 +78,17 @@ class RayBackend:
     def __init__(self, address: str | None = None, telemetry: LiveMetrics | None = None) -> None:
         self._connection = RayConnection(address)
         self._telemetry = telemetry
-        self._agents = NodeAgents()
+        self._agents, self._pool = NodeAgents(), ActorPool()
 
     def __enter__(self) -> Self:
         self._connection.__enter__()
         return self
 
     def __exit__(self, *_: object) -> None:
-        try:
-            self._agents.shut_down()
-        finally:
-            self._connection.__exit__()
+        with ExitStack() as last:  # Ctrl-C may interrupt each step.
+            last.callback(self._connection.__exit__)
+            last.callback(self._agents.shut_down)
+            self._pool.shut_down()
 
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
         """Carry out runs one at a time, since each needs the machines for itself.
@@ -123,11 +133,15 @@ class RayBackend:
                 return
 
     def _restart_ray(self) -> None:
-        self._agents = NodeAgents()  # The former ones died with Ray.
+        self._agents, self._pool = NodeAgents(), ActorPool()  # The former ones died with Ray.
         self._connection.renew()
 
     def run(self, config: RunConfig, run_id: str = "", /) -> RunResult:
-        """Carry out one run with new actors; raises RunFailed. Their logs contain `run_id`."""
+        """Carry out one run; raises RunFailed. The logs of its actors contain `run_id`."""
+        own_files = config.own_files
+        with suppress(OSError):  # One was removed, as the run will say.
+            own_files = digest_own_files(config)
+        self._pool.prepare(config.workload_config(), own_files)
         try:
             steady = SteadyWindow.of(config)
             measurements = run_async(self._measure(config, run_id, steady))
@@ -146,7 +160,7 @@ class RayBackend:
         kind, actors = (
             (SystemCluster, SYSTEM_ACTORS) if is_system(load.protocol) else (Cluster, actors)
         )
-        async with kind(load, placement, run_id, self._agents, actors) as cluster:
+        async with kind(load, placement, run_id, self._agents, actors, pool=self._pool) as cluster:
             await cluster.run(
                 config.load_s,
                 config.fault_schedule(),
@@ -185,7 +199,20 @@ def _invalidate_if_late(config: RunConfig, found: RunResult) -> RunResult:
         return found
     slowest = max(lags_ms, key=lags_ms.__getitem__)
     allowed_ms = REGIONS_LAG_MS_MAX if config.regions else LAG_MS_MAX
+    if lags_ms[slowest] > allowed_ms:
+        allowed_ms = max(allowed_ms, _harmless_lag_ms(config, found))
     if lags_ms[slowest] <= allowed_ms:
         return found
-    reason = f"{slowest} was {lags_ms[slowest]:.2g} ms late on average, {allowed_ms:g} ms allowed"
+    reason = f"{slowest} was {lags_ms[slowest]:.3g} ms late on average, {allowed_ms:.3g} ms allowed"
     return found._replace(outcome=f"the machine cannot keep up with the model: {reason}")
+
+
+def _harmless_lag_ms(config: RunConfig, found: RunResult) -> float:
+    """Return the lateness that hardly changes the results of a run; 0 if it answered nothing."""
+    row = limit_of(config, found)
+    if not row["latency_ms_p50"] > 0:
+        return 0.0
+    # The saturated resource sets the throughput of closed-loop clients, and so their latency.
+    is_queued = limits.is_peak(row) and not config.arrival_rate_rps
+    share = QUEUED_LAG_SHARE_MAX if is_queued else LAG_ERROR_SHARE_MAX / LATE_MESSAGES
+    return float(share * row["latency_ms_p50"])

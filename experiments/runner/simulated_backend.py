@@ -1,6 +1,6 @@
 """The simulated backend: carries out runs in virtual time, several at once."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import Self
 
@@ -9,7 +9,7 @@ from actors.simulation.run import SimulationError, simulate_run
 from experiments.errors import RunFailed
 from experiments.results.steady_window import SteadyWindow
 from experiments.results.tables import RunResult, to_tables
-from experiments.runner.local_pool import LocalWorkerPool, WorkerPool, map_unordered
+from experiments.runner.local_pool import LocalWorkerPool, Report, WorkerPool, map_unordered, report
 from experiments.runner.sweep import RunEvent, carry_out, failure
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig
@@ -35,7 +35,7 @@ class SimulatedBackend:
             if isinstance(ended, Exception):  # The process has died.
                 yield run, carry_out(partial(failure, ended))
             else:
-                yield run, ended
+                yield run, ended.done if isinstance(ended, Report) else ended
 
 
 def run_parallel(configs: Sequence[RunConfig]) -> list[RunResult]:
@@ -45,23 +45,32 @@ def run_parallel(configs: Sequence[RunConfig]) -> list[RunResult]:
         for config, result in map_unordered(workers, simulate, configs):
             if isinstance(result, Exception):
                 raise result
-            if result is not None:
+            if isinstance(result, RunResult):
                 found[config] = result
     return [found[config] for config in configs]
 
 
 def _simulate(run: RunSpec) -> RunResult:
-    return carry_out(partial(simulate, run.config))
+    return carry_out(partial(simulate, run.config, report))
 
 
-def simulate(config: RunConfig) -> RunResult:
-    """Carry out a run in virtual time, in this process; raises RunFailed."""
+def simulate(config: RunConfig, on_progress: Callable[[float], None] | None = None) -> RunResult:
+    """Carry out a run in virtual time, in this process; raises RunFailed.
+
+    `on_progress` is called again and again with the seconds that are simulated.
+    """
     try:
         load, faults = config.workload_config(), config.fault_schedule()
         steady = SteadyWindow.of(config)
         is_enough = steady.is_enough if steady else None
         measured = simulate_run(
-            load, config.load_s, faults, config.warmup_s, is_enough, load_store_first=True
+            load,
+            config.load_s,
+            faults,
+            config.warmup_s,
+            is_enough,
+            load_store_first=True,
+            on_progress=on_progress,
         )
         return to_tables(measured, steady)
     except (SimulationError, FaultError) as error:

@@ -8,7 +8,7 @@ allow. From that follows how many frames and batches there are in a second of vi
 """
 
 import math
-from functools import cache
+from functools import cache, lru_cache
 from statistics import fmean
 from typing import NamedTuple
 
@@ -68,6 +68,13 @@ def cpu_s(config: RunConfig) -> float:
     load = _load(config)
     each_s = sum(count * cost for count, cost in zip(_work(config, load), CPU_S, strict=True))
     return FIXED_S + _virtual_s(config, load) * each_s
+
+
+@lru_cache(maxsize=1024)  # A run that is under way asks with each report.
+def virtual_s(config: RunConfig) -> float:
+    """Return how many seconds a run simulates, until its last request is answered."""
+    load = _load(config)
+    return _virtual_s(config, load) + min(load.latency_s, config.load_s)
 
 
 class _Load(NamedTuple):

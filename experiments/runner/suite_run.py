@@ -9,7 +9,7 @@ import sys
 from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import pandas as pd
 
@@ -20,20 +20,18 @@ from experiments.results.store import RUNS_FILE, ResultsWriter, Row
 from experiments.results.tables import OK, is_valid
 from experiments.runner import backends
 from experiments.runner.monitor import ProgressWriter
+from experiments.runner.observer import SweepObserver
 from experiments.runner.peak_search import PeakPlan, copy_trials, peak_plan
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.progress_display import ProgressDisplay, warn_of_other_version
 from experiments.runner.signals import with_hint
-from experiments.runner.sweep import SweepObserver, pending_runs, plan_of, rows_of, run_all
-from experiments.runner.time_estimate import expected_s, format_duration
+from experiments.runner.sweep import pending_runs, plan_of, rows_of, run_all
+from experiments.runner.time_estimate import Corrections, SweepProgress, format_duration
 from experiments.suite import RunSpec, Suite, expand
 from experiments.suite.overrides import Overrides
 from experiments.suite.parsing import load_possible
 from experiments.suite.run_config import has_peak
 from experiments.terminal import Terminal
-
-TRIALS_EXPECTED = 1.5
-"""How many trials a search for a peak takes on average."""
 
 
 class Finished(NamedTuple):
@@ -92,7 +90,7 @@ def run_suite(
     """
     folder = folder or suite.default_folder
     with ResultsWriter(folder, suite) as results:
-        sweep = partial(_sweep, results, console, address, parallel)
+        sweep = partial(_sweep, results, console, address, parallel, Corrections())
         hint = partial(_resume_hint, suite, results, command or this_command())
         trials: list[RunSpec] = []
         is_searching = False
@@ -117,11 +115,12 @@ def run_suite(
     return ended
 
 
-def _sweep(  # noqa: PLR0917 # The first four are the same for all sweeps of a suite.
+def _sweep(  # noqa: PLR0917 # The first five are the same for all sweeps of a suite.
     results: ResultsWriter,
     console: Terminal,
     address: str | None,
     parallel: int | None,
+    corrections: Corrections,
     suite: Suite,
     runs: Sequence[RunSpec],
     plan: PeakPlan | PrecisionPlan | None,
@@ -129,11 +128,10 @@ def _sweep(  # noqa: PLR0917 # The first four are the same for all sweeps of a s
     """Carry out runs on the backends that they name, and those that the plan adds."""
     # The cores of a cluster are not known before it is connected.
     at_once = parallel if address else min(parallel or available_cores(), available_cores())
-    console.print_progress(announcement(suite, runs, at_once))
-    with (
-        ProgressWriter(results.folder, suite, runs) as monitor,
-        ProgressDisplay(console, suite, runs, plan) as display,
-    ):
+    estimate: dict[str, Any] = {"at_once": at_once or available_cores(), "corrections": corrections}
+    display = ProgressDisplay(console, suite, runs, plan, **estimate)
+    console.print_progress(announcement(suite, runs, display.remaining_s()))
+    with ProgressWriter(results.folder, suite, runs, **estimate) as monitor, display:
         observers: list[SweepObserver] = [display, monitor]
         if plan:
             plan.progress = display, monitor
@@ -144,13 +142,13 @@ def _sweep(  # noqa: PLR0917 # The first four are the same for all sweeps of a s
                     run_all(suite, part, backend=backend, results=results, observers=observers)
 
 
-def announcement(suite: Suite, runs: Sequence[RunSpec], at_once: int | None = None) -> str:
+def announcement(suite: Suite, runs: Sequence[RunSpec], left_s: float) -> str:
     """Return the line that says how many of the runs of a suite are left, and for how long."""
     count = len(runs)
     what = f"{count} {'run' if count == 1 else 'runs'}{' or more' if suite.precision else ''}"
     if runs[0].config.peak_role == TRIAL:
         what = f"searching {count} {'peak' if count == 1 else 'peaks'}"
-    return f"{suite.name}: {what}, about {format_duration(time_left_s(suite, runs, at_once))}"
+    return f"{suite.name}: {what}, about {format_duration(left_s)}"
 
 
 def runs_left(suite: Suite, results: ResultsWriter) -> list[RunSpec]:
@@ -161,12 +159,9 @@ def runs_left(suite: Suite, results: ResultsWriter) -> list[RunSpec]:
     return [*searches.expected, *pending_runs(searches.suite_at_peaks(), results)]
 
 
-def time_left_s(suite: Suite, runs: Sequence[RunSpec], at_once: int | None = None) -> float:
+def time_left_s(suite: Suite, runs: Sequence[RunSpec]) -> float:
     """Return how long runs of a suite take, with all that follows on the trials among them."""
-    trials = [run for run in runs if run.config.peak_role == TRIAL]
-    others = [run for run in runs if run.config.peak_role != TRIAL]
-    per_search = TRIALS_EXPECTED + suite.repeats * (1 + suite.loads_below_peak) - 1
-    return per_search * expected_s(trials, at_once) + expected_s(others, at_once)
+    return SweepProgress(runs, lambda: 0.0, available_cores(), suite=suite).remaining_s()
 
 
 def _resume_hint(

@@ -28,6 +28,7 @@ from experiments.results.store import (
     Row,
 )
 from experiments.results.tables import OK, RunResult
+from experiments.runner.observer import SweepObserver
 from experiments.runner.peak_search import at_peaks, peak_plan
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.signals import signals_deferred
@@ -60,21 +61,10 @@ def carry_out(measure: Callable[[], RunResult]) -> RunResult:
     )
 
 
-RunEvent = tuple[RunSpec, RunResult | str | None]
-"""A run, and its result; or None when it starts, or the reason why it will start again."""
-
-
-class SweepObserver(Protocol):
-    """Receives what happens to the runs of a sweep."""
-
-    def started(self, run: RunSpec) -> None:
-        """Take into account that `run` has started, perhaps again."""
-
-    def repeated(self, run: RunSpec, reason: str) -> None:
-        """Take into account that `run` starts again."""
-
-    def finished(self, run: RunSpec, row: Row) -> None:
-        """Take into account that `run` has ended, with this row of the results."""
+RunEvent = tuple[RunSpec, RunResult | str | float | None]
+"""A run, and its result. Before that: None when it starts, how many seconds it has simulated, or
+the reason why it will start again.
+"""
 
 
 class Backend(AbstractContextManager["Backend"], Protocol):
@@ -174,6 +164,8 @@ def run_all(
             match event:
                 case None:
                     observer.started(run)
+                case float():
+                    observer.advanced(run, event)
                 case str():
                     observer.repeated(run, event)
                 case RunResult():
@@ -226,9 +218,9 @@ def row_of(suite: Suite, run: RunSpec, measured: RunResult, provenance: Row) -> 
 
 
 def limit_of(config: RunConfig, measured: RunResult) -> Row:
-    """Return `limited_by` and its evidence, as the row of a run on this machine will have them."""
+    """Return the measured columns of a run on this machine, with `limited_by` and its evidence."""
     facts = _measured_columns(config, measured) | {"cores": available_cores()}
-    return _limit_columns(config, measured, facts)
+    return facts | _limit_columns(config, measured, facts)
 
 
 def _measured_columns(config: RunConfig, measured: RunResult) -> Row:

@@ -25,11 +25,18 @@ AUTO = "auto"
 """In place of a value: the default, or what the search for the peak chooses."""
 
 
+def split_description(description: str) -> tuple[str, str]:
+    """Return the first line of a suite's description, and its introduction as one paragraph."""
+    first, _, others = description.strip().partition("\n")
+    return first, " ".join(others.split())
+
+
 class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """A sweep: each combination of the values of `axes`, over `base`, for each of the `cases`."""
 
     name: str
     description: str = ""
+    """One line. Further lines are an introduction for readers of its output and its report."""
     repeats: int = 1
     precision: float = 0.0
     """How far the 95% intervals of a point may reach from its medians, in percent; 0 = any width.

@@ -41,10 +41,13 @@ class RunSpec(NamedTuple):
 
 
 def expand(suite: Suite) -> list[RunSpec]:
-    """Return every run of `suite`, shuffled by its seed: a drifting machine favours no point."""
+    """Return every run of `suite`: the first repeat of all points, then the second, and so on.
+
+    Each round is shuffled by the seed of the suite, so that a drifting machine favours no point.
+    """
     runs = {run.run_id: run for point in suite.points() for run in repeats(suite, point)}
     seed = suite.base.get("seed", RunConfig().seed)
-    return sorted(runs.values(), key=lambda run: _digest([seed, run.run_id]))
+    return sorted(runs.values(), key=lambda run: (run.repeat, _digest([seed, run.run_id])))
 
 
 def repeats(suite: Suite, point: RunConfig) -> list[RunSpec]:

@@ -111,6 +111,7 @@ SUITE = 'name = "s"\n[base]\nprotocol = "spaxos"\nclients = 2\nwarmup_s = 0.1\n'
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_a_suite_runs_in_virtual_time_without_linux(tmp_path: Path) -> None:
     settings = 'backend = "simulation"\nnetwork_delay_ms = 2\nduration_s = 0.3\n'
     (tmp_path / "s.toml").write_text(f"repeats = 2\n{SUITE}{settings}")
@@ -123,6 +124,7 @@ def test_a_suite_runs_in_virtual_time_without_linux(tmp_path: Path) -> None:
 
 
 @pytest.mark.ray
+@pytest.mark.long
 def test_a_suite_runs_on_ray_without_linux_but_cannot_pin_cores(tmp_path: Path) -> None:
     """The first case has a journal, a shared budget, a paused process and a restarted one."""
     faults = (
@@ -145,6 +147,7 @@ def test_a_suite_runs_on_ray_without_linux_but_cannot_pin_cores(tmp_path: Path) 
     "command",
     ["check --protocol jpaxos --seeds 2 --replicas 3 --faults crash", "messages --protocol jpaxos"],
 )
+@pytest.mark.sampled(every=2)
 def test_the_checker_works_without_linux(tmp_path: Path, command: str) -> None:
     assert without_linux(tmp_path, command).stdout
 

@@ -54,6 +54,7 @@ def test_the_share_of_cpu_time_to_keep_replies_is_measured() -> None:
     assert 0 < overhead.share_of_keeping(config, load_s=0.05) < 1
 
 
+@pytest.mark.long
 def test_costs_of_a_sweep_are_printed(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -62,6 +63,7 @@ def test_costs_of_a_sweep_are_printed(
     assert "of that the disk: 11 times" in capsys.readouterr().out
 
 
+@pytest.mark.long
 def test_the_measurement_excludes_the_first_bin_and_the_end() -> None:
     """So twice the measured time gives twice the requests."""
     short, long = (virtual_time.measured(Case("jpaxos", 3, 6, load_s)) for load_s in (0.2, 0.3))
@@ -71,6 +73,7 @@ def test_the_measurement_excludes_the_first_bin_and_the_end() -> None:
     assert long.messages == pytest.approx(2 * short.messages, rel=0.02)
 
 
+@pytest.mark.long
 def test_a_case_is_printed_with_the_capacity_of_its_hosts(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
@@ -95,12 +98,15 @@ def test_the_cost_of_a_trace_is_measured(tmp_path: Path) -> None:
     assert len(read_trace(str(tmp_path / "trace.csv")).keys) == 1000
 
 
+@pytest.mark.long
 def test_announced_and_measured_times_are_printed(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("sys.argv", ["time_estimate", "regions", "--runs=1", "--seconds=0.2"])
+    monkeypatch.setattr(
+        "sys.argv", ["time_estimate", "demo", "--set=backend=simulation", "--set=clients=3"]
+    )
     time_estimate.main()
-    assert re.search(r"regions +announced +\d.* measured +\d", capsys.readouterr().out)
+    assert re.search(r"after +10%: announced \d", capsys.readouterr().out)
 
 
 def test_time_between_runs_excludes_the_runs() -> None:

@@ -14,6 +14,7 @@ from experiments.runner.simulated_backend import simulate
 from experiments.runner.sweep import run_all
 from experiments.suite import Suite, expand, load_suite
 from tests.dashboards.app.browsing import CHROMIUM, Site, chromium, open_site
+from tests.support import shared_browser
 from tests.support.fake_backend import FakeBackend
 
 # Long enough for a busy machine.
@@ -57,14 +58,12 @@ def _simulate(suite: Suite, folder: Path) -> None:
     assert set(store.runs(folder)["outcome"]) == {"ok"}
 
 
-# Not for the whole session, because no other test in this thread can then run an event loop.
 @pytest.fixture(scope="module")
-def browser() -> Iterator[Browser]:
-    """Start Debian's Chromium. Skip the test if it is not installed."""
+def browser() -> Browser:
+    """Return Debian's Chromium. Skip the test if it is not installed."""
     if CHROMIUM is None:
         pytest.skip("there is no chromium on this machine")
-    with chromium() as browser:
-        yield browser
+    return shared_browser.start(chromium)
 
 
 @pytest.fixture

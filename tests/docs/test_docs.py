@@ -458,6 +458,7 @@ def test_every_plot_is_listed_with_its_arguments() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_the_examples_for_notebooks_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Runs all examples as one notebook, with a suite that takes less time."""
     monkeypatch.chdir(tmp_path)
@@ -466,7 +467,7 @@ def test_the_examples_for_notebooks_run(tmp_path: Path, monkeypatch: pytest.Monk
     for cell in blocks((DOCS / "python.md").read_text(), "python"):
         exec(cell.replace('"demo"', f'"demo", {short}'), notebook.__dict__)  # noqa: S102 - our own text.
     names = notebook.__dict__
-    assert {*names["results"].points["clients"]} == {100, 1000}
+    assert {*names["results"].points["clients"]} == {1, 4, 16, 64}
     assert len(names["by_bin"]) == 3
     assert names["history"].data
     assert {"JPaxos", "S-Paxos"} <= {*names["table"]["trace"]}

@@ -21,6 +21,7 @@ def peaks(suite: str, out: Path, by: str, **settings: object):
 
 
 @pytest.mark.parametrize("row", GAIN_ROW.findall(FINDINGS_PAGE), ids=lambda row: " ".join(row[:2]))
+@pytest.mark.long
 def test_the_gains_from_offloading(row: tuple[str, ...], tmp_path: Path) -> None:
     case, size, limit, *gains = row
     found = peaks("raft_relief", tmp_path, "protocol", case=case, request_bytes=size, replicas=5)
@@ -29,6 +30,7 @@ def test_the_gains_from_offloading(row: tuple[str, ...], tmp_path: Path) -> None
     assert [rates["pigraft"], rates["sraft"]] == pytest.approx([*map(float, gains)], abs=0.1)
 
 
+@pytest.mark.long
 def test_the_gain_from_relays_without_batching(tmp_path: Path) -> None:
     (gain,) = re.findall(r"relays give\s([\d.]+) times the peak", FINDINGS_PAGE)
     settings = {"case": "1 Gbit/s", "request_bytes": 100, "replicas": 5, "batch_bytes_max": 1}
@@ -37,6 +39,7 @@ def test_the_gain_from_relays_without_batching(tmp_path: Path) -> None:
     assert rates["pigraft"] / rates["raft"] == pytest.approx(float(gain), abs=0.1)
 
 
+@pytest.mark.long
 def test_the_gain_if_any_replica_answers_reads(tmp_path: Path) -> None:
     (gain,) = re.findall(r"JPaxos reaches ([\d.]+) times the peak\sthroughput if", FINDINGS_PAGE)
     found = peaks("reads", tmp_path, "reads_from", reads_from=["log", "any_replica"], repeats=1)

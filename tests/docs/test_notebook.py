@@ -35,6 +35,7 @@ def outputs(folder: Path, *cells: str) -> list[list[Any]]:
     return [cell.outputs for cell in notebook.cells]
 
 
+@pytest.mark.long
 def test_the_notebook_of_the_documentation_leads_to_figures(tmp_path: Path) -> None:
     path = Path(__file__).parents[2] / "docs" / "notebook.ipynb"
     notebook = nbformat.read(path, as_version=4)
@@ -65,6 +66,7 @@ def test_errors_and_the_stop_button_are_shown_in_one_line(tmp_path: Path) -> Non
 
 
 @pytest.mark.ray
+@pytest.mark.long
 def test_runs_on_ray_work_beside_the_event_loop_of_the_kernel(tmp_path: Path) -> None:
     suite = f'"demo", clients=10, protocol="jpaxos", case="this machine", {SHORT}'
     program = f"import paxoscope\nlist(paxoscope.run({suite}).runs['outcome'])"

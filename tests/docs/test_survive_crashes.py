@@ -34,6 +34,7 @@ def test_the_chain_is_short() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_the_chain_passes_the_check() -> None:
     options = ["--protocol", FILE.stem, "--seeds", "1..40"]
     assert "no failure" in CliRunner().invoke(app, ["check", *options]).output

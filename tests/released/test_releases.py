@@ -1,4 +1,4 @@
-"""What users wrote against the releases 25bb1a1 and 68e0449e, and stored with them, keeps working.
+"""What users wrote against 25bb1a1, 68e0449e and f0a051a2, and stored with them, keeps working.
 
 `program` holds their programs and `check.sh`, which runs these on the stored results beside it.
 `modules.txt` lists the modules of 68e0449e.
@@ -6,6 +6,7 @@
 
 import os
 import pkgutil
+import shutil
 import subprocess
 import sys
 import sysconfig
@@ -45,6 +46,7 @@ def test_an_old_name_leads_to_the_same_module_as_the_new_one() -> None:
         "import dashboards.report.player; dashboards.report.player.script",
     ],
 )
+@pytest.mark.sampled(every=2)
 def test_an_old_import_may_be_the_first_of_a_program(statement: str) -> None:
     subprocess.run([sys.executable, "-W", "error", "-c", statement], check=True)
 
@@ -65,7 +67,23 @@ def test_a_module_that_never_existed_is_not_found_under_an_old_package() -> None
         import_module("experiments.analysis.exercises.none")
 
 
+@pytest.mark.parametrize(
+    ("program", "results"),
+    [("notebook", "format-2"), ("script", "68e0449e"), ("peaks", "f0a051a2")],
+)
+@pytest.mark.sampled(every=3, first=2)
+def test_a_released_program_reads_the_figures_that_its_release_has_stored(
+    program: str, results: str, tmp_path: Path
+) -> None:
+    folder = shutil.copytree(HERE / f"results-{results}", tmp_path / "results")
+    shutil.copy(HERE / "program" / "turns.py", tmp_path)
+    command = [sys.executable, str(HERE / "program" / f"{program}.py"), str(folder)]
+    ran = subprocess.run(command, cwd=tmp_path, check=False, capture_output=True, text=True)
+    assert ran.stdout == (HERE / f"results-{results}.json").read_text(), ran.stderr
+
+
 @pytest.mark.slow
+@pytest.mark.long
 def test_released_programs_work_on_released_results() -> None:
     path = os.pathsep.join([sysconfig.get_path("scripts"), os.environ["PATH"]])
     command = ["bash", str(HERE / "program" / "check.sh")]

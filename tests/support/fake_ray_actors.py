@@ -69,10 +69,16 @@ class _Method:
 
     def remote(self, *arguments: object) -> "asyncio.Future[object]":
         working = asyncio.ensure_future(self._call(*arguments))
-        waiting = asyncio.shield(working)
+        waiting = asyncio.ensure_future(_result_of(working))
         for each in (working, waiting):  # Callers may ignore the result of a call.
             each.add_done_callback(lambda it: it.cancelled() or it.exception())
         return waiting
+
+
+async def _result_of(working: "asyncio.Future[object]") -> object:
+    """Wait without cancelling. From Python 3.14 on, `asyncio.shield` logs errors after that."""
+    await asyncio.wait((working,))
+    return working.result()
 
 
 class Called(RecordingPeer):

@@ -37,8 +37,7 @@ def refusing_address() -> Iterator[str]:
 
 async def stop(actor: NodeActor) -> None:
     """Close the connections of an actor. It ignores all further events."""
-    actor._runner.failed.cancel()
-    await actor._runner.transport.close()
+    await actor._runner.close()
 
 
 async def _summaries(replicas: Iterable[ReplicaActor]) -> list[ExecutionSummary]:

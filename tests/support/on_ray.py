@@ -12,11 +12,20 @@ from ray._private import state
 
 from actors.cluster.cluster import Cluster
 from actors.protocols.types import NodeId
+from experiments.runner.ray_backend import RayBackend
 
 T = TypeVar("T")
 
 TIMEOUT_S = 120.0
 """Longest time that a test waits for an event. After that, it fails."""
+
+SHARED: list[RayBackend] = []
+"""The backend that the tests of this process share, once it has started."""
+
+
+def idle_actors(backend: RayBackend) -> list[Any]:
+    """Return the handles of the actors that a backend keeps for later runs."""
+    return [handle for of_kind in backend._pool._idle.values() for handle in of_kind]
 
 
 def in_event_loop(work: Callable[..., Coroutine[Any, Any, T]]) -> Callable[..., T]:
@@ -54,10 +63,15 @@ def wait_until_nothing_is_left() -> None:
 def assert_nothing_is_left(once: Iterable[psutil.Process] = ()) -> None:
     """Assert that Ray has no actors and placement groups, and that the processes in `once` end.
 
-    The node agents of this driver may stay, because they run until it ends.
+    The node agents and the idle actors of this driver may stay, because they run until it ends.
     """
     driver = ray.get_runtime_context().get_job_id()
-    there = [actor for actor in state.actors().values() if actor["State"] != "DEAD"]
+    idle = {each._actor_id.hex() for backend in SHARED for each in idle_actors(backend)}
+    there = [
+        actor
+        for key, actor in state.actors().items()
+        if actor["State"] != "DEAD" and key not in idle
+    ]
     assert [
         each for each in there if (each["ActorClassName"], each["JobID"]) != ("NodeAgent", driver)
     ] == []

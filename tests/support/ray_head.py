@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 import psutil
 
 from experiments.testbed import ray_start
+from tests.support.guardian import if_abandoned
 from tests.support.on_ray import TIMEOUT_S
 
 BIN = Path(sys.executable).parent
@@ -126,10 +127,11 @@ def _started(*options: str, token: str = "") -> Iterator[subprocess.Popen[bytes]
         start_new_session=True,
     )
     ray = psutil.Process(process.pid)
-    try:
-        yield process
-    finally:
-        _end(ray)
+    with if_abandoned("/bin/sh", "-c", f"kill {process.pid}"):
+        try:
+            yield process
+        finally:
+            _end(ray)
 
 
 def environment(token: str = "") -> dict[str, str]:

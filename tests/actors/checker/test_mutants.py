@@ -17,7 +17,15 @@ from experiments.checking.seeds import cases as cases_of_seeds
 
 pytestmark = pytest.mark.slow
 
-QUICK = ("quorum-short", "dedup-dropped", "unstable-proposed")
+QUICK = (
+    "quorum-short", "dedup-dropped", "unstable-proposed", "accepted-erased", "accepted-forgotten",
+    "accepted-moved-up", "executed-when-accepted", "lead-without-catch-up", "lowest-view-learnt",
+    "earlier-view-counted", "longest-log-wins", "late-message-truncates", "relay-speaks-for-all",
+    "row-incomplete", "old-proposal-relayed", "sent-before-synced", "votes-not-replayed",
+    "lease-for-a-former-leader", "reads-no-more", "cut-beyond-stable",
+)  # fmt: skip
+"""Some mutants of each kind that the first cases find."""
+
 SEEDS_MAX = 300
 
 
@@ -75,6 +83,12 @@ def test_a_mutant_is_found_and_its_cases_pass_without_it(name: str) -> None:
         assert run_case(case).problems == []
 
 
+@pytest.mark.long
+@pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
+def test_every_mutant_is_found(mutant: Mutant) -> None:
+    assert find_failing_seed(mutant, seconds=math.inf) is not None
+
+
 @pytest.mark.parametrize(
     ("name", "protocol"),
     [
@@ -129,14 +143,15 @@ def test_the_default_check_finds_a_mutant(name: str, protocol: str) -> None:
         ("late-promise-counted", "spaxos"),
     ],
 )
-def test_several_of_the_first_300_cases_find_a_mutant(name: str, protocol: str) -> None:
+@pytest.mark.parametrize("count", [1, pytest.param(2, marks=pytest.mark.long)])
+def test_several_of_the_first_300_cases_find_a_mutant(name: str, protocol: str, count: int) -> None:
     """So the default check does not depend on one lucky seed."""
     mutant = _named(name)
     first = itertools.islice(cases_of_seeds([protocol], (), itertools.count(1), "all"), 300)
     likely = (case for case in first if case.scenario in mutant.scenarios)
     with mutant.patched():
-        failed = [*itertools.islice((case for case in likely if run_case(case).problems), 2)]
-    assert [run_case(case).problems for case in failed] == [[], []]
+        failed = [*itertools.islice((case for case in likely if run_case(case).problems), count)]
+    assert [run_case(case).problems for case in failed] == count * [[]]
 
 
 def test_execution_after_a_gap_is_found_in_the_log_before_a_snapshot() -> None:

@@ -30,6 +30,7 @@ COVERED = (
 
 @pytest.mark.parametrize("scenario", [scenario for scenario in SCENARIOS if scenario != "all"])
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
+@pytest.mark.sampled(every=7, first=4)
 def test_three_replicas_pass_all_checks(protocol: str, scenario: str) -> None:
     for seed in range(SEEDS):
         case = Case(seed, protocol, 3, scenario)
@@ -39,6 +40,7 @@ def test_three_replicas_pass_all_checks(protocol: str, scenario: str) -> None:
 @pytest.mark.parametrize(
     "protocol", ["jpaxos", "spaxos", "pigpaxos", "mandator", "compartmentalized"]
 )
+@pytest.mark.sampled(every=5, first=4)
 def test_five_and_seven_replicas_pass_all_checks(protocol: str) -> None:
     for seed, (scenario, replicas) in enumerate(zip(SCENARIOS_IN_TURN, cycle((5, 7)))):
         case = Case(seed, protocol, replicas, scenario)

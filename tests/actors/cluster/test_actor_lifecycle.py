@@ -1,12 +1,13 @@
 """Tests of `ActorLifecycle` with fake actors, without Ray."""
 
 import asyncio
-from typing import Any
+from types import SimpleNamespace
 
 import pytest
 from ray.exceptions import RayError
 
 from actors.cluster.actor_lifecycle import ActorLifecycle
+from actors.cluster.actor_pool import ActorKind
 from actors.cluster.errors import ClusterError
 from actors.cluster.node_agent import NodeAgents
 from actors.cluster.placement import DEFAULT_PLACEMENT
@@ -17,27 +18,10 @@ from tests.support.fake_actors import Actor
 
 
 class Placement:
-    """A placement on one node. It records the number of peers of each new actor."""
-
-    def __init__(self) -> None:
-        self.peers: dict[NodeId, int] = {}
+    """A placement on one node."""
 
     def node_of_actor(self, address: NodeId) -> str:
         return "n1"
-
-    def options(self, address: NodeId, peers: int) -> dict[str, Any]:
-        self.peers[address] = peers
-        return {}
-
-
-class ActorClass:
-    """Creates fake actors, with the interface of a Ray actor class."""
-
-    def options(self, **_: object) -> "ActorClass":
-        return self
-
-    def remote(self, *_: object, run_id: str) -> Actor:
-        return Actor(launch=(7, TransportAddress("", 0)))
 
 
 def test_a_node_without_free_disk_space_is_reported_in_one_line() -> None:
@@ -63,11 +47,12 @@ def test_a_node_without_free_disk_space_is_reported_in_one_line() -> None:
     )
 
 
-def test_an_actor_accepts_the_calls_of_all_its_peers() -> None:
-    config, placement = WorkloadConfig(protocol="spaxos", client_actors=4), Placement()
-    classes = dict.fromkeys(("replica", "coordinator", "client_actor"), ActorClass())
-    lifecycle = ActorLifecycle(config, DEFAULT_PLACEMENT, "a run", NodeAgents(), classes)
-    lifecycle.placement = placement
+def test_an_actor_accepts_the_calls_of_all_its_peers(monkeypatch: pytest.MonkeyPatch) -> None:
+    config, peers = WorkloadConfig(protocol="spaxos", client_actors=4), []
+    kind = SimpleNamespace(create=lambda *_: Actor(launch=(7, TransportAddress("", 0))))
+    monkeypatch.setattr(ActorKind, "of", lambda *arguments: peers.append(arguments[-1]) or kind)
+    lifecycle = ActorLifecycle(config, DEFAULT_PLACEMENT, "a run", NodeAgents())
+    lifecycle.placement = Placement()
     one_of_each = [NodeId("replica", 0), NodeId("coordinator", 0), NodeId("client_actor", 0)]
 
     async def create() -> None:
@@ -76,4 +61,4 @@ def test_an_actor_accepts_the_calls_of_all_its_peers() -> None:
 
     asyncio.run(create())
     # Replicas connect to each other and to coordinators, which connect to client actors.
-    assert list(placement.peers.values()) == [2 + 3, 3 + 4, 3]
+    assert peers == [2 + 3, 3 + 4, 3]

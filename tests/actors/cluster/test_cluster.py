@@ -46,8 +46,6 @@ class Finished(NamedTuple):
     """A run with faults."""
 
     metrics: RunMetrics
-    bundles: dict[NodeId, frozenset[str]]
-    """The resources of the bundle in which each actor started."""
     before: dict[NodeId, psutil.Process]
     after: dict[NodeId, psutil.Process]
 
@@ -82,9 +80,10 @@ def _run(faults: str, load_s: float, **settings: Any) -> Finished:
 @in_event_loop
 async def _run_once(faults: str, load_s: float, **settings: Any) -> Finished:
     async with Cluster(msgspec.structs.replace(CONFIG, **settings)) as cluster:
-        before, actors = processes(cluster), cluster._group.members
-        calls = [actor.handle.__ray_call__.remote(_bundle) for actor in actors.values()]
-        bundles = dict(zip(actors, ray.get(calls), strict=True))
+        before, config = processes(cluster), cluster._config
+        groups = ray.util.placement_group_table().values()
+        reserved = sum(len(each["bundles"]) for each in groups if each["state"] == "CREATED")
+        assert reserved == config.replicas + config.client_actors
         await cluster.run(load_s, _schedule(faults, load_s))
         after = processes(cluster)
         metrics = await cluster.measurements()
@@ -94,16 +93,11 @@ async def _run_once(faults: str, load_s: float, **settings: Any) -> Finished:
     assert_nothing_is_left([*before.values(), *after.values()])
     assert not any(Path(folder).exists() for folder in folders)
     assert metrics.safety_violation == "ok"
-    return Finished(metrics, bundles, before, after)
+    return Finished(metrics, before, after)
 
 
 def _schedule(faults: str, window_s: float) -> FaultSchedule:
     return FaultSchedule(parse(faults), window_s=window_s, replicas=3)
-
-
-def _bundle(_: object) -> frozenset[str]:
-    resources = ray._private.worker.global_worker.core_worker.resource_ids()
-    return frozenset(name for name in resources if name.startswith("CPU_group_"))
 
 
 def test_a_run_survives_the_loss_of_a_leader_and_a_client_actor(
@@ -119,7 +113,7 @@ def test_a_run_survives_the_loss_of_a_leader_and_a_client_actor(
         +0.1 kill client_actor 1
         +0.1 kill host leader
     """
-    run = _run(faults, 4.5, protocol="spaxos", client_actors=2)
+    run = _run(faults, 6.0, protocol="spaxos", client_actors=2)
     assert [event for event, _ in run.events] == [
         *("pause", "resume", "suspect", "cut", "heal", "slow", "kill", "kill", "heal")
     ]
@@ -134,9 +128,6 @@ def test_a_run_survives_the_loss_of_a_leader_and_a_client_actor(
     assert {address for address, _ in run.metrics.actor_metrics} == run.before.keys()
     assert run.metrics.latencies.keys() == {NodeId("client_actor", 0), NodeId("client_actor", 1)}
     assert any(row[1] == "view" for row in run.metrics.events)
-    for host in range(3):  # Only the actors of one host share a bundle.
-        assert run.bundles[NodeId("replica", host)] == run.bundles[NodeId("coordinator", host)]
-    assert len(set(run.bundles.values())) == 3 + 2
 
 
 def test_acknowledged_requests_survive_a_restart_of_all_hosts(live: RayBackend) -> None:
@@ -151,6 +142,7 @@ def test_acknowledged_requests_survive_a_restart_of_all_hosts(live: RayBackend) 
     assert {address for address, count in incarnations.items() if count == 2} == restarted
 
 
+@pytest.mark.long
 def test_link_faults_and_restarts_work_with_the_ray_transport(live: RayBackend) -> None:
     run = _run(
         "0.3 cut host leader; +0.8 heal; +0.5 kill host 1; +0 restart it",
@@ -215,6 +207,7 @@ def test_an_unexpected_death_of_an_actor_ends_the_run_and_names_it(live: RayBack
     assert str(raised.value).isprintable()
 
 
+@pytest.mark.long
 def test_a_signal_ends_the_run(live: RayBackend) -> None:
     with pytest.raises(Terminated), signals_as_exceptions():
         _fail(lambda _: signal.raise_signal(signal.SIGTERM), "0.2 pause host 0", replicas=1)

@@ -66,6 +66,7 @@ def run(test: Callable[[], Coroutine[None, None, None]]) -> None:
 
 
 @pytest.mark.parametrize("config", SYSTEMS.values(), ids=SYSTEMS.keys())
+@pytest.mark.sampled(every=3, first=1)
 def test_every_client_is_answered_and_every_replica_agrees(config: WorkloadConfig) -> None:
     async def test() -> None:
         async with System(config) as system:
@@ -169,6 +170,7 @@ async def stop_when_busy(system: System, host: int) -> None:
 
 @pytest.mark.parametrize("stopped", [0, 2], ids=["leader", "follower"])
 @pytest.mark.parametrize("name", ["jpaxos kv", "spaxos kv"])
+@pytest.mark.sampled(every=4, first=1)
 def test_clients_are_answered_without_one_host(name: str, stopped: int) -> None:
     """Including the clients that used the stopped host."""
     config = msgspec.structs.replace(

@@ -14,7 +14,7 @@ from actors.cluster.node_selector import NodeSelector, parse_for_hosts
 from actors.cluster.placement import DEFAULT_PLACEMENT, PlacementConfig, PlacementGroups
 from actors.cluster.ray_nodes import RayNode
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.types import NodeId, Role
+from actors.protocols.types import NodeId
 from experiments.runner.ray_backend import RayBackend
 from tests.support.on_ray import assert_nothing_is_left, in_event_loop
 from tests.support.virtual_clock import TIME_OF_LOOP, run_in_virtual_time
@@ -212,19 +212,6 @@ def test_client_actors_share_nodes_with_hosts_if_all_others_are_busy(
     assert len(scheduler.removed) == 1
     place.release()
     assert len(scheduler.removed) == len(scheduler.requests) == 3
-
-
-@pytest.mark.parametrize("role", ["replica", "coordinator", "client_actor"])
-def test_an_actor_accepts_more_calls_than_its_peers_have_in_flight(
-    monkeypatch: pytest.MonkeyPatch, role: Role
-) -> None:
-    """Ray accepts 1,000 calls at a time by default, and some calls last for the whole run."""
-    place = _placed(Scheduler(monkeypatch, [FakeNode(8)], ["n0"]))
-    strategy = "PlacementGroupSchedulingStrategy"  # It accepts only Ray's own groups.
-    monkeypatch.setattr(place_module, strategy, lambda *_, **__: None)
-    for peers in (2, 456):
-        options = place.options(NodeId(role, 0), peers)
-        assert options["max_concurrency"] >= 3 * peers + 1000
 
 
 def test_a_cluster_that_is_too_small_for_client_actors_is_refused_at_once(

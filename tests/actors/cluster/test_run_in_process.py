@@ -42,11 +42,11 @@ class ActorClass:
     def __init__(self, actor_type: type[node_actors.NodeActor]) -> None:
         self._actor_type = actor_type
 
-    def options(self) -> "ActorClass":
+    def options(self, **_: object) -> "ActorClass":
         return self
 
-    def remote(self, *arguments: Any, run_id: str) -> Handle:
-        return Handle(self._actor_type(*arguments, run_id=run_id))
+    def remote(self, *arguments: Any) -> Handle:
+        return Handle(self._actor_type(*arguments))
 
 
 class Placement:
@@ -60,12 +60,8 @@ class Placement:
     async def reserve_bundles(self) -> None:
         pass
 
-    def options(self, address: NodeId, peers: int) -> dict[str, object]:
-        assert peers > 0
-        return {}
-
     def node_of_actor(self, address: NodeId) -> str:
-        return "n1"
+        return 56 * "1"
 
     def release(self) -> None:
         pass

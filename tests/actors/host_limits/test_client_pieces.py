@@ -35,6 +35,7 @@ def test_the_clients_of_one_client_actor_saturate_the_uplink_of_the_leader() -> 
     delay_ms=st.sampled_from([5, 20]),
     cpu_us=st.sampled_from([0, 100]),
 )
+@pytest.mark.long
 def test_the_number_of_client_actors_changes_no_result(
     *, protocol, clients, client_actors, request_bytes, delay_ms, cpu_us
 ) -> None:

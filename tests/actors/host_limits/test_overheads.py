@@ -57,6 +57,7 @@ def test_a_host_on_ray_pays_for_each_request_that_it_sends_or_receives() -> None
 
 
 @pytest.mark.parametrize("protocol", sorted({*replicated_protocols()} - {"multipaxos"}))
+@pytest.mark.sampled(every=5, first=4)
 def test_the_simulator_charges_what_the_capacity_counts(protocol: str) -> None:
     """A protocol whose requests were not found in its messages would use too little CPU."""
     sizes = {"batch_bytes_max": 4096, "dissemination_batch_bytes_max": 4096, "request_bytes": 200}

@@ -224,6 +224,7 @@ def commands_of(config: WorkloadConfig, clients: int = 40, sequences: int = 50) 
 
 @pytest.mark.parametrize("name", WORKLOADS)
 @given(st.lists(st.tuples(st.integers(0, 100), st.integers(1, 2**32 - 1)), max_size=20))
+@pytest.mark.sampled(every=3)
 def test_a_retry_sends_the_same_command(name: str, pairs: list[tuple[int, int]]) -> None:
     workload = kv.SERVICE.workload(
         config_of(name, kv_conflict_fraction=0.1, kv_value_sizes="exponential")

@@ -58,6 +58,7 @@ def run_with_cut_link(protocol: str, host: int, seconds: float) -> tuple[System,
 
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
 @pytest.mark.parametrize(("host", "seconds"), [(0, 1.5), (1, 0.5)])
+@pytest.mark.sampled(every=4)
 def test_throughput_recovers_after_a_link_is_restored(
     protocol: str, host: int, seconds: float
 ) -> None:
@@ -66,6 +67,7 @@ def test_throughput_recovers_after_a_link_is_restored(
     assert completed_rps[int(LOAD_S) - 2] > 0.8 * completed_rps[0], completed_rps
 
 
+@pytest.mark.long
 def test_delayed_payloads_are_not_fetched() -> None:
     system, _ = run_with_cut_link("spaxos", 1, 3.0)
     fetched = sum(each.counts()["payloads_fetched"] for each in system.replicas.values())
@@ -73,6 +75,7 @@ def test_delayed_payloads_are_not_fetched() -> None:
 
 
 @pytest.mark.parametrize(("protocol", "rps"), [("jpaxos", 150), ("spaxos", 600), ("mandator", 600)])
+@pytest.mark.sampled(every=3)
 def test_slow_links_are_not_filled_with_copies(protocol: str, rps: int) -> None:
     """Once, batches were resent before the first copy had left. Then hardly any was ordered."""
     config = WorkloadConfig(

@@ -38,6 +38,7 @@ def _makes_progress(system: System) -> bool:
 
 
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
+@pytest.mark.sampled(every=2)
 def test_a_view_started_before_a_crash_gets_a_leader(protocol: str) -> None:
     """The candidate's `Prepare` arrives after its restart. No other replica may lead that view."""
     system = _system(protocol, _slow_network(), crash_model="epoch")
@@ -55,6 +56,7 @@ def test_a_view_started_before_a_crash_gets_a_leader(protocol: str) -> None:
 
 
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
+@pytest.mark.sampled(every=2)
 def test_a_view_that_only_a_partitioned_replica_knows_gets_a_leader(protocol: str) -> None:
     system = _system(protocol, _slow_network(), crash_model="epoch", replicas=5)
     system.world.network.cut |= {(_replica(1), _replica(other)) for other in (0, 2, 4)}
@@ -73,6 +75,7 @@ def test_a_view_that_only_a_partitioned_replica_knows_gets_a_leader(protocol: st
     assert system.verdict() == "ok"
 
 
+@pytest.mark.long
 def test_a_restarted_coordinator_makes_progress_after_its_replica_restarts() -> None:
     """It assumes that its replica stores a batch, but the replica has lost it and its origin."""
     system = _system(

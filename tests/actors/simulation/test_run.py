@@ -83,6 +83,7 @@ def test_the_latency_of_an_unloaded_request_is_the_sum_of_its_hops(protocol: str
 
 
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
+@pytest.mark.sampled(every=2)
 def test_clients_wait_less_than_the_timeout_for_a_new_leader(protocol: str) -> None:
     settings = config(protocol, clients=20, suspect_timeout_ms=1000, client_timeout_ms=2000)
     schedule = FaultSchedule(parse("0.5 kill host leader"), window_s=2.0, replicas=3)
@@ -172,6 +173,7 @@ FULL_NETWORK = WorkloadConfig(
     ],
     ids=["busy leader", "full network", "full network of pigpaxos", "full network of 21 hosts"],
 )
+@pytest.mark.sampled(every=2)
 def test_a_leader_stays_however_many_clients_it_has(settings: WorkloadConfig) -> None:
     measurements = simulate_run(settings, 2.0)
     views = [
@@ -200,6 +202,7 @@ def test_a_run_whose_leaders_are_too_busy_says_how_to_keep_them(
 
 
 @pytest.mark.parametrize(("protocol", "replicas"), [("jpaxos", 101), ("spaxos", 31)])
+@pytest.mark.sampled(every=2)
 def test_many_replicas_agree(protocol: str, replicas: int) -> None:
     # All clients move together, so that the last sample of metrics sees the last execution.
     load = {"clients": 3, "client_groups": 1}

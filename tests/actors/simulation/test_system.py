@@ -82,6 +82,7 @@ def assert_settles_safely(system: System) -> None:
 @pytest.mark.parametrize("n", [1, 3])
 @all_acceptors
 @pytest.mark.parametrize("network", NETWORKS)
+@pytest.mark.sampled(every=7, first=1)
 def test_all_clients_make_progress(
     protocol: str, n: int, accept_to: AcceptTo, network: str
 ) -> None:

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Callable
-from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 from hypothesis import given
@@ -23,11 +23,9 @@ class Machine:
     def monotonic(self) -> float:
         return self.time_s
 
-    def call_later(
-        self, delay_s: float, act: Callable[..., object], *arguments: object
-    ) -> SimpleNamespace:
+    def call_later(self, delay_s: float, act: Callable[..., object], *arguments: object) -> Mock:
         self.calls.append((delay_s, act, arguments))
-        return SimpleNamespace(cancel=self.calls.pop)
+        return Mock(cancel=self.calls.pop)
 
 
 @pytest.fixture

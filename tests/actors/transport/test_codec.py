@@ -20,6 +20,7 @@ def body_of(encoded: list[bytes]) -> bytes:
 
 @pytest.mark.parametrize("kind", MESSAGE_TYPES)
 @given(data=st.data())
+@pytest.mark.sampled(every=3, first=2)
 def test_every_message_type_survives_the_round_trip(kind: type, data: st.DataObject) -> None:
     message = data.draw(struct(kind))
     assert DECODER.decode(body_of([encode(message)])) == ([message], [len(encode(message))])

@@ -1,18 +1,17 @@
-"""Measures the start and stop of clusters, and finds leaked resources. Run it by hand.
+"""Measures the start and stop of runs on Ray, and finds leaked resources. Run it by hand.
 
-    python -m tests.benchmarks.cluster.starts [--count 50] [--protocol spaxos] [--replicas 3]
-                                      [--crash-model crash_stop]
+    python -m tests.benchmarks.cluster.starts [--count 200] [--protocol spaxos] [--replicas 3]
+                                      [--crash-model epoch]
 
-Starts the actors of one configuration on a local Ray, runs a short load, collects the measurements
-and stops the actors. Repeats this `--count` times. Prints the time that each repetition takes
-without its load.
+Carries out `--count` short runs of different points on a local Ray, so that all use the same
+processes. Prints the time that each takes without its load.
 
-Also prints the number of processes, listening ports, actors and other resources, after the first
-repetitions and at the end. Ray's logs are not counted. The exit code is 1 if any number has grown.
+Also prints the memory of the actors, and the number of processes, listening ports, actors and other
+resources, after the first runs and at the end. Ray's logs are not counted. The exit code is 1 if
+any number has grown, or the memory by more than `MEMORY_GROWTH_MAX`.
 """
 
 import argparse
-import asyncio
 import statistics
 import sys
 import tempfile
@@ -26,15 +25,18 @@ from pathlib import Path
 import psutil
 import pytest
 import ray.util
+from msgspec.structs import replace
 from ray._private.state import actors  # The public list needs Ray's dashboard.
 
-from actors.cluster.cluster import Cluster
 from experiments.runner.ray_backend import RayBackend
 from experiments.suite import Suite, expand
 from experiments.suite.run_config import RunConfig
 
-SETTLED_AFTER = 3
+SETTLED_AFTER = 10
 """Repetitions after which Ray has created everything that it keeps, such as idle workers."""
+
+MEMORY_GROWTH_MAX = 1.05
+"""Ray and Python fill some bounded buffers."""
 
 SETTLE_S = 1.0
 COUNTS_MAX = 20
@@ -96,24 +98,24 @@ def _own_temporary_folder() -> Iterator[None]:
         yield
 
 
-def overhead_s(config: RunConfig) -> float:
+def overhead_s(backend: RayBackend, config: RunConfig) -> float:
     """Run a configuration and return the time that it took without its load."""
-    return asyncio.run(_overhead_s(config))
-
-
-async def _overhead_s(config: RunConfig) -> float:
     began_s = time.perf_counter()
-    async with Cluster(config.workload_config()) as cluster:
-        await cluster.run(config.load_s)
-        safety = (await cluster.measurements()).safety_violation
+    safety = backend.run(config).safety
     assert safety == "ok", safety
     return time.perf_counter() - began_s - config.load_s
+
+
+def actor_memory_mb() -> float:
+    """Return the resident memory of all actors together."""
+    alive = [actor["Pid"] for actor in actors().values() if actor["State"] == "ALIVE"]
+    return float(sum(psutil.Process(each).memory_info().rss for each in alive) / 1e6)
 
 
 def main() -> int:
     """Start and stop clusters. Return 1 if they leak resources."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--count", type=int, default=50)
+    parser.add_argument("--count", type=int, default=200)
     parser.add_argument("--protocol", default="spaxos")
     parser.add_argument("--replicas", type=int, default=3)
     parser.add_argument("--crash-model", default="epoch")
@@ -122,25 +124,27 @@ def main() -> int:
         "protocol": options.protocol,
         "replicas": options.replicas,
         "crash_model": options.crash_model,
-        "clients": 100,
         "warmup_s": 0.0,
         "duration_s": 0.1,
         "cooldown_s": 0.0,
     }
     (run,) = expand(Suite(name="starts", base=base))
-    with _own_temporary_folder(), RayBackend():
-        overheads_s = [overhead_s(run.config) for _ in range(SETTLED_AFTER)]
-        before = settled_resources()
-        overheads_s += [overhead_s(run.config) for _ in range(options.count - SETTLED_AFTER)]
-        after = settled_resources()
+    points = [replace(run.config, clients=100 + number) for number in range(options.count)]
+    with _own_temporary_folder(), RayBackend() as backend:
+        overheads_s = [overhead_s(backend, each) for each in points[:SETTLED_AFTER]]
+        before, before_mb = settled_resources(), actor_memory_mb()
+        overheads_s += [overhead_s(backend, each) for each in points[SETTLED_AFTER:]]
+        after, after_mb = settled_resources(), actor_memory_mb()
+    first_s, *later_s = overheads_s
     print(
-        f"{options.count} starts and stops, beside the load: median "
-        f"{statistics.median(overheads_s):.2f} s, longest {max(overheads_s):.2f} s"
+        f"{options.count} runs, beside the load: the first {first_s:.2f} s, then a median of "
+        f"{statistics.median(later_s):.2f} s, the longest {max(later_s):.2f} s"
     )
     print(f"{'':28}{'after ' + str(SETTLED_AFTER):>10}{'after ' + str(options.count):>10}")
     for kind, count in after.items():
         print(f"{kind:28}{before[kind]:10}{count:10}")
-    return int(bool(after - before))
+    print(f"{'memory of all actors, MB':28}{before_mb:10.0f}{after_mb:10.0f}")
+    return int(bool(after - before) or after_mb > MEMORY_GROWTH_MAX * before_mb)
 
 
 if __name__ == "__main__":

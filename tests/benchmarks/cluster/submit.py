@@ -20,11 +20,11 @@ import pandas as pd
 from experiments.results import store
 from tests.support.ray_head import BIN, Head, environment, further_node, head
 
-TOTAL_TARGET_S = 120
+TOTAL_TARGET_S = 75
 """For the suite `demo` on three nodes."""
 
-OVERHEAD_TARGET_S = 8
-"""For each run."""
+OVERHEAD_TARGET_S = 1
+"""For each run after the first."""
 
 
 def main() -> None:
@@ -50,11 +50,12 @@ def _submit(first: Head, suite: str, out: Path) -> None:
 
 
 def _print_overhead(folder: Path) -> None:
-    runs = store.runs(folder)
+    runs = store.runs(folder).sort_values("started_at")
     model_s = runs["warmup_s"] + runs["duration_s"] + runs["cooldown_s"]
     overhead_s = runs["wall_s"] - model_s * runs["dilation"]
+    overhead_s = overhead_s.iloc[1:] if len(runs) > 1 else overhead_s
     print(
-        f"{len(runs)} runs; overhead of each: median {overhead_s.median():.1f} s, "
+        f"{len(runs)} runs; overhead after the first: median {overhead_s.median():.1f} s, "
         f"maximum {overhead_s.max():.1f} s; target: {OVERHEAD_TARGET_S} s"
     )
     print(f"between two runs: {_between_s(runs):.1f} s on average")

@@ -9,9 +9,10 @@ from tests.benchmarks.cluster import starts
 
 
 @pytest.mark.ray
+@pytest.mark.long
 def test_starting_and_stopping_a_cluster_leaks_nothing(
     live: RayBackend, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(starts, "SETTLED_AFTER", 2)
-    monkeypatch.setattr(sys, "argv", ["starts", "--count=3", "--protocol=jpaxos", "--replicas=1"])
+    monkeypatch.setattr(sys, "argv", ["starts", "--count=6", "--protocol=jpaxos", "--replicas=1"])
     assert starts.main() == 0, capsys.readouterr().out

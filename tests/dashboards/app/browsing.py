@@ -26,6 +26,9 @@ FLAGS = ["--no-sandbox", "--disable-gpu", "--disable-quic", "--disable-backgroun
 _idle: list[socket.socket] = []
 """The listening sockets of closed sites."""
 
+_pages: dict[Browser, Page] = {}
+"""The page that shows all sites of a browser."""
+
 
 @contextmanager
 def chromium() -> Iterator[Browser]:
@@ -45,8 +48,9 @@ class Site:
         self._socket = _idle.pop() if _idle else socket.create_server(("127.0.0.1", 0))
         self._app = server.create(ResultIndex(root)).server
         self._serve()
-        (context,) = browser.contexts or [browser.new_context(viewport=VIEWPORT)]
-        self.page: Page = (context.pages or [context.new_page()])[0]
+        if browser not in _pages:
+            _pages[browser] = browser.new_context(viewport=VIEWPORT).new_page()
+        self.page = _pages[browser]
         self.page.set_default_timeout(120_000)  # Long enough for a busy machine.
         self.errors: list[str] = []
         self.page.on("console", self._on_console)

@@ -5,6 +5,7 @@ import re
 import shutil
 import subprocess
 import sys
+import zipfile
 from collections.abc import Iterator
 from pathlib import Path
 from urllib.parse import urlencode
@@ -38,7 +39,7 @@ def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a git repository with this code in its only commit."""
     clone = tmp_path_factory.mktemp("clone")
     for package in ("actors", "dashboards", "experiments", "paxoscope"):
-        shutil.copytree(ROOT / package, clone / package)
+        shutil.copytree(ROOT / package, clone / package, ignore=shutil.ignore_patterns("*.pyc"))
     for file in ("pyproject.toml", "README.md", "LICENSE"):
         shutil.copy(ROOT / file, clone)
     execute("git", "init", "--quiet", folder=clone)
@@ -49,12 +50,19 @@ def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture(scope="module")
-def home(clone: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+def wheel(clone: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("dist")
+    execute(sys.executable, "-m", "pip", "wheel", "--no-deps", clone, folder=folder)
+    (wheel,) = folder.iterdir()
+    return wheel
+
+
+@pytest.fixture(scope="module")
+def home(wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a folder with a new environment, in which the wheel and all it needs are installed."""
     home = tmp_path_factory.mktemp("home")
     execute(sys.executable, "-m", "venv", "--without-pip", "new", folder=home)
-    pip(home, "wheel", "--no-deps", "--wheel-dir", "dist", clone)
-    pip(home, "install", *(home / "dist").iterdir())
+    pip(home, "install", wheel)
     return home
 
 
@@ -77,6 +85,13 @@ def page(browser: Browser) -> Iterator[Page]:
     assert errors == []
 
 
+def test_a_wheel_has_every_file_of_the_packages(wheel: Path, clone: Path) -> None:
+    files = execute("git", "ls-files", "*/*", folder=clone).splitlines()
+    with zipfile.ZipFile(wheel) as archive:
+        assert {name for name in archive.namelist() if ".dist-info/" not in name} == {*files}
+
+
+@pytest.mark.long
 def test_a_wheel_runs_the_demo_and_shows_every_page(home: Path, page: Page) -> None:
     small = ("case=this machine", "clients=10", "duration_s=0.5")
     settings = [word for each in small for word in ("--set", each)]
@@ -129,6 +144,7 @@ MISTAKES = (
 )
 
 
+@pytest.mark.long
 def test_mypy_accepts_programs_that_use_the_wheel_and_finds_their_mistakes(home: Path) -> None:
     """The protocols of the tutorials are among these programs."""
     folder = home / "typed"
@@ -152,6 +168,7 @@ def test_mypy_accepts_programs_that_use_the_wheel_and_finds_their_mistakes(home:
     assert {*re.findall(r"^(\S+): error", checked.stdout, re.MULTILINE)} == wrong, checked.stdout
 
 
+@pytest.mark.long
 def test_runs_of_an_installation_from_git_name_its_commit(home: Path, clone: Path) -> None:
     pip(home, "install", "--no-deps", "--force-reinstall", f"git+file://{clone}")
     program = "from experiments.results import environment; print(environment.commit())"

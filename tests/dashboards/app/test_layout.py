@@ -38,6 +38,7 @@ def sample(monkeypatch: pytest.MonkeyPatch) -> str:
 
 
 @pytest.mark.parametrize("path", server.PAGES)
+@pytest.mark.sampled(every=5, first=4)
 def test_a_page_has_a_title_fits_the_window_and_loads_nothing_remote(site: Site, path: str) -> None:
     requested: list[str] = []
     site.page.on("request", lambda request: requested.append(request.url))
@@ -97,6 +98,7 @@ def test_figures_use_the_colour_scheme_of_the_system_by_default(site: Site, samp
     expect_paper(page, "dark")
 
 
+@pytest.mark.long
 def test_a_redrawn_figure_keeps_the_colour_scheme(site: Site) -> None:
     site.page.emulate_media(color_scheme="dark")
     page = site.open("/runs")

@@ -27,6 +27,7 @@ def query_value(site: Site, key: str) -> str:
     return parse_qs(urlsplit(site.page.url).query)[key][-1]
 
 
+@pytest.mark.long
 def test_a_run_links_to_all_points_of_its_results(
     site: Site, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -42,6 +43,7 @@ def test_a_run_links_to_all_points_of_its_results(
     assert query_value(site, "folders") == NAME
 
 
+@pytest.mark.long
 def test_the_report_link_downloads_the_report_of_the_folder(site: Site) -> None:
     page = site.open("/", folder=NAME)
     with page.expect_download() as download:

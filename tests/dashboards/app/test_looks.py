@@ -52,6 +52,7 @@ LOWEST_CONTRAST = """() => {
 
 
 @pytest.mark.parametrize("path", ["/", "/playground", "/runs"])
+@pytest.mark.sampled(every=3, first=1)
 def test_text_has_enough_contrast(site: Site, path: str) -> None:
     page = site.open(path)
     expect(page.locator("#page h1, #page .ag-row").first).to_be_visible()
@@ -87,6 +88,7 @@ def test_the_page_of_a_run_fits_the_window(overlong: Site) -> None:
     expect_no_sideways_scroll(page)
 
 
+@pytest.mark.long
 def test_the_table_of_runs_fits_the_window(overlong: Site) -> None:
     page = overlong.open("/runs", folders="after")
     expect(page.locator(".ag-row")).to_have_count(4)
@@ -157,6 +159,7 @@ TOUCHING = """name => {
 """Lists the texts of a figure with less than 4 pixels to the text beside them."""
 
 
+@pytest.mark.long
 def test_labels_of_events_do_not_touch(
     browser: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -203,6 +206,7 @@ def wait_until_drawn(page: Page) -> None:
     ("path", "scheme"),
     [("/", "light"), ("/run", "dark"), ("/runs", "light")],
 )
+@pytest.mark.long
 def test_a_figure_keeps_its_height(site: Site, root: Path, path: str, scheme: str) -> None:
     """Also after a redraw, in another colour scheme and in a narrower window."""
     site.page.emulate_media(color_scheme=scheme)

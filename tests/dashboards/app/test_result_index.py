@@ -220,6 +220,7 @@ def render_pages(results: ResultIndex, name: str) -> None:
     assert "Everything that was recorded" in text
 
 
+@pytest.mark.long
 def test_a_missing_column_is_reported(tmp_path: Path) -> None:
     record(tmp_path / "new")
     record(tmp_path / "old")

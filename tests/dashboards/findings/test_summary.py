@@ -262,8 +262,14 @@ def test_the_conditions_do_not_repeat_the_case_of_the_hosts() -> None:
     runs = runs_of(clients=(10, 1000))
     slow = runs.assign(case="100 Mbit/s hosts", egress_mbit_s=100.0, capacity_rps=1e9)
     found = findings_of(pd.concat([runs.assign(case="fast"), slow], ignore_index=True))
-    assert numbers(found.conditions) == ["3", "100", "20", "3"]
-    assert "hosts." not in found.conditions
+    assert "100 Mbit/s hosts" in found.sentence, "the other case may have another winner"
+    assert "100 Mbit/s hosts" not in found.conditions
+
+
+def test_the_conditions_say_where_and_how_fast_modelled_hosts_really_ran() -> None:
+    runs = runs_of(clients=(10, 1000)).assign(egress_mbit_s=100.0, nodes=1, dilation=4.0)
+    assert all(fact in findings_of(runs).conditions for fact in ("modelled", "one machine", "25%"))
+    assert "machine" not in findings_of(runs.assign(backend="simulation")).conditions
 
 
 def test_a_difference_that_a_late_machine_may_cause_may_be_noise() -> None:
@@ -435,6 +441,18 @@ def test_the_conditions_say_how_many_replies_were_checked() -> None:
         found = findings_of(runs.assign(linearizability_checked=share))
         assert words in found.conditions
         assert ("linearizability" in found.conditions) == (share > 0)
+
+
+def test_the_load_of_hosts_shows_the_resource_that_limits_each_protocol() -> None:
+    runs = runs_of(clients=(1000,)).assign(egress_mbit_s=100.0, ingress_mbit_s=100.0)
+    counters = counters_of(runs)
+    is_spaxos = counters["run_id"].isin(runs.loc[runs["protocol"] == "spaxos", "run_id"])
+    busy = {"network_bytes_in": 1e5 * is_spaxos, "network_bytes_out": 1e5 * ~is_spaxos}
+    hosts = host_load(runs, counters.assign(**busy)).hosts
+    assert {*zip(hosts["protocol"], hosts["resource"], strict=True)} == {
+        ("jpaxos", "uplink"),
+        ("spaxos", "downlink"),
+    }
 
 
 def test_the_load_of_hosts_is_that_of_the_compared_runs() -> None:

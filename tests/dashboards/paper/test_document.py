@@ -46,6 +46,7 @@ def test_latex_includes_every_figure_and_cites_every_reference(folder: Path) -> 
     assert latex.count(r"\caption") == 1 + len(images_in_latex)
 
 
+@pytest.mark.long
 def test_the_caption_of_the_table_names_the_protocols_that_were_run(tmp_path: Path) -> None:
     """The description of a suite does not change if its settings are overridden."""
     described = Suite(name="synthetic", description="JPaxos and S-Paxos under growing load")

@@ -25,7 +25,6 @@ from dashboards.plots.tuning import ablation
 from dashboards.report import figures as of_folder
 from experiments.errors import InputError
 from experiments.results.statistics import aggregate_repeats
-from tests.dashboards.app.browsing import CHROMIUM, chromium
 from tests.dashboards.plots.test_latency import REGIONS
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import (
@@ -38,19 +37,11 @@ from tests.dashboards.result_set import (
 
 
 @pytest.fixture(scope="module")
-def browser() -> Iterator[Browser]:
-    if not CHROMIUM:
-        pytest.skip("there is no chromium on this machine")
-    with chromium() as browser:
-        yield browser
-
-
-@pytest.fixture(scope="module")
-def page(browser: Browser) -> Page:
-    page = browser.new_page()
-    page.set_content("<body style='margin: 0'><div id='figure'></div>")
-    page.add_script_tag(content=get_plotlyjs())
-    return page
+def page(browser: Browser) -> Iterator[Page]:
+    with browser.new_page() as page:
+        page.set_content(f"{images.STYLE}<body style='margin: 0'><div id='figure'></div>")
+        page.add_script_tag(content=get_plotlyjs())
+        yield page
 
 
 def figures() -> Iterator[go.Figure]:
@@ -114,9 +105,18 @@ def overlap(one: dict[str, Any], other: dict[str, Any]) -> bool:
 
 
 @pytest.mark.parametrize("width_cm", [8.4, 17.0])
+@pytest.mark.sampled(every=2)
 def test_no_text_overlaps_another_or_is_cut(page: Page, width_cm: float) -> None:
     for figure in figures():
         assert_is_legible(page, images.for_paper(figure, width_cm))
+
+
+def test_no_text_is_cut_on_a_machine_without_a_font_like_helvetica(
+    page: Page, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(images, "_FONT", images._FONT.partition("'Liberation Sans', ")[2])
+    for figure in figures():
+        assert_is_legible(page, images.for_paper(figure, 8.4))
 
 
 def assert_is_legible(page: Page, drawn: go.Figure) -> None:

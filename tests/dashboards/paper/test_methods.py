@@ -202,6 +202,7 @@ def test_changed_settings_and_key_settings_are_listed() -> None:
         (7, "95% confidence interval from order statistics"),
     ],
 )
+@pytest.mark.sampled(every=2)
 def test_repeats_and_intervals_are_explained(repeats: int, expected: str) -> None:
     assert expected in text_of(runs_of(clients=(10,), repeats=repeats))
 
@@ -232,6 +233,7 @@ def test_points_that_are_less_exact_than_asked_are_counted() -> None:
 @pytest.mark.parametrize(
     "caveat", [{"overloaded": 1.0}, {"lower_bound_percentile": 50.0}, {"filling_share": 0.9}]
 )
+@pytest.mark.sampled(every=3, first=2)
 def test_points_without_a_reliable_interval_do_not_count_as_exact(caveat: dict) -> None:
     exact = runs(precision=50.0)
     assert not about("not reliable", exact)

@@ -68,6 +68,7 @@ def elected_ms(a_play: Play, host: int) -> float:
 
 
 @pytest.mark.parametrize("each", LESSONS, ids=lambda each: each.name)
+@pytest.mark.sampled(every=3)
 def test_every_lesson_ends_with_replicas_that_agree(each: Lesson) -> None:
     for protocol in protocols(each):
         assert lesson(each.key, protocol)["safety"] == "ok"

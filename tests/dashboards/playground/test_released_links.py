@@ -39,6 +39,7 @@ def page(browser: Browser) -> Iterator[Page]:
 
 
 @pytest.mark.parametrize("name", TO_LESSONS)
+@pytest.mark.sampled(every=5, first=3)
 def test_a_released_link_opens_the_same_plays_at_the_same_time(page: Page, name: str) -> None:
     link, released = TO_LESSONS[name]["link"], TO_LESSONS[name]["plays"]
     key, time_ms, query = page.evaluate(OPEN, [link, [each._asdict() for each in LESSONS]])

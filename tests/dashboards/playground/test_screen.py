@@ -66,6 +66,7 @@ def test_next_leads_through_all_lessons_and_each_fits_every_screen(page: Page) -
     expect(onward).to_have_count(0)
 
 
+@pytest.mark.long
 def test_the_longest_lesson_fits_every_screen_in_the_dashboard(site: Site) -> None:
     side_by_side = [each for each in LESSONS if "," in each.script.get("protocols", ",")]
     lesson = max(side_by_side, key=lambda each: len(each.title + each.text))

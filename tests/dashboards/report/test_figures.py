@@ -68,6 +68,7 @@ def results_after_a_crash() -> tuple[pd.DataFrame, dict[str, pd.DataFrame]]:
 
 
 @pytest.mark.parametrize("results", [results_of_clients, results_after_a_crash, results_in_regions])
+@pytest.mark.sampled(every=3, first=1)
 def test_every_listed_figure_can_be_drawn(
     tmp_path: Path, results: Callable[[], tuple[pd.DataFrame, dict[str, pd.DataFrame]]]
 ) -> None:

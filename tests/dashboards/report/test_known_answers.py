@@ -185,6 +185,7 @@ def test_reads_of_a_leader_with_a_lease_take_half_as_long_as_writes(tmp_path: Pa
     assert [*reads.y, *writes.y] == near(JPAXOS_MS / 2, JPAXOS_MS)
 
 
+@pytest.mark.long
 def test_workloads_are_compared_with_the_fastest_protocol(tmp_path: Path) -> None:
     axes = {"protocol": ["jpaxos", "spaxos"], "workload": ["ycsb-a", "ycsb-c"]}
     folder = simulated(tmp_path, axes, kv_keys=10)

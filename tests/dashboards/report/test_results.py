@@ -24,6 +24,17 @@ def test_the_points_begin_with_what_differs_and_its_main_measures(results: Resul
     assert {*results.points} == {*statistics.aggregate_repeats(results.runs)}
 
 
+def test_a_notebook_displays_results_as_their_finding(
+    results: Results, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    shown = []
+    monkeypatch.setattr("IPython.display.display", lambda bundle, **_: shown.append(bundle))
+    results._ipython_display_()
+    (bundle,) = shown
+    assert bundle["text/plain"] == repr(results)
+    assert results.findings.conditions in bundle["text/html"]
+
+
 def test_results_are_printed_as_their_finding_and_warnings(results: Results) -> None:
     first, *_, last = str(results).splitlines()
     assert first == results.findings.sentence

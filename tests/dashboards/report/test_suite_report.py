@@ -155,6 +155,7 @@ def test_the_report_is_updated_once_there_are_new_results(tmp_path: Path) -> Non
         ),
     ],
 )
+@pytest.mark.sampled(every=2, first=1)
 def test_the_report_says_whether_the_warm_up_was_long_enough(warmup_s: float, note: str) -> None:
     runs, timeline, *_ = results_with_faults("")
     steady = timeline.assign(completed=1000 * (timeline["time_s"] > 0.55))
@@ -292,6 +293,7 @@ def test_a_report_with_only_failed_runs_has_no_figures() -> None:
     ],
     ids=["one protocol", "one number of clients", "one run of one replica"],
 )
+@pytest.mark.sampled(every=3, first=2)
 def test_a_small_result_set_has_a_complete_report(runs: pd.DataFrame) -> None:
     html = render(runs)
     assert Page(html).headings[:4] == FIGURE_TITLES

@@ -163,6 +163,7 @@ def figures(one: str, other: str) -> Iterator[go.Figure]:
 
 
 @pytest.mark.parametrize("at", range(0, len(AWKWARD) - 1, 2))
+@pytest.mark.sampled(every=5, first=4)
 def test_figures_show_names_unchanged(at: int) -> None:
     for figure in figures(*AWKWARD[at : at + 2]):
         shown = {visible(drawn(text)) for text in texts_in(figure)}

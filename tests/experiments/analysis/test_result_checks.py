@@ -396,6 +396,13 @@ def test_only_the_point_with_the_most_clients_can_be_client_bound() -> None:
     assert set(reported["clients"]) == {100}
 
 
+def test_more_clients_are_not_advised_if_twice_as_many_have_gained_nothing() -> None:
+    runs = judged(runs_of(("jpaxos",), clients=(50, 100)).assign(duration_s=5.0))
+    for rate, is_advised in ((10.0 * runs["clients"], True), (1000.0, False)):
+        found = check_results(runs.assign(throughput_rps=rate))
+        assert ("client-bound" in {*found["rule"]}) == is_advised
+
+
 def test_a_run_that_saturates_a_host_is_not_client_bound() -> None:
     runs = runs_of(("jpaxos",), clients=(100,)).assign(duration_s=5.0)
     assert "client-bound" not in rules(judged(runs, busiest_share=0.95))

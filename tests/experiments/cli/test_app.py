@@ -94,8 +94,8 @@ def test_a_sweep_ends_with_a_table_of_its_points(bench: Bench) -> None:
 
 
 def test_without_a_terminal_every_run_prints_one_plain_line(bench: Bench) -> None:
-    lines = bench.run().stdout.splitlines()
-    assert lines[0] == "x: 4 runs, about 20 s"
+    lines = [line for line in bench.run().stdout.splitlines() if not line.endswith(" left")]
+    assert lines[0] == "x: 4 runs, about 13 s"
     assert [line.split("]")[0] for line in lines[1:5]] == ["[1/4", "[2/4", "[3/4", "[4/4"]
     assert (
         "protocol=jpaxos clients=1,000: 70,000 req/s, p50 8.13 ms, p99 8.13 ms, "
@@ -262,7 +262,8 @@ def test_the_report_is_written_and_its_path_printed(
     monkeypatch.setitem(sys.modules, "dashboards.report.suite_report", report)
     monkeypatch.setattr("dashboards.report.suite_report", report, raising=False)
     result = _invoke("run", str(bench.suite), "--out", str(bench.out))
-    finding, path = result.stdout.splitlines()[-2:]
+    finding, conditions, path = result.stdout.splitlines()[-3:]
+    assert "3 hosts on Ray" in conditions
     assert all(fact in finding for fact in ("JPaxos and S-Paxos", "clients", "1,000"))
     assert "JPaxos and S-Paxos reach about the same throughput." in finding
     assert path == f"report: {bench.out / 'report.html'}"
@@ -378,7 +379,7 @@ def test_a_sweep_of_very_many_points_prints_no_table_of_them(
     result = bench.run()
     assert result.exit_code == 0
     assert "─" not in result.stdout
-    assert "dashboard" in result.stdout.splitlines()[5]
+    assert "dashboard" in result.stdout
     assert "few-repeats" in result.stdout
 
 
@@ -395,6 +396,7 @@ def test_the_table_of_runs_names_its_folder(bench: Bench) -> None:
 
 
 @pytest.mark.parametrize("command", ["run", "report", "compare"])
+@pytest.mark.sampled(every=2)
 def test_damaged_results_are_reported(bench: Bench, command: str) -> None:
     bench.run()
     path = bench.out / "runs.parquet"

@@ -65,6 +65,7 @@ def test_a_point_shows_both_sides_the_change_and_its_interval(tmp_path: Path) ->
 @pytest.mark.parametrize(
     ("factor", "threshold", "code"), [(0.5, "5", 1), (0.5, "60", 0), (0.95, "5", 0), (2.0, "5", 0)]
 )
+@pytest.mark.sampled(every=2)
 def test_it_fails_if_throughput_falls_by_more_than_the_threshold(
     tmp_path: Path, factor: float, threshold: str, code: int
 ) -> None:

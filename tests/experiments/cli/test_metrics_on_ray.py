@@ -7,7 +7,7 @@ import time
 import urllib.request
 from collections import defaultdict
 from pathlib import Path
-from typing import Any, cast
+from typing import Any
 
 import numpy as np
 import pytest
@@ -84,11 +84,10 @@ class Observed:
         assert done.returncode == 0, done.stdout + done.stderr
         return done.stdout
 
-    def actor(self, name: str) -> dict[str, Any]:
-        """Return the entry of one actor of the run in Ray's list of actors."""
-        only = "--filter", f"repr_name={name} of {self.run_id}"
-        (found,) = json.loads(self.ray("list", "actors", *only, "--format=json"))
-        return cast(dict[str, Any], found)
+    def replicas(self) -> list[dict[str, Any]]:
+        """Return the entries of all replicas in Ray's list of actors."""
+        only = "--filter", "class_name=ReplicaActor"
+        return json.loads(self.ray("list", "actors", *only, "--format=json"))
 
 
 @pytest.fixture(scope="module")
@@ -127,10 +126,13 @@ def test_the_metrics_at_rays_endpoint_match_the_results(observed: Observed) -> N
     assert len(series["paxoscope_network_bytes_per_second"]) == 6
 
 
+@pytest.mark.long
 def test_ray_lists_actors_by_name_and_shows_their_logs(observed: Observed) -> None:
-    actor = observed.actor("replica-1")
-    log = observed.ray("logs", "actor", "--id", actor["actor_id"], "--err")
-    lines = [json.loads(line) for line in log.splitlines() if line.startswith("{")]
+    for actor in observed.replicas():
+        log = observed.ray("logs", "actor", "--id", actor["actor_id"], "--err")
+        lines = [json.loads(line) for line in log.splitlines() if line.startswith("{")]
+        if (observed.run_id, "replica-1") in {(line["run_id"], line["actor"]) for line in lines}:
+            break
     assert lines
     for line in lines:
         assert (line["run_id"], line["actor"]) == (observed.run_id, "replica-1")

@@ -54,9 +54,11 @@ def out(tmp_path: Path) -> Path:
 def _assert_no_foreign_output(ended: Ended) -> None:
     """Check that nothing in the output comes from Ray or Python."""
     assert ended.err == ""
-    assert not re.search(r"(?i:\bray\b|raylet|pid=|Traceback)|Warning:", ended.out)
+    without_own = ended.out.replace(" on Ray ", " ")
+    assert not re.search(r"(?i:\bray\b|raylet|pid=|Traceback)|Warning:", without_own)
 
 
+@pytest.mark.long
 def test_a_terminated_sweep_is_completed_by_the_next_run(
     suite: Path, out: Path, decoys: Path
 ) -> None:
@@ -85,6 +87,7 @@ def test_a_terminated_sweep_is_completed_by_the_next_run(
     assert store.runs(out).set_index("run_id")["started_at"][started.index].equals(started)
 
 
+@pytest.mark.long
 def test_the_actors_of_a_killed_driver_end_too(suite: Path, out: Path) -> None:
     command = Command("run", str(suite), "--out", str(out))
     try:
@@ -103,6 +106,7 @@ def test_the_actors_of_a_killed_driver_end_too(suite: Path, out: Path) -> None:
     assert set(store.runs(out)["outcome"]) == {"ok"}
 
 
+@pytest.mark.long
 def test_a_local_ray_that_dies_is_restarted_and_no_run_is_lost(suite: Path, out: Path) -> None:
     suite.write_text(f"repeats = 2\n{TINY}")
     # The clients must run until their progress has been seen, on however slow a machine.
@@ -216,6 +220,7 @@ def test_an_existing_ray_is_used_and_left_unchanged(
     assert len(ray.nodes()) == 1
 
 
+@pytest.mark.long
 def test_a_sweep_that_was_simulated_here_can_be_continued_on_a_cluster(
     address: str, suite: Path, out: Path, decoys: Path
 ) -> None:

@@ -109,6 +109,7 @@ def test_points_are_repeated_until_they_are_as_exact_as_asked(
 
 
 @pytest.mark.usefixtures("no_report")
+@pytest.mark.long
 def test_many_cores_do_not_make_the_search_blind(
     tuning: Tuning, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -315,6 +315,7 @@ def test_a_job_needs_no_files_of_its_suite_here(client: FakeClient, tmp_path: Pa
         assert Path("results/s/report.html").is_file()
 
 
+@pytest.mark.long
 def test_a_long_suite_is_read_from_the_results_of_its_job(
     client: FakeClient, tmp_path: Path
 ) -> None:

@@ -138,6 +138,7 @@ request_bytes = 1000
 """
 
 
+@pytest.mark.long
 def test_a_job_searches_a_peak_and_is_not_submitted_again(lab: Lab) -> None:
     """The leader sends each request twice: 10 Mbit/s carry 620 requests/s."""
     lab.suite.write_text(PEAK)
@@ -151,6 +152,7 @@ def test_a_job_searches_a_peak_and_is_not_submitted_again(lab: Lab) -> None:
     assert (again.exit_code, again.stdout) == (0, "tiny: all runs are finished\n")
 
 
+@pytest.mark.long
 def test_a_job_can_be_left_running_attached_to_and_stopped(lab: Lab) -> None:
     """Ctrl-C does not stop the job. Its progress is copied here only while it is followed."""
     short_first = begin_with(
@@ -219,6 +221,7 @@ def test_rays_own_port_is_not_taken_for_its_dashboard(lab: Lab) -> None:
     assert (result.exit_code, result.stderr) == (2, f"paxoscope: {address}: {reason}\n")
 
 
+@pytest.mark.long
 def test_a_failed_job_has_the_exit_code_of_a_failure(lab: Lab) -> None:
     (lab.folder / "head").write_text("a file, where a folder is needed")
     done = lab.submit("--follow").ended()
@@ -226,6 +229,7 @@ def test_a_failed_job_has_the_exit_code_of_a_failure(lab: Lab) -> None:
     assert "no run has finished" in done.out
 
 
+@pytest.mark.long
 def test_ray_job_submit_uploads_a_checkout_without_ignored_files(lab: Lab) -> None:
     run = f"python3 -m experiments run {lab.suite} --address auto --out {lab.home} --no-report"
     shown = lab.ray_job("submit", "--working-dir", ".", "--", "sh", "-c", f"ls -a && {run}")

@@ -43,6 +43,7 @@ def test_a_suite_that_several_figures_share_is_run_once() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_jpaxos_reaches_the_peak_that_the_profile_was_fitted_to() -> None:
     suite = load_suite("srds12_clients", ["protocol=jpaxos", "clients=4000", "duration_s=4"])
     (config,) = suite.points()

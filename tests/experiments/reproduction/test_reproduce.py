@@ -100,6 +100,7 @@ def test_the_scorecard_has_a_row_for_each_claim_that_was_measured(reproduced: St
     assert "spaxos-grows" not in ids
 
 
+@pytest.mark.long
 def test_the_protocol_family_is_a_separate_evaluation(stage: Stage) -> None:
     result = stage.run("family", "--quick")
     assert result.exit_code == 0, result.output
@@ -138,6 +139,7 @@ def test_finished_runs_are_not_repeated(reproduced: Stage, monkeypatch: pytest.M
     assert len(reproduced.ran) == ran
 
 
+@pytest.mark.long
 def test_other_figures_are_added_to_the_report_and_the_scorecard(reproduced: Stage) -> None:
     options = "--quick", "--figure", "messages", "--figure", "family", "--backend", "ray"
     assert reproduced.run(*options).exit_code == 0
@@ -158,6 +160,7 @@ def test_claims_keep_the_details_that_come_from_suites_of_other_figures(stage: S
     assert (stage.folder / "scorecard.json").read_text() == scorecard
 
 
+@pytest.mark.long
 def test_a_precision_adds_no_runs_and_shortens_those_without_faults(stage: Stage) -> None:
     figures = "--figure", "same-load", "--figure", "throughput-clients"
     assert stage.run("--quick", *figures, "--precision", "5").exit_code == 0

@@ -135,6 +135,7 @@ def test_versions_are_those_that_the_runs_recorded(folder: Path) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_an_unpacked_reproduction_can_be_continued(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

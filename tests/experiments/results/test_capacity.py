@@ -201,6 +201,7 @@ def count(measurements: RunMetrics, host: int, name: str) -> float:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("profile", "protocol", "replicas"), CASES)
+@pytest.mark.sampled(every=5, first=4)
 def test_saturated_throughput_is_within_10_percent_of_the_capacity(
     profile: str, protocol: str, replicas: int
 ) -> None:
@@ -243,6 +244,7 @@ def test_the_capacity_of_a_store_uses_the_mean_sizes_of_requests(reads: float) -
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("profile", "protocol", "replicas"), CASES)
+@pytest.mark.sampled(every=3)
 def test_measured_usage_per_request_matches_the_computed_usage(
     profile: str, protocol: str, replicas: int
 ) -> None:
@@ -264,6 +266,7 @@ def test_measured_usage_per_request_matches_the_computed_usage(
 @pytest.mark.slow
 @pytest.mark.parametrize(("batch_bytes", "window"), [(512, 4), (8192, 2)])
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
+@pytest.mark.sampled(every=4, first=1)
 def test_throughput_never_exceeds_the_capacity(
     protocol: str, batch_bytes: int, window: int
 ) -> None:

@@ -55,6 +55,7 @@ def row(**settings: object) -> dict:
         ({**SLOW, "clients": 60, "faults": "1 kill host follower"}, ""),
     ],
 )
+@pytest.mark.sampled(every=5)
 def test_a_run_names_what_limited_it(settings: dict, limit: str) -> None:
     assert limits.limit_name(row(**settings)) == limit
 
@@ -90,6 +91,7 @@ def test_on_real_machines_the_harness_may_be_the_limit(measured: dict, limit: st
 
 
 @pytest.mark.parametrize("settings", [{**SLOW, "clients": 60}, FAR, {**CPU, "clients": 60}])
+@pytest.mark.sampled(every=3, first=1)
 def test_results_without_the_column_get_the_same_limit(settings: dict) -> None:
     new = pd.DataFrame([row(**settings)])
     older = new.drop(columns=["limited_by", "busiest_resource", *limits.EVIDENCE])

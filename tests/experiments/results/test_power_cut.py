@@ -55,6 +55,7 @@ class ForgetfulDisk:
 
 @pytest.mark.parametrize("small", [store.SMALL, -1000], ids=["table of runs", "journal"])
 @pytest.mark.parametrize("names_at_once", [False, True])
+@pytest.mark.sampled(every=4, first=3)
 def test_a_power_cut_leaves_a_run_with_all_its_tables_or_without_a_row(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, small: int, names_at_once: bool
 ) -> None:

@@ -18,6 +18,7 @@ def _rows(*throughputs: float) -> list[dict[str, float]]:
 
 @pytest.mark.parametrize("difference", [0.0, 0.08])
 @pytest.mark.parametrize("name", SCATTERS)
+@pytest.mark.sampled(every=5, first=3)
 def test_95_of_100_intervals_contain_the_true_median_whatever_the_scatter(
     name: str, difference: float
 ) -> None:
@@ -29,6 +30,7 @@ def test_95_of_100_intervals_contain_the_true_median_whatever_the_scatter(
 
 
 @pytest.mark.parametrize("name", HARD_SCATTERS)
+@pytest.mark.long
 def test_equal_protocols_are_seldom_told_apart_even_if_their_median_is_unclear(name: str) -> None:
     found = [coverage(HARD_SCATTERS[name], each, 0.0, 5.0, 4000) for each in DEVIATIONS]
     assert max(each.told_apart for each in found) <= 0.07

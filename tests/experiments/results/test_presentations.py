@@ -97,6 +97,7 @@ def test_a_combination_cites_the_papers_of_its_parts() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_a_new_file_in_the_package_shows_its_label_colour_and_citation(tmp_path: Path) -> None:
     code = tmp_path / "code"
     for package in ("actors", "experiments", "dashboards"):
@@ -121,6 +122,7 @@ def test_a_new_file_in_the_package_shows_its_label_colour_and_citation(tmp_path:
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_results_present_a_users_protocol_as_text_and_without_its_file(tmp_path: Path) -> None:
     fields = f'label={HOSTILE!r}, colour="#12AB34", paper={PAPER}'
     (tmp_path / "quick.py").write_text(source(fields))

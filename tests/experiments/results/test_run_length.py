@@ -50,6 +50,7 @@ def short_and_long(config: RunConfig) -> list[dict[str, float]]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))  # One for each of the loads.
+@pytest.mark.long
 def test_a_longer_run_moves_no_ratio_by_more_than_five_percent(seed: int) -> None:
     one, other = map(short_and_long, draw(seed))
     for measure in ("throughput_rps", "latency_ms_mean"):

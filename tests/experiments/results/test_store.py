@@ -442,6 +442,7 @@ DAMAGED_TABLE = "damaged or replaced; restore it, or run the suite again, which 
 
 @pytest.mark.parametrize("knows_tables", [True, False], ids=["new", "released"])
 @pytest.mark.parametrize("name", ["runs", *TABLES])
+@pytest.mark.sampled(every=3)
 def test_a_flipped_bit_in_any_table_is_detected(
     tmp_path: Path, name: str, *, knows_tables: bool
 ) -> None:

@@ -15,7 +15,8 @@ import psutil
 import pytest
 
 from experiments.errors import RunFailed, WorkerLost
-from experiments.runner.local_pool import LocalWorkerPool, map_unordered
+from experiments.runner import local_pool
+from experiments.runner.local_pool import LocalWorkerPool, Report, map_unordered
 
 TIMEOUT_S = 120.0
 """Not that of `tests.support.on_ray`, because each worker process would import Ray."""
@@ -81,6 +82,20 @@ def test_a_lost_call_is_repeated_a_limited_number_of_times(
     assert workers.submitted.count(2) == begun
     assert isinstance(ended.pop(2), WorkerLost) == (losses >= tries)
     assert ended == {0: 0, 1: 1, 3: 3}
+
+
+def count_to(last: int) -> str:
+    local_pool.REPORT_INTERVAL_S = 0.0  # Only in the process of the worker.
+    for number in range(last):
+        local_pool.report(number)
+    return "done"
+
+
+@pytest.mark.slow
+def test_a_call_reports_its_progress_and_keeps_its_process_meanwhile() -> None:
+    with LocalWorkerPool(1) as workers:
+        events = [event for _, event in map_unordered(workers, count_to, [2, 1])]
+    assert events == [None, Report(0), Report(1), "done", None, Report(0), "done"]
 
 
 def process_of(_: int) -> int:

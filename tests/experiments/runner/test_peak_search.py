@@ -81,6 +81,7 @@ def test_a_finished_search_runs_nothing_again(found) -> None:
     assert store.all_runs(found.folder)[["run_id", "wall_s"]].equals(before)
 
 
+@pytest.mark.long
 def test_an_interrupted_search_goes_on_with_its_next_trial() -> None:
     """Without a computed capacity for reads, the search needs several trials."""
     base = {"backend": "simulation", "profile": "ethernet-10mbit", "network_delay_ms": 20}
@@ -108,6 +109,7 @@ def test_an_unsafe_trial_becomes_the_result_of_its_search() -> None:
     assert [each.clients for each in search.points()] == [unsafe.clients]
 
 
+@pytest.mark.long
 def test_a_setting_of_the_user_stays_and_is_named_if_it_limits(tmp_path: Path) -> None:
     results = run(tmp_path, peak=True, window=2, batch_bytes_max=4096)
     jpaxos = results.points.query("protocol == 'jpaxos'").iloc[0]
@@ -120,6 +122,7 @@ def test_a_setting_of_the_user_stays_and_is_named_if_it_limits(tmp_path: Path) -
     assert "times" not in results.findings.sentence
 
 
+@pytest.mark.long
 def test_the_printed_command_leads_from_a_full_window_to_the_peaks(tmp_path: Path) -> None:
     small = {"batch_bytes_max": 8192, "dissemination_batch_bytes_max": 8192}
     results = run(tmp_path, clients=[100, 200], duration_s=8, **small)
@@ -146,6 +149,7 @@ def test_a_precision_applies_to_the_peaks(tmp_path: Path) -> None:
     assert peak["throughput_rps_high"] <= 1.1 * peak["throughput_rps"]
 
 
+@pytest.mark.long
 def test_the_search_chooses_the_option_with_the_highest_capacity(tmp_path: Path) -> None:
     """With one relay group, the leader sends each request once."""
     (peak,) = run(tmp_path, peak=True, protocol="pigraft", replicas=5).points.to_dict("records")
@@ -170,6 +174,7 @@ def test_runs_with_faults_have_no_peak_and_run_as_they_are(tmp_path: Path) -> No
         ]
     )
 )
+@pytest.mark.long
 def test_a_setting_that_should_not_matter_does_not_move_the_ratio(
     found, tmp_path_factory, change
 ) -> None:
@@ -179,6 +184,7 @@ def test_a_setting_that_should_not_matter_does_not_move_the_ratio(
 
 
 @pytest.mark.parametrize("task", [(1, "jpaxos"), (3, "multipaxos"), (4, "pigpaxos"), (6, "raft")])
+@pytest.mark.sampled(every=4, first=3)
 def test_drawn_hosts_reach_their_capacity(task: tuple[int, str]) -> None:
     assert benchmark.search(task).share >= benchmark.REACHED_SHARE
 

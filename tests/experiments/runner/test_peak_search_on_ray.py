@@ -7,7 +7,6 @@ import pytest
 from experiments.results import store
 from experiments.results.limits import DISK
 from experiments.results.store import ResultsWriter
-from experiments.runner import ray_backend
 from experiments.runner.peak_search import at_peaks
 from experiments.runner.ray_backend import RayBackend
 from experiments.runner.sweep import pending_runs, run_all
@@ -16,12 +15,8 @@ from experiments.suite import parse
 pytestmark = pytest.mark.ray
 
 
-def test_the_peak_is_what_a_modelled_disk_can_write(
-    live: RayBackend, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_the_peak_is_what_a_modelled_disk_can_write(live: RayBackend, tmp_path: Path) -> None:
     """Each host writes each request once: 0.4 MB/s are enough for almost 400 requests/s."""
-    # Requests queue for the disk much longer than a busy test machine delays them.
-    monkeypatch.setattr(ray_backend, "LAG_MS_MAX", 100.0)
     base = {"protocol": "jpaxos", "crash_model": "full", "disk_mb_s": 0.4, "request_bytes": 1000}
     base |= {"warmup_s": 0.3, "duration_s": 1.0, "dilation": 4}
     suite = parse({"name": "disk", "peak": True, "loads_below_peak": 0, "base": base})

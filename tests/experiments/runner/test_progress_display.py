@@ -172,6 +172,23 @@ def test_a_terminal_shows_the_progress_and_the_remaining_time() -> None:
     assert re.search(r"1/6 protocol=\w+ window=2 repeat \d of 3 \d+ s left", shown)
 
 
+def test_piped_output_corrects_an_announced_time_that_proves_wrong() -> None:
+    suite = Suite(name="s", base={"backend": "simulation", "network_delay_ms": 1, "duration_s": 8})
+    (run,), pipe, now_s = expand(suite), io.StringIO(), 0.0
+    with ProgressDisplay(Terminal(file=pipe), suite, [run], clock_s=lambda: now_s) as display:
+        display.started(run)
+        for now_s in (10.0, 20.0, 30.0, 40.0):  # A simulated second takes 100 s.
+            display.advanced(run, now_s / 100)
+    assert pipe.getvalue().splitlines()[-1].startswith("s: about 16 min")
+    assert len(pipe.getvalue().splitlines()) <= 2, "a time that holds is not printed again"
+
+
+def test_the_cases_of_the_demo_stay_on_one_line() -> None:
+    suite = load_suite("demo")
+    table = _printed({run.run_id: _row() for run in expand(suite)}, suite, width=80)
+    assert table.count("100 Mbit/s hosts") == len(expand(suite)) / 2
+
+
 def test_the_first_of_several_current_runs_is_named_and_others_are_counted() -> None:
     screen = io.StringIO()
     console = Terminal(file=screen, force_terminal=True, width=160)

@@ -472,6 +472,27 @@ def test_a_run_during_which_the_machine_stood_still_is_invalid() -> None:
     assert found.outcome.startswith(STOOD_STILL)
 
 
+@pytest.mark.parametrize(
+    ("uplink", "lag_ms", "is_valid"),
+    [(0.5, 0.9, True), (0.5, 3.0, False), (1.0, 3.0, True), (1.0, 9.0, False)],
+)
+def test_a_lag_makes_a_run_invalid_only_if_it_changes_the_results(
+    uplink: float, lag_ms: float, is_valid: bool
+) -> None:
+    """Requests take 62 ms. At a saturated uplink they only wait that much less in its queue."""
+    (run,) = expand(LIMITED)
+    found = BusyMachine(0.1, uplink=uplink).run(run.config, "")
+    bucket = np.searchsorted(bucket_value_s(np.arange(1000)), 0.062)
+    tables = {
+        "latency": found.tables["latency"].assign(bucket=bucket),
+        "counters": found.tables["counters"].assign(
+            handed_over=1, late_s=lag_ms / 1e3, samples=1, sampled_late_s=0.0
+        ),
+    }
+    found = found._replace(tables={**found.tables, **tables})
+    assert (_invalidate_if_late(run.config, found).outcome == "ok") == is_valid
+
+
 def test_an_unsafe_run_is_never_repeated(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     machine = Machine()
     monkeypatch.setattr(

@@ -57,6 +57,7 @@ with RayConnection():
     ],
     ids=["container", "long path of temporary files", "no folder for temporary files"],
 )
+@pytest.mark.sampled(every=3, first=2)
 def test_a_local_ray_starts_in_any_environment(tmp_path: Path, odd: dict[str, str]) -> None:
     """If it needs a folder of its own, that is private and does not stay."""
     if "TMPDIR" in odd:
@@ -148,6 +149,7 @@ def guarded() -> Iterator[Head]:
     ],
     ids=["right", "none", "wrong"],
 )
+@pytest.mark.sampled(every=3, first=1)
 def test_access_depends_only_on_the_token_whatever_the_auth_mode(
     guarded: Head, mode: str | None, token: str | None, reason: str
 ) -> None:
@@ -165,6 +167,7 @@ def test_access_depends_only_on_the_token_whatever_the_auth_mode(
         assert (ended.stdout, ended.stderr) == ("in\n", "")
 
 
+@pytest.mark.long
 def test_a_ray_client_can_connect_with_the_token(guarded: Head) -> None:
     ended = _connect(guarded._replace(gcs=guarded.client), None, RIGHT)
     assert ended.stdout == "in\n", ended.stderr
@@ -253,6 +256,7 @@ def test_an_invalid_address_in_the_environment_is_named(monkeypatch: pytest.Monk
         "head:" + "9" * 5000,
     ],
 )
+@pytest.mark.sampled(every=3, first=1)
 def test_invalid_addresses_of_clusters_are_refused(address: str) -> None:
     with pytest.raises(
         InputError, match=r"^the address must be like HOST:6379 or ray://HOST:10001, with"

@@ -72,20 +72,21 @@ class Output:
         if "hello from a task" in text:
             self.has_greeting.set()
 
-ray.init(num_cpus=1, include_dashboard=False)
+ray.init(address="local", num_cpus=1, include_dashboard=False)
 sys.stdout = Output()
 ray.get(ray.remote(lambda: print("hello from a task", flush=True)).remote())
 print(Output.has_greeting.wait(60), file=sys.__stdout__)
 """
 
 
+@pytest.mark.long
 def test_after_a_run_nothing_has_changed_and_the_tasks_of_the_program_print(tmp_path: Path) -> None:
     lines = execute(tmp_path, AFTER_A_RUN)
     assert (lines[0], lines[-1]) == ("1", "True")
 
 
 AFTER_INIT = """
-ray.init(num_cpus=2, include_dashboard=False)
+ray.init(address="local", num_cpus=2, include_dashboard=False)
 before, own = state(), ray.get_runtime_context().gcs_address
 print(own)
 for address in ("OTHER", own, None):
@@ -99,6 +100,7 @@ print(ray.get(ray.remote(lambda: 7).remote()))
 """
 
 
+@pytest.mark.long
 def test_the_ray_of_the_program_is_used_or_refused_with_a_way_on(tmp_path: Path) -> None:
     with refusing_address() as other:
         lines = execute(tmp_path, AFTER_INIT.replace("OTHER", other))
@@ -134,6 +136,7 @@ def test_a_connection_goes_on_without_the_private_parts_that_ray_lacks(tmp_path:
     assert lines == ["local: no private options", "auto: no private options"]
 
 
+@pytest.mark.long
 def test_a_connection_that_fails_changes_nothing(tmp_path: Path) -> None:
     program = """
 before = state()

@@ -131,6 +131,7 @@ def suite(tmp_path: Path) -> Path:
 
 
 @pytest.mark.parametrize("where", ["processes", "tasks"])
+@pytest.mark.long
 def test_ctrl_c_leaves_no_processes_and_loses_no_finished_run(
     suite: Path, tmp_path: Path, address: str, where: str
 ) -> None:

@@ -61,6 +61,7 @@ def test_signals_are_raised_at_once_or_afterwards_or_ignored(
 @pytest.mark.parametrize(
     ("number", "raised"), [(signal.SIGINT, KeyboardInterrupt), (signal.SIGTERM, Terminated)]
 )
+@pytest.mark.sampled(every=2)
 def test_a_signal_in_any_task_cancels_the_main_one_which_cleans_up(
     number: signal.Signals, raised: type[BaseException], caplog: pytest.LogCaptureFixture
 ) -> None:

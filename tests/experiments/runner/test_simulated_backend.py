@@ -69,6 +69,7 @@ def test_a_run_that_takes_as_long_as_needed_has_a_window_of_its_own() -> None:
         assert metrics[0][measure] == pytest.approx(metrics[1][measure], rel=0.03)
 
 
+@pytest.mark.long
 def test_a_store_is_loaded_before_the_window_begins() -> None:
     store = {"clients": 100, "kv_keys": 20_000, "duration_s": 30.0, "run_length": "as_needed"}
     config = RunConfig(**BASE | WORKLOADS["ycsb-a"] | store)
@@ -128,6 +129,7 @@ def test_the_window_waits_for_the_slowest_clients_to_load_their_keys() -> None:
 
 
 @pytest.mark.parametrize(("warmup_s", "kill_s"), [(0.1, 0.6), (1.0, 1.1)])
+@pytest.mark.sampled(every=2)
 def test_faults_count_from_the_start_of_the_window(warmup_s: float, kill_s: float) -> None:
     config = RunConfig(**BASE | STORE | {"warmup_s": warmup_s, "faults": "0.1 kill host 2"})
     assert list(simulate(config).tables["events"]["time_s"]) == [pytest.approx(kill_s)]
@@ -179,6 +181,7 @@ def assert_equal_results(one: Path, other: Path) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_parallel_runs_give_the_same_results_as_sequential_runs(tmp_path: Path) -> None:
     sweep(tmp_path / "one", FakeBackend(simulate))
     reports = sweep(tmp_path / "two", SimulatedBackend(LocalWorkerPool(2))).reports

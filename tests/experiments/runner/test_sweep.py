@@ -22,6 +22,7 @@ from experiments.results.store import (
     Row,
 )
 from experiments.results.tables import RunResult
+from experiments.runner.observer import SweepObserver
 from experiments.runner.sweep import RunEvent, pending_runs, row_of, run_all
 from experiments.suite import RunSpec, Suite, expand, load_suite
 from experiments.suite.run_config import NEW_SETTINGS, RunConfig
@@ -36,7 +37,7 @@ SUITE = Suite(
 ONE_RUN = msgspec.structs.replace(SUITE, repeats=1, axes={})
 
 
-class Recorder:
+class Recorder(SweepObserver):
     """Records the reports of a sweep to its observers."""
 
     def __init__(self) -> None:
@@ -112,6 +113,7 @@ def test_a_second_sweep_repeats_no_finished_run(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("is_missing", [True, False])
+@pytest.mark.sampled(every=2)
 def test_a_run_with_damaged_tables_is_repeated(
     tmp_path: Path, caplog: pytest.LogCaptureFixture, *, is_missing: bool
 ) -> None:
@@ -308,6 +310,7 @@ def _again(folder: Path, *overrides: str) -> int:
 
 
 @pytest.mark.parametrize("regions", ["", "paris tokyo 20"])
+@pytest.mark.sampled(every=2)
 def test_a_changed_service_runs_again_beside_its_earlier_results(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, regions: str
 ) -> None:

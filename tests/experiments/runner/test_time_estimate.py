@@ -6,12 +6,14 @@ import pytest
 from experiments.runner import time_estimate
 from experiments.runner.time_estimate import (
     OVERHEAD_S,
+    RAY_START_S,
     START_S,
+    Corrections,
     SweepProgress,
     expected_s,
     format_duration,
 )
-from experiments.suite import RunSpec
+from experiments.suite import RunSpec, Suite
 from experiments.suite.run_config import RunConfig
 
 CONFIG = RunConfig(warmup_s=1.0, duration_s=8.0, cooldown_s=1.0)
@@ -28,21 +30,18 @@ class Clock:
 
 
 def test_an_estimate_begins_with_the_usual_overhead() -> None:
-    assert expected_s(RUNS) == 3 * (10 + OVERHEAD_S)
-    assert SweepProgress(RUNS, Clock()).remaining_s() == 3 * (10 + OVERHEAD_S)
+    assert expected_s(RUNS) == RAY_START_S + 3 * (10 + OVERHEAD_S)
+    assert SweepProgress(RUNS, Clock()).remaining_s() == expected_s(RUNS)
 
 
-def test_an_estimate_uses_the_measured_overhead() -> None:
-    clock = Clock()
-    countdown = SweepProgress(RUNS, clock)
+def test_an_estimate_uses_the_overhead_of_runs_that_found_their_actors_started() -> None:
+    countdown = SweepProgress(RUNS, Clock())
     countdown.started(RUNS[0])
-    clock.now_s += 12
-    countdown.finished(RUNS[0], {"wall_s": 12})
-    assert countdown.remaining_s() == 2 * 12
+    countdown.finished(RUNS[0], {"wall_s": 16})
+    assert countdown.remaining_s() == 2 * (10 + OVERHEAD_S)
     countdown.started(RUNS[1])
-    clock.now_s += 16
-    countdown.finished(RUNS[1], {"wall_s": 16})
-    assert countdown.remaining_s() == 14
+    countdown.finished(RUNS[1], {"wall_s": 12})
+    assert countdown.remaining_s() == 12
 
 
 def test_an_estimate_follows_when_more_or_fewer_runs_are_needed() -> None:
@@ -57,7 +56,7 @@ def test_an_estimate_counts_down_during_a_run_and_stops_at_zero() -> None:
     clock = Clock()
     countdown = SweepProgress(RUNS[:1], clock)
     clock.now_s += 5
-    assert countdown.remaining_s() == 5 + OVERHEAD_S
+    assert countdown.remaining_s() == 5 + RAY_START_S + OVERHEAD_S
     clock.now_s += 100
     assert countdown.remaining_s() == 0
 
@@ -137,6 +136,49 @@ def test_finished_runs_correct_the_estimate_of_longer_ones() -> None:
     countdown.started(short)
     countdown.finished(short, {"wall_s": 3 * short_s})
     assert countdown.remaining_s() == pytest.approx(3 * (both - START_S - short_s))
+
+
+def simulate_at(pace: float, run: RunSpec, countdown: SweepProgress, clock: Clock) -> None:
+    """Report the first tenth of a run that takes `pace` seconds for each simulated one."""
+    countdown.started(run)
+    for simulated_s in (0.5, 1.0):
+        clock.now_s += 0.5 * pace
+        countdown.advanced(run, simulated_s)
+
+
+@pytest.mark.parametrize("pace", [0.01, 1, 50])
+def test_a_tenth_of_the_first_run_shows_the_time_of_all_like_it(pace: float) -> None:
+    clock, runs = Clock(), simulated(3)
+    countdown = SweepProgress(runs, clock)
+    simulate_at(pace, runs[0], countdown, clock)
+    assert countdown.remaining_s() == pytest.approx((9 + 2 * 10) * pace, rel=0.01)
+
+
+def test_each_protocol_is_corrected_by_its_own_runs() -> None:
+    clock, (fast, other) = Clock(), simulated(2)
+    slow = other._replace(config=msgspec.structs.replace(other.config, protocol="spaxos"))
+    countdown = SweepProgress([fast, slow], clock)
+    simulate_at(1, fast, countdown, clock)
+    simulate_at(20, slow, countdown, clock)
+    assert countdown.remaining_s() == pytest.approx(9 * (1 + 20) / 2, rel=0.01)
+
+
+def test_a_later_sweep_begins_with_what_an_earlier_one_has_learned() -> None:
+    clock, runs, corrections = Clock(), simulated(2), Corrections()
+    simulate_at(20, runs[0], SweepProgress(runs[:1], clock, corrections=corrections), clock)
+    later = SweepProgress(runs[1:], clock, corrections=corrections)
+    assert later.remaining_s() == pytest.approx(START_S + 10 * 20, rel=0.01)
+
+
+def test_a_trial_stands_for_the_rest_of_its_search_and_the_runs_at_the_peak() -> None:
+    (run,) = simulated(1)
+    trial = run._replace(config=msgspec.structs.replace(run.config, peak_role="trial"))
+    few, many = (
+        SweepProgress([trial], Clock(), suite=Suite(name="s", loads_below_peak=loads)).remaining_s()
+        for loads in (0, 4)
+    )
+    assert few > expected_s([run], 1)
+    assert many - few == pytest.approx(4 * (expected_s([run], 1) - START_S))
 
 
 def test_an_update_takes_as_long_with_many_runs_as_with_few(

@@ -589,6 +589,11 @@ def test_runs_are_shuffled_the_same_way_each_time() -> None:
     assert order != sorted(order)
 
 
+def test_all_points_run_once_before_any_is_repeated() -> None:
+    repeats = [run.repeat for run in expand(SWEEP)]
+    assert repeats == sorted(repeats)
+
+
 def test_another_seed_shuffles_differently() -> None:
     other = Suite(name="s", repeats=3, base={"seed": 11}, axes=SWEEP.axes)
     order = [(run.config.protocol, run.config.clients, run.repeat) for run in expand(SWEEP)]

@@ -55,6 +55,7 @@ def test_no_quorum_is_claimed_for_a_leader_that_skips_phase_1() -> None:
 
 
 @pytest.mark.parametrize("name", ["forgetful_backup", "lost_message", "late_message"])
+@pytest.mark.sampled(every=2)
 def test_a_failed_test_is_shown_in_the_words_of_its_verdict(name: str) -> None:
     answer = json.loads(answer_verdict(name, FILES[name].source))
     (shown,) = answer["play"]["plays"]

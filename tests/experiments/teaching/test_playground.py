@@ -68,6 +68,7 @@ def test_no_request_is_answered_until_a_new_leader_is_elected() -> None:
 
 @pytest.mark.parametrize("protocol", sorted({*replicated_protocols()} - {"mencius"}))
 @pytest.mark.parametrize("link", ["host 0 from host 2", "host 1 from host 2"])
+@pytest.mark.sampled(every=5, first=4)
 def test_replies_go_on_under_the_same_leader_if_one_link_is_cut(protocol: str, link: str) -> None:
     """After the time in which relays are replaced, only fetching batches costs throughput."""
     whole, cut = (

@@ -1,5 +1,6 @@
 """A test bed that all tests share. They are skipped if this machine cannot have one."""
 
+import sys
 from collections.abc import Iterator
 
 import pytest
@@ -9,6 +10,7 @@ from experiments.testbed import network
 from experiments.testbed import testbed as beds
 from experiments.testbed.testbed import Testbed
 from tests.experiments.testbed import LIMITS, all_processes, assert_no_bed_is_left, set_link
+from tests.support.guardian import if_abandoned
 
 
 @pytest.fixture(scope="session")
@@ -29,11 +31,12 @@ def shared_bed(possible: None) -> Iterator[Testbed]:
     with pytest.MonkeyPatch.context() as environment:
         environment.setenv("RAY_health_check_period_ms", "300")
         bed = beds.create(3, LIMITS)
-    try:
-        yield bed
-        processes = all_processes(bed.network)
-    finally:
-        bed.remove()
+    with if_abandoned(sys.executable, "-m", "experiments", "testbed", "down", str(bed.number)):
+        try:
+            yield bed
+            processes = all_processes(bed.network)
+        finally:
+            bed.remove()
     assert_no_bed_is_left(bed, processes)
 
 

@@ -101,6 +101,7 @@ def _wait_for_line(process: subprocess.Popen[str], line: str) -> None:
 
 
 @pytest.mark.parametrize(("sender", "receiver"), ["ab", "ba"])
+@pytest.mark.sampled(every=2)
 def test_traffic_is_limited_in_both_directions(
     network: Network, sender: str, receiver: str
 ) -> None:

@@ -76,6 +76,7 @@ def _sweep(bed: Testbed, folder: Path, *overrides: str) -> Iterator[Sweep]:
         sweep.command.kill()
 
 
+@pytest.mark.long
 def test_spaxos_needs_less_of_the_network_of_its_leader(bed: Testbed, tmp_path: Path) -> None:
     """The leader of JPaxos sends every request twice, a host of S-Paxos only its own third."""
     with _sweep(bed, tmp_path) as sweep:
@@ -100,6 +101,7 @@ cooldown_s = 0.0
 """
 
 
+@pytest.mark.long
 def test_a_job_runs_on_several_hosts_and_its_results_are_fetched(
     bed: Testbed, tmp_path: Path
 ) -> None:
@@ -121,6 +123,7 @@ def test_a_job_runs_on_several_hosts_and_its_results_are_fetched(
     assert outcome == "ok"
 
 
+@pytest.mark.long
 def test_a_sweep_continues_on_the_remaining_nodes(bed: Testbed, tmp_path: Path) -> None:
     """Ray still lists the node whose link is down, and would wait for it for minutes."""
     set_link(bed.network, "host-2", "down")
@@ -156,6 +159,7 @@ def test_a_run_continues_without_a_node_that_its_faults_kill(bed: Testbed, tmp_p
     assert second["outcome"] == "hosts need 1 CPUs with node=host-2, the cluster has 0"
 
 
+@pytest.mark.long
 def test_a_run_survives_a_link_that_is_down_for_a_while(bed: Testbed, tmp_path: Path) -> None:
     # No leader is suspected, and the queue of the interface has space for the delayed messages.
     gentle = (LIGHT, "request_bytes=1024", "suspect_timeout_ms=20_000", "duration_s=4.0")
@@ -195,6 +199,7 @@ def test_the_error_of_ray_is_reported_if_it_does_not_start(
     ("end", "code", "word"),
     [(Command.press_ctrl_c, 130, "interrupted"), (Command.terminate, 143, "terminated")],
 )
+@pytest.mark.sampled(every=2, first=1)
 def test_a_test_bed_is_removed_when_its_command_is_ended(
     bed: Testbed, end: Callable[[Command], None], code: int, word: str
 ) -> None:
@@ -225,6 +230,7 @@ def _wait_for_processes(before: Collection[int]) -> Testbed:
     raise AssertionError("no test bed is set up")
 
 
+@pytest.mark.long
 def test_each_test_bed_has_its_own_number(possible: None) -> None:
     made: list[Testbed] = []
     try:
@@ -236,6 +242,7 @@ def test_each_test_bed_has_its_own_number(possible: None) -> None:
             assert_no_bed_is_left(bed)
 
 
+@pytest.mark.long
 def test_the_number_of_test_beds_is_limited(
     possible: None, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -55,6 +55,8 @@ for _name in (
     "pidfd_open", "pipe2", "memfd_create", "eventfd", "O_DIRECT", "O_TMPFILE",
 ):  # fmt: skip
     vars(os).pop(_name, None)
+if hasattr(os, "process_cpu_count"):  # As without `sched_getaffinity`.
+    os.process_cpu_count = os.cpu_count
 del psutil.Process.cpu_affinity, psutil.Process.io_counters, psutil.Process.rlimit
 os.stat, psutil.cpu_times = _stat, _cpu_times
 sys.addaudithook(_audit)

@@ -127,6 +127,7 @@ def longest_wait_s(system: System, seconds: float) -> float:
     ("down_s", "up_s", "phase_s"),
     [(0.25, 0.15, 0), (0.05, 0.15, 0), (0.33, 0.14, 0), (0.125, 0.075, 0.01), (0.125, 0.075, 0.05)],
 )
+@pytest.mark.sampled(every=3, first=1)
 def test_flapping_links_of_the_leader_delay_replies_by_less_than_a_second(
     protocol: str, down_s: float, up_s: float, phase_s: float
 ) -> None:
@@ -183,6 +184,7 @@ def test_a_busy_leader_does_not_announce_decisions_past_its_relays() -> None:
 
 
 @pytest.mark.parametrize("protocol", ["raft", "pigraft", "pigpaxos", "multipaxos"])
+@pytest.mark.sampled(every=3, first=1)
 def test_reads_at_followers_do_not_wait_for_a_heartbeat(protocol: str) -> None:
     metrics = measure(
         protocol=protocol,

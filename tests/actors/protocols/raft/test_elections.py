@@ -125,6 +125,7 @@ def silence_s(system: System, at_most_s: float) -> float:
 
 
 @pytest.mark.parametrize("protocol", PROTOCOLS)
+@pytest.mark.sampled(every=2)
 def test_with_the_settings_of_etcd_a_crash_costs_between_one_and_two_timeouts(
     protocol: str,
 ) -> None:

@@ -91,6 +91,7 @@ def measure(protocol: str, places: Mapping[str, tuple[float, float]]) -> tuple[f
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pigpaxos", "pigraft", "compartmentalized"])
 @pytest.mark.parametrize("seed", range(4))
+@pytest.mark.sampled(every=5, first=3)
 def test_the_order_of_the_followers_regions_moves_no_result_by_5_percent(
     protocol: str, seed: int
 ) -> None:

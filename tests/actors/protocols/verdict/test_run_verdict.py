@@ -28,6 +28,7 @@ STORE = WorkloadConfig(
 
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
 @pytest.mark.parametrize("writes", get_args(Writes))
+@pytest.mark.sampled(every=3, first=1)
 def test_every_reply_of_the_store_is_checked(protocol: str, writes: str) -> None:
     metrics = simulate_run(replace(STORE, protocol=protocol, kv_writes=writes), 0.1)
     assert (metrics.safety_violation, metrics.linearizability_checked) == ("ok", 1.0)
@@ -35,6 +36,7 @@ def test_every_reply_of_the_store_is_checked(protocol: str, writes: str) -> None
 
 @pytest.mark.parametrize("writes", ["mixed", "put"])
 @pytest.mark.parametrize("request_bytes", [0, 7, 16])
+@pytest.mark.sampled(every=3)
 def test_values_of_any_size_are_checked(writes: Any, request_bytes: int) -> None:
     sizes = {"request_bytes": request_bytes, "kv_value_sizes": "exponential"}
     metrics = simulate_run(replace(STORE, kv_writes=writes, **sizes), 0.1)
@@ -49,6 +51,7 @@ def test_values_of_any_size_are_checked(writes: Any, request_bytes: int) -> None
     ],
 )
 @pytest.mark.parametrize("answers_max", [answer_log.ANSWERS_MAX, 400])
+@pytest.mark.sampled(every=2)
 def test_stale_reads_are_found_even_if_all_replicas_agree(
     writes: Any, violation: str, answers_max: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -41,6 +41,7 @@ def test_without_results_the_page_shows_the_playground_and_a_command(
         expect(page.locator(".stage")).to_have_count(2)
 
 
+@pytest.mark.long
 def test_other_results_are_chosen_by_name(site: Site) -> None:
     page = site.open("/", folder="before")
     page.get_by_role("combobox", name="Results").click()

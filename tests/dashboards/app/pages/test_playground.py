@@ -36,6 +36,7 @@ def test_a_lesson_plays_both_protocols_to_the_end(site: Site) -> None:
     expect(page.locator(".safe")).to_have_text(["✓ all replicas agree"] * 2)
 
 
+@pytest.mark.long
 def test_a_crash_by_keyboard_is_in_the_link_until_removed(
     site: Site,
 ) -> None:
@@ -51,6 +52,7 @@ def test_a_crash_by_keyboard_is_in_the_link_until_removed(
     expect(page.get_by_role("button", name="host 0, leader")).to_have_count(2)
 
 
+@pytest.mark.long
 def test_a_fault_of_a_lesson_stays_removed_in_its_link(site: Site) -> None:
     page = site.open("/playground", lesson="survivor", t="10")
     wait_for_whole_play(page)
@@ -62,6 +64,7 @@ def test_a_fault_of_a_lesson_stays_removed_in_its_link(site: Site) -> None:
     expect(page.locator(".marks button")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_a_crashed_host_stays_down_and_the_play_goes_on(site: Site) -> None:
     """It used to stop, and to restart the host at the end."""
     page = open_page(site, lesson="4", clients="1", duration_ms="500", t="490")
@@ -131,6 +134,7 @@ def test_hosts_are_split_into_two_groups(site: Site) -> None:
     expect(page.locator(".stage").first.locator(".cut")).to_have_count(6)
 
 
+@pytest.mark.long
 def test_a_minority_waits_for_votes_and_the_page_says_why(site: Site) -> None:
     page = site.open("/playground", lesson="majority", t="60")
     leader = page.get_by_role("button", name="host 0, leader")
@@ -138,6 +142,7 @@ def test_a_minority_waits_for_votes_and_the_page_says_why(site: Site) -> None:
     expect(page.locator(".story")).to_contain_text(re.compile("2 of 5 votes.*quorum is 3"))
 
 
+@pytest.mark.long
 def test_a_lesson_keeps_its_point_with_fewer_hosts(site: Site) -> None:
     """Its faults named hosts that no longer existed."""
     page = site.open("/playground", lesson="majority", t="60")
@@ -179,6 +184,7 @@ def test_a_value_is_drawn_as_chosen_before_it_is_learned(site: Site) -> None:
         page.get_by_role("button", name="Forward").click()
 
 
+@pytest.mark.long
 def test_a_host_that_lags_shows_the_same_instances_as_the_others(site: Site) -> None:
     page = open_page(site, lesson="4", faults="0.01 cut host 3", t="100")
     cut_off, other = (page.locator(".stage").first.locator(".host").nth(host) for host in (3, 4))
@@ -248,6 +254,7 @@ def test_arrow_keys_go_from_message_to_message(site: Site) -> None:
     expect(sentence).to_have_text(re.compile(r"^Requests .*host 1\b.* 1\.0 kB"))
 
 
+@pytest.mark.long
 def test_messages_from_all_hosts_to_all_others_list_no_hosts(site: Site) -> None:
     page = site.open("/playground", lesson="4", protocols="spaxos", t="0")
     wait_for_whole_play(page)
@@ -263,11 +270,13 @@ def test_messages_from_all_hosts_to_all_others_list_no_hosts(site: Site) -> None
     ("protocol", "facts"),
     [("jpaxos", "host 1 .*Prepare.* ballot 1 "), ("raft", "Host 1 .*RequestVote.* term 1 ")],
 )
+@pytest.mark.sampled(every=2)
 def test_an_election_names_its_ballot_or_term(site: Site, protocol: str, facts: str) -> None:
     page = site.open("/playground", lesson="raft", protocols=protocol, t="30.5")
     expect(page.locator(".says")).to_have_text(re.compile(f"{facts}.*host 0 is lost"))
 
 
+@pytest.mark.long
 def test_the_queue_of_a_host_is_not_wider_than_the_host(site: Site) -> None:
     """It used to touch the border."""
     page = open_page(site, lesson="2", hosts="7", clients="48", request_bytes="4000", t="60")
@@ -317,6 +326,7 @@ def test_a_link_to_a_lesson_has_its_settings(site: Site) -> None:
     expect_playing(page)
 
 
+@pytest.mark.long
 def test_a_rejected_change_is_undone(site: Site) -> None:
     page = open_page(site, lesson="4", leader="4", t="0")
     page.get_by_role("button", name="Settings").click()
@@ -344,6 +354,7 @@ MOVE_SLIDER = """
 """
 
 
+@pytest.mark.long
 def test_a_moved_slider_changes_the_address_once(site: Site) -> None:
     """Safari throws an error after a hundred changes in 10 s."""
     page = open_page(site, lesson="1", t="1")

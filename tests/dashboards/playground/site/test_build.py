@@ -53,6 +53,7 @@ def test_a_site_has_the_play_of_each_lesson(tmp_path: Path) -> None:
 
 
 @pytest.mark.usefixtures("pyodide")
+@pytest.mark.long
 def test_an_offline_site_names_no_other_host_for_python(tmp_path: Path) -> None:
     build.write(tmp_path / "site", offline=True)
     assert "jsdelivr" not in (tmp_path / "site" / "index.html").read_text()
@@ -118,6 +119,7 @@ def test_a_site_includes_reports(root: Path, tmp_path: Path) -> None:
     assert 'href="reports/before.html"' in (tmp_path / "index.html").read_text()
 
 
+@pytest.mark.long
 def test_any_name_of_results_makes_a_link(root: Path, tmp_path: Path) -> None:
     shutil.copytree(root / "before", tmp_path / "run #1 50%")
     build.write(tmp_path / "site", results=[tmp_path / "run #1 50%"])
@@ -131,6 +133,7 @@ def test_two_reports_with_the_same_name_are_refused(root: Path, tmp_path: Path) 
         build.write(tmp_path / "site", results=[root / "before", tmp_path / "before"])
 
 
+@pytest.mark.long
 def test_changed_code_has_another_address(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A browser may have the old file, and would keep the Python that it starts with it."""
     pages = []

@@ -61,6 +61,26 @@ def page(context: BrowserContext, address: str) -> Iterator[Page]:
     page.close()
 
 
+@pytest.fixture(scope="module")
+def started(context: BrowserContext, address: str) -> Iterator[Page]:
+    """Open the site once, for all tests that need a running Python and do not reload."""
+    page = context.new_page()
+    page.goto(address)
+    expect(page.locator(".host")).not_to_have_count(0)  # At once, from a file.
+    wait_for_python(page)
+    yield page
+    page.close()
+
+
+@pytest.fixture
+def ready(started: Page) -> Iterator[Page]:
+    """Return that page, with its lessons."""
+    if started.locator("#editor").is_visible():
+        started.click("#lessons")
+    yield started
+    started.evaluate("localStorage.clear()")
+
+
 def wait_for_python(page: Page) -> None:
     expect(page.locator("#status")).to_have_text("", timeout=120_000)
 
@@ -90,14 +110,13 @@ def write(page: Page, source: str) -> None:
 
 
 @pytest.mark.slow
-def test_python_in_the_browser_plays_what_a_reader_changes(page: Page) -> None:
-    expect(page.locator(".host")).not_to_have_count(0)  # At once, from a file.
-    wait_for_python(page)
-    choose_three_hosts(page)
-    expect(page.locator(".host")).to_have_count(6)  # Of two protocols.
+def test_python_in_the_browser_plays_what_a_reader_changes(ready: Page) -> None:
+    choose_three_hosts(ready)
+    expect(ready.locator(".host")).to_have_count(6)  # Of two protocols.
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_an_edited_protocol_is_played_checked_and_linked(page: Page) -> None:
     wait_for_python(page)
     open_editor(page, "forgetful_backup")
@@ -119,8 +138,8 @@ def test_an_edited_protocol_is_played_checked_and_linked(page: Page) -> None:
 
 
 @pytest.mark.slow
-def test_a_solved_exercise_leads_to_the_next_one_and_is_kept(page: Page) -> None:
-    wait_for_python(page)
+def test_a_solved_exercise_leads_to_the_next_one_and_is_kept(ready: Page) -> None:
+    page = ready
     open_editor(page, "forgetful_backup")
     expect(page.locator(".unsafe")).to_be_visible()
     right = solution(FILES["forgetful_backup"])
@@ -138,12 +157,13 @@ def test_a_solved_exercise_leads_to_the_next_one_and_is_kept(page: Page) -> None
 
 
 @pytest.mark.slow
-def test_the_picture_has_as_many_hosts_as_the_task(page: Page) -> None:
-    open_editor(page, "busy_leader")  # "With five hosts it sends everything four times."
-    expect(page.locator(".host")).to_have_count(5)
+def test_the_picture_has_as_many_hosts_as_the_task(ready: Page) -> None:
+    open_editor(ready, "busy_leader")  # "With five hosts it sends everything four times."
+    expect(ready.locator(".host")).to_have_count(5)
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_a_link_with_code_holds_its_faults_and_its_moment(page: Page) -> None:
     wait_for_python(page)
     open_editor(page, "lost_message")
@@ -162,6 +182,7 @@ def test_a_link_with_code_holds_its_faults_and_its_moment(page: Page) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("is_ready", [False, True])
+@pytest.mark.long
 def test_a_loop_without_end_can_be_stopped(page: Page, is_ready: bool) -> None:
     if is_ready:
         wait_for_python(page)
@@ -178,6 +199,7 @@ def test_a_loop_without_end_can_be_stopped(page: Page, is_ready: bool) -> None:
 # --- What a reader has written ------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_a_reload_keeps_what_each_tab_has_written_since_its_last_play(page: Page) -> None:
     other = page.context.new_page()
     other.goto(page.url)
@@ -210,6 +232,7 @@ def test_neither_a_reset_nor_a_link_replaces_what_was_written(page: Page) -> Non
 # --- Links --------------------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_a_link_to_other_code_can_be_opened_in_the_same_tab(page: Page) -> None:
     first = link_to_first_file(page)
     write(page, "# Mine.")
@@ -219,6 +242,7 @@ def test_a_link_to_other_code_can_be_opened_in_the_same_tab(page: Page) -> None:
     expect(page.locator("#editor textarea")).not_to_have_value("# Mine.")
 
 
+@pytest.mark.long
 def test_a_link_to_code_shows_no_lesson_while_python_starts(page: Page) -> None:
     address, code = link_to_first_file(page).split("#")
     link = f"{address.partition('?')[0]}?lesson=forgetful_backup&hosts=5#{code}"
@@ -229,9 +253,10 @@ def test_a_link_to_code_shows_no_lesson_while_python_starts(page: Page) -> None:
 
 
 @pytest.mark.slow
-def test_a_check_has_a_link_even_if_a_play_ends_meanwhile(page: Page) -> None:
-    wait_for_python(page)
-    open_editor(page, "forgetful_backup")
+@pytest.mark.long
+def test_a_check_has_a_link_even_if_a_play_ends_meanwhile(ready: Page) -> None:
+    page = ready
+    open_editor(page, "small_quorum")
     page.click("#editor .check")
     page.get_by_role("slider").press("End")
     expect(page.locator("#playground h1")).to_contain_text("fails")
@@ -239,6 +264,7 @@ def test_a_check_has_a_link_even_if_a_play_ends_meanwhile(page: Page) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_a_released_link_to_code_repeats_its_check(page: Page, address: str) -> None:
     page.goto(address + TO_CODE)
     expect(page.locator("#editor .file")).to_have_value("small_quorum")
@@ -249,6 +275,7 @@ def test_a_released_link_to_code_repeats_its_check(page: Page, address: str) -> 
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_python_starts_when_its_files_can_be_loaded_again(browser: Browser, address: str) -> None:
     page = browser.new_page()
     page.route("**/*.wasm", lambda route: route.abort())
@@ -266,6 +293,7 @@ def test_python_starts_when_its_files_can_be_loaded_again(browser: Browser, addr
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_a_play_does_not_replace_the_lesson_to_which_the_reader_has_returned(page: Page) -> None:
     page.click("#edit")
     page.click("#lessons")
@@ -279,6 +307,7 @@ def test_a_play_does_not_replace_the_lesson_to_which_the_reader_has_returned(pag
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_on_a_phone_the_answer_to_a_click_is_in_sight(page: Page) -> None:
     page.set_viewport_size({"width": 390, "height": 800})
     wait_for_python(page)
@@ -316,12 +345,11 @@ js.document
 
 
 @pytest.mark.slow
-def test_python_reaches_neither_the_page_nor_the_network(
-    browser: Browser, address: str, tmp_path: Path
-) -> None:
+def test_python_reaches_neither_the_page_nor_the_network(browser: Browser, address: str) -> None:
     """The code does what an exercise may not even write."""
     context = browser.new_context()
     page = context.new_page()
+    page.route("**/site.js", lambda route: route.abort())  # It would start a second Python.
     page.goto(address)
     call = """async (code) => {
         const { Python } = await import("./python.js");
@@ -350,6 +378,7 @@ run_js('''
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_code_does_not_outlive_the_page_in_the_kept_memory_of_python(
     browser: Browser, address: str
 ) -> None:

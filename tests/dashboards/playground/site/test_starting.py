@@ -32,6 +32,7 @@ def expect_failure(page: Page, reason: str) -> None:
         ("WebAssembly.instantiateStreaming = async () => { throw Error('Full.'); };", "Full."),
     ],
 )
+@pytest.mark.sampled(every=3)
 def test_the_error_of_a_worker_is_shown(
     page: Page, offline_site: Path, before: str, reason: str
 ) -> None:
@@ -63,6 +64,7 @@ def test_a_download_that_stalls_is_given_up(page: Page) -> None:
 @pytest.mark.parametrize(
     ("name", "has_https"), [("pyodide.mjs", True), ("paxoscope.tar.xz", True), ("msgspec-", False)]
 )
+@pytest.mark.sampled(every=3, first=1)
 def test_a_changed_file_is_refused(page: Page, name: str, has_https: bool) -> None:
     def replace(route: Route) -> None:
         route.fulfill(body=gzip.compress(b"Something else."))

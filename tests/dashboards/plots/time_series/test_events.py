@@ -84,6 +84,7 @@ def test_events_of_other_runs_are_left_out() -> None:
         (("melt", "host-1", "{}<b>"), "host 1 melt {}&lt;b&gt;"),
     ],
 )
+@pytest.mark.sampled(every=3)
 def test_an_event_has_a_readable_description(row: tuple[str, str, str], text: str) -> None:
     assert texts((1.0, *row)) == [text]
 

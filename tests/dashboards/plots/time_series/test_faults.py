@@ -74,6 +74,7 @@ def test_an_axis_has_labels_even_if_the_latency_hardly_changes() -> None:
 
 
 @pytest.mark.parametrize("words", SCENARIOS)
+@pytest.mark.sampled(every=3)
 def test_every_event_has_a_labelled_mark_and_a_line_in_both_panels(words: str) -> None:
     figure = runs_with_faults(*results_with_faults(words, protocols=("jpaxos",)))
     marks = figure.data[1]

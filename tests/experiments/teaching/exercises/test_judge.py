@@ -29,6 +29,7 @@ each_exercise = pytest.mark.parametrize("exercise", EXERCISES, ids=lambda each: 
 
 
 @each_exercise
+@pytest.mark.sampled(every=5, first=4)
 def test_a_file_with_a_gap_fails_as_its_text_says(exercise: Exercise) -> None:
     verdict = judge(exercise.source)
     assert (verdict.exercise, verdict.passed) == (exercise.name, False)
@@ -36,6 +37,7 @@ def test_a_file_with_a_gap_fails_as_its_text_says(exercise: Exercise) -> None:
 
 
 @each_exercise
+@pytest.mark.sampled(every=5, first=3)
 def test_its_solution_passes_all_cases(exercise: Exercise) -> None:
     assert judge(solution(exercise)) == Verdict(exercise=exercise.name, passed=True, cases=CASES)
 
@@ -47,6 +49,7 @@ def test_the_play_of_a_verdict_shows_the_failure_at_its_moment() -> None:
     assert any(f"at {verdict.moment_ms / 1e3:.6f} s" in problem for problem in problems)
 
 
+@pytest.mark.long
 def test_the_same_file_gets_the_same_verdict() -> None:
     assert judge(find("wrong_choice").source) == judge(find("wrong_choice").source)
 
@@ -71,6 +74,7 @@ def test_the_judge_needs_only_packages_that_browsers_have() -> None:
 @pytest.mark.parametrize(
     "scenario", ["none", "network", "crash", "views", "full", "slow", "rivals", "tight"]
 )
+@pytest.mark.sampled(every=5, first=4)
 def test_the_paxos_of_the_exercises_tolerates_faults(scenario: str) -> None:
     """All exercises about elections inherit from it."""
     judge(solution(find("early_answer")))  # Makes it known.

@@ -133,6 +133,7 @@ def test_the_figure_starts_again_with_the_next_run(page: Page, folder: Path) -> 
     wait_until(page, "it.data?.every(line => line.x.length == 1)")
 
 
+@pytest.mark.long
 def test_the_figure_starts_again_when_a_run_restarts(page: Page, folder: Path) -> None:
     """The id stays the same. New samples may be later than the drawn ones, or have equal times."""
     progress_file.write(folder, progress())
@@ -159,6 +160,7 @@ def test_faults_are_listed_and_marked_as_they_happen(page: Page, folder: Path) -
     wait_until(page, "it.layout?.annotations?.some(each => each.text == 'host 0 (leader) killed')")
 
 
+@pytest.mark.long
 def test_a_slow_server_still_shows_the_current_run(
     page: Page, folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -173,6 +175,7 @@ def test_a_slow_server_still_shows_the_current_run(
     expect(page.get_by_text("1.00 k requests/s")).to_be_visible()
 
 
+@pytest.mark.long
 def test_pages_continue_when_the_server_answers_again(
     browser: Browser, tmp_path: Path, folder: Path
 ) -> None:

@@ -29,6 +29,7 @@ faults = "1 kill host leader"
 
 
 @pytest.mark.ray
+@pytest.mark.long
 def test_a_run_of_another_process_is_shown_until_its_end(
     live: RayBackend, browser: Browser, tmp_path: Path
 ) -> None:

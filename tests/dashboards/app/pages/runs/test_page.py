@@ -90,6 +90,7 @@ def test_the_table_is_exported_for_spreadsheets_and_papers(site: Site, tmp_path:
         assert "S-Paxos" in text
 
 
+@pytest.mark.long
 def test_no_interval_is_cut_off_on_a_laptop(browser: Browser, tmp_path: Path) -> None:
     runs = runs_of(clients=(1, 16_000))
     slow_ms = 400 * runs["latency_ms_p99"]

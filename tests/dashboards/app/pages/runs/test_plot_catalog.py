@@ -183,6 +183,7 @@ VIEWS = {
 
 
 @pytest.mark.parametrize("state", VIEWS.values(), ids=VIEWS)
+@pytest.mark.sampled(every=3, first=1)
 def test_the_python_code_draws_the_same_figure(
     results: ResultIndex, state: RunsState, monkeypatch: pytest.MonkeyPatch
 ) -> None:

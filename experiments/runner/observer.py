@@ -1,0 +1,21 @@
+"""What a sweep reports about its runs, to those who show its progress or plan its next runs."""
+
+from typing import Any
+
+from experiments.suite import RunSpec
+
+
+class SweepObserver:
+    """Receives what happens to the runs of a sweep, and ignores it unless a subclass does not."""
+
+    def started(self, run: RunSpec) -> None:
+        """Take into account that `run` has started, perhaps again."""
+
+    def advanced(self, run: RunSpec, simulated_s: float) -> None:
+        """Take into account that `run` has simulated so many seconds."""
+
+    def repeated(self, run: RunSpec, reason: str) -> None:
+        """Take into account that `run` starts again."""
+
+    def finished(self, run: RunSpec, row: dict[str, Any]) -> None:
+        """Take into account that `run` has ended, with this row of the results."""
