@@ -19,9 +19,9 @@ if TYPE_CHECKING:
 # No deadline: the duration of an example depends on the load of the machine. The examples are the
 # same in each run, so that no test fails by chance.
 _REPEATABLE = {"deadline": None, "derandomize": True}
-settings.register_profile("untimed", **_REPEATABLE, max_examples=40, stateful_step_count=30)
+settings.register_profile("long", **_REPEATABLE, max_examples=40, stateful_step_count=30)
+settings.register_profile("short", **_REPEATABLE, max_examples=15, stateful_step_count=30)
 settings.register_profile("quick", **_REPEATABLE, max_examples=10, stateful_step_count=10)
-settings.load_profile("untimed")
 
 UNSAFE = "safety|executed|left out|different replies|a client read|clients saw|two requests"
 """Finds the verdicts of the safety checks in the message of a failed test."""
@@ -44,6 +44,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     """Add the flags of the fixture `golden`, and of `make test-long`."""
     parser.addoption("--long", action="store_true", help="run long tests and all variants, too")
     parser.addoption("--rewrite", action="store_true", help="store new texts in the golden files")
+
+
+@pytest.hookimpl(tryfirst=True)  # `--hypothesis-profile` overrides it.
+def pytest_configure(config: pytest.Config) -> None:
+    """Choose how many examples are drawn."""
+    settings.load_profile("long" if config.getoption("--long") else "short")
 
 
 def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> FileScheduling:

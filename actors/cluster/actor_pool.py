@@ -1,7 +1,7 @@
 """Keeps actors from one run to the next, because a new process takes a second to import its code.
 
-An actor returns here only if its run has succeeded and no fault has killed it. It holds no CPU of
-the cluster meanwhile. All actors are replaced before a run that they could bias:
+An actor returns here unless its run has ended in an error, or a fault has killed it. It holds no
+CPU of the cluster meanwhile. All actors are replaced before a run that they could bias:
 
 - Repeats of one point must be independent. In one process they would share its memory layout and
   its hash seed, and their confidence interval would be too narrow.
@@ -109,5 +109,6 @@ async def _has_closed(handle: Any) -> bool:
         async with asyncio.timeout(STOP_TIMEOUT_S):
             await handle.close.remote()
         return True
-    ray.kill(handle)
+    if not ray_nodes.is_ray_gone():
+        ray.kill(handle)
     return False

@@ -141,10 +141,6 @@ class RunActor:
         configure_logs(self._run_id, self._me)
         return os.getpid(), await self.listen()
 
-    def _use_runner(self, runner: SampledRunner) -> None:
-        self._runner = runner
-        self._undo.push_async_callback(runner.close)
-
     async def listen(self) -> TransportAddress:
         """Return the endpoint. An actor that receives no messages has no port."""
         return TransportAddress(ray.util.get_node_ip_address(), 0)
@@ -304,9 +300,10 @@ class NodeActor(RunActor):
             self._undo.callback(resources.close)
             executor = getattr(self._node, "executor", None)
             limits = ActorLimits(self._config, resources, executor, self._clock)
-            self._use_runner(LimitedNodeRunner(*arguments, limits=limits))
+            self._runner = LimitedNodeRunner(*arguments, limits=limits)
         else:
-            self._use_runner(NodeRunner(*arguments))
+            self._runner = NodeRunner(*arguments)
+        self._undo.push_async_callback(self._runner.close)
         self._delay_links({})
         endpoint = await self._runner.transport.listen(ip or ray.util.get_node_ip_address())
         _log.info("%s listens at %s", self._me, endpoint.host)

@@ -8,6 +8,7 @@ import asyncio
 from bisect import bisect_right
 from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from itertools import accumulate
 from typing import Any, NamedTuple, cast
@@ -44,6 +45,8 @@ class GroupCommit:
         self._fail = fail
         self._model = model
         self._loop = asyncio.get_running_loop()
+        self._thread = ThreadPoolExecutor(1)
+        """Its own, so that it runs on the cores of this host and not on those of an earlier run."""
         self._running: asyncio.Future[Any] | None = None
         """The sync that runs, or that has failed."""
         self._records: list[bytes] = []
@@ -73,6 +76,11 @@ class GroupCommit:
         self._sync_if_needed()
         return at_once
 
+    def close(self) -> None:
+        """Wait for the write that is under way, and store nothing more."""
+        self._needed = 0
+        self._thread.shutdown()
+
     def _sync_if_needed(self) -> None:
         if self._needed <= self._synced or self._running is not None:
             return
@@ -83,9 +91,9 @@ class GroupCommit:
         write = partial(self._journal.write, records, replace=self._replaces)
         self._covered, self._replaces = self._stored - len(self._records), False
         if model is None:
-            self._running = self._loop.run_in_executor(None, write)
+            self._running = self._loop.run_in_executor(self._thread, write)
         else:
-            written = self._loop.run_in_executor(None, partial(write, sync=False))
+            written = self._loop.run_in_executor(self._thread, partial(write, sync=False))
             self._running = asyncio.gather(written, model.sync(sum(map(len, records))))
         self._running.add_done_callback(self._on_synced)
 

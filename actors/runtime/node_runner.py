@@ -63,8 +63,14 @@ class NodeRunner(SampledRunner):
         self._node.start(self._clock.now())
         self._drain()
 
-    async def _disconnect(self) -> None:
+    async def close(self) -> None:
+        """Ignore all further events, and leave no connection, timer or thread."""
+        if not self.failed.done():
+            self.failed.set_result(None)
         await self.transport.close()
+        self._clock.cancel_timers()
+        if self._group_commit is not None:
+            self._group_commit.close()
 
     def step(self, act: Callable[[float], None]) -> None:
         """Call `act`, a method of the node, with the time; then drain the node."""

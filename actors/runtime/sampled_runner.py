@@ -55,17 +55,6 @@ class SampledRunner(ABC):
             _log.error("%s stops", self.me, exc_info=error)
             self.failed.set_exception(error)
 
-    async def close(self) -> None:
-        """Ignore all further events, and leave no connection, task or timer on the event loop."""
-        if not self.failed.done():
-            self.failed.set_result(None)
-        await self._disconnect()
-        self._clock.cancel_timers()
-
-    @abstractmethod
-    async def _disconnect(self) -> None:
-        """End all connections and tasks."""
-
     async def wait_for(self, holds: Callable[[], bool], timeout_s: float) -> bool:
         """Wait until a condition holds; return whether it did in time.
 

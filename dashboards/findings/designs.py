@@ -8,7 +8,7 @@ import pandas as pd
 from dashboards.findings.comparison import SAME_SHARE, Row
 from dashboards.findings.facts import NO_PEAK, Fact
 from dashboards.findings.relief import usual_hosts
-from dashboards.findings.words import how_often, kind_of_hosts
+from dashboards.findings.words import how_often, kind_of_hosts, real_machines
 from dashboards.plots.designs import THROUGHPUT, Panel, classified
 from dashboards.style import theme
 from dashboards.style.markup import listed
@@ -30,9 +30,9 @@ def designs_in_words(points: pd.DataFrame) -> tuple[str, list[Fact], str]:
     main = peaks[len(peaks) // 2] if peaks else panels[0]
     facts = [_fact(each, by_panel[each], hosts) for each in panels]
     point = by_panel[main][0]
-    conditions = (
-        f"Measured on {hosts} {kind_of_hosts(point)}. {how_often(point, points['repeats'])}"
-    )
+    machines = real_machines({**point, "dilation": points["dilation"].max()})
+    where = f"Measured on {hosts} {kind_of_hosts(point)}.{machines}"
+    conditions = f"{where} {how_often(point, points['repeats'])}"
     return _sentence(main, by_panel[main], hosts), facts, conditions
 
 

@@ -10,7 +10,7 @@ from dashboards.findings.bottleneck import capacities
 from dashboards.findings.comparison import Row
 from dashboards.findings.facts import NO_PEAK, Fact
 from dashboards.findings.peaks import how_to_reach_peaks, what_limited
-from dashboards.findings.words import each_of, how_often, kind_of_hosts
+from dashboards.findings.words import each_of, how_often, kind_of_hosts, real_machines
 from dashboards.plots.relief import (
     GAIN,
     HELPS_FROM,
@@ -174,4 +174,5 @@ def _conditions(points: pd.DataFrame) -> str:
     has = f" ({cores:g} {'core' if cores == 1 else 'cores'} each)" if cores < float("inf") else ""
     busy = "at the peak" if has_peaks(points) else f"with {point['clients']:,} clients"
     loads = f"throughput {busy}, and latency with {points['clients'].min():,} clients"
-    return f"Measured on {where}{has}: {loads}. {how_often(point, points['repeats'])}"
+    machines = real_machines({**point, "dilation": points["dilation"].max()})
+    return f"Measured on {where}{has}: {loads}.{machines} {how_often(point, points['repeats'])}"

@@ -148,9 +148,9 @@ def _find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None) -> Find
         return _without_comparison(points, folder)
     main, *others = comparisons
     found = _describe(main, others, runs, points, folder)
-    where = found.conditions or conditions_of(
-        main.slower, [point["repeats"] for point in (main.slower, main.faster)]
-    )
+    both = main.slower, main.faster
+    slowest = {**main.slower, "dilation": max(point["dilation"] for point in both)}
+    where = found.conditions or conditions_of(slowest, [point["repeats"] for point in both])
     on_these_hosts = {
         curve.settings
         for curve in split_into_curves(points, main.along)

@@ -92,8 +92,7 @@ def conditions_of(point: Row, repeats: Iterable[int], replicas: Iterable[int] = 
     `replicas` are the numbers of hosts of all points, if they differ.
     """
     text = f"Measured on {hosts_of(point, replicas)}, with {with_value(point, 'request_bytes')}."
-    if is_modelled_on_ray(point):
-        text += f" {_real_machines(point)}"
+    text += real_machines(point)
     if point["faults"]:
         is_led = has_single_leader(point)
         who = "Followers suspect a silent leader" if is_led else "Hosts suspect a silent peer"
@@ -101,19 +100,21 @@ def conditions_of(point: Row, repeats: Iterable[int], replicas: Iterable[int] = 
     return f"{text} {how_often(point, repeats)}"
 
 
-def is_modelled_on_ray(point: Row) -> bool:
+def _is_modelled_on_ray(point: Row) -> bool:
     """Return whether real processes ran a point, but a model gave its hosts their limits."""
     return bool(point["backend"] != "simulation" and config_of({"seed": 0, **point}).is_limited)
 
 
-def _real_machines(point: Row) -> str:
-    """Return a sentence on where and how fast the modelled hosts of a point really ran."""
+def real_machines(point: Row) -> str:
+    """Return a space and a sentence on where and how fast modelled hosts ran; "" for others."""
+    if not _is_modelled_on_ray(point):
+        return ""
     nodes, dilation = point.get("nodes", 1), point["dilation"]
     where = f"{nodes:.0f} Ray nodes" if nodes > 1 else "one machine"
     if dilation == 1:
-        return f"They ran as Ray actors on {where}."
+        return f" They ran as Ray actors on {where}."
     speed = f"{100 / dilation:.3g}% of real speed"
-    return f"They ran as Ray actors on {where}, at {speed}. Results are in modelled time."
+    return f" They ran as Ray actors on {where}, at {speed}. Results are in modelled time."
 
 
 def how_often(point: Row, repeats: Iterable[int]) -> str:
@@ -131,7 +132,7 @@ def kind_of_hosts(point: Row, noun: str = "hosts") -> str:
     """Return what the hosts of a point were, such as "simulated hosts"."""
     if point["backend"] == "simulation":
         return f"simulated {noun}"
-    return f"modelled {noun}" if is_modelled_on_ray(point) else f"{noun} on Ray"
+    return f"modelled {noun}" if _is_modelled_on_ray(point) else f"{noun} on Ray"
 
 
 def hosts_of(point: Row, replicas: Iterable[int] = ()) -> str:

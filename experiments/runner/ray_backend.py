@@ -157,10 +157,12 @@ class RayBackend:
         clients = NodeSelector.parse(config.client_labels)
         placement = PlacementConfig(config.placement, hosts, clients)
         actors = NULL_ACTORS if config.backend == "null_actor" else ACTOR_CLASSES
-        kind, actors = (
-            (SystemCluster, SYSTEM_ACTORS) if is_system(load.protocol) else (Cluster, actors)
-        )
-        async with kind(load, placement, run_id, self._agents, actors, pool=self._pool) as cluster:
+        arguments = load, placement, run_id, self._agents
+        if is_system(load.protocol):
+            cluster: Cluster = SystemCluster(*arguments, SYSTEM_ACTORS)
+        else:
+            cluster = Cluster(*arguments, actors, pool=self._pool)
+        async with cluster:
             await cluster.run(
                 config.load_s,
                 config.fault_schedule(),
@@ -208,11 +210,11 @@ def _invalidate_if_late(config: RunConfig, found: RunResult) -> RunResult:
 
 
 def _harmless_lag_ms(config: RunConfig, found: RunResult) -> float:
-    """Return the lateness that hardly changes the results of a run; 0 if it answered nothing."""
+    """Return the lateness that hardly changes the results of a run, as far as that is known."""
     row = limit_of(config, found)
-    if not row["latency_ms_p50"] > 0:
-        return 0.0
-    # The saturated resource sets the throughput of closed-loop clients, and so their latency.
-    is_queued = limits.is_peak(row) and not config.arrival_rate_rps
-    share = QUEUED_LAG_SHARE_MAX if is_queued else LAG_ERROR_SHARE_MAX / LATE_MESSAGES
-    return float(share * row["latency_ms_p50"])
+    if limits.is_peak(row) and not config.arrival_rate_rps:
+        # The saturated resource sets the throughput of closed-loop clients, and so their latency.
+        return float(QUEUED_LAG_SHARE_MAX * row["latency_ms_p50"])
+    if row["limited_by"] in (limits.CLIENTS, limits.OFFERED_RATE):
+        return float(LAG_ERROR_SHARE_MAX * row["latency_ms_p50"] / LATE_MESSAGES)
+    return 0.0  # Requests queue for something that the lag slows down, such as a window.

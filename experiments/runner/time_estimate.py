@@ -9,7 +9,7 @@ import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from actors.runtime.cores import available_cores
 from experiments.runner import simulation_cost
@@ -18,7 +18,7 @@ from experiments.suite import RunSpec, Suite
 from experiments.suite.run_config import RunConfig
 
 OVERHEAD_S = 0.5
-"""Assumed time that a run on Ray takes beyond its load, until two have finished."""
+"""Assumed time that a run on Ray takes beyond its load, if its actors have started."""
 
 RAY_START_S = 7.0
 """Assumed time to start Ray and the actors of the first run."""
@@ -32,26 +32,32 @@ AFTER_FIRST_TRIAL, AFTER_LATER_TRIAL = 0.5, 3.0
 Most first guesses reach the peak. Other searches go on with more load until they gain nothing.
 """
 
-Kind = tuple[str, str, int]
-"""The protocol, case and groups of simulated runs. The first guess errs alike for all of them."""
+
+class Kind(NamedTuple):
+    """Runs for which the first guess errs alike."""
+
+    is_simulated: bool
+    protocol: str = ""
+    case: str = ""
+    groups: int = 0
 
 
 class Corrections:
-    """By which factors simulated runs have taken longer than their first guess."""
+    """By which factors runs have taken longer than their first guess."""
 
     def __init__(self) -> None:
-        self._guessed_s: defaultdict[Kind | None, float] = defaultdict(float)
-        self._taken_s: defaultdict[Kind | None, float] = defaultdict(float)
+        self._guessed_s: defaultdict[Kind, float] = defaultdict(float)
+        self._taken_s: defaultdict[Kind, float] = defaultdict(float)
 
     def add(self, kind: Kind, guessed_s: float, taken_s: float) -> None:
         """Take into account a run, or a part of one."""
-        for each in (kind, None):  # None stands for all kinds.
+        for each in (kind, Kind(kind.is_simulated)):
             self._guessed_s[each] += guessed_s
             self._taken_s[each] += taken_s
 
     def factor(self, kind: Kind) -> float:
-        """Return the factor of a kind; that of all runs if none of this kind has begun."""
-        known = kind if self._guessed_s.get(kind) else None
+        """Return the factor of a kind; that of its backend if none of this kind has begun."""
+        known = kind if self._guessed_s.get(kind) else Kind(kind.is_simulated)
         return self._taken_s[known] / self._guessed_s[known] if self._guessed_s[known] else 1.0
 
 
@@ -67,12 +73,25 @@ def expected_s(runs: Sequence[RunSpec], at_once: int | None = None) -> float:
 class _Left:
     """A run that has not ended."""
 
-    run: RunSpec
+    kind: Kind
     guessed_s: float
-    runs: float
+    runs: float = 1.0
     """How many runs like it it stands for: further ones follow a trial."""
     done_share: float = 0.0
+    started_at_s: float | None = None
+    wasted_s: float = 0.0
+    """The time of its attempts that were repeated."""
     reported_at_s: float | None = None
+
+    @classmethod
+    def of(cls, run: RunSpec) -> "_Left":
+        config = run.config
+        kind = Kind(config.backend == "simulation", config.protocol, config.case, config.groups)
+        return cls(kind, run_s(config) + (0.0 if kind.is_simulated else OVERHEAD_S))
+
+    @property
+    def left_s(self) -> float:
+        return (self.runs - self.done_share) * self.guessed_s
 
 
 class SweepProgress(SweepObserver):
@@ -98,12 +117,11 @@ class SweepProgress(SweepObserver):
         self._runs_at_peak = suite.repeats * (1 + suite.loads_below_peak) if suite else 0
         self._corrections = corrections or Corrections()
         self._left: dict[str, _Left] = {}
-        self._live_runs = self._live_s = 0.0
-        self._simulated_s: defaultdict[Kind, float] = defaultdict(float)
-        """The first guesses of all that is left, by kind."""
-        self._simulated_runs = 0
-        self._has_simulated = False
-        self._live_ended, self._overheads_s = 0, 0.0
+        self._left_s: defaultdict[Kind, float] = defaultdict(float)
+        """The first guesses of all that is left."""
+        self._counts = {True: 0, False: 0}
+        self._has_started = {True: False, False: False}
+        """Each by `is_simulated`: the runs that are left, and whether their processes are up."""
         for run in runs:
             self._add(run, AFTER_FIRST_TRIAL)
         self._update_estimate()
@@ -115,10 +133,9 @@ class SweepProgress(SweepObserver):
 
     def started(self, run: RunSpec) -> None:
         """Take into account that `run` has started, perhaps again and with more dilation."""
-        left = self._left[run.run_id]
-        self._count(left, -1)
-        left.run, left.guessed_s = run, run_s(run.config)
-        self._count(left, 1)
+        left, now_s = self._left[run.run_id], self._clock_s()
+        left.started_at_s = now_s if left.started_at_s is None else left.started_at_s
+        left.wasted_s = now_s - left.started_at_s
         self.under_way[run.run_id] = run
         self._at_once = max(self._at_once, len(self.under_way))
         self._update_estimate()
@@ -130,9 +147,9 @@ class SweepProgress(SweepObserver):
         share = simulated_s / max(simulation_cost.virtual_s(run.config), 1.1 * simulated_s)
         guessed_s = (share - left.done_share) * left.guessed_s
         if left.reported_at_s is not None:  # Before the first, its process may have been starting.
-            self._corrections.add(_kind(run), guessed_s, now_s - left.reported_at_s)
-        self._simulated_s[_kind(run)] -= guessed_s
-        left.done_share, left.reported_at_s, self._has_simulated = share, now_s, True
+            self._corrections.add(left.kind, guessed_s, now_s - left.reported_at_s)
+        self._left_s[left.kind] -= guessed_s
+        left.done_share, left.reported_at_s, self._has_started[True] = share, now_s, True
         self._update_estimate()
 
     def expect(self, more: Iterable[RunSpec], instead_of: Iterable[RunSpec]) -> None:
@@ -148,20 +165,16 @@ class SweepProgress(SweepObserver):
     def expect_later(self, runs: Iterable[RunSpec]) -> None:
         """Add the time of runs that a later sweep will carry out."""
         for run in runs:
-            self._count(_Left(run, run_s(run.config), runs=1), 1)
+            self._count(_Left.of(run), 1)
         self._update_estimate()
 
     def finished(self, run: RunSpec, row: dict[str, Any]) -> None:
         """Take into account that `run` has ended, with this row of the results."""
         del self.under_way[run.run_id]
         self._count(left := self._left.pop(run.run_id), -1)
-        if run.config.backend == "simulation":
-            self._has_simulated = True
-            self._corrections.add(_kind(run), left.guessed_s, row["wall_s"])
-        else:
-            if self._live_ended:  # The first run has started the actors.
-                self._overheads_s += max(0.0, row["wall_s"] - left.guessed_s)
-            self._live_ended += 1
+        if left.kind.is_simulated or self._has_started[False]:  # The first on Ray starts actors.
+            self._corrections.add(left.kind, left.guessed_s, left.wasted_s + row["wall_s"])
+        self._has_started[left.kind.is_simulated] = True
         self._update_estimate()
 
     def remaining_s(self) -> float:
@@ -169,43 +182,33 @@ class SweepProgress(SweepObserver):
         return max(0.0, self._ends_at_s - self._clock_s())
 
     def _add(self, run: RunSpec, further_trials: float) -> None:
-        left = self._left[run.run_id] = _Left(run, run_s(run.config), runs=1)
+        left = self._left[run.run_id] = _Left.of(run)
         if run.config.peak_role == "trial" and self._runs_at_peak:
-            is_copied = run.config.backend == "simulation"  # The trial serves as the first repeat.
-            left.runs += further_trials + self._runs_at_peak - is_copied
+            # A simulated trial serves as the first repeat at the peak.
+            left.runs += further_trials + self._runs_at_peak - left.kind.is_simulated
         self._count(left, 1)
 
     def _count(self, left: _Left, sign: int) -> None:
         """Add a run to the totals of what is left, or subtract it."""
-        if left.run.config.backend == "simulation":
-            self._simulated_runs += sign
-            guessed_s = (left.runs - left.done_share) * left.guessed_s
-            self._simulated_s[_kind(left.run)] += sign * guessed_s
-        else:
-            self._live_runs += sign * left.runs
-            self._live_s += sign * left.runs * left.guessed_s
+        self._counts[left.kind.is_simulated] += sign
+        self._left_s[left.kind] += sign * left.left_s
 
     def _update_estimate(self) -> None:
-        self._ends_at_s = self._clock_s() + self._time_on_ray_s() + self._time_to_simulate_s()
+        self._ends_at_s = self._clock_s() + sum(map(self._backend_s, (True, False)))
 
-    def _time_on_ray_s(self) -> float:
-        measured = self._live_ended - 1
-        overhead_s = self._overheads_s / measured if measured > 0 else OVERHEAD_S
-        start_s = RAY_START_S if self._live_runs and not self._live_ended else 0.0
-        return start_s + self._live_s + self._live_runs * overhead_s
-
-    def _time_to_simulate_s(self) -> float:
-        if not self._simulated_runs:
+    def _backend_s(self, is_simulated: bool) -> float:
+        """Return the time of the simulated runs, or of those on Ray."""
+        if not (count := self._counts[is_simulated]):
             return 0.0
         factor = self._corrections.factor
-        work_s = sum(factor(kind) * guessed_s for kind, guessed_s in self._simulated_s.items())
-        # Even in parallel, a run takes its own time. All processes start at the same time.
-        work_s /= min(self._at_once, self._simulated_runs)
-        return work_s + (0.0 if self._has_simulated else START_S)
-
-
-def _kind(run: RunSpec) -> Kind:
-    return run.config.protocol, run.config.case, run.config.group_count
+        kinds = [each for each in self._left_s if each.is_simulated == is_simulated]
+        work_s = sum(factor(each) * self._left_s[each] for each in kinds)
+        if is_simulated:  # Even in parallel, a run takes its own time.
+            running = [self._left[each] for each in self.under_way]
+            longest_s = max((factor(each.kind) * each.left_s for each in running), default=0.0)
+            work_s = max(work_s / min(self._at_once, count), longest_s)
+        start_s = START_S if is_simulated else RAY_START_S
+        return work_s + (0.0 if self._has_started[is_simulated] else start_s)
 
 
 def run_s(config: RunConfig) -> float:

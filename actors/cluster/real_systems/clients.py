@@ -134,14 +134,6 @@ class SystemClients(SampledRunner):
         """Begin no further operation."""
         self.is_running = False
 
-    async def _disconnect(self) -> None:
-        self.stop()
-        for task in self._tasks:
-            task.cancel()
-        for client in self._clients.values():
-            while client.connections:
-                client.connections.popitem()[1].close()
-
     @property
     def loaded_share(self) -> float:
         """The share of the operations that load a store that have ended; 1 if there are none."""

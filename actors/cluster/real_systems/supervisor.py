@@ -61,10 +61,6 @@ class Supervisor(SampledRunner):
         self._process.kill()
         self.term, self.is_ready = None, False
 
-    async def _disconnect(self) -> None:
-        if self._watching is not None:
-            self._watching.cancel()
-
     def gauges(self) -> dict[str, float]:
         """Return whether the host leads, in which term, and its real limits."""
         view = math.nan if self.term is None else self.term

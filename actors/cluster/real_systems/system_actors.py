@@ -66,7 +66,6 @@ class HostActor(RunActor):
             raise ClusterError(why)
         self._pin_to_cores()  # The process inherits them.
         self._process = HostProcess(self._me.number, ip, host_node.command_to_heal())
-        self._undo.push_async_callback(self.shut_down)
         return self._process.host
 
     async def deploy(self, hosts: Sequence[Host]) -> None:
@@ -76,7 +75,7 @@ class HostActor(RunActor):
         is_alone = ip != LOOPBACK and [host.ip for host in hosts].count(ip) == 1
         interface = host_node.Interface(ip) if is_alone else None
         system = SYSTEMS.find(self._config.protocol)
-        self._use_runner(Supervisor(system, _deploy(self._config, hosts), self._process, interface))
+        self._runner = Supervisor(system, _deploy(self._config, hosts), self._process, interface)
 
     async def wait_recovered(self, timeout_s: float) -> bool:
         """Wait until the host accepts clients; return whether it did in time."""
@@ -138,7 +137,7 @@ class SystemClientActor(LoadActor):
         """Learn the addresses of all hosts."""
         self._workload = SERVICES.find(self._config.service).workload(self._config)
         system, deployment = SYSTEMS.find(self._config.protocol), _deploy(self._config, hosts)
-        self._use_runner(SystemClients(self._me.number, system, deployment, self._workload))
+        self._runner = SystemClients(self._me.number, system, deployment, self._workload)
         self._node = self._runner
 
     async def follow(self, leader: ReplicaId) -> None:
@@ -152,6 +151,7 @@ class SystemClientActor(LoadActor):
                 await self._node.connect()
         except NO_ANSWER as error:
             raise ClusterError(f"not all clients could connect: {format_error(error)}") from error
+        gc.freeze()  # The connections are no garbage.
         gc.set_threshold(GC_OBJECTS)
 
     async def run(self, load_s: float) -> bool:

@@ -11,7 +11,10 @@ from actors.protocols.verdict.history_verdict import History, judge_histories
 
 
 class SystemCluster(Cluster):
-    """The actors of one run of a real system. Give it the classes `SYSTEM_ACTORS`."""
+    """The actors of one run of a real system. Give it the classes `SYSTEM_ACTORS`.
+
+    Give it no pool: client libraries keep channels and threads that would disturb later runs.
+    """
 
     _lifecycle_class = SystemLifecycle
 

@@ -86,7 +86,7 @@ def test_a_mutant_is_found_and_its_cases_pass_without_it(name: str) -> None:
 @pytest.mark.long
 @pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
 def test_every_mutant_is_found(mutant: Mutant) -> None:
-    assert find_failing_seed(mutant, seconds=math.inf) is not None
+    assert find_failing_seed(mutant) is not None
 
 
 @pytest.mark.parametrize(

@@ -4,6 +4,7 @@ import asyncio
 import gc
 import os
 import sys
+import threading
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -28,7 +29,8 @@ class Remains(NamedTuple):
     """What a run could leave in the process of an actor."""
 
     files: int
-    cores: set[int]
+    cores: set[frozenset[int]]
+    """Those of each thread."""
     runners: int
 
 
@@ -38,7 +40,12 @@ def _remains(_: object) -> Remains:
     sockets = psutil.Process().net_connections("all")
     own = [each for each in sockets if "paxoscope" in str(each.laddr)]
     of_runs = [each for each in files if "paxoscope-node-agent" in each.path]
-    return Remains(len(own) + len(of_runs), os.sched_getaffinity(0), runners)
+    cores = {
+        frozenset(os.sched_getaffinity(each.native_id))
+        for each in threading.enumerate()
+        if each.native_id
+    }
+    return Remains(len(own) + len(of_runs), cores, runners)
 
 
 def _ask(live: RayBackend, question: Any) -> list[Any]:
@@ -72,7 +79,7 @@ def test_a_run_leaves_nothing_in_its_processes(live: RayBackend) -> None:
     settings = {"protocol": "spaxos", "crash_model": "full", "network_delay_ms": 1.0}
     processes_after(live, **settings, cores_per_host=1, client_timeout_ms=50_000.0)
     for remains in _ask(live, _remains):
-        assert remains == Remains(0, os.sched_getaffinity(0), 0)
+        assert remains == Remains(0, {frozenset(os.sched_getaffinity(0))}, 0)
 
 
 @pytest.mark.ray

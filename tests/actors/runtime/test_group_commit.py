@@ -54,9 +54,8 @@ class Rig:
         """The number of effects that stored records, and how many of them are durable."""
         self.released: list[Effect] = []
         self.errors: list[Exception] = []
-        self._executor = ManualExecutor()
-        asyncio.get_running_loop().set_default_executor(self._executor)
         self._commit = GroupCommit(self.journal, self.released.extend, self.errors.append)
+        self._executor = self._commit._thread = ManualExecutor()
         self._covers: list[int] = []
 
     @property

@@ -85,10 +85,12 @@ def page(browser: Browser) -> Iterator[Page]:
     assert errors == []
 
 
-def test_a_wheel_has_every_file_of_the_packages(wheel: Path, clone: Path) -> None:
+def test_a_wheel_has_every_file_and_runs_alone(wheel: Path, clone: Path, tmp_path: Path) -> None:
     files = execute("git", "ls-files", "*/*", folder=clone).splitlines()
     with zipfile.ZipFile(wheel) as archive:
         assert {name for name in archive.namelist() if ".dist-info/" not in name} == {*files}
+        archive.extractall(tmp_path)
+    assert "demo" in execute(sys.executable, "-m", "paxoscope", "list", folder=tmp_path)
 
 
 @pytest.mark.long

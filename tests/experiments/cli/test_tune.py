@@ -76,6 +76,7 @@ def no_report(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("experiments.cli.tune.write_report", lambda _: None)
 
 
+@pytest.mark.long
 def test_the_best_settings_of_each_protocol_are_found_with_few_runs(tuning: Tuning) -> None:
     result = tuning.run("--p99-ms", "10", "--trials", "24")
     assert result.exit_code == 0, result.output

@@ -473,21 +473,28 @@ def test_a_run_during_which_the_machine_stood_still_is_invalid() -> None:
 
 
 @pytest.mark.parametrize(
-    ("uplink", "lag_ms", "is_valid"),
-    [(0.5, 0.9, True), (0.5, 3.0, False), (1.0, 3.0, True), (1.0, 9.0, False)],
+    ("uplink", "queued", "latency_s", "lag_ms", "is_valid"),
+    [
+        (0.5, 0, 0.062, 0.9, True),
+        (0.5, 0, 0.062, 3.0, False),
+        (0.5, 0, 0.5, 3.0, True),
+        (0.5, 10**6, 0.5, 3.0, False),
+        (1.0, 0, 0.062, 3.0, True),
+        (1.0, 0, 0.062, 9.0, False),
+    ],
 )
 def test_a_lag_makes_a_run_invalid_only_if_it_changes_the_results(
-    uplink: float, lag_ms: float, is_valid: bool
+    uplink: float, queued: int, latency_s: float, lag_ms: float, is_valid: bool
 ) -> None:
-    """Requests take 62 ms. At a saturated uplink they only wait that much less in its queue."""
+    """At a saturated uplink, late requests wait less. At a full window, they delay all others."""
     (run,) = expand(LIMITED)
     found = BusyMachine(0.1, uplink=uplink).run(run.config, "")
-    bucket = np.searchsorted(bucket_value_s(np.arange(1000)), 0.062)
+    bucket = np.searchsorted(bucket_value_s(np.arange(1000)), latency_s)
     tables = {
         "latency": found.tables["latency"].assign(bucket=bucket),
-        "counters": found.tables["counters"].assign(
-            handed_over=1, late_s=lag_ms / 1e3, samples=1, sampled_late_s=0.0
-        ),
+        "counters": found.tables["counters"]
+        .assign(handed_over=1, late_s=lag_ms / 1e3, samples=1, sampled_late_s=0.0)
+        .assign(batches=1, batch_bytes=65_000, batch_requests=2300, batcher_requests=queued),
     }
     found = found._replace(tables={**found.tables, **tables})
     assert (_invalidate_if_late(run.config, found).outcome == "ok") == is_valid

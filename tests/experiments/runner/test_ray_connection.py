@@ -167,7 +167,6 @@ def test_access_depends_only_on_the_token_whatever_the_auth_mode(
         assert (ended.stdout, ended.stderr) == ("in\n", "")
 
 
-@pytest.mark.long
 def test_a_ray_client_can_connect_with_the_token(guarded: Head) -> None:
     ended = _connect(guarded._replace(gcs=guarded.client), None, RIGHT)
     assert ended.stdout == "in\n", ended.stderr

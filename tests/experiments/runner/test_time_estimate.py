@@ -41,7 +41,21 @@ def test_an_estimate_uses_the_overhead_of_runs_that_found_their_actors_started()
     assert countdown.remaining_s() == 2 * (10 + OVERHEAD_S)
     countdown.started(RUNS[1])
     countdown.finished(RUNS[1], {"wall_s": 12})
-    assert countdown.remaining_s() == 12
+    assert countdown.remaining_s() == pytest.approx(12)
+
+
+@pytest.mark.parametrize(("wasted_s", "wall_s"), [(0, 2), (30, 40)])
+def test_runs_on_ray_that_end_early_or_are_repeated_correct_the_estimate(
+    wasted_s: float, wall_s: float
+) -> None:
+    clock = Clock()
+    countdown = SweepProgress(RUNS, clock)
+    for run in RUNS[:2]:
+        countdown.started(run)
+        clock.now_s += wasted_s
+        countdown.started(run)
+        countdown.finished(run, {"wall_s": wall_s})
+    assert countdown.remaining_s() == pytest.approx(wasted_s + wall_s)
 
 
 def test_an_estimate_follows_when_more_or_fewer_runs_are_needed() -> None:
@@ -160,7 +174,7 @@ def test_each_protocol_is_corrected_by_its_own_runs() -> None:
     countdown = SweepProgress([fast, slow], clock)
     simulate_at(1, fast, countdown, clock)
     simulate_at(20, slow, countdown, clock)
-    assert countdown.remaining_s() == pytest.approx(9 * (1 + 20) / 2, rel=0.01)
+    assert countdown.remaining_s() == pytest.approx(9 * 20, rel=0.01), "they run side by side"
 
 
 def test_a_later_sweep_begins_with_what_an_earlier_one_has_learned() -> None:

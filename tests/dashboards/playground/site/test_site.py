@@ -196,6 +196,17 @@ def test_a_loop_without_end_can_be_stopped(page: Page, is_ready: bool) -> None:
     expect(page.locator("#playground h1")).to_have_text("The backup forgets")
 
 
+def test_a_loop_without_end_is_stopped_in_a_running_python(ready: Page) -> None:
+    """It is the last test of that page, because Python starts again."""
+    open_editor(ready, "lost_message")
+    write(ready, "while True:\n    pass\n")
+    ready.click("#editor .play")
+    ready.click("#stop")
+    expect(ready.locator("#editor .verdict")).to_contain_text("stopped")
+    ready.evaluate("localStorage.clear()")
+    ready.goto("/".join([*ready.url.split("/")[:3], "site.css"]))  # Ends its Python.
+
+
 # --- What a reader has written ------------------------------------------------------------------
 
 
