@@ -51,10 +51,11 @@ def backends_for(
     return backends
 
 
-def _first_with_most_actors(run: RunSpec) -> tuple[int, int]:
+def _first_with_most_actors(run: RunSpec) -> tuple[int, int, bool]:
     config = run.config
     per_host = 2 if find_protocol(config.protocol).coordinator else 1
-    return -run.repeat, per_host * config.replicas + config.client_actors
+    actors = per_host * config.replicas + config.client_actors
+    return -run.repeat, actors, config.is_limited  # Hosts with limits also need node agents.
 
 
 def worker_pool(address: str | None) -> WorkerPool:

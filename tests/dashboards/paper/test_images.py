@@ -105,7 +105,7 @@ def overlap(one: dict[str, Any], other: dict[str, Any]) -> bool:
 
 
 @pytest.mark.parametrize("width_cm", [8.4, 17.0])
-@pytest.mark.sampled(every=2)
+@pytest.mark.long
 def test_no_text_overlaps_another_or_is_cut(page: Page, width_cm: float) -> None:
     for figure in figures():
         assert_is_legible(page, images.for_paper(figure, width_cm))

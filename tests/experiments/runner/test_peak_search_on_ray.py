@@ -15,6 +15,7 @@ from experiments.suite import parse
 pytestmark = pytest.mark.ray
 
 
+@pytest.mark.long
 def test_the_peak_is_what_a_modelled_disk_can_write(live: RayBackend, tmp_path: Path) -> None:
     """Each host writes each request once: 0.4 MB/s are enough for almost 400 requests/s."""
     base = {"protocol": "jpaxos", "crash_model": "full", "disk_mb_s": 0.4, "request_bytes": 1000}
