@@ -56,7 +56,7 @@ def test_on_a_real_machine_messages_wait_for_the_modelled_sync(tmp_path: Path) -
             DiskModel(lambda size: sizes.append(size) or synced, bytes_max=3),
         )
         assert commit.process([Store(b"vote"), vote, Store(b"later", lazy=True)]) == []
-        await loop.shutdown_default_executor()
+        commit._thread.shutdown()  # Waits for the write.
         assert (sizes, list(RecordFile(tmp_path).records)) == ([4], [b"vote"])
         assert not released.done()
         synced.set_result(None)
