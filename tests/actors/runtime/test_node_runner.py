@@ -456,7 +456,7 @@ def test_an_error_during_a_sync_drops_held_messages() -> None:
         rig.runner.start()
         rig.node.bug = bug = ZeroDivisionError("by zero")
         rig.receive(Accept(0, 0))
-        await _let_sync_end(journal)
+        await _let_sync_end(rig, journal)
         await _assert_stopped_by(rig, bug)
         assert rig.transport.sent == []
 
@@ -476,10 +476,10 @@ def test_a_held_message_too_large_to_send_stops_the_runner() -> None:
     run(test)
 
 
-async def _let_sync_end(journal: SlowJournal) -> None:
+async def _let_sync_end(rig: Rig, journal: SlowJournal) -> None:
     """Let the current sync end, and wait until the event loop has handled its result."""
     journal.may_end.release()
-    await asyncio.get_running_loop().shutdown_default_executor()
+    await asyncio.to_thread(rig.runner._group_commit._thread.shutdown)
     await asyncio.sleep(0)
 
 
