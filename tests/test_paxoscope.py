@@ -51,6 +51,7 @@ def run(folder: Path, program: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
 
 
+@pytest.mark.long
 def test_runs_work_beside_packages_of_the_same_names_in_new_processes_too(folder: Path) -> None:
     ended = run(folder, PROGRAM)
     assert ended.stdout == "['ok']\n", ended.stderr

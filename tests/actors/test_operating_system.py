@@ -147,7 +147,7 @@ def test_a_suite_runs_on_ray_without_linux_but_cannot_pin_cores(tmp_path: Path) 
     "command",
     ["check --protocol jpaxos --seeds 2 --replicas 3 --faults crash", "messages --protocol jpaxos"],
 )
-@pytest.mark.sampled(every=2)
+@pytest.mark.long
 def test_the_checker_works_without_linux(tmp_path: Path, command: str) -> None:
     assert without_linux(tmp_path, command).stdout
 

@@ -160,6 +160,7 @@ def test_attacks_finish_and_some_go_as_planned(protocol: str, scenario: str) -> 
 
 
 @pytest.mark.parametrize("scenario", ["views", "plots", "plots-epoch"])
+@pytest.mark.long
 def test_skipped_faults_do_not_change_the_generated_faults(scenario: str) -> None:
     for seed in range(5):
         case = Case(seed, "jpaxos", 3, scenario)

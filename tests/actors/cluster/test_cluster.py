@@ -100,6 +100,7 @@ def _schedule(faults: str, window_s: float) -> FaultSchedule:
     return FaultSchedule(parse(faults), window_s=window_s, replicas=3)
 
 
+@pytest.mark.long
 def test_a_run_survives_the_loss_of_a_leader_and_a_client_actor(
     live: RayBackend,
 ) -> None:

@@ -192,6 +192,7 @@ def folder_of(agents: NodeAgents) -> Path:
 
 
 @pytest.mark.ray
+@pytest.mark.long
 def test_an_agent_serves_several_runs_and_is_replaced_if_it_dies(live: RayBackend) -> None:
     agents = NodeAgents()
     folder = folder_of(agents)

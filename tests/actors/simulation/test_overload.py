@@ -61,7 +61,7 @@ def test_a_large_window_is_no_slower_on_a_slow_network(protocol: str, replicas: 
 
 
 @pytest.mark.parametrize(("replicas", "clients", "window"), [(7, 4000, 30), (9, 4000, 30)])
-@pytest.mark.sampled(every=2)
+@pytest.mark.long
 def test_proxies_stay_near_their_capacity_on_a_slow_network(
     replicas: int, clients: int, window: int
 ) -> None:

@@ -202,7 +202,7 @@ def test_a_run_whose_leaders_are_too_busy_says_how_to_keep_them(
 
 
 @pytest.mark.parametrize(("protocol", "replicas"), [("jpaxos", 101), ("spaxos", 31)])
-@pytest.mark.sampled(every=2)
+@pytest.mark.long
 def test_many_replicas_agree(protocol: str, replicas: int) -> None:
     # All clients move together, so that the last sample of metrics sees the last execution.
     load = {"clients": 3, "client_groups": 1}
@@ -238,6 +238,7 @@ def test_jitter_delays_requests_and_replies() -> None:
     assert _mean_ms(60.0, jitter_ms=2) == pytest.approx(10 + 2 * 2, rel=0.05)
 
 
+@pytest.mark.long
 def test_a_single_client_waits_for_the_timer_of_tcp_if_a_message_is_lost() -> None:
     """Of five messages, one is lost, and one in five of these again: 0.25 losses a message.
 

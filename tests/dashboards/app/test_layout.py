@@ -80,6 +80,7 @@ def test_the_keyboard_skips_to_the_content(site: Site) -> None:
     expect(page.locator("#content")).to_be_focused()
 
 
+@pytest.mark.long
 def test_figures_use_the_colour_scheme_of_the_system_by_default(site: Site, sample: str) -> None:
     """A change needs no request, and the choice survives a reload."""
     requested: list[str] = []

@@ -81,6 +81,7 @@ def expect_no_sideways_scroll(page: Page) -> None:
     )
 
 
+@pytest.mark.long
 def test_the_page_of_a_run_fits_the_window(overlong: Site) -> None:
     page = overlong.open("/run", folder="after", run="jpaxos-3-10-0")
     page.get_by_role("button", name="Everything that was recorded").click()

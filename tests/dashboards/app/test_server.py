@@ -312,6 +312,7 @@ def assert_answers(address: str) -> None:
         assert answer.status == 200
 
 
+@pytest.mark.long
 def test_a_public_server_prints_a_warning_and_closes_idle_connections(
     started: list[Command], root: Path
 ) -> None:

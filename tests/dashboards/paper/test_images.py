@@ -154,6 +154,7 @@ def test_a_crash_has_a_readable_time_axis_and_one_line_above_each_row(page: Page
     assert [note.text for note in drawn.layout.annotations] == ["<b>JPaxos</b>", "<b>S-Paxos</b>"]
 
 
+@pytest.mark.long
 def test_the_most_runs_with_faults_fit_on_a_page(page: Page) -> None:
     drawn = images.for_paper(runs_with_faults(*results_with_faults(*SCENARIOS)), 17)
     assert len([*drawn.select_yaxes()]) == 2 * MAX_RUNS

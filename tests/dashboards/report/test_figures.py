@@ -88,6 +88,7 @@ def test_a_figure_that_does_not_suit_the_folder_is_refused_with_the_choice(tmp_p
         figures.figure(tmp_path, "latency_by_region")
 
 
+@pytest.mark.long
 def test_a_figure_is_also_drawn_by_its_old_names(tmp_path: Path) -> None:
     write_results(tmp_path, runs_of(clients=(1, 100), repeats=1))
     names = ("latency_by_clients", "percentiles", "response-clients")

@@ -109,6 +109,7 @@ def test_the_headline_compares_the_message_delays_of_protocols(tmp_path: Path) -
     assert (rates["JPaxos"], rates["S-Paxos"]) == near(1e3 / JPAXOS_MS, 1e3 / (6 * DELAY_MS))
 
 
+@pytest.mark.long
 def test_usage_follows_from_the_load_and_the_costs(tmp_path: Path) -> None:
     """Each host executes every request for 100 µs. The leader sends it to two others."""
     costs = {"cpu_us_per_executed_request": 100.0, "request_bytes": 10_000}

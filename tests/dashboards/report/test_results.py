@@ -55,6 +55,7 @@ def test_the_figure_of_the_main_finding_is_the_default(results: Results) -> None
     assert results.figure() == results.figure("throughput") == results.figure(results.figures[0])
 
 
+@pytest.mark.long
 def test_the_report_is_written_to_the_folder(results: Results) -> None:
     assert results.report() == results.folder / "report.html"
     assert results.report().is_file()

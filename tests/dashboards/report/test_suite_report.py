@@ -155,7 +155,7 @@ def test_the_report_is_updated_once_there_are_new_results(tmp_path: Path) -> Non
         ),
     ],
 )
-@pytest.mark.sampled(every=2, first=1)
+@pytest.mark.long
 def test_the_report_says_whether_the_warm_up_was_long_enough(warmup_s: float, note: str) -> None:
     runs, timeline, *_ = results_with_faults("")
     steady = timeline.assign(completed=1000 * (timeline["time_s"] > 0.55))
@@ -316,6 +316,7 @@ def test_an_empty_table_of_runs_is_refused(tmp_path: Path) -> None:
         suite_report.write(tmp_path)
 
 
+@pytest.mark.long
 def test_transport_costs_come_before_the_other_figures() -> None:
     tcp = runs_of(clients=(1, 10), repeats=1)
     runs = pd.concat(

@@ -188,6 +188,7 @@ def test_an_exported_figure_has_the_names_of_users() -> None:
     assert {row["trace"] for row in rows} == {f"JPaxos, {name}" for name in short}
 
 
+@pytest.mark.long
 def test_a_report_shows_names_unchanged(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(suite_report, "of_report", lambda *_: [])
     monkeypatch.setattr(html, "embed_figure", lambda _: "")

@@ -111,6 +111,7 @@ def test_overrides_and_address_reach_the_runs(bench: Bench) -> None:
     assert bench.addresses == ["head:6379"]
 
 
+@pytest.mark.long
 def test_a_precision_may_be_written_with_its_unit(bench: Bench) -> None:
     assert bench.run("--precision", "5%").exit_code == 0
     assert {*store.runs(bench.out)["precision"]} == {5.0}
@@ -132,6 +133,7 @@ def test_a_finished_sweep_starts_no_backend(bench: Bench) -> None:
     assert len(bench.backends) == 1
 
 
+@pytest.mark.long
 def test_results_of_another_version_are_named_since_they_are_not_measured_again(
     bench: Bench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -271,6 +273,7 @@ def test_the_report_is_written_and_its_path_printed(
     assert again.stdout == f"report: {bench.out / 'report.html'}\n"
 
 
+@pytest.mark.long
 def test_the_terminal_and_the_report_have_the_same_main_finding(bench: Bench) -> None:
     """Runs with other settings than the last ones may be needed for a comparison."""
     for protocols in ("[jpaxos, spaxos]", "raft"):
@@ -388,6 +391,7 @@ def test_a_report_on_a_folder_without_results_is_refused(tmp_path: Path) -> None
     _assert_usage_error(_invoke("report", str(tmp_path)), line)
 
 
+@pytest.mark.long
 def test_the_table_of_runs_names_its_folder(bench: Bench) -> None:
     bench.run()
     table = str(bench.out / "runs.parquet")

@@ -33,7 +33,10 @@ def test_a_loop_that_sends_messages_forever_is_explained(tmp_path: Path) -> None
 
 
 @pytest.mark.slow
-def test_files_that_never_end_or_take_too_much_fail_alone(tmp_path: Path) -> None:
+@pytest.mark.parametrize("is_stubborn", [False, pytest.param(True, marks=pytest.mark.long)])
+def test_files_that_never_end_or_take_too_much_fail_alone(
+    tmp_path: Path, is_stubborn: bool
+) -> None:
     exercise = find_exercise("", "small_quorum")
     assert exercise is not None
     right = solution(exercise)
@@ -47,7 +50,7 @@ def test_files_that_never_end_or_take_too_much_fail_alone(tmp_path: Path) -> Non
         "right": right,
         "endless": right.replace(RULE, "while True: pass"),
         "greedy": right.replace(RULE, "return [0] * 10**10"),
-        "stubborn": right.replace(RULE, stubborn),
+        **({"stubborn": right.replace(RULE, stubborn)} if is_stubborn else {}),
         "unreadable": "\udcff",
     }
     for name, text in files.items():
@@ -55,14 +58,14 @@ def test_files_that_never_end_or_take_too_much_fail_alone(tmp_path: Path) -> Non
     paths = [str(tmp_path / f"{name}.py") for name in files]
     table = tmp_path / "grades" / "table.json"
     shown = CliRunner().invoke(app, ["grade", *paths, "--seconds", "5", "--json", str(table)])
-    assert "1 of 5 passed" in shown.output
+    assert f"1 of {len(files)} passed" in shown.output
     rows = {Path(row["file"]).stem: row for row in json.loads(table.read_text())}
     assert [*rows] == [*files]
     assert rows["right"]["passed"]
     line = right.partition(RULE)[0].count("\n") + 1
     assert re.match(rf"Line {line}: .* 5 s", rows["endless"]["reason"])
     assert re.match(rf"Line {line}: .* memory", rows["greedy"]["reason"])
-    assert re.search("crashed.* 5 s", rows["stubborn"]["reason"])
+    assert not is_stubborn or re.search("crashed.* 5 s", rows["stubborn"]["reason"])
     assert "UTF-8" in rows["unreadable"]["reason"]
 
 

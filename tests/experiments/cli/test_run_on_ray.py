@@ -199,6 +199,7 @@ def address(live: RayBackend) -> str:
     return ray.get_runtime_context().gcs_address
 
 
+@pytest.mark.long
 def test_an_existing_ray_is_used_and_left_unchanged(
     address: str, suite: Path, out: Path, decoys: Path
 ) -> None:

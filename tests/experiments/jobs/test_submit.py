@@ -210,6 +210,7 @@ def test_the_package_holds_the_code_the_suite_and_finished_runs(tmp_path: Path) 
     assert f"'commit': '{environment.commit()}'" in shown
 
 
+@pytest.mark.long
 def test_a_job_repeats_no_run_that_equals_another(client: FakeClient, tmp_path: Path) -> None:
     """In virtual time, the second run of one suite is the first of the other."""
     package = tmp_path / "package"

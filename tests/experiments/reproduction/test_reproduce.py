@@ -264,6 +264,7 @@ def test_a_folder_that_cannot_be_written_is_reported(stage: Stage) -> None:
     assert str(stage.folder) in result.stderr
 
 
+@pytest.mark.long
 def test_a_damaged_file_of_commands_is_tolerated(stage: Stage) -> None:
     stage.folder.mkdir()
     (stage.folder / "commands.txt").write_bytes(b"\xff\n")

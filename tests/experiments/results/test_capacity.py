@@ -244,7 +244,7 @@ def test_the_capacity_of_a_store_uses_the_mean_sizes_of_requests(reads: float) -
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("profile", "protocol", "replicas"), CASES)
-@pytest.mark.sampled(every=3)
+@pytest.mark.long
 def test_measured_usage_per_request_matches_the_computed_usage(
     profile: str, protocol: str, replicas: int
 ) -> None:
@@ -283,6 +283,7 @@ def test_throughput_never_exceeds_the_capacity(
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_no_host_sends_more_than_its_network_allows() -> None:
     """All bytes of a frame are counted at once, after the frame has been sent."""
     for profile, protocol, replicas in CASES:

@@ -40,6 +40,7 @@ STORE: dict[str, Any] = {
 }
 
 
+@pytest.mark.long
 def test_five_groups_reach_at_least_three_and_a_half_times_one_raft() -> None:
     one, five = (measure(**LOADED, groups=groups)["throughput_rps"] for groups in (1, 5))
     assert five >= 3.5 * one

@@ -134,6 +134,7 @@ def test_the_printed_command_leads_from_a_full_window_to_the_peaks(tmp_path: Pat
     assert paxoscope.load(results.folder).findings.comparison.ratio == pytest.approx(2, rel=0.05)
 
 
+@pytest.mark.long
 def test_only_a_lower_bound_is_stated_if_the_faster_protocol_has_no_peak(tmp_path: Path) -> None:
     results = run(tmp_path, peak=True, clients=300, dissemination_window=40)
     assert list(results.points["limited_by"]) == ["uplink", "clients"]

@@ -99,6 +99,7 @@ def test_every_point_has_an_interval_before_one_gets_more_runs(sweeps: Sweeps) -
     assert {*sweeps.run(scattered(0.05))[6:]} == {"spaxos"}
 
 
+@pytest.mark.long
 def test_an_open_comparison_gets_more_runs_of_exact_points(sweeps: Sweeps) -> None:
     alone = Counter(sweeps.run(scattered(0.03, 0.03, faster=0.5)))
     compared = Sweeps(sweeps.folder.with_name("compared"), sweeps.monkeypatch)
@@ -115,6 +116,7 @@ def test_a_comparison_that_stays_open_is_named(sweeps: Sweeps) -> None:
     assert "after 5 runs, but intervals overlap those of jpaxos" in text
 
 
+@pytest.mark.long
 def test_a_finished_point_runs_again_if_a_new_protocol_is_compared_with_it(
     sweeps: Sweeps,
 ) -> None:

@@ -57,7 +57,7 @@ with RayConnection():
     ],
     ids=["container", "long path of temporary files", "no folder for temporary files"],
 )
-@pytest.mark.sampled(every=3, first=2)
+@pytest.mark.long
 def test_a_local_ray_starts_in_any_environment(tmp_path: Path, odd: dict[str, str]) -> None:
     """If it needs a folder of its own, that is private and does not stay."""
     if "TMPDIR" in odd:

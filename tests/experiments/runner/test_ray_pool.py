@@ -94,6 +94,7 @@ def die_in_second_repeat(run: RunSpec) -> RunResult:
     return simulate(run.config)
 
 
+@pytest.mark.long
 def test_a_lost_task_can_succeed_at_the_second_attempt(address: str, tmp_path: Path) -> None:
     with RayWorkerPool(address) as tasks:
         _, (_, result) = map_unordered(tasks, die_at_first, [tmp_path / "tried"], tries=2)

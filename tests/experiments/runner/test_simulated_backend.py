@@ -142,6 +142,7 @@ def test_a_run_fails_early_if_loading_would_take_hours() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_other_processes_make_the_same_tables_in_the_order_of_the_requested_runs() -> None:
     configs = [RunConfig(**BASE | {"duration_s": 0.8}), CONFIG]
     for here, there in zip(map(simulate, configs), run_parallel(configs), strict=True):

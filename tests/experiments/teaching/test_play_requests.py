@@ -63,6 +63,7 @@ def test_a_failed_test_is_shown_in_the_words_of_its_verdict(name: str) -> None:
     assert FILES[name].title in answer["play"]["lesson"]["title"]
 
 
+@pytest.mark.long
 def test_a_play_in_which_clients_wait_forever_ends_soon() -> None:
     """The rest would be 20 s without an answer, and the messages that matter one pixel wide."""
     answer = json.loads(answer_verdict("lost_message", FILES["lost_message"].source))

@@ -199,7 +199,7 @@ def test_the_error_of_ray_is_reported_if_it_does_not_start(
     ("end", "code", "word"),
     [(Command.press_ctrl_c, 130, "interrupted"), (Command.terminate, 143, "terminated")],
 )
-@pytest.mark.sampled(every=2, first=1)
+@pytest.mark.long
 def test_a_test_bed_is_removed_when_its_command_is_ended(
     bed: Testbed, end: Callable[[Command], None], code: int, word: str
 ) -> None:

@@ -100,6 +100,7 @@ def test_a_message_can_be_dropped_by_a_click(site: Site) -> None:
     expect(page).not_to_have_url(re.compile("lose="))
 
 
+@pytest.mark.long
 def test_a_message_can_be_delayed_by_a_click(site: Site) -> None:
     page = open_page(site, lesson="1", clients="1", leader="1", duration_ms="20", t="0.5")
     page.locator(".stage").first.locator(".message").first.click()
@@ -107,12 +108,14 @@ def test_a_message_can_be_delayed_by_a_click(site: Site) -> None:
     expect(page).to_have_url(re.compile("delay=jpaxos\\+\\d+\\+60"))
 
 
+@pytest.mark.long
 def test_the_menu_offers_the_comparisons_of_all_protocols(site: Site) -> None:
     menu = open_page(site, lesson="2").locator("select[name=protocols]")
     for offered in ("Raft, PigRaft, S-Raft", "JPaxos, MultiPaxos"):  # Given, and by default.
         expect(menu).to_contain_text(offered)
 
 
+@pytest.mark.long
 def test_the_last_change_can_be_undone(site: Site) -> None:
     page = open_page(site, lesson="4", t="10")
     undo = page.get_by_role("button", name="Undo")
@@ -194,6 +197,7 @@ def test_a_host_that_lags_shows_the_same_instances_as_the_others(site: Site) -> 
     expect(cut_off.locator(".decided")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_the_story_goes_on_by_the_keys_of_a_remote_control(site: Site) -> None:
     page = site.open("/playground", lesson="majority", t="0")
     wait_for_whole_play(page)
@@ -214,6 +218,7 @@ def test_the_projector_shows_only_the_hosts_and_their_story(site: Site) -> None:
     expect(page.get_by_label("Clients")).to_be_visible()
 
 
+@pytest.mark.long
 def test_a_phone_shows_a_host_and_its_votes_at_once(site: Site) -> None:
     """A long question used to push them off the screen."""
     site.page.set_viewport_size({"width": 390, "height": 800})
@@ -224,6 +229,7 @@ def test_a_phone_shows_a_host_and_its_votes_at_once(site: Site) -> None:
     assert leader.bounding_box()["y"] < 400  # type: ignore[index]
 
 
+@pytest.mark.long
 def test_a_picture_for_slides_has_the_size_of_a_screen(site: Site, tmp_path: Path) -> None:
     page = open_page(site, lesson="4", t="10")
     with page.expect_download() as saving:
@@ -320,6 +326,7 @@ def test_an_unknown_test_case_is_explained(site: Site) -> None:
     expect(page.get_by_role("alert")).to_contain_text("no test case")
 
 
+@pytest.mark.long
 def test_a_link_to_a_lesson_has_its_settings(site: Site) -> None:
     page = open_page(site, lesson="2")
     expect(page.get_by_label("Clients")).to_have_value("24")

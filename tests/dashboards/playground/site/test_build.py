@@ -42,6 +42,7 @@ def pyodide(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return folder
 
 
+@pytest.mark.long
 def test_a_site_has_the_play_of_each_lesson(tmp_path: Path) -> None:
     build.write(tmp_path)
     plays = {
@@ -148,6 +149,7 @@ def test_the_last_protocol_of_the_editor_is_that_of_the_tutorial() -> None:
     assert TUTORIAL.source == example()
 
 
+@pytest.mark.long
 def test_the_worker_imports_only_modules_that_the_site_has(tmp_path: Path) -> None:
     """Otherwise Python does not start, which only the tests with Pyodide would notice."""
     build.write(tmp_path)

@@ -224,6 +224,7 @@ def test_a_reload_keeps_what_each_tab_has_written_since_its_last_play(page: Page
     other.close()
 
 
+@pytest.mark.long
 def test_neither_a_reset_nor_a_link_replaces_what_was_written(page: Page) -> None:
     linked = link_to_first_file(page)
     write(page, "# Mine.")

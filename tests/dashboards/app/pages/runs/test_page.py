@@ -32,6 +32,7 @@ def tick(page: Page, *rows: int) -> None:
         page.locator(".ag-row .ag-checkbox-input").nth(row).check()
 
 
+@pytest.mark.long
 def test_only_ticked_rows_are_drawn_and_two_are_compared(site: Site) -> None:
     page = open_page(site)
     expect(page.locator(POINTS)).to_have_count(4)
