@@ -266,9 +266,9 @@ def test_a_link_to_code_shows_no_lesson_while_python_starts(page: Page) -> None:
 
 @pytest.mark.slow
 @pytest.mark.long
-def test_a_check_has_a_link_even_if_a_play_ends_meanwhile(ready: Page) -> None:
-    page = ready
-    open_editor(page, "small_quorum")
+def test_a_check_has_a_link_even_if_a_play_ends_meanwhile(page: Page) -> None:
+    wait_for_python(page)
+    open_editor(page, "forgetful_backup")
     page.click("#editor .check")
     page.get_by_role("slider").press("End")
     expect(page.locator("#playground h1")).to_contain_text("fails")
