@@ -33,8 +33,7 @@ check: .venv/ready ## Style, types, import directions
 	$(BIN)/mypy
 	$(BIN)/lint-imports
 
-packages: ## One after the other, because apt has one lock
-	@$(MAKE) --no-print-directory chromium
+packages: chromium .venv/ready ## etcd comes last, because apt has one lock
 	@$(MAKE) --no-print-directory etcd
 
 chromium: ## For the tests in a browser: installed where it is missing and may be
