@@ -3,9 +3,11 @@
 from collections.abc import Iterable
 from typing import Any
 
+from rich import box
 from rich.console import Console, ConsoleOptions, RenderableType  # noqa: TID251 - Used only here.
 from rich.progress import Progress, ProgressColumn, TaskID, TextColumn  # noqa: TID251 - As above.
 from rich.segment import Segment
+from rich.table import Column, Table
 from rich.text import Text
 
 _CONTROLS = {*range(0x20), *range(0x7F, 0xA0)} - {ord("\n")}
@@ -17,6 +19,16 @@ _INVISIBLE = dict.fromkeys(_CONTROLS | _DIRECTIONS)
 def visible(text: str) -> str:
     """Return a text without characters that could change what a terminal shows of others."""
     return text.translate(_INVISIBLE)
+
+
+def titled_table(title: str | Text, *columns: Column | str, **look: Any) -> Table:
+    """Return a table with a line below its header, as all commands print it."""
+    return Table(*columns, title=title, title_justify="left", **{"box": box.SIMPLE_HEAD} | look)
+
+
+def numbers(*headers: str) -> list[Column]:
+    """Return columns for numbers."""
+    return [Column(each, justify="right", no_wrap=True) for each in headers]
 
 
 class Terminal(Console):

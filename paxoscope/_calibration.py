@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from os import PathLike
 from pathlib import Path
 
-from dashboards.report import model_reports
+from dashboards.report import folder_report
 from dashboards.report.results import Results
 from experiments.calibration import calibrate as calibration
 from experiments.results.calibration_file import Calibration
@@ -43,5 +43,5 @@ def calibrate(
             asked=from_python(settings),
             console=Terminal(stderr=True, highlight=False),
         )
-    model_reports.write(Path(found.folder))
+    folder_report.write(Path(found.folder))
     return found

@@ -41,8 +41,9 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add the flags of the fixture `golden`, and of `make test-long`."""
+    """Add the flags of the fixture `golden`, of `make test-long` and of the laws."""
     parser.addoption("--long", action="store_true", help="run long tests and all variants, too")
+    parser.addoption("--laws", metavar="FIRST..LAST", help="the seeds of the tests in tests/laws")
     parser.addoption("--rewrite", action="store_true", help="store new texts in the golden files")
 
 

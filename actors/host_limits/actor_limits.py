@@ -15,6 +15,7 @@
 
 from collections.abc import Iterator, Sequence
 from functools import partial
+from math import inf
 from typing import NamedTuple
 
 from actors.host_limits.client_pieces import Part, Pieces, finish
@@ -34,8 +35,12 @@ REPLY_BYTES = 65_536
 It may be full of proposals for seconds. With less, hardly any replies would get through.
 """
 
-CLIENT_CPU_S = 0.000_5
-"""How much CPU time the requests of clients reserve ahead."""
+CLIENT_CPU_REQUESTS, CLIENT_CPU_BYTES = 40, 65_536
+"""The requests of clients reserve ahead the CPU time of so many requests, or of so many bytes.
+
+That is about what a server reads at once. A fixed time would be less than one request on a slow
+CPU. Votes would then overtake every request, and no batch would ever fill.
+"""
 
 
 class Chunk(NamedTuple):
@@ -65,9 +70,10 @@ class ActorLimits:
         self._config = config
         self._resources = resources
         self._timer = timer
-        self._replies = ClientQueue(timer, self._reserve_send, REPLY_BYTES)
-        self._requests = ClientQueue(timer, self._reserve_receive, CHUNK_BYTES)
-        self._requests_cpu = ClientQueue(timer, resources.reserve_cpu, CLIENT_CPU_S)
+        self._replies = ClientQueue(timer, self._reserve_send, REPLY_BYTES, timer.resolution_s)
+        self._requests = ClientQueue(timer, self._reserve_receive, CHUNK_BYTES, timer.resolution_s)
+        ahead_s = client_cpu_s(config)
+        self._requests_cpu = ClientQueue(timer, resources.reserve_cpu, ahead_s, early_s=ahead_s)
         self.to_clients = Pieces(config, timer, self._send_replies)
         """Messages have passed when they have left the host."""
         self.from_clients = Pieces(config, timer, self._receive_requests)
@@ -208,6 +214,16 @@ class ActorLimits:
             self._executed_before = executed
         self.cpu_s += cpu_s
         return cpu_s
+
+
+def client_cpu_s(config: Config) -> float:
+    """Return how much CPU time the requests of clients reserve ahead.
+
+    Heartbeats wait for a few of these, so it is at most a quarter of their interval.
+    """
+    of_requests_s = CLIENT_CPU_REQUESTS * config.cpu_us_per_client_request * 1e-6
+    of_bytes_s = CLIENT_CPU_BYTES * config.cpu_ns_per_byte * 1e-9
+    return min(max(of_requests_s, of_bytes_s) or inf, config.heartbeat_interval_ms / 4e3)
 
 
 def _chunks(sizes: Sequence[int]) -> list[tuple[slice, int, int]]:

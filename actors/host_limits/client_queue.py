@@ -10,11 +10,12 @@ from collections import deque
 from collections.abc import Callable
 from typing import Protocol
 
-from actors.transport.clock import TIMER_RESOLUTION_S
-
 
 class Timer(Protocol):
     """Reads the time of a run, and schedules calls."""
+
+    resolution_s: float
+    """The precision of its calls. In virtual time, they are exact."""
 
     def now(self) -> float:
         """Return the time of the run."""
@@ -28,14 +29,20 @@ class ClientQueue:
 
     `reserve(starts_at, amount)` reserves the resource, in bytes or seconds, and returns when the
     reservation ends. Less than `ahead_max`, and one piece of that size, are reserved at a time.
+    A piece is reserved up to `early_s` before its turn, because timers are not precise.
     """
 
     def __init__(
-        self, timer: Timer, reserve: Callable[[float, float], float], ahead_max: float
+        self,
+        timer: Timer,
+        reserve: Callable[[float, float], float],
+        ahead_max: float,
+        early_s: float,
     ) -> None:
         self._timer = timer
         self._reserve = reserve
         self._ahead_max = ahead_max
+        self._early_s = early_s
         self._queue: deque[tuple[float, float, Callable[[float], None]]] = deque()
         self._first_reserved = 0.0  # How much of the first in the queue is reserved.
         self._reserved: deque[tuple[float, float]] = deque()  # Ends and amounts.
@@ -50,17 +57,18 @@ class ClientQueue:
             self._reserve_due()
 
     def _reserve_due(self) -> None:
-        """Reserve what may be reserved, a little early: timers are not more precise."""
+        """Reserve what may be reserved now, and set a timer for the rest."""
         self._is_scheduled = True
         while self._queue:
-            due_by = self._timer.now() + TIMER_RESOLUTION_S
-            while self._reserved and self._reserved[0][0] <= due_by:
+            # Rounded as the time of the timer is. Otherwise that could fire too early, for ever.
+            now, early_s = self._timer.now(), self._early_s
+            while self._reserved and self._reserved[0][0] - early_s <= now:
                 self._turn_at, piece = self._reserved.popleft()
                 self._ahead -= piece
             ready_at, amount, reserved = self._queue[0]
             due_at = self._reserved[0][0] if self._ahead >= self._ahead_max else ready_at
-            if due_at > due_by:
-                self._timer.call_at(due_at - TIMER_RESOLUTION_S, self._reserve_due)
+            if due_at - early_s > now:
+                self._timer.call_at(due_at - early_s, self._reserve_due)
                 return
             piece = min(amount - self._first_reserved, self._ahead_max)
             ends_at = self._reserve(max(ready_at, self._turn_at), piece)

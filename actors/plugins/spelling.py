@@ -94,6 +94,11 @@ def format_number(number: float) -> str:
 # --- Names --------------------------------------------------------------------------------------
 
 
+def counted(count: int, noun: str, plural: str = "") -> str:
+    """Return a number with a noun, such as "1 run" or "1,200 runs"."""
+    return f"{count:,} {noun if count == 1 else plural or f'{noun}s'}"
+
+
 def find_name(text: str, names: Iterable[str]) -> str:
     """Return the only name with the same letters and digits as `text`, or else `text` itself."""
     if text in (names := [*names]):

@@ -1,14 +1,18 @@
 """All settings of protocols and workloads, with units, ranges and defaults.
 
 Field names are the keys of suite files and the columns of result tables. Descriptions are shown to
-users. `experiments.suite` adds the settings of a run.
+users. `experiments.suite` adds the settings of a run. What other code needs to know about a setting
+stands in its field, too (`actors.protocols.traits`).
 """
 
 from math import inf
+from operator import attrgetter
 from typing import Annotated, Literal
 
 import msgspec
 from msgspec import Meta
+
+from actors.protocols.traits import InWords, Trait, settings_with
 
 AcceptTo = Literal["all", "leader"]
 Clients = Literal["leader", "nearest", "key"]
@@ -37,17 +41,6 @@ WRITES_PER_SYNC = 16
 Without a limit, all requests would end up in one group, and the disks would take turns.
 """
 
-OVERHEADS = (
-    "packet_header_bytes",
-    "overhead_bytes_per_message",
-    "overhead_bytes_per_client_request",
-    "overhead_bytes_per_reply",
-    "overhead_bytes_per_replicated_request",
-    "ack_bytes_per_replicated_request",
-    "cpu_us_per_replicated_request",
-)
-"""What a real network and a real system add to our messages (`actors.host_limits.overheads`)."""
-
 
 class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The limits of a modelled host. A profile is a named set of them."""
@@ -56,50 +49,124 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
         str, Meta(description="host limits, by name or in a file; individual settings override it")
     ] = "none"
     egress_mbit_s: Annotated[
-        float, Meta(ge=0, le=1e6, description="uplink of a host, in Mbit/s; 0 = no limit")
+        float,
+        Meta(
+            ge=0,
+            le=1e6,
+            title="Uplink of a host (Mbit/s)",
+            description="uplink of a host, in Mbit/s; 0 = no limit",
+        ),
     ] = 0.0
     ingress_mbit_s: Annotated[
-        float, Meta(ge=0, le=1e6, description="downlink of a host, in Mbit/s; 0 = no limit")
+        float,
+        Meta(
+            ge=0,
+            le=1e6,
+            title="Downlink of a host (Mbit/s)",
+            description="downlink of a host, in Mbit/s; 0 = no limit",
+        ),
     ] = 0.0
     network_delay_ms: Annotated[
         Milliseconds,
-        Meta(ge=0, le=10_000, description="one-way latency between hosts, and to clients"),
+        Meta(
+            ge=0,
+            le=10_000,
+            title="One-way delay (ms)",
+            description="one-way latency between hosts, and to clients",
+        ),
     ] = 0.0
     packet_header_bytes: Annotated[
-        float, Meta(ge=0, le=1000, description="headers of a packet; Ethernet, IP and TCP have 66")
+        float,
+        Meta(ge=0, le=1000, description="headers of a packet; Ethernet, IP and TCP have 66"),
+        Trait.OVERHEAD,
+        InWords("{} bytes of headers per packet"),
     ] = 0.0
     overhead_bytes_per_message: Annotated[
-        float, Meta(ge=0, le=1e6, description="a system's own bytes in a message between hosts")
+        float,
+        Meta(ge=0, le=1e6, description="a system's own bytes in a message between hosts"),
+        Trait.OVERHEAD,
+        InWords("{} bytes per message between hosts"),
     ] = 0.0
     overhead_bytes_per_client_request: Annotated[
-        float, Meta(ge=0, le=1e6, description="a system's own bytes in a request of a client")
+        float,
+        Meta(ge=0, le=1e6, description="a system's own bytes in a request of a client"),
+        Trait.OVERHEAD,
+        InWords("{} bytes per client request"),
     ] = 0.0
     overhead_bytes_per_reply: Annotated[
-        float, Meta(ge=0, le=1e6, description="a system's own bytes in a reply to a client")
+        float,
+        Meta(ge=0, le=1e6, description="a system's own bytes in a reply to a client"),
+        Trait.OVERHEAD,
+        InWords("{} bytes per reply"),
     ] = 0.0
     overhead_bytes_per_replicated_request: Annotated[
-        float, Meta(ge=0, le=1e6, description="a system's own bytes in a request between hosts")
+        float,
+        Meta(ge=0, le=1e6, description="a system's own bytes in a request between hosts"),
+        Trait.OVERHEAD,
+        InWords("{} bytes per request sent to another host"),
     ] = 0.0
     ack_bytes_per_replicated_request: Annotated[
-        float, Meta(ge=0, le=1e6, description="bytes that acknowledge a request between hosts")
+        float,
+        Meta(ge=0, le=1e6, description="bytes that acknowledge a request between hosts"),
+        Trait.OVERHEAD,
+        InWords("{} bytes to acknowledge a request from another host"),
     ] = 0.0
     cpu_us_per_client_request: Annotated[
-        float, Meta(ge=0, le=1e6, description="CPU time to receive a request and to reply")
+        float,
+        Meta(
+            ge=0,
+            le=1e6,
+            title="CPU per client request (µs)",
+            description="CPU time to receive a request and to reply",
+        ),
+        Trait.CPU_COST,
+        InWords("{} µs to receive a request and reply"),
     ] = 0.0
     cpu_us_per_executed_request: Annotated[
-        float, Meta(ge=0, le=1e6, description="CPU time to execute a request")
+        float,
+        Meta(
+            ge=0,
+            le=1e6,
+            title="CPU per executed request (µs)",
+            description="CPU time to execute a request",
+        ),
+        Trait.CPU_COST,
+        InWords("{} µs to execute a request"),
     ] = 0.0
     cpu_us_per_replicated_request: Annotated[
-        float, Meta(ge=0, le=1e6, description="CPU time to send or receive a request between hosts")
+        float,
+        Meta(ge=0, le=1e6, description="CPU time to send or receive a request between hosts"),
+        Trait.CPU_COST | Trait.OVERHEAD,
+        InWords("{} µs per request sent to or received from another host"),
     ] = 0.0
     cpu_us_per_message: Annotated[
         float,
-        Meta(ge=0, le=1e6, description="CPU time to send or receive a message between hosts"),
+        Meta(
+            ge=0,
+            le=1e6,
+            title="CPU per message (µs)",
+            description="CPU time to send or receive a message between hosts",
+        ),
+        Trait.CPU_COST,
+        InWords("{} µs to send or receive a message between hosts"),
     ] = 0.0
     cpu_ns_per_byte: Annotated[
-        float, Meta(ge=0, le=1e6, description="CPU time per byte sent or received")
+        float,
+        Meta(
+            ge=0,
+            le=1e6,
+            title="CPU per byte (ns)",
+            description="CPU time per byte sent or received",
+        ),
+        Trait.CPU_COST,
+        InWords("{} ns per byte sent or received"),
     ] = 0.0
-    modelled_cores: Annotated[int, Meta(ge=1, le=1024, description="cores of a modelled host")] = 1
+    modelled_cores: Annotated[
+        int,
+        Meta(
+            ge=1, le=1024, title="Cores of a host (count)", description="cores of a modelled host"
+        ),
+    ] = 1
     disk: Annotated[
         str, Meta(description="named set of disk limits; individual settings override it")
     ] = "none"
@@ -126,20 +193,19 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
     @property
     def is_limited(self) -> bool:
         """Whether the host has any limit."""
-        return any(
-            (
-                self.egress_mbit_s,
-                self.ingress_mbit_s,
-                self.network_delay_ms,
-                self.models_cpu,
-                self.models_disk,
-            )
+        return bool(self.network_delay_ms) or self.has_costs
+
+    @property
+    def has_costs(self) -> bool:
+        """Whether a link, the CPU or the disk of the host takes time."""
+        return bool(
+            self.egress_mbit_s or self.ingress_mbit_s or self.models_cpu or self.models_disk
         )
 
     @property
     def has_overheads(self) -> bool:
         """Whether any of `OVERHEADS` is modelled."""
-        return any(getattr(self, key) for key in OVERHEADS)
+        return any(_overheads(self))
 
     @property
     def models_disk(self) -> bool:
@@ -158,26 +224,30 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
     @property
     def models_cpu(self) -> bool:
         """Whether CPU time is modelled."""
-        return any(
-            (
-                self.cpu_us_per_client_request,
-                self.cpu_us_per_executed_request,
-                self.cpu_us_per_replicated_request,
-                self.cpu_us_per_message,
-                self.cpu_ns_per_byte,
-            )
-        )
+        return any(_cpu_costs(self))
+
+
+OVERHEADS = settings_with(Trait.OVERHEAD, HostLimits)
+CPU_COSTS = settings_with(Trait.CPU_COST, HostLimits)
+_overheads, _cpu_costs = attrgetter(*OVERHEADS), attrgetter(*CPU_COSTS)
 
 
 class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The settings of one replicated system."""
 
-    protocol: Annotated[str, Meta(description="protocol that orders the requests")] = "jpaxos"
+    protocol: Annotated[
+        str, Meta(title="Protocol", description="protocol that orders the requests")
+    ] = "jpaxos"
     protocol_options: Annotated[
         str,
         Meta(description="protocol-specific options, such as relay_groups=3"),
+        Trait.TUNED | Trait.SHOWN,
     ] = ""
-    replicas: Annotated[int, Meta(ge=1, le=201, description="number of replicas n; odd")] = 3
+    replicas: Annotated[
+        int,
+        Meta(ge=1, le=201, title="Replicas (count)", description="number of replicas n; odd"),
+        Trait.CAPACITY,
+    ] = 3
     groups: Annotated[
         int,
         Meta(
@@ -186,17 +256,23 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             description="independent logs that share the hosts and split the keys, each with its "
             "own leader; 0 = one per host",
         ),
+        Trait.CAPACITY,
     ] = 1
     group_replicas: Annotated[
-        int, Meta(ge=0, le=201, description="replicas of each group; odd; 0 = all hosts")
+        int,
+        Meta(ge=0, le=201, description="replicas of each group; odd; 0 = all hosts"),
+        Trait.CAPACITY,
     ] = 0
     clients: Annotated[
         int,
-        Meta(ge=1, le=CLIENTS_MAX, description="total number of clients"),
+        Meta(ge=1, le=CLIENTS_MAX, title="Clients (count)", description="total number of clients"),
+        Trait.TUNED | Trait.THROTTLE,
     ] = 1000
-    service: Annotated[str, Meta(description="the replicated state machine")] = "null"
+    service: Annotated[str, Meta(description="the replicated state machine"), Trait.RANDOM] = "null"
     accept_to: Annotated[
-        AcceptTo, Meta(description="who receives Accept (phase 2b): all replicas, or the leader")
+        AcceptTo,
+        Meta(description="who receives Accept (phase 2b): all replicas, or the leader"),
+        Trait.CAPACITY | Trait.TUNED | Trait.SHOWN,
     ] = "all"
     reads_from: Annotated[
         ReadsFrom,
@@ -206,10 +282,24 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         ),
     ] = "log"
     window: Annotated[
-        int, Meta(ge=1, le=WINDOW_MAX, description="pipeline depth: undecided instances in flight")
+        int,
+        Meta(
+            ge=1,
+            le=WINDOW_MAX,
+            title="Window (open instances)",
+            description="pipeline depth: undecided instances in flight",
+        ),
+        Trait.TUNED | Trait.SHOWN | Trait.THROTTLE,
     ] = 2
     batch_bytes_max: Annotated[
-        int, Meta(ge=1, le=8 << 20, description="maximum size of a proposed batch")
+        int,
+        Meta(
+            ge=1,
+            le=8 << 20,
+            title="Batch size (bytes)",
+            description="maximum size of a proposed batch",
+        ),
+        Trait.CAPACITY | Trait.TUNED | Trait.SHOWN | Trait.THROTTLE,
     ] = 65_507
     batch_delay_ms: Annotated[
         Milliseconds,
@@ -218,18 +308,24 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             le=10_000,
             description="maximum wait for a batch to fill (not S-Paxos)",
         ),
+        Trait.TUNED | Trait.SHOWN | Trait.THROTTLE,
     ] = 0.0
     dissemination_batch_bytes_max: Annotated[
-        int, Meta(ge=1, le=8 << 20, description="maximum size of a disseminated batch (S-Paxos)")
+        int,
+        Meta(ge=1, le=8 << 20, description="maximum size of a disseminated batch (S-Paxos)"),
+        Trait.CAPACITY | Trait.TUNED | Trait.SHOWN | Trait.THROTTLE,
     ] = 65_507
     dissemination_batch_delay_ms: Annotated[
         Milliseconds,
         Meta(
             ge=0, le=10_000, description="maximum wait for a disseminated batch to fill (S-Paxos)"
         ),
+        Trait.TUNED | Trait.SHOWN | Trait.THROTTLE,
     ] = 0.0
     dissemination_window: Annotated[
-        int, Meta(ge=1, le=1024, description="unstable batches in flight per coordinator (S-Paxos)")
+        int,
+        Meta(ge=1, le=1024, description="unstable batches in flight per coordinator (S-Paxos)"),
+        Trait.TUNED | Trait.SHOWN | Trait.THROTTLE,
     ] = 2
     ack_delay_ms: Annotated[
         Milliseconds,
@@ -245,17 +341,22 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             le=600_000,
             description="time without messages until a replica suspects the leader",
         ),
+        Trait.TUNED,
     ] = 1000.0
     retransmit_timeout_ms: Annotated[
-        Milliseconds, Meta(ge=1, le=60_000, description="minimum retransmission timeout")
+        Milliseconds,
+        Meta(ge=1, le=60_000, description="minimum retransmission timeout"),
+        Trait.TUNED,
     ] = 200.0
     catch_up_delay_ms: Annotated[
         Milliseconds,
         Meta(ge=1, le=60_000, description="wait before missed decisions are requested"),
+        Trait.TUNED,
     ] = 100.0
     fetch_delay_ms: Annotated[
         Milliseconds,
         Meta(ge=1, le=60_000, description="wait before a missing payload is requested (S-Paxos)"),
+        Trait.TUNED,
     ] = 100.0
     pending_requests_max: Annotated[
         int,
@@ -264,12 +365,14 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             le=1 << 22,
             description="unanswered requests at which a host applies backpressure to clients",
         ),
+        Trait.TUNED | Trait.THROTTLE,
     ] = 65_536
     requests_per_frame_max: Annotated[
         int,
         Meta(
             ge=0, le=1 << 20, description="requests that may share a frame; 0 = all that are ready"
         ),
+        Trait.CAPACITY,
     ] = 0
     client_groups: Annotated[
         int,
@@ -289,7 +392,9 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         ),
     ] = 128
     frame_bytes_max: Annotated[
-        int, Meta(ge=4 << 20, le=256 << 20, description="maximum size of a frame from a peer")
+        int,
+        Meta(ge=4 << 20, le=256 << 20, description="maximum size of a frame from a peer"),
+        Trait.TUNED,
     ] = 16 << 20
     queue_bytes_max: Annotated[
         int,
@@ -298,6 +403,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             le=1 << 30,
             description="maximum send queue per peer; further frames are dropped",
         ),
+        Trait.TUNED,
     ] = 64 << 20
     transport: Annotated[
         Transport,
@@ -317,10 +423,12 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     jitter_ms: Annotated[
         Milliseconds,
         Meta(ge=0, le=10_000, description="mean jitter of a message, exponentially distributed"),
+        Trait.RANDOM,
     ] = 0.0
     loss_fraction: Annotated[
         float,
         Meta(ge=0, le=0.9, description="fraction of messages lost and retransmitted, as by TCP"),
+        Trait.RANDOM,
     ] = 0.0
     crash_model: Annotated[
         CrashModel,
@@ -328,6 +436,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             description="what survives a crash: nothing (crash_stop), the incarnation number "
             "(epoch), or all promises and votes (full)"
         ),
+        Trait.CAPACITY,
     ] = "crash_stop"
     retained_log_bytes_max: Annotated[
         int,
@@ -337,6 +446,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             description="executed log and payloads retained for lagging replicas; replicas that "
             "lag further fetch a snapshot",
         ),
+        Trait.TUNED,
     ] = 64 << 20
     journal_bytes_max: Annotated[
         int,
@@ -345,6 +455,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             le=1 << 36,
             description="journal size at which a snapshot compacts it (crash_model full)",
         ),
+        Trait.TUNED,
     ] = 256 << 20
 
     @property
@@ -394,34 +505,54 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     """A replicated system and its clients."""
 
     workload: Annotated[
-        str, Meta(description="named set of workload settings; individual settings override it")
+        str,
+        Meta(
+            title="Workload",
+            description="named set of workload settings; individual settings override it",
+        ),
     ] = "none"
     client_actors: Annotated[
-        int, Meta(ge=1, le=CLIENT_ACTORS_MAX, description="number of client actors")
+        int,
+        Meta(ge=1, le=CLIENT_ACTORS_MAX, description="number of client actors"),
+        Trait.TUNED | Trait.SHOWN | Trait.THROTTLE,
     ] = 1
     request_bytes: Annotated[
-        int, Meta(ge=0, le=REQUEST_BYTES_MAX, description="payload size of a request")
+        int,
+        Meta(
+            ge=0,
+            le=REQUEST_BYTES_MAX,
+            title="Request size (bytes)",
+            description="payload size of a request",
+        ),
+        Trait.CAPACITY,
     ] = 20
     arrival_rate_rps: Annotated[
         float,
         Meta(
             ge=0,
             le=1e8,
+            title="Offered load (requests/s)",
             description="total rate of open-loop Poisson arrivals; 0 = closed-loop clients",
         ),
+        Trait.RANDOM | Trait.THROTTLE,
     ] = 0.0
     client_timeout_ms: Annotated[
         Milliseconds,
         Meta(ge=10, le=600_000, description="time without a reply until a client retransmits"),
+        Trait.TUNED,
     ] = 2000.0
     kv_keys: Annotated[int, Meta(ge=1, le=1 << 32, description="distinct keys (kv service)")] = (
         10_000
     )
     kv_get_fraction: Annotated[
-        float, Meta(ge=0, le=1, description="fraction of requests that are reads (kv service)")
+        float,
+        Meta(ge=0, le=1, description="fraction of requests that are reads (kv service)"),
+        Trait.CAPACITY,
     ] = 0.5
     kv_reads: Annotated[
-        Reads, Meta(description="read operation: get, or scan of up to 100 keys (kv service)")
+        Reads,
+        Meta(description="read operation: get, or scan of up to 100 keys (kv service)"),
+        Trait.CAPACITY,
     ] = "get"
     kv_writes: Annotated[
         Writes,
@@ -429,6 +560,7 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
             description="write operations: puts, compare-and-sets and deletes on an empty store "
             "(mixed), or a single operation on a preloaded store (kv service)"
         ),
+        Trait.CAPACITY,
     ] = "mixed"
     kv_zipf_skew: Annotated[
         float,

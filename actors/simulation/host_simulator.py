@@ -96,6 +96,8 @@ class Port:
 class WorldTimer:
     """The time of a simulation, for the limits of its hosts."""
 
+    resolution_s = 0.0
+
     def __init__(self, world: Simulator) -> None:
         self._world = world
 

@@ -1,6 +1,7 @@
 """Shares a figure as a link, an image, data or Python code."""
 
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 from typing import Any
 
 import dash_mantine_components as dmc
@@ -70,6 +71,35 @@ def connect(app: Dash) -> None:
             "filename": f"{exported['name']}.csv",
             "type": "text/csv",
         }
+
+
+# --- Code ---------------------------------------------------------------------------------------
+
+
+def figure_code(
+    folders: Mapping[Path, str], name: str, run_ids: Sequence[str] = (), **options: object
+) -> str:
+    """Return a program that draws a figure from some or all runs of folders, by the public API.
+
+    `folders` have a name that precedes those of their cases, or "".
+    """
+    paths = {str(folder.absolute()): case for folder, case in folders.items()}
+    lines = ["import paxoscope", "", f"results = paxoscope.load({next(iter(paths))!r})"]
+    if len(paths) > 1:
+        lines = ["import pandas as pd", "", *lines, "parts = []"]
+        for path, case in paths.items():
+            named = (
+                f""".assign(case=lambda r: ({f"{case}, "!r} + r["case"]).str.removesuffix(", "))"""
+            )
+            lines.append(f"parts.append(paxoscope.runs({path!r}){named * bool(case)})")
+        lines.append(
+            "results = paxoscope.Results(results.folder, pd.concat(parts, ignore_index=True))"
+        )
+    if run_ids:
+        lines.append(f'runs = results.runs[results.runs["run_id"].isin({[*run_ids]!r})]')
+        lines.append("results = paxoscope.Results(results.folder, runs)")
+    arguments = ", ".join([repr(name), *(f"{key}={value!r}" for key, value in options.items())])
+    return "\n".join([*lines, f"figure = results.figure({arguments})", "figure.show()", ""])
 
 
 # --- Data as a table ----------------------------------------------------------------------------

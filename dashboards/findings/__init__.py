@@ -1,9 +1,11 @@
 """Summarises results in words: the headline, the bottleneck behind it, and further facts."""
 
 from dashboards.findings.comparison import LOADS, VARIED, Comparison, compare, compared_point
-from dashboards.findings.facts import Fact, fastest
+from dashboards.findings.delays import read_regions
+from dashboards.findings.facts import fastest
 from dashboards.findings.last_suite import accepted_p99_ms
-from dashboards.findings.summary import Findings, find, read_regions
+from dashboards.findings.study import Fact, Findings
+from dashboards.findings.summary import find
 from dashboards.findings.usage import HostLoad, compared_runs, host_load
 from dashboards.findings.words import conditions
 from dashboards.style.markup import listed

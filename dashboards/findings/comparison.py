@@ -8,11 +8,11 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from dashboards.findings.bottleneck import capacities
 from dashboards.plots.curves import Curve, split_into_curves
-from experiments.results.limits import is_peak
+from experiments.results.estimate import Contrast, contrast
+from experiments.results.limits import is_peak, own_capacities
+from experiments.results.measures import THROUGHPUT
 from experiments.results.peaks import AT, as_asked, has_peaks
-from experiments.results.statistics import ratio
 
 Row = Mapping[Hashable, Any]
 """A row of `experiments.results.statistics.aggregate_repeats`."""
@@ -23,16 +23,10 @@ LOADS = {"clients": "clients", "arrival_rate_rps": "requests/s offered"}
 VARIED = {**LOADS, "replicas": "hosts", "request_bytes": "bytes of payload"}
 """Settings that can be on the horizontal axis, with their units."""
 
-LATENCY = "latency_ms_mean"
-"""The measure by which protocols are compared, as in the claims of papers."""
-
-SAME_SHARE = 0.1
-"""Throughputs and latencies are called equal if they differ by less than this share."""
-
 
 def has_limits(point: Row) -> bool:
     """Return whether each host had its own limits."""
-    return any(map(math.isfinite, capacities(point).values()))
+    return any(map(math.isfinite, own_capacities(point).values()))
 
 
 class Comparison(NamedTuple):
@@ -48,9 +42,14 @@ class Comparison(NamedTuple):
     """The last value on the axis that several protocols have, if others have more; else inf."""
 
     @property
+    def contrast(self) -> Contrast:
+        """The throughputs of both protocols."""
+        return contrast(self.faster, self.slower, THROUGHPUT)
+
+    @property
     def ratio(self) -> float:
         """Throughput of the faster protocol divided by that of the slower one."""
-        return ratio(self.faster, self.slower, "throughput_rps").value
+        return self.contrast.times.value
 
     @property
     def is_under_load(self) -> bool:
@@ -59,13 +58,13 @@ class Comparison(NamedTuple):
 
     @property
     def is_equal(self) -> bool:
-        """Whether the throughputs differ by less than `SAME_SHARE`."""
-        return self.ratio < 1 + SAME_SHARE
+        """Whether the throughputs differ too little to count."""
+        return self.contrast.verdict == "equal"
 
     @property
     def may_be_chance(self) -> bool:
-        """Whether the interval of the ratio includes 1."""
-        return ratio(self.faster, self.slower, "throughput_rps").low <= 1
+        """Whether they differ, but the interval of their ratio includes 1."""
+        return self.contrast.verdict == "unclear"
 
     @property
     def is_limited(self) -> bool:
@@ -84,18 +83,13 @@ class Comparison(NamedTuple):
         )
         return slower, faster
 
-    @property
-    def has_full_leader(self) -> bool:
-        """Whether a resource of the leader's host limits the slower protocol."""
-        return is_of_leader(self.limits[0])
 
-
-def compare(points: pd.DataFrame) -> Iterator[Comparison]:
-    """Yield the slowest and the fastest protocol for each combination of settings."""
+def compare(points: pd.DataFrame, *ignored: str) -> Iterator[Comparison]:
+    """Yield the slowest and the fastest protocol for each combination of settings but `ignored`."""
     asked = as_asked(points)
     along = max(VARIED, key=lambda key: asked[key].nunique())
     by_settings: defaultdict[int, list[Curve]] = defaultdict(list)
-    for curve in split_into_curves(points, along):
+    for curve in split_into_curves(points, along, *ignored):
         by_settings[curve.rank].append(curve)
     for curves in by_settings.values():
         if along == "clients" and has_peaks(curves[0].rows):  # Each has its own loads.
@@ -107,7 +101,7 @@ def compare(points: pd.DataFrame) -> Iterator[Comparison]:
         if not common:
             continue
         last = max(common)
-        parts = [part_up_to(last, curve, along) for curve in curves if last in {*curve.rows[along]}]
+        parts = [part_of(curve, along, last) for curve in curves if last in {*curve.rows[along]}]
         compared = compare_curves(parts, along)
         if compared:
             yield compared._replace(last=last) if max(number) > last else compared
@@ -131,10 +125,10 @@ def compare_best_settings(points: pd.DataFrame, p99_ms_max: float) -> Iterator[C
 
 
 def compare_curves(curves: Iterable[Curve], along: str) -> Comparison | None:
-    """Compare the slowest and the fastest curve at their `compared_point`."""
+    """Compare the slowest and the fastest curve at their `compared_point`, if it has replies."""
     points = [(compared_point(curve, along), curve) for curve in curves]
-    points.sort(key=lambda each: throughput_of(each[0]))
-    if len(points) < 2 or not throughput_of(points[0][0]):
+    points = sorted((e for e in points if throughput_of(e[0])), key=lambda e: throughput_of(e[0]))
+    if len(points) < 2:
         return None
     ordered = tuple(curve for _, curve in points)
     return Comparison(along, ordered, points[0][0], points[-1][0])
@@ -144,7 +138,7 @@ def compare_by_value(main: Comparison) -> Iterator[Comparison]:
     """Compare the slowest and the fastest protocol up to each value that both have."""
     pair, along = (main.curves[0], main.curves[-1]), main.along
     for value in common_values(pair, along):
-        if compared := compare_curves([part_up_to(value, curve, along) for curve in pair], along):
+        if compared := compare_curves([part_of(curve, along, value) for curve in pair], along):
             yield compared
 
 
@@ -154,19 +148,10 @@ def common_values(curves: Sequence[Curve], along: str) -> list[Any]:
     return sorted(set.intersection(*values)) if values else []
 
 
-def part_up_to(last: float, curve: Curve, along: str) -> Curve:
-    """Return the points of a curve up to a value of the setting `along`."""
-    return _part(curve, curve.rows[along] <= last)
-
-
-def part_at(value: float, curve: Curve, along: str) -> Curve:
-    """Return the points of a curve with a value of the setting `along`."""
-    return _part(curve, curve.rows[along] == value)
-
-
-def _part(curve: Curve, chosen: "pd.Series[bool]") -> Curve:
-    records = [record for record, is_chosen in zip(curve.records, chosen, strict=True) if is_chosen]
-    return replace(curve, rows=curve.rows[chosen], records=records)
+def part_of(curve: Curve, along: str, last: float, first: float = -math.inf) -> Curve:
+    """Return the points of a curve whose setting `along` is from `first` to `last`."""
+    records = [each for each in curve.records if first <= each[along] <= last]
+    return replace(curve, rows=curve.rows[curve.rows[along].between(first, last)], records=records)
 
 
 def compared_point(curve: Curve, along: str) -> Row:
@@ -184,8 +169,3 @@ def throughput_of(point: Row) -> float:
 def protocols_of(comparison: Comparison) -> tuple[str, str]:
     """Return the slower and the faster protocol."""
     return comparison.slower["protocol"], comparison.faster["protocol"]
-
-
-def is_of_leader(point: Row) -> bool:
-    """Return whether a resource of the leader limits a point."""
-    return is_peak(point) and point["busiest_resource"].endswith("of the leader")

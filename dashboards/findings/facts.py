@@ -3,52 +3,44 @@
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import product
-from typing import Any, NamedTuple
+from typing import Any
 
 import pandas as pd
 
 from dashboards.findings.comparison import (
-    LATENCY,
     LOADS,
-    SAME_SHARE,
     Comparison,
     Row,
     common_values,
     compare_by_value,
     compare_curves,
-    part_at,
+    part_of,
     protocols_of,
     throughput_of,
 )
 from dashboards.findings.peaks import what_limited
+from dashboards.findings.study import Fact
 from dashboards.findings.words import (
-    at_least,
+    SAME,
+    UNCLEAR,
     each_of,
-    format_times,
+    lowest_in_words,
+    name_of,
     names_of,
-    times_of,
+    price_of,
     with_value,
 )
 from dashboards.plots.curves import Curve
 from dashboards.style import theme
 from dashboards.style.markup import listed
 from dashboards.style.setting_labels import sized_item
+from experiments.results.estimate import SAME_SHARE, contrast, leading
 from experiments.results.limits import is_peak
+from experiments.results.measures import MEAN_LATENCY as LATENCY
+from experiments.results.measures import THROUGHPUT
 from experiments.results.offered_load import sustained_load
-from experiments.results.statistics import interval, ratio
 
 NO_PEAK = "Peak not reached"
-_UNCLEAR = "The difference may be noise"
-
-
-class Fact(NamedTuple):
-    """A result, such as a ratio, with its conditions (`title`) and an explanation (`text`)."""
-
-    title: str
-    value: str
-    text: str
-    settings: Mapping[str, Any]
-    """Settings of the runs that show this fact."""
 
 
 def more_hosts(main: Comparison, comparisons: Sequence[Comparison]) -> Iterator[Fact]:
@@ -80,21 +72,12 @@ def fastest(points: pd.DataFrame) -> str:
 
 
 def _fastest_by_size(points: pd.DataFrame) -> dict[str, list[Any]]:
-    most = points[points["replicas"] == points["replicas"].max()].dropna(subset="throughput_rps")
-    return fastest_by(most.assign(time_s=1 / most["throughput_rps"]), "request_bytes", "time_s")
-
-
-def fastest_by(rows: pd.DataFrame, key: str, time: str) -> dict[str, list[Any]]:
-    """Return the values of `key` by the names of the protocols that take the least time there.
-
-    These are all protocols that take less than `SAME_SHARE` more than the fastest.
-    """
-    best = defaultdict(list)
-    for value, group in rows.groupby(key):
-        times = group.groupby("protocol")[time].min().sort_values()
-        names = times.index[times < times.iloc[0] * (1 + SAME_SHARE)]
-        best[" or ".join(map(theme.protocol_name, names))].append(value)
-    return best
+    most = points[points["replicas"] == points["replicas"].max()].dropna(subset=THROUGHPUT)
+    sizes = defaultdict(list)
+    for size, rows in most.groupby("request_bytes"):
+        names = map(name_of, leading(rows.to_dict("records"), THROUGHPUT))
+        sizes[" or ".join(dict.fromkeys(names))].append(size)
+    return sizes
 
 
 def choice(points: pd.DataFrame) -> Iterator[Fact]:
@@ -184,22 +167,11 @@ def least_load(main: Comparison) -> Iterator[Fact]:
 
 
 def _latency_fact(title: str, points: Sequence[Row], settings: Mapping[str, Any]) -> Fact:
-    low, high = sorted((interval(point, LATENCY) for point in points), key=lambda each: each.value)
-    lag = max(point["lag_ms"] for point in points)  # This adds to the latency.
-    value = lower_latency(points, LATENCY)
-    difference = high.value - low.value
-    if difference >= SAME_SHARE * low.value and (low.high >= high.low or difference < lag):
-        value = _UNCLEAR
-    return Fact(title, value, f"The mean latency is {each_of(points, LATENCY, 'ms')}.", settings)
-
-
-def lower_latency(points: Sequence[Row], measure: str) -> str:
-    """Return which of two protocols has the lower latency, and by how much."""
-    low, high = sorted(points, key=lambda point: float(point[measure]))
-    if high[measure] < (1 + SAME_SHARE) * low[measure]:
-        return "About the same latency"
-    share = 1 - low[measure] / high[measure]
-    return f"{theme.protocol_name(low['protocol'])} has {share:.0%} lower latency"
+    found, value = contrast(points[0], points[1], LATENCY), lowest_in_words(points, LATENCY)
+    lag_ms = max(point["lag_ms"] for point in points)  # This adds to the latency.
+    if found.verdict == "ahead" and found.worse[LATENCY] - found.better[LATENCY] < lag_ms:
+        value = UNCLEAR
+    return Fact(title, value, f"The mean latency is {each_of(points, LATENCY)}.", settings)
 
 
 def largest_difference(main: Comparison, comparisons: Sequence[Comparison]) -> Iterator[Fact]:
@@ -214,13 +186,10 @@ def cost(main: Comparison) -> Iterator[Fact]:
     """Compare the CPU time that all hosts need for a request."""
     points, measure = [main.slower, main.faster], "cpu_us_per_request"
     if all(point[measure] > 0 for point in points):
-        less, more = sorted(points, key=lambda point: float(point[measure]))
-        times = ratio(more, less, measure)
-        name = theme.protocol_name(more["protocol"])
-        value = f"{name} needs {format_times(times)} as much"
-        if times.value < 1 + SAME_SHARE:
-            value = "About the same"
-        text = f"All hosts together spend {each_of(points, measure, 'µs')}."
+        found = contrast(main.slower, main.faster, measure)
+        more = f"{name_of(found.worse)} needs {found.in_words} as much"
+        value = {"ahead": more, "equal": SAME, "unclear": UNCLEAR}[found.verdict]
+        text = f"All hosts together spend {each_of(points, measure).replace('/request', '')}."
         yield Fact("CPU time per request", value, text, {})
 
 
@@ -234,7 +203,7 @@ def elsewhere(main: Comparison, others: Sequence[Comparison]) -> Iterator[Fact]:
         # The table has a column for the profile only if the name of the case does not imply it.
         key = "case" if shared[0].slower["case"] != main.slower["case"] else "profile"
         case = f'In the case "{shared[0].slower["case"]}", without resource limits'
-        title = case if key == "case" and " = " not in case else "Without resource limits"
+        title = case if key == "case" else "Without resource limits"
         yield compared_fact(title, main, shared[0], key)
 
 
@@ -243,28 +212,29 @@ def compared_fact(title: str, main: Comparison, other: Comparison, key: str) -> 
     fact = _throughput_fact(title, main, other, key)
     if not (limited := what_limited(other.limits)):
         return fact
-    if fact.value == f"{times_of(other)} the throughput":
-        least = f"{at_least(other).capitalize()} the throughput"
+    if fact.value == f"{other.contrast.in_words} the throughput":
+        least = f"{other.contrast.at_least.capitalize()} the throughput"
         fact = fact._replace(value=least if is_peak(other.limits[0]) else NO_PEAK)
     return fact._replace(text=f"{fact.text} {limited}")
 
 
 def _throughput_fact(title: str, main: Comparison, other: Comparison, key: str) -> Fact:
-    value = f"{times_of(other)} the throughput"
+    value = f"{other.contrast.in_words} the throughput"
     behind = _behind(main, other)
     if other.is_equal:
         value = f"{names_of(behind)[1]} is ahead" if behind else "About the same throughput"
     elif other.may_be_chance:
-        value = _UNCLEAR
+        value = UNCLEAR
     elif other.faster["protocol"] != main.faster["protocol"]:
         value = f"{names_of(other)[1]} is ahead"
-    rates = each_of([other.slower, other.faster], "throughput_rps", "requests/s")
+    rates = each_of([other.slower, other.faster], THROUGHPUT)
     text = f"The {'highest ' if other.along in LOADS else ''}throughput is {rates}."
+    if price := price_of(other.contrast):
+        text += f" {names_of(other)[1]} is faster{price}."
     if behind:
+        times = behind.contrast.in_words
         load, (slower, faster) = with_value(behind.slower, other.along), names_of(behind)
-        text = (
-            f"With {load}, {faster} reaches {times_of(behind)} the throughput of {slower}. {text}"
-        )
+        text = f"With {load}, {faster} reaches {times} the throughput of {slower}. {text}"
     return Fact(title, value, text, {key: other.slower[key]})
 
 
@@ -280,11 +250,7 @@ def _behind(main: Comparison, other: Comparison) -> Comparison | None:
     found = [
         compared
         for load in common_values(pair, along)
-        if (
-            compared := compare_curves(
-                [part_at(load, each, other.along) for each in pair], other.along
-            )
-        )
+        if (compared := compare_curves([part_of(each, along, load, load) for each in pair], along))
         and compared.faster["protocol"] != main.faster["protocol"]
         and not compared.may_be_chance
     ]

@@ -8,25 +8,19 @@ from pathlib import Path
 import msgspec
 
 from dashboards.findings.comparison import Row, has_limits
-from dashboards.style import theme
+from dashboards.findings.words import name_of
 from dashboards.style.markup import listed
 from experiments.results import limits, store
 from experiments.suite import AUTO, Suite
-
-_FREED = (
-    "clients", "arrival_rate_rps", "client_actors", "window", "dissemination_window",
-    "batch_bytes_max", "dissemination_batch_bytes_max", "pending_requests_max",
-)  # fmt: skip
-"""The settings that can keep a search from reaching a peak."""
+from experiments.suite.run_config import THROTTLES
 
 
-def what_limited(points: Sequence[Row], names: Sequence[str] = ()) -> str:
-    """Return a sentence for the points that are no peaks; `names` are by default the protocols."""
-    names = names or [theme.protocol_name(each["protocol"]) for each in points]
+def what_limited(points: Sequence[Row]) -> str:
+    """Return a sentence for the points that are no peaks."""
     by_limit: dict[str, list[str]] = {}
-    for name, point in zip(names, points, strict=True):
+    for point in points:
         if not limits.is_peak(point) and point["limited_by"]:
-            by_limit.setdefault(limits.limit_in_words(point), []).append(name)
+            by_limit.setdefault(limits.limit_in_words(point), []).append(name_of(point))
     return " ".join(
         f"{listed(whom)} {'was' if len(whom) == 1 else 'were'} limited by {limit}."
         for limit, whom in by_limit.items()
@@ -35,8 +29,8 @@ def what_limited(points: Sequence[Row], names: Sequence[str] = ()) -> str:
 
 def saturation(point: Row) -> str:
     """Return which resource a point at its peak saturates, to follow the name of its protocol."""
-    resource, _, host = point["busiest_resource"].partition(" of ")
-    if host == "the leader":
+    resource, host = limits.busiest(point)
+    if host == limits.LEADER:
         return f"whose leader saturates its {resource}"
     return f"which saturates the {resource} of {host}"
 
@@ -60,9 +54,10 @@ def how_to_reach_peaks(points: Sequence[Row], folder: Path | None) -> str:
             "with --set profile=srds12 --set backend=simulation --peak."
         )
     given = _given_settings(folder, {each["case"] for each in missed})
-    freed = [word for key in _FREED if key in given for word in ("--set", f"{key}={AUTO}")]
-    if not freed and all(each["tuned"] for each in missed):
-        return "The search for the peak ended before a resource was saturated."
+    freed = [word for key in THROTTLES if key in given for word in ("--set", f"{key}={AUTO}")]
+    if all(each["tuned"] for each in missed):
+        advice = f" To let it choose more, add: {shlex.join(freed)}" if freed else ""
+        return f"The search for the peak ended before a resource was saturated.{advice}"
     if missed[0]["backend"] == "simulation" and not missed[0]["busiest_resource"]:
         freed += ["--set", "profile=srds12"]  # Without limits, there is no peak.
     suite = _shown(folder / store.SUITE_FILE) if folder else "SUITE"

@@ -1,19 +1,17 @@
 """Reports how much offloading the leader gains, for which requests, and what it costs."""
 
 from collections.abc import Iterator
-from pathlib import Path
 from typing import NamedTuple
 
 import pandas as pd
 
-from dashboards.findings.bottleneck import capacities
-from dashboards.findings.comparison import Row
-from dashboards.findings.facts import NO_PEAK, Fact
+from dashboards.findings.facts import NO_PEAK
 from dashboards.findings.peaks import how_to_reach_peaks, what_limited
-from dashboards.findings.words import each_of, how_often, kind_of_hosts, real_machines
+from dashboards.findings.study import Fact, Findings, Study
+from dashboards.findings.words import conditions_of, each_of
 from dashboards.plots.relief import (
     GAIN,
-    HELPS_FROM,
+    HELPS,
     OF_PEAK,
     gains,
     in_order,
@@ -25,7 +23,9 @@ from dashboards.plots.relief import (
 from dashboards.style import theme
 from dashboards.style.markup import listed
 from dashboards.style.setting_labels import sized_item
-from experiments.results.limits import RESOURCES, is_peak
+from experiments.results.estimate import format_ratio
+from experiments.results.guarantees import given_up
+from experiments.results.limits import CPU, LEADER, RESOURCES, busiest, is_peak
 from experiments.results.peaks import has_peaks, with_most_clients
 
 USUAL_HOSTS = 5
@@ -35,13 +35,9 @@ _SO_FAR = " so far"
 """Qualifies the lack of a gain if the protocol with offloading did not reach its peak."""
 
 
-def relief_in_words(
-    points: pd.DataFrame, folder: Path | None = None
-) -> tuple[str, str, list[Fact], str]:
-    """Return the main sentence, its reason, further facts and the conditions.
-
-    The points are those of `dashboards.plots.relief`.
-    """
+def gain_from_offloading(study: Study) -> Findings:
+    """Report the gain of the first way to offload the leader, and those of the others as facts."""
+    points, folder = study.points, study.folder
     found = gains(points)
     main, *others = in_order(found["protocol"])
     counts = sorted(found["replicas"].unique())
@@ -53,7 +49,11 @@ def relief_in_words(
         *(_fact(found, each, hosts, f"With {way(each)}") for each in others),
     ]
     gain = _gain_in_words(_at(found, main, hosts))
-    sentence = f"With {way(main)}, {plain} on {hosts} hosts reaches {gain}."
+    point = _at(found, main, hosts).to_dict("records")[0]
+    lost = given_up(point, {**point, "protocol": unrelieved(points)})
+    sentence = (
+        f"With {way(main)}, {plain} on {hosts} hosts reaches {gain}{lost and f', and {lost}'}."
+    )
     reason, busy = _reason(points, found), with_most_clients(points).to_dict("records")
     if missed := [each for each in busy if not is_peak(each)]:
         if not _at(found, main, hosts)[OF_PEAK].all():
@@ -61,7 +61,7 @@ def relief_in_words(
         example = what_limited(missed[:1])
         counted = f"Of {len(busy)} points, {len(missed)} did not reach a peak. At one, {example}"
         reason = f"{reason} {counted} {how_to_reach_peaks(missed, folder)}".strip()
-    return sentence, reason, facts, _conditions(points)
+    return Findings(sentence, reason, facts, conditions=_conditions(points))
 
 
 def usual_hosts(points: pd.DataFrame) -> int:
@@ -89,7 +89,7 @@ class _Gain(NamedTuple):
 def _by_network(cells: pd.DataFrame) -> Iterator[_Gain]:
     for network, rows in cells.groupby("egress_mbit_s"):
         # Larger requests gain more. So those above the last size without a gain count.
-        helped = rows[(rows[GAIN] >= HELPS_FROM)[::-1].cummin()[::-1]]
+        helped = rows[rows[HELPS][::-1].cummin()[::-1]]
         times = float(helped[GAIN].max()) if len(helped) else 0.0
         sizes = f"{helped['request_bytes'].min():,} bytes or more" if len(helped) else ""
         sizes = "any size" if len(helped) == len(rows) else sizes
@@ -112,7 +112,7 @@ def _gain_in_words(cells: pd.DataFrame) -> str:
         return f"no higher throughput{so_far}"
     has_one_size = len({each.sizes for each in helped}) == 1
     text = listed(
-        f"{'at least' if each.is_bound else 'up to'} {_format(each.times)} times"
+        f"{'at least' if each.is_bound else 'up to'} {format_ratio(each.times)} times"
         f"{' the peak throughput' if each is helped[0] else ''} at {each.network}"
         f"{'' if has_one_size and each is not helped[-1] else f' {each.sizes}'}"
         for each in helped
@@ -125,22 +125,23 @@ def _fact(found: pd.DataFrame, protocol: str, hosts: int, title: str) -> Fact:
     cells = _at(found, protocol, hosts)
     gains_there = [*_by_network(cells)]
     most = max(each.times for each in gains_there)
-    value = f"Up to {_format(most)} times the throughput" if most else "No gain"
+    value = f"Up to {format_ratio(most)} times the throughput" if most else "No gain"
     if not cells[OF_PEAK].all():
         value = NO_PEAK
     elif any(each.is_bound for each in gains_there):
-        value = f"At least {_format(most)} times the throughput" if most else f"No gain{_SO_FAR}"
+        value = (
+            f"At least {format_ratio(most)} times the throughput" if most else f"No gain{_SO_FAR}"
+        )
     parts = [
-        f"At {each.network}, the throughput grows {_format(each.times)}-fold {each.sizes}."
+        f"At {each.network}, the throughput grows {format_ratio(each.times)}-fold {each.sizes}."
         if each.times
         else f"At {each.network}, there is no gain."
         for each in gains_there
     ]
+    point = cells.to_dict("records")[0]
+    if most and (lost := given_up(point, {**point, "protocol": ""})):
+        parts.append(f"{theme.protocol_name(protocol)} {lost}.")
     return Fact(title, value, " ".join(parts), {"replicas": hosts})
-
-
-def _format(times: float) -> str:
-    return f"{times:.1f}" if times < 9.95 else f"{times:.0f}"
 
 
 def _cost(points: pd.DataFrame, protocol: str, hosts: int) -> Iterator[Fact]:
@@ -150,8 +151,7 @@ def _cost(points: pd.DataFrame, protocol: str, hosts: int) -> Iterator[Fact]:
     plain = unrelieved(points)
     if {plain, protocol} <= rows.keys():
         more = rows[protocol]["latency_ms_p50"] / rows[plain]["latency_ms_p50"] - 1
-        ordered = [rows[each] for each in (plain, *in_order(rows.keys() - {plain}))]
-        text = f"The median latency is {each_of(ordered, 'latency_ms_p50', 'ms')}."
+        text = f"The median latency is {each_of([rows[plain], rows[protocol]], 'latency_ms_p50')}."
         settings = {"clients": int(idle["clients"].iloc[0])}
         yield Fact("Latency under low load", f"{more:+.0%} with {way(protocol)}", text, settings)
 
@@ -159,20 +159,16 @@ def _cost(points: pd.DataFrame, protocol: str, hosts: int) -> Iterator[Fact]:
 def _reason(points: pd.DataFrame, found: pd.DataFrame) -> str:
     """Name the work that stays with the leader, if it is the bottleneck where nothing is gained."""
     busy = with_most_clients(points[points["protocol"] == unrelieved(points)])
-    useless = found[found[GAIN] < HELPS_FROM]
+    useless = found[~found[HELPS]]
     keys = ["egress_mbit_s", "request_bytes", "replicas"]
-    limits = busy.merge(useless[keys], on=keys)["busiest_resource"]
-    if len(limits) and (limits == "CPU of the leader").all():
+    limits = {*map(busiest, busy.merge(useless[keys], on=keys).to_dict("records"))}
+    if limits == {(CPU, LEADER)}:
         return "Where offloading does not help, serving the clients saturates the leader's CPU."
     return ""
 
 
 def _conditions(points: pd.DataFrame) -> str:
-    point: Row = with_most_clients(points).iloc[0].to_dict()
-    where = kind_of_hosts(point)
-    cores = capacities(point)["cpu_cores"]
-    has = f" ({cores:g} {'core' if cores == 1 else 'cores'} each)" if cores < float("inf") else ""
-    busy = "at the peak" if has_peaks(points) else f"with {point['clients']:,} clients"
-    loads = f"throughput {busy}, and latency with {points['clients'].min():,} clients"
-    machines = real_machines({**point, "dilation": points["dilation"].max()})
-    return f"Measured on {where}{has}: {loads}.{machines} {how_often(point, points['repeats'])}"
+    rows = with_most_clients(points).to_dict("records")
+    busy = "at the peak" if has_peaks(points) else f"with {rows[0]['clients']:,} clients"
+    loads = f": throughput {busy}, and latency with {points['clients'].min():,} clients"
+    return conditions_of(rows, loads)

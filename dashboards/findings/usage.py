@@ -1,6 +1,7 @@
 """Finds how busy the hosts of the compared runs were."""
 
 import math
+from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
@@ -8,12 +9,8 @@ import pandas as pd
 
 from dashboards.findings.bottleneck import RESOURCES, capacities
 from dashboards.findings.comparison import Comparison
-from experiments.results.statistics import (
-    POINT,
-    is_valid,
-    medians,
-    usage_by_run,
-)
+from experiments.results import store
+from experiments.results.statistics import POINT, is_valid, medians, usage_by_run
 from experiments.results.variants import with_variants
 
 
@@ -37,6 +34,12 @@ def compared_runs(runs: pd.DataFrame, comparison: Comparison) -> pd.DataFrame:
         valid[(settings == each).all(axis=1)] for each in np.array(wanted, object)
     ]
     return pd.concat(found)
+
+
+def read_load(folder: Path, runs: pd.DataFrame, comparison: Comparison) -> HostLoad:
+    """Return the `host_load` of the compared runs of a result folder. Raises ResultsError."""
+    compared = compared_runs(runs, comparison)
+    return host_load(compared, store.counters(folder, compared["run_id"]))
 
 
 def host_load(runs: pd.DataFrame, counters: pd.DataFrame) -> HostLoad:

@@ -1,28 +1,23 @@
 """Writes the sentences about hosts: where they ran, what was modelled, and how they failed."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 import pandas as pd
 
 from dashboards.findings import listed
-from dashboards.paper.about_systems import is_real
-from dashboards.paper.wording import count, either, for_each, percent, protocol_names, span, values
+from dashboards.paper.wording import for_each, protocol_names
 from dashboards.plots.world_map import place_name
 from dashboards.style import theme
+from dashboards.style.phrases import count, either, percent, span, values
 from dashboards.style.setting_labels import defaults
 from experiments.analysis.fault_words import describe_faults
 from experiments.analysis.placement import placement
+from experiments.results.limits import is_real
 from experiments.results.statistics import has_single_leader
+from experiments.suite.run_config import DECLARED, Trait, settings_with
 
-CPU_COSTS = {
-    "cpu_us_per_client_request": "{} µs to receive a request and reply",
-    "cpu_us_per_executed_request": "{} µs to execute a request",
-    "cpu_us_per_replicated_request": "{} µs per request sent to or received from another host",
-    "cpu_us_per_message": "{} µs to send or receive a message between hosts",
-    "cpu_ns_per_byte": "{} ns per byte sent or received",
-}
-"""What a modelled CPU spends, with a place for the value."""
-
+_CPU_COSTS = settings_with(Trait.CPU_COST)
+_BYTE_COSTS = [key for key in settings_with(Trait.OVERHEAD) if key not in _CPU_COSTS]
 _LINKS = {"egress_mbit_s": "an uplink", "ingress_mbit_s": "a downlink"}
 _TIMEOUTS = ["heartbeat_interval_ms", "suspect_timeout_ms", "client_timeout_ms"]
 _TRANSPORTS = {"sockets": "sockets", "tcp": "TCP", "ray": "Ray actor calls"}
@@ -31,7 +26,7 @@ DESCRIBED = (
     *("backend", "transport", "dilation", "profile", "regions", "crash_model", "faults"),
     *("network_delay_ms", "jitter_ms", "loss_fraction", "modelled_cores"),
     *("disk", "disk_sync_ms", "disk_mb_s"),
-    *(*_LINKS, *CPU_COSTS, *_TIMEOUTS),
+    *(*_LINKS, *_CPU_COSTS, *_BYTE_COSTS, *_TIMEOUTS),
 )
 
 
@@ -103,11 +98,12 @@ def _regions(runs: pd.DataFrame) -> str:
 def network(runs: pd.DataFrame) -> Iterator[str]:
     """Describe what was modelled of the network."""
     yield from for_each(runs, ["case", runs["regions"] != ""], _network)
+    yield from for_each(runs, ["case"], _overheads)
     yield from for_each(runs, ["case"], _disturbances)
 
 
 def _network(runs: pd.DataFrame) -> str:
-    parts = [text] if (text := bandwidth(runs)) else []
+    parts = [text] if (text := _bandwidth(runs)) else []
     if runs["network_delay_ms"].any():
         round_trip = f"{values(2 * runs['network_delay_ms'])} ms"
         if runs["regions"].iloc[0]:
@@ -120,7 +116,7 @@ def _network(runs: pd.DataFrame) -> str:
     return f"we modelled {' per host, and '.join(parts)}{unlimited}"
 
 
-def bandwidth(runs: pd.DataFrame) -> str:
+def _bandwidth(runs: pd.DataFrame) -> str:
     """Return the modelled links of a host, such as "a full-duplex link of 100 Mbit/s", or ""."""
     is_symmetric = (runs["egress_mbit_s"] == runs["ingress_mbit_s"]).all()
     links = {"egress_mbit_s": "a full-duplex link"} if is_symmetric else _LINKS
@@ -129,6 +125,11 @@ def bandwidth(runs: pd.DataFrame) -> str:
         for key, link in links.items()
         if (rates := runs[key]).any()
     )
+
+
+def _overheads(runs: pd.DataFrame) -> str:
+    costs = _costs(runs, _BYTE_COSTS)
+    return costs and f"we added {costs}"
 
 
 def _disturbances(runs: pd.DataFrame) -> str:
@@ -146,15 +147,18 @@ def cpu(runs: pd.DataFrame) -> Iterator[str]:
     """Describe what the work of a host cost."""
 
     def describe(some: pd.DataFrame) -> str:
-        costs = [
-            text.format(values(some[key])) for key, text in CPU_COSTS.items() if some[key].any()
-        ]
-        if costs:
+        if costs := _costs(some, _CPU_COSTS):
             cores = count(some["modelled_cores"], "core")
-            return f"each host had a modelled CPU with {cores}, which took {listed(costs)}"
+            return f"each host had a modelled CPU with {cores}, which took {costs}"
         return "we did not model CPU cost" if some["backend"].iloc[0] == "simulation" else ""
 
-    return for_each(runs, ["case", "backend", runs[[*CPU_COSTS]].any(axis=1)], describe)
+    return for_each(runs, ["case", "backend", runs[[*_CPU_COSTS]].any(axis=1)], describe)
+
+
+def _costs(runs: pd.DataFrame, keys: Sequence[str]) -> str:
+    """Return those of some settings that are above 0, in the words that they declare."""
+    costs = [DECLARED[key].words.format(values(runs[key])) for key in keys if runs[key].any()]
+    return listed(costs) if costs else ""
 
 
 def storage(runs: pd.DataFrame) -> Iterator[str]:

@@ -1,15 +1,15 @@
 """Writes the sentences about measuring: how long and how often, the intervals, and the checks."""
 
 from collections.abc import Iterator
-from typing import Any
 
 import pandas as pd
 
 from dashboards.findings import listed
-from dashboards.paper.about_systems import is_real
 from dashboards.paper.references import cite
-from dashboards.paper.wording import for_each, protocol_names, values
-from experiments.results.limits import RESOURCES, SATURATED_SHARE
+from dashboards.paper.wording import for_each, protocol_names
+from dashboards.style.phrases import checked_replies, kind_of_intervals, values
+from experiments.analysis.comparison import group_by_point
+from experiments.results.limits import RESOURCES, SATURATED_SHARE, is_real
 from experiments.results.peaks import AT
 from experiments.results.precision import MEASURES, WIDENING, is_given, why_repeats_cannot_tell
 from experiments.results.statistics import (
@@ -18,11 +18,10 @@ from experiments.results.statistics import (
     aggregate_repeats,
     is_valid,
     measured_window,
-    varying,
 )
 from experiments.suite.run_config import WINDOW_ERROR_MAX
 
-DESCRIBED = ("seed", "warmup_s", "duration_s", "cooldown_s", "run_length", "tuned", "peak_role")
+DESCRIBED = ("warmup_s", "duration_s", "run_length", "tuned", "peak_role")
 
 
 def peaks(runs: pd.DataFrame) -> Iterator[str]:
@@ -35,7 +34,8 @@ def peaks(runs: pd.DataFrame) -> Iterator[str]:
     yield (
         f"For each protocol and configuration, we searched for the peak throughput by adjusting "
         f"{listed([*chosen, 'timeouts'])} until a resource of a host was at least "
-        f"{SATURATED_SHARE:.0%} utilized and the throughput no longer grew."
+        f"{SATURATED_SHARE:.0%} utilized, and the throughput was near the computed capacity or no "
+        "longer grew."
     )
     if missed := int((~found["limited_by"].isin(RESOURCES)).sum()):
         yield f"In {missed} of {len(found)} configurations, no resource was saturated."
@@ -45,6 +45,7 @@ _CHOSEN = {
     "^clients": "the number of clients",
     "(?:^| )window": "the window",
     "(?:^| )batch_bytes_max": "the batch size",
+    "(?:^| )batch_delay_ms": "the delay of batches",
     "protocol_options": "the options of the protocol",
 }
 
@@ -92,21 +93,6 @@ def intervals(runs: pd.DataFrame) -> Iterator[str]:
         )
 
 
-def kind_of_intervals(points: pd.DataFrame) -> str:
-    """Return what the interval around a median of repeats is, or "" if no point was repeated."""
-    repeats = points.loc[points["repeats"] > 1, "repeats"]
-    if repeats.empty:
-        return ""
-    if points["precision"].any():
-        return "its 95% confidence interval"
-    if repeats.max() < REPEATS_FOR_CONFIDENCE:
-        return "their range"
-    few = f" (their range if there are fewer than {REPEATS_FOR_CONFIDENCE})"
-    return "its 95% confidence interval from order statistics" + (
-        few if repeats.min() < REPEATS_FOR_CONFIDENCE else ""
-    )
-
-
 def stopping_rule(runs: pd.DataFrame) -> Iterator[str]:
     """Describe when the repeats ended, if a precision decided that."""
     points = aggregate_repeats(runs)
@@ -143,13 +129,8 @@ def stopping_rule(runs: pd.DataFrame) -> Iterator[str]:
 
 def _is_undetermined(runs: pd.DataFrame) -> "pd.Series[bool]":
     """Return whether each point has a measure that no number of repeats determines."""
-    points = runs.groupby(varying(runs, POINT), sort=False, dropna=False).ngroup()
-    rows: dict[int, list[dict[Any, Any]]] = {}
-    for point, row in zip(points, runs.to_dict("records"), strict=True):
-        rows.setdefault(point, []).append(row)
-    return pd.Series(
-        [any(why_repeats_cannot_tell(each, key) for key in MEASURES) for each in rows.values()]
-    )
+    points = group_by_point(runs, POINT).values()
+    return pd.Series([any(why_repeats_cannot_tell(e, key) for key in MEASURES) for e in points])
 
 
 def _is_wider(points: pd.DataFrame) -> "pd.Series[bool]":
@@ -172,9 +153,9 @@ def checks(runs: pd.DataFrame) -> Iterator[str]:
         )
 
     def describe(some: pd.DataFrame) -> str:
-        least = some["linearizability_checked"].min()
-        share = "all" if least == 1 else f"at least {int(1000 * least) / 10:g}% of the"
-        return f"we checked {share} replies for linearizability" if least else ""
+        least = some["linearizability_checked"].fillna(0).min()
+        replies = "at least " * bool(least < 1) + checked_replies(least)
+        return f"we checked {replies} for linearizability" if least else ""
 
     checked = runs["linearizability_checked"]
     yield from for_each(runs, [checked > 0, checked == 1], describe)

@@ -6,13 +6,10 @@ import pandas as pd
 
 from dashboards.findings import listed
 from dashboards.paper.references import cite
-from dashboards.paper.wording import count, for_each, protocol_names, values
+from dashboards.paper.wording import for_each, protocol_names
 from dashboards.style import theme
-
-
-def is_real(runs: pd.DataFrame) -> "pd.Series[bool]":
-    """Return whether each run is of a real system."""
-    return runs["system_version"] != ""
+from dashboards.style.phrases import count, values
+from experiments.results.limits import is_real
 
 
 def versions(runs: pd.DataFrame) -> str:

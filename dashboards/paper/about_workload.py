@@ -6,12 +6,13 @@ from pathlib import PurePath
 import pandas as pd
 
 from dashboards.findings import listed
-from dashboards.paper.about_systems import is_real
 from dashboards.paper.message_sizes import SIZES
 from dashboards.paper.references import cite
-from dashboards.paper.wording import count, either, for_each, percent, protocol_names, span, values
+from dashboards.paper.wording import for_each, protocol_names
+from dashboards.style.phrases import READS, count, either, percent, span, values
 from dashboards.style.setting_labels import defaults
 from experiments.results import presentations
+from experiments.results.limits import is_real
 from experiments.results.trace_mix import trace_mix
 from experiments.suite.run_config import config_of
 
@@ -44,13 +45,6 @@ _TRACED = {
     "update": "partial updates",
     "read_and_update": "atomic read-modify-writes",
 }
-
-_SERVED = {
-    "log": "ordered in the log like writes",
-    "leader": "served by the leader under a lease",
-    "any_replica": "served by any replica",
-}
-"""How reads are served, by the value of `reads_from`."""
 
 
 def load(runs: pd.DataFrame) -> Iterator[str]:
@@ -213,9 +207,9 @@ def reads(runs: pd.DataFrame) -> Iterator[str]:
     used = {*runs.loc[has_reads, "reads_from"], *drawn.loc[drawn[_MIX[0]] > 0, "reads_from"]}
     if used:
         subject = "Reads" if len(used) == 1 else "Depending on the run, reads"
-        yield f"{subject}{whose if used == {'log'} else ''} were {served(used)}."
+        yield f"{subject}{whose if used == {'log'} else ''} were served {served(used)}."
 
 
 def served(reads_from: Collection[str]) -> str:
-    """Return how reads were served with these values of the setting."""
-    return either(text for key, text in _SERVED.items() if key in reads_from)
+    """Return where reads were served with these values of the setting."""
+    return either(text for key, text in READS.items() if key in reads_from)

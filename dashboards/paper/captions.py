@@ -12,21 +12,23 @@ from pathlib import PurePath
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.findings import listed
-from dashboards.paper.about_hosts import CPU_COSTS, are_led, bandwidth, in_place_of_the_leader
-from dashboards.paper.about_measurement import kind_of_intervals
+from dashboards.findings.words import hosts_of
+from dashboards.paper.about_hosts import are_led, in_place_of_the_leader
 from dashboards.paper.about_workload import served, workload_name
-from dashboards.paper.wording import count, either, protocol_names, sentence, span, values
+from dashboards.paper.wording import protocol_names, sentence
+from dashboards.plots.builders import CAPACITY_LABEL
 from dashboards.plots.catalogue import entry_of
 from dashboards.plots.curves import size_name
 from dashboards.plots.relief import unloaded, unrelieved
-from dashboards.plots.throughput import CAPACITY_LABEL
 from dashboards.plots.time_series.events import select_runs
 from dashboards.plots.time_series.faults import FAULT_LABEL
 from dashboards.style import theme
+from dashboards.style.phrases import count, either, kind_of_intervals, span, values
 from experiments.analysis.fault_words import describe_faults
 from experiments.analysis.placement import placement
 from experiments.analysis.result_checks import KEPT_UP_SHARE
+from experiments.results.estimate import Estimate
+from experiments.results.measures import in_tables
 from experiments.results.peaks import has_peaks
 from experiments.results.statistics import aggregate_repeats, is_valid
 
@@ -40,6 +42,12 @@ def of_table(runs: pd.DataFrame) -> str:
     text = f"Throughput and latency of {protocol_names(valid)}. {_conditions(valid)}"
     if kind := kind_of_intervals(aggregate_repeats(valid)):
         text += f" Each number is the median of the repeats, with {kind} in parentheses."
+    points = aggregate_repeats(valid).to_dict("records")
+    cells = [Estimate.of(point, each.column) for point in points for each in in_tables(valid)]
+    if any(each.is_lower_bound for each in cells):
+        text += " A value is only a lower bound if requests were still waiting when the load ended."
+    if any(each.is_overloaded for each in cells):
+        text += " An overloaded system has no steady latency, which a dash marks."
     return text
 
 
@@ -97,7 +105,6 @@ _PHRASES: Mapping[str, Callable[[pd.DataFrame], str]] = {
     "hatched": lambda runs: "Hatched bars belong to the leader's host." * bool(are_led(runs).any()),
     "high_load": _high_load,
     "low_load": _low_load,
-    "medians": _if_repeated("Bars are medians of the repeats."),
     "numbers": _if_repeated("Each number is the median of the repeats, with {intervals}."),
     "pooled": _if_repeated("The samples of all repeats are pooled."),
     "reads": lambda runs: served({*runs["reads_from"]}),
@@ -137,7 +144,8 @@ def _marks(figure: go.Figure, runs: pd.DataFrame) -> Iterator[str]:
 
 def _conditions(runs: pd.DataFrame) -> str:
     """Return a sentence with the hosts, the load and the workload of valid runs."""
-    return f"Setup: {_hosts(runs)}; {_load(runs)}; {_workload(runs)}."
+    parts = hosts_of(*runs.to_dict("records")), _round_trips(runs), _load(runs), _workload(runs)
+    return f"Setup: {'; '.join(filter(None, parts))}."
 
 
 def _load(runs: pd.DataFrame) -> str:
@@ -160,19 +168,6 @@ def _workload(runs: pd.DataFrame) -> str:
         return workload_name(some) or "a key-value store"
 
     return either(describe(some) for _, some in runs.groupby(["service", "kv_trace", "workload"]))
-
-
-def _hosts(runs: pd.DataFrame) -> str:
-    is_simulated = runs["backend"] == "simulation"
-    hosts = count(runs["replicas"], "simulated host" if is_simulated.all() else "host")
-    if not is_simulated.all():
-        hosts += " (simulated or on Ray)" if is_simulated.any() else " (processes on Ray)"
-    limits = [text] if (text := bandwidth(runs)) else []
-    if (has_cpu := runs[[*CPU_COSTS]].any(axis=1)).any():
-        limits.append(f"a modelled CPU{'' if has_cpu.all() else ' in some runs'}")
-    if round_trips := _round_trips(runs):
-        limits.append(round_trips)
-    return f"{hosts} with {listed(limits)}" if limits else hosts
 
 
 def _round_trips(runs: pd.DataFrame) -> str:

@@ -7,6 +7,7 @@ from pathlib import Path
 import pandas as pd
 
 from dashboards.findings import accepted_p99_ms
+from dashboards.findings.questions import of_paper
 from dashboards.paper import captions, images, references
 from dashboards.paper.methods import cited, methods
 from dashboards.paper.references import LATEX, MARKDOWN
@@ -48,7 +49,7 @@ def write(folder: Path, out: Path, width_cm: float) -> None:
     """
     runs = store.runs(folder)
     points = statistics.aggregate_repeats(runs)
-    plots = [*figures.of_paper(points, accepted_p99_ms(folder))]
+    plots = [*of_paper(points, accepted_p99_ms(folder))]
     if not plots:
         raise InputError(f"{folder}: no run is valid, so there is nothing to write")
     make_folder(out)

@@ -21,13 +21,13 @@ from dashboards.paper import (
 )
 from dashboards.paper.message_sizes import with_message_sizes
 from dashboards.paper.references import Language, cite
-from dashboards.paper.wording import count, values
 from dashboards.style import theme
+from dashboards.style.phrases import count, values
 from dashboards.style.setting_labels import defaults
+from experiments.results.limits import is_real
 from experiments.results.statistics import is_valid
 from experiments.results.variants import has_groups
 from experiments.suite.revisions import RAFT_PROTOCOLS
-from experiments.suite.run_config import IMPLIED
 
 _KEY_SETTINGS = ("window", "batch_bytes_max")
 """Settings that readers need even if they have their default."""
@@ -58,7 +58,7 @@ def _paragraph(runs: pd.DataFrame, folder: Path | None) -> str:
 
 
 def _systems(runs: pd.DataFrame) -> Iterator[str]:
-    names = sorted(runs.loc[~about_systems.is_real(runs), "protocol"].unique())
+    names = sorted(runs.loc[~is_real(runs), "protocol"].unique())
     protocols = names and listed(f"{theme.protocol_name(name)}{cite(name)}" for name in names)
     # The first digits, and the suffix that marks uncommitted changes.
     commits = [f"{commit[:12]}{commit[40:]}" for commit in runs["commit"].unique() if commit]
@@ -89,13 +89,10 @@ def _former_elections(runs: pd.DataFrame) -> Iterator[str]:
 
 
 def _other_settings(runs: pd.DataFrame) -> Iterator[str]:
-    changed = {
-        key
-        for names, alike in runs.groupby([*IMPLIED])
-        for key, default in defaults(*names).items()
-        if key in alike and (alike[key] != default).any()
-    }
-    has_protocols = not about_systems.is_real(runs).all()
+    runs = runs.assign(seed=runs["seed"] - runs["repeat"])  # Each repeat takes the next seed.
+    # Readers do not know what the name of a profile or a workload implies.
+    changed = {key for key, default in defaults().items() if (runs[key] != default).any()}
+    has_protocols = not is_real(runs).all()
     keys = [*_KEY_SETTINGS * has_protocols, *sorted(changed - _DESCRIBED)]
     if not keys:
         return

@@ -8,69 +8,53 @@ from typing import Any, NamedTuple
 import pandas as pd
 
 from dashboards.plots.curves import SETTINGS, distinguishing_settings, size_name
-from dashboards.plots.time_series.events import has_faults
 from dashboards.style import setting_labels, theme
 from dashboards.style.markup import latex_text, markdown_text
-from experiments.results.statistics import (
-    ENDS,
-    Interval,
-    has_own_latencies,
-    interval,
-    is_valid,
-    medians,
-)
+from experiments.results.estimate import AT_LEAST, MISSING_VALUE, Estimate
+from experiments.results.measures import MEASURES, THROUGHPUT, in_tables
+from experiments.results.statistics import Interval, has_own_latencies, is_valid, medians
 from experiments.results.variants import with_variants
 
-_MEASURES = {
-    "throughput_rps": "Throughput (requests/s)",
-    "latency_ms_p50": "Latency p50 (ms)",
-    "latency_ms_p99": "Latency p99 (ms)",
-    "read_ms_p50": "Reads p50 (ms)",
-    "write_ms_p50": "Writes p50 (ms)",
-    "leaderless_s": "Without a leader (s)",
-    "unavailability_s": "Longest wait (s)",
-}
-_BY_OPERATION = {"read_ms_p50", "write_ms_p50"}
-"""Shown instead of the median of all requests."""
-_AFTER_FAULTS = {"leaderless_s", "unavailability_s"}
+_LEFT_OUT = ("cpu_us_per_request", "read_ms_p99", "write_ms_p99")
+"""Measures for which a paper has no room."""
 
 
 def result_table(runs: pd.DataFrame) -> pd.DataFrame:
-    """Return the results of each point: its varied settings, then an `Interval` of each measure.
+    """Return the results of each point: its varied settings, then an `Estimate` of each measure.
 
     Only valid runs count. The titles of the columns contain their units.
     """
     valid = with_variants(runs[is_valid(runs)])
     keys = ["protocol", *distinguishing_settings(valid, (*SETTINGS, "clients"))]
-    hidden = {
-        *(() if has_faults(valid).any() else _AFTER_FAULTS),
-        *(["latency_ms_p50"] if has_own_latencies(valid) else _BY_OPERATION),
-    }
-    shown = [key for key in _MEASURES if key not in hidden and valid[key].notna().any()]
+    hidden = {*_LEFT_OUT, *["latency_ms_p50"] * has_own_latencies(valid)}  # Each kind has its own.
+    shown = {
+        each.column: "Latency " * each.column.startswith("latency") + each.heading
+        for each in in_tables(valid)
+        if each.column not in hidden
+    } | {THROUGHPUT: MEASURES[THROUGHPUT].title}
     points = medians(valid, keys, shown).sort_values(keys)
     points = points.assign(protocol=points["protocol"].map(theme.protocol_name))
-    measures = {key: _MEASURES[key] for key in shown}
-    rates = [f"throughput_rps{end}" for end in ENDS]
-    if points["throughput_rps"].min() >= 1e3:  # Otherwise 392 requests/s would read 0.392.
-        points[rates] /= 1e3
-        measures["throughput_rps"] = "Throughput (k requests/s)"
+    measures = {title: intervals(points, key) for key, title in shown.items()}
+    if points[THROUGHPUT].min() >= 1e3:  # Otherwise 392 requests/s would read 0.392.
+        rates = measures.pop(shown[THROUGHPUT]).map(lambda each: each.per(1e3))
+        measures = {"Throughput (k requests/s)": rates, **measures}
     titles = {key: setting_labels.title(key) for key in keys}
     settings = points[keys].rename(
         columns=titles | {"request_bytes": f"{size_name(valid)} (bytes)"}
     )
-    return settings.assign(**{title: intervals(points, key) for key, title in measures.items()})
+    return settings.assign(**measures)
 
 
 def intervals(points: pd.DataFrame, measure: str) -> "pd.Series[Any]":
-    """Return a measure of each point of `statistics.medians` as an `Interval`."""
-    found = [interval(point, measure) for point in points.to_dict("records")]
+    """Return a measure of each point of `statistics.medians` as an `Estimate`."""
+    found = [Estimate.of(point, measure) for point in points.to_dict("records")]
     return pd.Series(found, points.index, dtype=object)
 
 
 def to_latex(table: pd.DataFrame) -> str:
     """Return a table for LaTeX, without its index. It needs the packages booktabs and siunitx.
 
-    Cells are texts, numbers or `Interval`s. Missing values are empty.
+    Cells are texts, numbers or `Estimate`s. Missing values are empty.
     """
     columns = [_read(title, table.iloc[:, at]) for at, title in enumerate(table)]
     layout = "".join(map(_latex_layout, columns))
@@ -122,35 +106,27 @@ class _Column(NamedTuple):
 
 
 def _read(title: object, values: "pd.Series[Any]") -> _Column:
-    cells = values.tolist()
+    cells = [Estimate(*each) if isinstance(each, Interval) else each for each in values.tolist()]
     known = [cell for cell in cells if not _is_missing(cell)]
-    is_number = bool(known) and all(isinstance(cell, Interval | Real) for cell in known)
+    is_number = bool(known) and all(isinstance(cell, Estimate | Real) for cell in known)
     return _Column(
         str(title),
         ["" if _is_missing(cell) else _number(cell) for cell in cells],
-        [_ends(cell) if isinstance(cell, Interval) else "" for cell in cells],
+        [cell.ends.replace(",", "") if isinstance(cell, Estimate) else "" for cell in cells],
         is_number,
     )
 
 
 def _is_missing(cell: object) -> bool:
-    value = cell.value if isinstance(cell, Interval) else cell
-    return value is None or (isinstance(value, float) and not math.isfinite(value))
+    if isinstance(cell, Estimate):
+        return not (cell.is_overloaded or math.isfinite(cell.value))
+    return cell is None or (isinstance(cell, float) and not math.isfinite(cell))
 
 
 def _number(cell: object) -> str:
-    if isinstance(cell, Interval):
-        return _significant(cell.value)
+    if isinstance(cell, Estimate):
+        return cell.number.replace(",", "")
     return f"{cell:.10g}" if isinstance(cell, float) else str(cell)
-
-
-def _ends(cell: Interval) -> str:
-    value, low, high = map(_significant, cell)
-    return "" if {low, high} == {value} else f"({low}\N{EN DASH}{high})"
-
-
-def _significant(value: float) -> str:
-    return theme.format_significant(value).replace(",", "")
 
 
 # --- LaTeX --------------------------------------------------------------------------------------
@@ -160,9 +136,10 @@ def _latex_layout(column: _Column) -> str:
     """Return the layout of a column. Its numbers are aligned at their decimal points."""
     if not column.is_number:
         return "l"
-    parts = [cell.partition(".") for cell in column.cells]
+    parts = [cell.removeprefix(AT_LEAST).partition(".") for cell in column.cells]
+    bound = r"\geq" * any(AT_LEAST in cell for cell in column.cells)
     whole, decimals = (max(len(part[at]) for part in parts) for at in (0, 2))
-    return f"S[table-format={whole}.{decimals}]" + ("@{ }l" if any(column.intervals) else "")
+    return f"S[table-format={bound}{whole}.{decimals}]" + ("@{ }l" if any(column.intervals) else "")
 
 
 def _split_title(column: _Column) -> tuple[str, str]:
@@ -180,10 +157,13 @@ def _latex_head(column: _Column, text: str) -> str:
 def _latex_cells(column: _Column) -> Iterable[str]:
     if not column.is_number:
         return map(latex_text, column.cells)
+    cells = [
+        each.replace(AT_LEAST, r"\geq ").replace(MISSING_VALUE, "{--}") for each in column.cells
+    ]
     if not any(column.intervals):
-        return column.cells
+        return cells
     ends = [end.replace("\N{EN DASH}", "--") for end in column.intervals]
-    return map(" & ".join, zip(column.cells, ends, strict=True))
+    return map(" & ".join, zip(cells, ends, strict=True))
 
 
 def _latex_row(cells: Iterable[str]) -> str:

@@ -1,46 +1,12 @@
-"""Turns columns of runs into phrases, and states for which runs a sentence holds."""
+"""Names the protocols of runs, and states for which runs a sentence holds."""
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from numbers import Real
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 import pandas as pd
 
 from dashboards.findings import listed
 from dashboards.style import theme
-
-_VALUES_MAX = 3
-"""More numbers are given as a range."""
-
-
-def values(column: Iterable[Any]) -> str:
-    """Return the different values as alternatives, or many numbers as their range."""
-    found = sorted({*column})
-    texts = [f"{each:,.12g}" if isinstance(each, Real) else str(each) or "none" for each in found]
-    if len(found) > _VALUES_MAX and isinstance(found[0], Real):
-        return f"{texts[0]} to {texts[-1]}"
-    return either(texts)
-
-
-def span(numbers: Sequence[float]) -> str:
-    """Return the lowest and the highest number, or one if they are equal."""
-    return " to ".join(f"{each:,.12g}" for each in sorted({min(numbers), max(numbers)}))
-
-
-def count(column: "pd.Series[Any]", noun: str) -> str:
-    """Return the `values` of a column with a noun, such as "3 or 5 replicas"."""
-    return f"{values(column)} {noun}{'' if {*column} == {1} else 's'}"
-
-
-def percent(shares: Iterable[float]) -> str:
-    """Return the `values` of shares from 0 to 1 in percent."""
-    return f"{values(round(100 * each, 6) for each in shares)}%"
-
-
-def either(words: Iterable[str]) -> str:
-    """Join different words by commas and "or"."""
-    *others, last = dict.fromkeys(words)
-    return f"{', '.join(others)} or {last}" if others else last
 
 
 def protocol_names(runs: pd.DataFrame) -> str:

@@ -15,9 +15,12 @@ import plotly.graph_objects as go
 from dashboards.style import setting_labels, theme
 from dashboards.style.markup import figure_text, shorten
 from experiments.results import variants
+from experiments.results.estimate import Estimate
 from experiments.results.limits import limit_name
+from experiments.results.measures import THROUGHPUT
 from experiments.results.peaks import as_asked, without_lower_loads
-from experiments.results.statistics import POINT
+from experiments.results.statistics import POINT, aggregate_repeats, medians
+from experiments.results.statistics import varying_settings as varying_settings  # noqa: PLC0414
 from experiments.results.store import CONFIGURATION_COLUMNS
 from experiments.suite import SHOWN_CHOICES
 from experiments.suite.run_config import NAMES
@@ -38,6 +41,10 @@ SETTINGS = ("replicas", *(key for key in CONFIGURATION_COLUMNS if key in POINT))
 _CELL_OPACITY_MAX = 0.6
 """Text remains readable on it."""
 
+_CELLS = {"texttemplate": "%{text}", "hoverinfo": "text", "xgap": 2, "ygap": 2, "zmin": 0}
+CELLS_AXIS = {"type": "category", "showgrid": False, "showline": False, "ticks": ""}
+"""The values of heat maps grow by factors, so their axes use categories."""
+
 _NOTHING: Mapping[str, str] = MappingProxyType({})
 
 
@@ -53,21 +60,24 @@ class Curve:
     rows: pd.DataFrame
     records: Sequence[Mapping[Hashable, Any]]
     """The same rows as dicts. To save time, `split_into_curves` converts all curves at once."""
+    label: str = ""
+    """Its own name, instead of that of its protocol and settings."""
 
     @property
     def name(self) -> str:
         """Name of the curve in the legend, as HTML."""
-        return ", ".join(filter(None, (theme.label(self.protocol), self.settings)))
+        return self.label or ", ".join(filter(None, (theme.label(self.protocol), self.settings)))
 
 
-def split_into_curves(table: pd.DataFrame, along: str = "clients") -> list[Curve]:
+def split_into_curves(table: pd.DataFrame, along: str = "clients", *ignored: str) -> list[Curve]:
     """Split a table with the columns protocol, clients and `SETTINGS` into curves.
 
-    `along` is the setting on the x axis: "clients" or one of `SETTINGS`. A protocol with groups
-    counts as another one (`experiments.results.variants`).
+    `along` is the setting on the x axis: "clients" or one of `SETTINGS`. With "protocol", each
+    point is a curve. A protocol with groups counts as another one (`experiments.results.variants`).
+    The settings `ignored` distinguish no curves.
     """
     table = variants.with_variants(table)
-    left_out = {along, *_named_by_variants(table)}
+    left_out = {along, *ignored, *_named_by_variants(table)}
     keys = (key for key in ("clients", *SETTINGS) if key not in left_out)
     table = table if along == "clients" else without_lower_loads(table)
     asked = as_asked(table)
@@ -99,6 +109,19 @@ def _named_by_variants(table: pd.DataFrame) -> Sequence[str]:
     return (*variants.SETTINGS, "case") if is_same else variants.SETTINGS
 
 
+def points_with(runs: pd.DataFrame, column: str) -> pd.DataFrame:
+    """Return the points of valid runs with the median of a further column, named by a run."""
+    further = medians(runs, POINT, [column]).filter(like=column)
+    return aggregate_repeats(runs).join(further).set_axis(runs.drop_duplicates([*POINT]).index)
+
+
+def step_line(curve: Curve, x: Any, y: Any, hover: str, *, is_first: bool) -> go.Scatter:
+    """Return a distribution of a curve. Only its line in the first panel is in the legend."""
+    line = theme.line(curve.protocol, theme.dash(curve.rank)) | {"shape": "hv"}
+    legend = {"name": curve.name, "legendgroup": curve.name, "showlegend": is_first}
+    return go.Scatter(x=[*x], y=[*y], mode="lines", line=line, hovertemplate=hover, **legend)
+
+
 def busiest(runs: pd.DataFrame) -> pd.DataFrame:
     """Return the runs with the most clients of each curve."""
     curves = [curve.rows for curve in split_into_curves(runs)] if len(runs) else [runs]
@@ -111,11 +134,19 @@ def varies(column: "pd.Series[Any]") -> bool:
     return bool((column != column.iloc[0]).any())
 
 
-def varying_settings(table: pd.DataFrame, keys: Iterable[str]) -> list[str]:
-    """Return the columns among `keys` that have several values."""
-    keys = [*keys]
-    values = table[keys].to_numpy(object)  # Much faster than column by column.
-    return [keys[at] for at in np.flatnonzero((values != values[:1]).any(axis=0))]
+def has_closed_loads(points: pd.DataFrame) -> bool:
+    """Return whether all points are closed-loop, with different numbers of clients."""
+    return bool((points["arrival_rate_rps"] == 0).all()) and varies(points["clients"])
+
+
+def has_curves_by_clients(points: pd.DataFrame) -> bool:
+    """Return whether something was measured with several numbers of clients."""
+    return any(len(curve.records) > 1 for curve in split_into_curves(points, "clients"))
+
+
+def has_few_settings(points: pd.DataFrame) -> bool:
+    """Return whether there are so few combinations of settings that each can have a line."""
+    return len(split_into_curves(points)) <= 12
 
 
 def rows_of(table: pd.DataFrame, keys: Sequence[str]) -> list[tuple[Any, ...]]:
@@ -216,10 +247,8 @@ def _size(row: Mapping[Hashable, Any]) -> dict[str, str]:
 
 def size_name(points: pd.DataFrame) -> str:
     """Return what `request_bytes` is the size of: in a key-value store, it is that of a record."""
-    is_store = points["service"] == "kv"
-    if is_store.all():
-        return "Record size"
-    return "Request or record size" if is_store.any() else "Request size"
+    items = {setting_labels.sized_item([each]) for each in points["service"].unique()}
+    return f"{' or '.join(sorted(items, reverse=True)).capitalize()} size"
 
 
 def cpu_per_request(row: Mapping[Hashable, Any]) -> str:
@@ -267,13 +296,26 @@ def group_names(names: "pd.Series[str]") -> "pd.Series[str]":
     return names.map(dict(zip(own, shown, strict=True)))
 
 
+def in_groups(points: pd.DataFrame) -> pd.DataFrame:
+    """Return points with the column `group`: the settings that distinguish them, as HTML."""
+    curves = sorted(split_into_curves(points, "protocol"), key=lambda curve: curve.rank)
+    names = (curve.settings.replace(", ", "<br>") or " " for curve in curves)
+    return pd.concat(
+        curve.rows.assign(group=name) for curve, name in zip(curves, names, strict=True)
+    )
+
+
 def grouped_bars(
-    bars: pd.DataFrame, measure: str, numbers: Sequence[str]
+    bars: pd.DataFrame, measure: str, numbers: Sequence[str] = ()
 ) -> Iterator[go.Bar | go.Scatter]:
     """Yield the bars and labels of each protocol, for a figure with `groups_layout`.
 
-    The column `group` has the name of each bar's group, and `numbers` the label of each, as HTML.
+    The column `group` has the name of each bar's group, as HTML. The label of a bar is in `numbers`
+    or the column `number`, or else it is its value.
     """
+    numbers = numbers or [
+        row.get("number") or bar_number(row, measure) for row in bars.to_dict("records")
+    ]
     for protocol, rows in variants.with_variants(bars).assign(number=numbers).groupby("protocol"):
         name = theme.label(str(protocol))
         hovers = [
@@ -291,6 +333,12 @@ def grouped_bars(
             **marker_attributes(rows, hovers),
         )
         yield bar_labels(rows, measure).update(name=name, legendgroup=name, offsetgroup=name)
+
+
+def bar_number(point: Mapping[Hashable, Any], measure: str) -> str:
+    """Return the label of a bar: its median, with the mark of a lower bound."""
+    found = Estimate.of(point, measure)
+    return theme.format_si(found.value) if measure == THROUGHPUT else found.number
 
 
 def bar_labels(bars: pd.DataFrame, measure: str) -> go.Scatter:
@@ -321,20 +369,19 @@ def measure_axis(
     return theme.linear_axis(title, ticks) | {"range": [0, top]}
 
 
-def heat_map_cells(protocol: str, table: pd.DataFrame) -> dict[str, Any]:
-    """Return how to draw the cells of a heat map: texts on shades of the protocol's colour.
+def heat_map(protocol: str, cells: pd.DataFrame, x: str, y: str, **look: Any) -> go.Heatmap:
+    """Return points as texts on shades of a protocol's colour, by two settings.
 
-    `table` has the columns `hover` and `name`, the point that a click selects.
+    `cells` have the columns `shade`, `text` and `hover`. The axes need `CELLS_AXIS`.
     """
-    return {
-        "texttemplate": "%{text}",
-        "hovertext": table["hover"],
-        "hoverinfo": "text",
-        "customdata": table["name"].to_numpy(object).tolist(),
-        "xgap": 2,
-        "ygap": 2,
-        "colorscale": [
-            [0, theme.with_opacity(protocol, 0)],
-            [1, theme.with_opacity(protocol, _CELL_OPACITY_MAX)],
-        ],
-    }
+    table = cells.assign(name=cells.index).pivot(index=y, columns=x)
+    shades = [[end, theme.with_opacity(protocol, end * _CELL_OPACITY_MAX)] for end in (0, 1)]
+    return go.Heatmap(
+        x=[f"{each:,}" + " hosts" * (x == "replicas") for each in table["shade"].columns],
+        y=[f"{each:,}" for each in table.index],
+        z=table["shade"],
+        text=table["text"].fillna(""),
+        hovertext=table["hover"],
+        customdata=table["name"].to_numpy(object).tolist(),
+        **_CELLS | {"colorscale": shades} | look,
+    )

@@ -11,17 +11,25 @@ from typing import NamedTuple
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.curves import hover_text, marker_attributes
+from dashboards.plots.builders import Axis
+from dashboards.plots.curves import (
+    Curve,
+    bar_labels,
+    bar_number,
+    hover_text,
+    marker_attributes,
+    measured_line,
+)
+from dashboards.plots.latency import felt_after
 from dashboards.plots.relief import in_order
 from dashboards.style import theme
 from dashboards.style.markup import figure_text, shorten
-from experiments.analysis.fault_words import first_verb, name_faults
+from experiments.analysis.fault_words import name_faults
 from experiments.results import presentations
 from experiments.results.limits import Row, is_peak
+from experiments.results.measures import MEAN_LATENCY, THROUGHPUT, WAIT
 from experiments.results.peaks import without_lower_loads
 from experiments.results.variants import Variant, has_groups, variant_of
-
-THROUGHPUT = "throughput_rps"
 
 _COLUMNS = 3
 _ROW_PIXELS = 250
@@ -35,8 +43,11 @@ class Panel(NamedTuple):
     place: tuple[int, int]
     title: str
     measure: str
-    axis: str
-    unit: str
+
+    @property
+    def axis(self) -> Axis:
+        """The axis of its measure."""
+        return Axis.of(self.measure, "Peak throughput (requests/s)" * (self.measure == THROUGHPUT))
 
     @property
     def is_price(self) -> bool:
@@ -46,21 +57,17 @@ class Panel(NamedTuple):
 
 def panel_of(point: Row) -> Panel:
     """Return the panel that shows a point."""
-    mean = "latency_ms_mean", "Mean latency", "ms"
-    peak = THROUGHPUT, "Peak throughput", "requests/s"
     if point["faults"]:
-        title = name_faults(point["faults"])
-        if first_verb(point["faults"]) == "slow":
-            return Panel((3, 0), title, *mean)
-        return Panel((5, 0), title, "unavailability_s", "Longest wait", "s")
+        measure = felt_after(point["faults"])
+        return Panel((5 if measure == WAIT else 3, 0), name_faults(point["faults"]), measure)
     if point["regions"]:
-        return Panel((2, 0), "Hosts in several regions", *mean)
+        return Panel((2, 0), "Hosts in several regions", MEAN_LATENCY)
     if point["arrival_rate_rps"]:
-        return Panel((1, 0), f"A load of {point['arrival_rate_rps']:,.0f} requests/s", *mean)
+        return Panel((1, 0), f"A load of {point['arrival_rate_rps']:,.0f} requests/s", MEAN_LATENCY)
     if hot := point["kv_conflict_fraction"]:
-        return Panel((4, 0), f"{hot:.0%} of the requests for one key", *peak)
+        return Panel((4, 0), f"{hot:.0%} of the requests for one key", THROUGHPUT)
     size = point["request_bytes"]
-    return Panel((0, size), f"Requests of {size:,} bytes", *peak)
+    return Panel((0, size), f"Requests of {size:,} bytes", THROUGHPUT)
 
 
 def design_name(point: Row) -> str:
@@ -114,6 +121,7 @@ def has_designs(points: pd.DataFrame) -> bool:
     f"show what each design gives up. {theme.ERROR_BARS}",
     caption="Peak throughput against the number of hosts (lines), or the effect of one condition "
     "(bars), for each way to offload a leader.",
+    suits=has_designs,
 )
 def designs(points: pd.DataFrame) -> go.Figure:
     """Plot a panel of lines for each size of requests, and one of bars for each price."""
@@ -138,9 +146,7 @@ def designs(points: pd.DataFrame) -> go.Figure:
                 _add_bars(figure, panel, own, [*found["design"].unique()], place)
             else:
                 _add_lines(figure, panel, own, place)
-    in_legend = {trace.name: trace for trace in figure.select_traces({"mode": "lines+markers"})}
-    for trace in in_legend.values():
-        trace.showlegend = True
+    theme.deduplicate_legend(figure)
     figure.update_annotations(font_size=14)
     # The names of the bars already take the width that a legend on the right would need.
     top = theme.TITLE_PIXELS + 48 + _LEGEND_PIXELS * bool(peaks)
@@ -153,24 +159,14 @@ def _add_lines(
     figure: go.Figure, panel: Panel, points: pd.DataFrame, place: Mapping[str, int]
 ) -> None:
     for rank, (design, own) in enumerate(points.groupby("design", sort=False)):
-        rows, name = own.to_dict("records"), figure_text(str(design))
+        rows = own.to_dict("records")
         # Several designs reach the same ceiling, so their lines must differ in more than colour.
-        marker = theme.marker(variant_of(rows[0]), rank)
+        curve = Curve(variant_of(rows[0]), "", rank, own, rows, figure_text(str(design)))
+        line = measured_line(curve, "replicas", panel.measure)
+        marker = line["marker"]
         marker["symbol"] = [marker["symbol"] + ("" if is_peak(row) else "-open") for row in rows]
-        line = go.Scatter(
-            x=own["replicas"].tolist(),
-            y=own[panel.measure].tolist(),
-            error_y=theme.interval(own, panel.measure),
-            mode="lines+markers",
-            name=name,
-            legendgroup=name,
-            showlegend=False,
-            line=theme.line(variant_of(rows[0]), theme.dash(rank)),
-            marker=marker,
-            **marker_attributes(own, [hover_text(name, row) for row in rows]),
-        )
         figure.add_trace(line, **place)
-    title = f"{panel.axis}<br>({panel.unit})" if place["col"] == 1 else ""
+    title = panel.axis.in_two_lines.title if place["col"] == 1 else ""
     figure.update_yaxes(theme.linear_axis(title), **place)
     hosts = sorted({*points["replicas"]})
     figure.update_xaxes(title_text="Hosts (count)", tickvals=hosts, **place)
@@ -194,20 +190,13 @@ def _add_bars(
         showlegend=False,
         **marker_attributes(points, [*map(hover_text, names, rows)]),
     )
-    labels = go.Scatter(
-        x=ends.tolist(),
-        y=names,
-        text=[f" {_format(each, panel.unit)}" for each in points[panel.measure]],
-        mode="text",
-        textposition="middle right",
-        textfont={"size": 12},
-        showlegend=False,
-        hoverinfo="skip",
-    )
+    numbers = [f" {bar_number(row, panel.measure)}" for row in rows]
+    labels = bar_labels(points.assign(group=names, number=numbers), panel.measure)
+    labels.update(x=ends.tolist(), y=names, textposition="middle right")
     figure.add_trace(bars, **place).add_trace(labels, **place)
-    ticks = theme.SI_TICKS if panel.measure == THROUGHPUT else theme.PLAIN_TICKS
-    axis = theme.linear_axis(f"{panel.axis} ({panel.unit})", ticks)
-    figure.update_xaxes(axis, range=[0, _ROOM_FOR_LABELS * ends.max()], **place)
+    figure.update_xaxes(
+        panel.axis.layout(points), range=[0, _ROOM_FOR_LABELS * ends.max()], **place
+    )
     figure.update_yaxes(
         theme.categories(pd.Series([*map(figure_text, order)])),
         range=[len(order) - 0.5, -0.5],
@@ -216,7 +205,3 @@ def _add_bars(
         ticks="",
         **place,
     )
-
-
-def _format(value: float, unit: str) -> str:
-    return f"{value:.2f}" if unit == "s" else theme.format_si(value)

@@ -7,7 +7,7 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.curves import busiest, split_into_curves
+from dashboards.plots.curves import busiest, has_few_settings, split_into_curves, step_line
 from dashboards.style import theme
 from experiments.results.statistics import distribution, in_window, measured_window
 from experiments.results.window_latency import waiting_at
@@ -50,6 +50,7 @@ def at_highest_load(runs: pd.DataFrame) -> pd.DataFrame:
     f"tail. A tail ends where fewer than {FEW_REQUESTS} samples remain.",
     caption="Cumulative distribution of the latency {high_load}, and its complement on a "
     f"logarithmic scale, which ends where fewer than {FEW_REQUESTS} samples remain. {{pooled}}",
+    suits=has_few_settings,
 )
 def latency_cdf(runs: pd.DataFrame, timeline: pd.DataFrame, latency: pd.DataFrame) -> go.Figure:
     """Plot the CDF and the CCDF of the latency, one line per curve. All runs must be valid."""
@@ -70,19 +71,9 @@ def latency_cdf(runs: pd.DataFrame, timeline: pd.DataFrame, latency: pd.DataFram
         longer = (tail["beyond"].clip(lower=FEW_REQUESTS) / found["count"].sum()).clip(upper=1)
         parts = {"at most": (found, found["share"]), "more than": (tail, longer)}
         for column, (relation, (rows, shares)) in enumerate(parts.items(), 1):
-            figure.add_scatter(
-                x=rows["latency_ms"].tolist(),
-                y=shares.tolist(),
-                mode="lines",
-                line=theme.line(curve.protocol, theme.dash(curve.rank)) | {"shape": "hv"},
-                name=curve.name,
-                legendgroup=curve.name,
-                showlegend=column == 1,
-                customdata=[curve.rows.index[0]] * len(rows),
-                hovertemplate=f"%{{y:.3~%}} took {relation} %{{x:.3~f}} ms",
-                row=1,
-                col=column,
-            )
+            hover = f"%{{y:.3~%}} took {relation} %{{x:.3~f}} ms"
+            line = step_line(curve, rows["latency_ms"], shares, hover, is_first=column == 1)
+            figure.add_trace(line.update(customdata=[curve.rows.index[0]] * len(rows)), 1, column)
         shown_ms += found["latency_ms"].tolist()
         rarest = min([rarest, *longer])
     figure.update_xaxes(theme.padded_log_axis("Latency (ms)", shown_ms, theme.PLAIN_TICKS))

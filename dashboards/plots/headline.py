@@ -10,6 +10,7 @@ import plotly.graph_objects as go
 from dashboards.findings import LOADS, VARIED, Comparison, HostLoad, compared_point
 from dashboards.plots.curves import measured_line
 from dashboards.style import theme
+from experiments.results.measures import MEASURES, THROUGHPUT
 from experiments.results.statistics import interval
 
 _HEIGHT_PIXELS = 330
@@ -42,7 +43,7 @@ def throughput(comparison: Comparison) -> go.Figure:
         showlegend=False,
         margin={"l": 56, "r": max(130, _CHARACTER_PIXELS * longest + 36), "b": 48},
         xaxis=axis,
-        yaxis=theme.linear_axis("Throughput (requests/s)"),
+        yaxis=theme.linear_axis(MEASURES[THROUGHPUT].title),
     )
     _label_ends(figure, comparison)
     for curve in comparison.curves:

@@ -7,9 +7,15 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.findings.bottleneck import capacities
-from dashboards.plots.curves import legend_entry, marker_attributes, split_into_curves, varies
+from dashboards.plots.curves import (
+    has_few_settings,
+    legend_entry,
+    marker_attributes,
+    split_into_curves,
+    varies,
+)
 from dashboards.style import setting_labels, theme
+from experiments.results.limits import own_capacities
 from experiments.results.statistics import medians, usage_by_run
 
 PANELS = {
@@ -68,6 +74,7 @@ def _usage_by_role(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
     "Each protocol is shown with its largest number of clients. Hatched bars belong to the "
     f"leader's host. Equal bars mean that the load is balanced. {theme.ERROR_BARS}",
     caption="Resource usage of each host. {hatched} {unmodelled_cpu}",
+    suits=has_few_settings,
 )
 def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame) -> go.Figure:
     """Plot `usage_under_most_clients`, with a panel for each resource that was measured."""
@@ -81,7 +88,7 @@ def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame) -> go.Figure:
     figure = theme.panels(
         usage_of_hosts.title, rows=1, cols=len(panels), shared_yaxes="all", horizontal_spacing=0.03
     )
-    limits = pd.DataFrame(map(capacities, by_name.values()))
+    limits = pd.DataFrame(map(own_capacities, by_name.values()))
     for column, (measure, title) in enumerate(panels.items(), start=1):
         for bars in _usage_bars(rows, measure):
             figure.add_trace(bars, row=1, col=column)

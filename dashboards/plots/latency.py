@@ -9,31 +9,34 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots import world_map
+from dashboards.plots.builders import Axis, Panel, bars, lines
 from dashboards.plots.curves import (
     LATENCIES,
     PERCENTILES,
     Curve,
     group_names,
-    grouped_bars,
-    groups_layout,
     halo,
+    has_closed_loads,
+    in_groups,
     legend_entry,
-    measure_axis,
     measured_line,
     split_into_curves,
+    step_line,
 )
 from dashboards.plots.distribution import (  # Released programs import it from here.
     latency_distribution as latency_distribution,  # noqa: PLC0414
 )
+from dashboards.plots.open_loop import has_offered_loads
+from dashboards.plots.time_series.partitions import has_partitions
 from dashboards.style import theme
+from experiments.analysis.fault_words import only_slows
+from experiments.results.estimate import SAME_SHARE, leading
+from experiments.results.limits import measures_latency
+from experiments.results.measures import MEAN_LATENCY, MEASURES, THROUGHPUT, WAIT
 from experiments.results.statistics import is_valid, region_names
 from experiments.results.variants import with_variants
 
 # --- Against clients ----------------------------------------------------------------------------
-
-
-_PLACES = ((1, 1), (1, 2), (2, 1), (2, 2))
-"""The row and the column of the panel of each percentile."""
 
 
 @theme.plot(
@@ -42,29 +45,16 @@ _PLACES = ((1, 1), (1, 2), (2, 1), (2, 2))
     "p99.9 than at p50. Beyond saturation, more clients only increase the latency. "
     f"{theme.ERROR_BARS}",
     caption="Latency percentiles against the number of clients.",
+    suits=has_closed_loads,
 )
 def latency_by_clients(points: pd.DataFrame) -> go.Figure:
     """Plot the latency against the clients, with one panel per percentile."""
-    figure = theme.panels(
-        latency_by_clients.title,
-        rows=2,
-        cols=2,
-        shared_xaxes="all",
-        shared_yaxes="all",
-        subplot_titles=list(PERCENTILES),
-        horizontal_spacing=0.04,
-        vertical_spacing=0.09,
-    )
-    for place, measure in zip(_PLACES, PERCENTILES.values(), strict=True):
-        for series in split_into_curves(points):
-            line = measured_line(series, "clients", measure)
-            figure.add_trace(line | {"showlegend": False}, *place)
-    figure.update_traces(showlegend=True, row=1, col=1)
-    latencies = points[list(PERCENTILES.values())]
-    figure.update_xaxes(theme.log_axis("Clients (count)", points["clients"]))
-    figure.update_yaxes(theme.log_axis("Latency (ms)", latencies, theme.PLAIN_TICKS))
-    figure.update_xaxes(title_text="", row=1)
-    figure.update_yaxes(title_text="", col=2)
+    panels = [
+        Panel(points, Axis.of(measure, "Latency (ms)", is_log=True), name)
+        for name, measure in PERCENTILES.items()
+    ]
+    x = Axis.of("clients")
+    figure = lines(latency_by_clients.title, x, panels, columns=2, vertical_spacing=0.09)
     return figure.update_layout(height=680)
 
 
@@ -82,6 +72,7 @@ _KNEE_MEASURE = PERCENTILES[_KNEE_PERCENTILE]
     f"latency grows faster than throughput. {theme.ERROR_BARS}",
     caption="Median (solid) and 99th percentile (dashed) of the latency against throughput, with "
     "a point for each number of clients.",
+    suits=has_closed_loads,
 )
 def latency_by_throughput(points: pd.DataFrame, percentile: str = "p99") -> go.Figure:
     """Plot the median latency and another `percentile` against throughput.
@@ -92,10 +83,10 @@ def latency_by_throughput(points: pd.DataFrame, percentile: str = "p99") -> go.F
     latencies = points[[LATENCIES[each] for each in shown]]
     figure = theme.figure(
         latency_by_throughput.title,
-        xaxis=theme.linear_axis("Throughput (requests/s)"),
+        xaxis=Axis.of(THROUGHPUT).layout(points),
         yaxis=theme.log_axis("Latency (ms)", latencies, theme.PLAIN_TICKS),
     )
-    knees, lines, entries = [], [], []
+    knees, drawn, entries = [], [], []
     for series in split_into_curves(points):
         rates, medians = (series.rows[key].tolist() for key in ("throughput_rps", _KNEE_MEASURE))
         at_knee = knee(rates, medians)
@@ -104,7 +95,7 @@ def latency_by_throughput(points: pd.DataFrame, percentile: str = "p99") -> go.F
             "line": theme.line(series.protocol),
             "marker": theme.marker(series.protocol, series.rank),
         }
-        lines += [_latency_line(series, each, at_knee) for each in shown]
+        drawn += [_latency_line(series, each, at_knee) for each in shown]
         entries.append(legend_entry(series.name, **look).update(legendgroup=series.name))
         if at_knee is not None:
             disc = halo(rates[at_knee], medians[at_knee], theme.colour(series.protocol))
@@ -113,7 +104,7 @@ def latency_by_throughput(points: pd.DataFrame, percentile: str = "p99") -> go.F
             )
     entries += [legend_entry(each, line={"dash": _dash(each)}) for each in shown]
     entries += [halo(None, None, theme.MUTED).update(name="knee")] if knees else []
-    return figure.add_traces([*knees, *lines, *entries])
+    return figure.add_traces([*knees, *drawn, *entries])
 
 
 def knee(throughput_rps: Sequence[float], latency_ms: Sequence[float]) -> int | None:
@@ -146,7 +137,6 @@ def _dash(percentile: str) -> str:
 # --- Without load -------------------------------------------------------------------------------
 
 
-_UNLOADED_MEASURE = "latency_ms_mean"
 _VOTES = {"all": "votes to all", "leader": "votes to the leader"}
 
 
@@ -165,15 +155,11 @@ def latency_without_load(points: pd.DataFrame) -> go.Figure:
     drawn = ordered.assign(group=[f"n = {n}<br>{_VOTES[votes]}" for n, votes in pairs])
     numbers = [
         _unloaded_label(*pair)
-        for pair in zip(drawn[_UNLOADED_MEASURE], relative_to_jpaxos(drawn), strict=True)
+        for pair in zip(drawn[MEAN_LATENCY], relative_to_jpaxos(drawn), strict=True)
     ]
-    figure = theme.figure(
-        latency_without_load.title,
-        **groups_layout(drawn),
-        yaxis=measure_axis(drawn, _UNLOADED_MEASURE, "Mean latency (ms)", theme.PLAIN_TICKS),
-    )
-    figure.update_layout(legend_title={"text": "% relative to JPaxos", "font": {"size": 13}})
-    return figure.add_traces(list(grouped_bars(drawn, _UNLOADED_MEASURE, numbers)))
+    panel = Panel(drawn.assign(number=numbers), Axis.of(MEAN_LATENCY))
+    legend = {"text": "% relative to JPaxos", "font": {"size": 13}}
+    return bars(latency_without_load.title, [panel]).update_layout(legend_title=legend)
 
 
 def relative_to_jpaxos(points: pd.DataFrame) -> "pd.Series[float]":
@@ -184,8 +170,8 @@ def relative_to_jpaxos(points: pd.DataFrame) -> "pd.Series[float]":
     """
     is_base = points["protocol"] == "jpaxos"
     alike = ["replicas", "accept_to"]
-    base = points[is_base].set_index(alike)[_UNLOADED_MEASURE]
-    ratios = points[_UNLOADED_MEASURE] / points[alike].join(base, on=alike)[_UNLOADED_MEASURE]
+    base = points[is_base].set_index(alike)[MEAN_LATENCY]
+    ratios = points[MEAN_LATENCY] / points[alike].join(base, on=alike)[MEAN_LATENCY]
     return (ratios - 1).mask(is_base)
 
 
@@ -194,16 +180,51 @@ def _unloaded_label(latency_ms: float, more: float) -> str:
     return theme.format_significant(latency_ms) + percent
 
 
+# --- Side by side -------------------------------------------------------------------------------
+
+
+_BARS_MAX = 24
+
+
+def felt_after(faults: str) -> str:
+    """Return the measure that shows what clients notice of a schedule of faults, or of none."""
+    return WAIT if faults and not only_slows(faults) else MEAN_LATENCY
+
+
+def is_about_latency(points: pd.DataFrame) -> bool:
+    """Return whether the load of all points is meant to stay below their peaks."""
+    return all(map(measures_latency, points.to_dict("records")))
+
+
+def _has_few_delays(points: pd.DataFrame) -> bool:
+    if faulty := int((points["faults"] != "").sum()):
+        return 2 < faulty <= _BARS_MAX and not has_partitions(points)
+    has_other_figure = has_regions(points) or has_offered_loads(points)
+    return 1 < len(points) <= _BARS_MAX and is_about_latency(points) and not has_other_figure
+
+
+@theme.plot(
+    "Delays side by side",
+    "Bars show how long clients waited: on average or, after a fault that stops a host or a link, "
+    f"at most. {theme.ERROR_BARS}",
+    caption="Mean latency or, after a fault that stops a host or a link, the longest wait.",
+    suits=_has_few_delays,
+)
+def delays(points: pd.DataFrame) -> go.Figure:
+    """Plot a bar for each point with faults or, if there are none, for each point."""
+    faulty = points[points["faults"] != ""]
+    drawn = in_groups(faulty if len(faulty) else points)
+    measures = sorted({*map(felt_after, drawn["faults"])})
+    return bars(delays.title, [Panel(drawn, Axis.of(each)) for each in measures])
+
+
 # --- Over many trials ---------------------------------------------------------------------------
 
 
 TRIALS_MIN = 20
 """Minimum number of trials for a meaningful distribution."""
 
-_FAILOVER_TIMES = {
-    "leaderless_s": "Time without a leader (s)",
-    "unavailability_s": "Longest wait of a client (s)",
-}
+_FAILOVER_TIMES = "leaderless_s", WAIT
 
 
 def has_trials(points: pd.DataFrame) -> bool:
@@ -218,6 +239,7 @@ def has_trials(points: pd.DataFrame) -> bool:
     "longest time that a client waited for a reply. A silent crash breaks no connection, so only "
     "a timeout detects it. A line ends below 100% if trials failed.",
     caption="Cumulative distribution of the failover time, over {trials} per line. {faults}",
+    suits=has_trials,
 )
 def waits_after_faults(trials: pd.DataFrame) -> go.Figure:
     """Plot the distributions of the time without a leader and of the longest wait over runs.
@@ -225,31 +247,18 @@ def waits_after_faults(trials: pd.DataFrame) -> go.Figure:
     `trials` are all runs with faults, including those that failed.
     """
     trials = trials.assign(**{key: trials[key].where(is_valid(trials)) for key in _FAILOVER_TIMES})
-    shown = {key: title for key, title in _FAILOVER_TIMES.items() if trials[key].notna().any()}
+    shown = {key: MEASURES[key].title for key in _FAILOVER_TIMES if trials[key].notna().any()}
     figure = theme.panels(
-        waits_after_faults.title,
-        rows=1,
-        cols=len(shown),
-        shared_yaxes=True,
-        horizontal_spacing=0.05,
+        waits_after_faults.title, cols=len(shown), shared_yaxes=True, horizontal_spacing=0.05
     )
     for column, (measure, title) in enumerate(shown.items(), 1):
-        for curve in split_into_curves(trials):
+        for curve in split_into_curves(trials, "protocol"):
             rows = curve.rows.dropna(subset=measure).sort_values(measure)
             rows = pd.concat([rows.head(1), rows])  # The line begins at the shortest time.
-            line = {
-                "x": rows[measure],
-                "y": np.arange(len(rows)) / len(curve.rows),
-                "mode": "lines",
-                "cliponaxis": False,
-                "line": theme.line(curve.protocol, theme.dash(curve.rank)) | {"shape": "hv"},
-                "name": curve.name,
-                "legendgroup": curve.name,
-                "showlegend": column == 1,
-                "customdata": rows.index.tolist(),
-                "hovertemplate": "%{y:.0%} of the trials: at most %{x:.3~g} s<extra></extra>",
-            }
-            figure.add_scatter(**line, row=1, col=column)
+            hover = "%{y:.0%} of the trials: at most %{x:.3~g} s<extra></extra>"
+            shares = np.arange(len(rows)) / len(curve.rows)
+            line = step_line(curve, rows[measure], shares, hover, is_first=column == 1)
+            figure.add_trace(line.update(customdata=[*rows.index], cliponaxis=False), 1, column)
         figure.update_xaxes(theme.linear_axis(title, theme.PLAIN_TICKS), col=column)
     return figure.update_yaxes(tickformat=".0%").update_yaxes(
         title_text="Share of trials (%)", col=1
@@ -282,6 +291,7 @@ def has_map(points: pd.DataFrame) -> bool:
     f"{theme.ERROR_BARS}",
     caption="Median (bars) and 99th percentile (dots) of the latency of the clients in each "
     "region.",
+    suits=has_regions,
 )
 def latency_by_region(regions: pd.DataFrame) -> go.Figure:
     """Plot the latency by region. `regions` is the result of `statistics.latency_by_region`."""
@@ -324,10 +334,6 @@ def latency_by_region(regions: pd.DataFrame) -> go.Figure:
     return figure.update_layout(height=height, barmode="group", scattermode="group")
 
 
-TIE_SHARE = 0.1
-"""A protocol ties with the fastest if it takes less than this share longer, as in the findings."""
-
-
 def with_most_hosts(table: pd.DataFrame) -> pd.DataFrame:
     """Return the runs, or the rows of regions, with the most hosts."""
     most: pd.DataFrame = table[table["replicas"] == table["replicas"].max()]
@@ -337,21 +343,19 @@ def with_most_hosts(table: pd.DataFrame) -> pd.DataFrame:
 @theme.plot(
     "Fastest protocol by region",
     "Each label names the protocol with the lowest median latency in a region. Protocols tie, and "
-    f"the mark is grey, if they differ by less than {TIE_SHARE:.0%} or their intervals overlap. "
+    f"the mark is grey, if they differ by less than {SAME_SHARE:.0%} or their intervals overlap. "
     "Filled marks are regions with a host.",
     caption="The protocol with the lowest median latency for the clients of each region. Protocols "
-    f"tie if they differ by less than {TIE_SHARE:.0%} or their intervals overlap. Filled circles "
+    f"tie if they differ by less than {SAME_SHARE:.0%} or their intervals overlap. Filled circles "
     "mark regions with a host. {numbers}",
+    suits=has_map,
 )
 def latency_map(regions: pd.DataFrame) -> go.Figure:
     """Plot a map for the most hosts. `regions` is as for `latency_by_region`."""
     labels, colours, points = {}, [], []
-    by_speed = with_most_hosts(regions).sort_values("latency_ms_p50")
-    for region, rows in by_speed.groupby("region"):
-        first = rows.to_dict("records")[0]
-        is_near = rows["latency_ms_p50"] < (1 + TIE_SHARE) * first["latency_ms_p50"]
-        overlaps = rows["latency_ms_p50_low"] <= first["latency_ms_p50_high"]
-        tied = sorted({first["protocol"], *rows.loc[is_near | overlaps, "protocol"]})
+    for region, rows in with_most_hosts(regions).groupby("region"):
+        first, *others = leading(rows.to_dict("records"), "latency_ms_p50")
+        tied = sorted(each["protocol"] for each in (first, *others))
         names = f"{'tie: ' if len(tied) > 1 else ''}{', '.join(map(theme.label, tied))}"
         labels[str(region)] = f"{names}<br>{theme.measured(first, 'latency_ms_p50', 'ms')}"
         colours.append(theme.MUTED if len(tied) > 1 else theme.colour(first["protocol"]))

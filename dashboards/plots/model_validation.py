@@ -8,8 +8,16 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.curves import bar_labels, groups_layout, hover_text, marker_attributes
+from dashboards.plots.builders import Axis
+from dashboards.plots.curves import (
+    bar_labels,
+    groups_layout,
+    has_curves_by_clients,
+    hover_text,
+    marker_attributes,
+)
 from dashboards.style import theme
+from experiments.results.measures import THROUGHPUT
 from experiments.results.variants import with_variants
 
 # --- Computed capacity, virtual time and Ray ----------------------------------------------------
@@ -53,6 +61,7 @@ def has_both_backends(points: pd.DataFrame) -> bool:
     f"{theme.ERROR_BARS}",
     caption="Computed capacity of the hosts, and the highest throughput in the simulator and on "
     "Ray.",
+    suits=lambda points: has_both_backends(points) and not has_curves_by_clients(points),
 )
 def capacity_and_throughput(points: pd.DataFrame) -> go.Figure:
     """Plot capacity, simulation and live throughput by protocol and number of replicas."""
@@ -67,7 +76,7 @@ def capacity_and_throughput(points: pd.DataFrame) -> go.Figure:
     figure = theme.figure(
         capacity_and_throughput.title,
         **groups_layout(rows),
-        yaxis=theme.linear_axis("Throughput (requests/s)") | {"range": [0, _HEADROOM * top]},
+        yaxis=Axis.of(THROUGHPUT).layout(rows) | {"range": [0, _HEADROOM * top]},
     )
     for bar, of_kind in rows.groupby("bar", sort=False):
         labels = bar_labels(of_kind, "throughput_rps").update(offsetgroup=str(bar))
@@ -156,11 +165,8 @@ def calibration(points: pd.DataFrame) -> go.Figure:
     rows = throughput_by_split(points)
     figure = theme.figure(
         calibration.title,
-        xaxis={
-            "title": {"text": "Replicas (count)"},
-            "tickvals": sorted(rows["replicas"].unique()),
-        },
-        yaxis=theme.linear_axis("Throughput (requests/s)"),
+        xaxis=Axis.of("replicas").layout(rows),
+        yaxis=Axis.of(THROUGHPUT).layout(rows),
     )
     predicted = rows[rows["protocol"] == _PREDICTED]
     figure.add_traces(_split_band(predicted))

@@ -6,6 +6,7 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
+from dashboards.plots.builders import Axis, Panel, lines
 from dashboards.plots.curves import (
     Curve,
     hover_text,
@@ -52,39 +53,27 @@ LOAD_PANELS = {
     f"is overloaded, so the latency grows with the length of the run. {theme.ERROR_BARS}",
     caption="Latency against offered load: the median and the 99th percentile from the arrival of "
     "a request, and the 99th percentile from when it was sent (service time).",
+    suits=has_offered_loads,
 )
 def latency_at_equal_load(points: pd.DataFrame) -> go.Figure:
     """Plot the latency and service time of open-loop points against the offered load."""
     offered = open_loop_points(points)
-    figure = theme.panels(
-        latency_at_equal_load.title,
-        rows=1,
-        cols=len(LOAD_PANELS),
-        shared_xaxes="all",
-        shared_yaxes="all",
-        subplot_titles=list(LOAD_PANELS.values()),
-        horizontal_spacing=0.03,
-    )
-    for column, measure in enumerate(LOAD_PANELS, start=1):
-        for curve in split_into_curves(offered, "arrival_rate_rps"):
-            figure.add_trace(_load_line(curve, measure), row=1, col=column)
-    figure.update_traces(showlegend=True, col=1)
+    panels = [
+        Panel(offered, Axis.of(measure, "Latency (ms)", is_log=True), title)
+        for measure, title in LOAD_PANELS.items()
+    ]
+    rate = Axis.of("arrival_rate_rps")
+    figure = lines(latency_at_equal_load.title, rate, panels, line=_load_line, columns=len(panels))
     if not offered["kept_up"].all():
         hollow = {"size": 9, "symbol": "circle-open", "line": {"width": 2}}
         figure.add_trace(legend_entry("overloaded", marker=hollow), row=1, col=1)
-    figure.update_xaxes(theme.linear_axis("Offered load (requests/s)"))
-    figure.update_yaxes(
-        theme.log_axis("Latency (ms)", offered[list(LOAD_PANELS)], theme.PLAIN_TICKS)
-    )
-    figure.update_yaxes(title_text="", selector=lambda axis: axis.anchor != "x")
     return figure
 
 
-def _load_line(curve: Curve, measure: str) -> dict[str, Any]:
+def _load_line(curve: Curve, x: str, y: str) -> dict[str, Any]:
     colour = theme.colour(curve.protocol)
     symbols = ["circle" if kept_up else "circle-open" for kept_up in curve.rows["kept_up"]]
-    return measured_line(curve, "arrival_rate_rps", measure) | {
-        "showlegend": False,
+    return measured_line(curve, x, y) | {
         "marker": {
             "color": colour,
             "size": 9,

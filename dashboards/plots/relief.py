@@ -9,10 +9,11 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots.curves import (
+    CELLS_AXIS,
     SETTINGS,
     grouped_bars,
     groups_layout,
-    heat_map_cells,
+    heat_map,
     hover_text,
     measure_axis,
     size_name,
@@ -20,6 +21,7 @@ from dashboards.plots.curves import (
 )
 from dashboards.style import theme
 from experiments.results import presentations
+from experiments.results.estimate import format_ratio, is_ahead
 from experiments.results.limits import RESOURCES, is_peak
 from experiments.results.peaks import as_asked, with_most_clients
 from experiments.results.variants import has_groups
@@ -34,10 +36,7 @@ UNRELIEVED = tuple(
 _WAYS = {"relays": 0, "proxies": 1, "shared dissemination": 2, "rotating owners": 3}
 """The order of the values of `offloading`: by how much of the leader's work they move."""
 
-HELPS_FROM = 1.1
-"""Offloading helps if it multiplies the throughput by at least this factor."""
-
-GAIN, OF_PEAK = "gain", "is_gain_over_peak"
+GAIN, HELPS, OF_PEAK = "gain", "helps", "is_gain_over_peak"
 
 _NETWORK = "egress_mbit_s"
 _KEYS = [_NETWORK, "request_bytes", "replicas"]
@@ -66,15 +65,17 @@ def unrelieved(points: pd.DataFrame) -> str:
 def gains(points: pd.DataFrame) -> pd.DataFrame:
     """Return the points with offloading and the most clients, in order.
 
-    The column `GAIN` is their throughput divided by that of the protocol without, and `OF_PEAK`
-    says whether that one was at its peak.
+    The column `GAIN` is their throughput divided by that of the protocol without, `HELPS` says
+    whether they are clearly ahead of it, and `OF_PEAK` whether it was at its peak.
     """
     busy = with_most_clients(points).drop_duplicates(["protocol", *_KEYS]).sort_values(_KEYS)
     is_plain = busy["protocol"] == unrelieved(points)
     plain = busy[is_plain].set_index(_KEYS)
     relieved = busy[~is_plain]
     same = plain.reindex(pd.MultiIndex.from_frame(relieved[_KEYS]))
+    pairs = zip(relieved.to_dict("records"), same.to_dict("records"), strict=True)
     columns = {
+        HELPS: np.array([is_ahead(*each, "throughput_rps") for each in pairs], bool),
         GAIN: relieved["throughput_rps"] / same["throughput_rps"].to_numpy(),
         OF_PEAK: same["limited_by"].isin(RESOURCES).to_numpy(),
     }
@@ -121,6 +122,7 @@ def in_order(protocols: Iterable[str]) -> list[str]:
     "the second was not. The bars show the cost: the latency at low load.",
     caption="Throughput relative to {baseline} {high_load} (cells), and median latency with "
     "{low_load} (bars).",
+    suits=has_relief,
 )
 def relief(points: pd.DataFrame) -> go.Figure:
     """Plot the gains as heat maps by protocol and network, and the latency without load."""
@@ -151,9 +153,7 @@ def relief(points: pd.DataFrame) -> go.Figure:
             cells = found[(found["protocol"] == protocol) & (found[_NETWORK] == network)]
             figure.add_trace(_gain_map(protocol, cells), row, column)
         figure.update_yaxes(title_text=f"{size_name(found)}<br>(bytes)", row=row, col=1)
-    # The values grow by factors, so the axes use categories.
-    axis = {"type": "category", "showgrid": False, "showline": False, "ticks": ""}
-    figure.update_xaxes(axis).update_yaxes(axis)
+    figure.update_xaxes(CELLS_AXIS).update_yaxes(CELLS_AXIS)
     # Protocols that were not measured with some hosts have empty columns.
     hosts = [*map(_HOSTS, sorted(found["replicas"].unique()))]
     figure.update_xaxes(categoryarray=hosts, range=[-0.5, len(hosts) - 0.5])
@@ -172,8 +172,7 @@ def _add_latencies(
     bars = idle.assign(group=idle["replicas"].map(_HOSTS))
     for protocol in protocols:
         own = bars[bars["protocol"] == protocol]
-        numbers = [theme.format_significant(ms) for ms in own[_LATENCY]]
-        figure.add_traces([*grouped_bars(own, _LATENCY, numbers)], rows=row, cols=1)
+        figure.add_traces([*grouped_bars(own, _LATENCY)], rows=row, cols=1)
     layout = groups_layout(bars)
     figure.update_xaxes(layout.pop("xaxis"), row=row)
     axis = measure_axis(bars, _LATENCY, "Median (ms)", theme.PLAIN_TICKS)
@@ -182,35 +181,20 @@ def _add_latencies(
 
 
 def _gain_map(protocol: str, cells: pd.DataFrame) -> go.Heatmap:
-    name = theme.label(protocol)
+    name, rows = theme.label(protocol), cells.to_dict("records")
     labelled = cells.assign(
-        text=[*map(_gain_text, cells.to_dict("records"))],
-        hover=[hover_text(name, row, _gain_line(row)) for row in cells.to_dict("records")],
-        name=cells.index,
+        text=[*map(_gain_text, rows)],
+        hover=[hover_text(name, e, {"Gain from offloading": format_ratio(e[GAIN])}) for e in rows],
+        shade=np.log2(cells[GAIN]),
     )
-    table = labelled.pivot(index="request_bytes", columns="replicas")
-    return go.Heatmap(
-        x=[*map(_HOSTS, table[GAIN].columns)],
-        y=[f"{size:,}" for size in table[GAIN].index],
-        z=np.log2(table[GAIN]),
-        zmin=0,
-        zmax=math.log2(_GAIN_MAX),
-        text=table["text"].fillna(""),
-        showscale=False,
-        **heat_map_cells(protocol, table),
-    )
+    most = math.log2(_GAIN_MAX)
+    return heat_map(protocol, labelled, "replicas", "request_bytes", zmax=most, showscale=False)
 
 
 def _gain_text(cell: Mapping[Any, Any]) -> str:
-    gain = cell[GAIN]
-    digits = 2 if gain < 1.995 else 1 if gain < 9.95 else 0
-    text = f"{gain:.{digits}f}\N{MULTIPLICATION SIGN}"
+    text = f"{format_ratio(cell[GAIN])}\N{MULTIPLICATION SIGN}"
     if not cell[OF_PEAK]:
         return f"({text})"
     if not is_peak(cell):
         text = f"\N{GREATER-THAN OR EQUAL TO}{text}"
-    return f"<b>{text}</b>" if gain >= HELPS_FROM else text
-
-
-def _gain_line(row: Mapping[Any, Any]) -> dict[str, str]:
-    return {"Gain from offloading": f"{theme.format_significant(row[GAIN])} times the throughput"}
+    return f"<b>{text}</b>" if cell[HELPS] else text

@@ -1,55 +1,34 @@
 """Plots any measure against any other, from one result folder or several."""
 
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Sequence
 from pathlib import PurePosixPath
+from typing import Any
 
-import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.curves import measured_line, split_into_curves
+from dashboards.plots.builders import Axis as Axis  # noqa: PLC0414 # Released programs import it here.
+from dashboards.plots.builders import Panel, lines
+from dashboards.plots.curves import LATENCIES, SETTINGS, rows_of, varying_settings
 from dashboards.style import theme
 from dashboards.style.setting_labels import label
+from experiments.results.measures import THROUGHPUT
+from experiments.suite.run_config import RunConfig
 
 FACETS_PER_ROW = 3
 
 
-@dataclass(frozen=True)
-class Axis:
-    """An axis that shows a column of the points."""
+LATENCY = "latency"
+"""The metric that has a column for each percentile."""
 
-    column: str
-    title: str
-    ticks: str = theme.SI_TICKS
-    is_log: bool = False
+KEYS = ("protocol", "clients", *SETTINGS, "folder")
+"""Columns that can distinguish two points: the whole configuration, and the folder."""
 
-    @property
-    def name(self) -> str:
-        """The title without its unit."""
-        return self.title.partition(" (")[0]
-
-    def layout(self, points: pd.DataFrame) -> dict[str, object]:
-        """Return the layout of the Plotly axis."""
-        above_0 = points.loc[points[self.column] > 0, self.column]
-        if self.is_log and len(above_0):
-            return theme.log_axis(self.title, above_0, self.ticks)
-        return theme.linear_axis(self.title, self.ticks)
-
-    def missing(self, points: pd.DataFrame) -> Iterator[str]:
-        """Yield notes about points that the axis cannot show, or why it is not logarithmic."""
-        values = points[self.column]
-        measured = values[np.isfinite(values)]
-        if measured.empty:
-            yield f"{self.title}: not measured at any of these points."
-            return
-        if len(measured) < len(values):
-            yield f"{self.title}: measured at {len(measured):,} of {len(values):,} points."
-        lost = int((measured <= 0).sum()) if self.is_log else 0
-        if lost == len(measured):
-            yield f"{self.title}: no value is above 0, so the axis is linear."
-        elif lost:
-            yield f"{self.title}: the logarithmic axis cannot show {lost:,} of the points."
+_USUAL = ("clients", "arrival_rate_rps", "replicas", "request_bytes", "batch_bytes_max", "window")
+NUMBERS = (
+    *dict.fromkeys([*_USUAL, *(k for k in SETTINGS if type(getattr(RunConfig(), k)) is not str)]),
+)
+"""The settings that are numbers. Those that are usually varied come first."""
 
 
 @theme.plot(
@@ -69,40 +48,43 @@ def scatter_plot(
     `points` is a nonempty result of `statistics.aggregate_repeats`. Lines connect them in the order
     of `along`. With `facet`, each value of that setting has its own panel.
     """
-    panels = _panels(points, facet)
-    columns = min(FACETS_PER_ROW, len(panels))
-    rows = -(-len(panels) // columns)
-    figure = theme.panels(
-        f"{y.name} against {x.name}",
-        rows=rows,
-        cols=columns,
-        subplot_titles=[title for title, _ in panels] if facet else None,
-        shared_xaxes="all",
-        shared_yaxes="all",
-        vertical_spacing=min(0.12, 0.6 / rows),
-        horizontal_spacing=0.04,
+    values = sorted(points[facet].unique()) if facet else []
+    panels = [Panel(points[points[facet] == each], y, label(facet, each)) for each in values]
+    columns = min(FACETS_PER_ROW, len(panels) or 1)
+    rows = -(-len(panels) // columns) or 1
+    grid: dict[str, Any] = {"columns": columns, "vertical_spacing": min(0.12, 0.6 / rows)}
+    figure = lines(
+        f"{y.name} against {x.name}", x, panels or [Panel(points, y)], along=along, **grid
     )
-    for index, (_, part) in enumerate(panels):
-        lines = [
-            measured_line(curve, x.column, y.column)
-            for curve in split_into_curves(part, along)
-            if np.isfinite(curve.rows[y.column].to_numpy(float)).any()
-        ]
-        place = [index // columns + 1] * len(lines), [index % columns + 1] * len(lines)
-        figure.add_traces(lines, rows=place[0], cols=place[1])
-    theme.deduplicate_legend(figure)
     if not figure.data:
         theme.add_placeholder_text(figure, f"not measured: {y.title}", 1, 1)
-    figure.update_xaxes({**x.layout(points), "title": None})
-    figure.update_yaxes({**y.layout(points), "title": None})
-    # The last row may have fewer panels. Then the row above has the lowest panel of a column.
-    for column in range(columns):
-        lowest = rows if (rows - 1) * columns + column < len(panels) else rows - 1
-        figure.update_xaxes(
-            title={"text": x.title}, showticklabels=True, row=lowest, col=column + 1
-        )
-    figure.update_yaxes(title={"text": y.title}, col=1)
     return figure.update_layout(height=theme.HEIGHT_PIXELS if rows == 1 else 320 * rows)
+
+
+@theme.plot(scatter_plot.title, scatter_plot.description)
+def custom(
+    points: pd.DataFrame, x: str = "", y: str = THROUGHPUT, percentile: str = "p99", facet: str = ""
+) -> go.Figure:
+    """Draw `scatter_plot` of these measures or settings. `x` is by default `usual_x`."""
+    along = x if x in NUMBERS else usual_x(points)
+    axes = axis_of(x or along, percentile), axis_of(y, percentile)
+    return scatter_plot(points, *axes, along=along, facet=facet)
+
+
+def axis_of(key: str, percentile: str = "p99") -> Axis:
+    """Return the axis of a measure, of a setting, or of a percentile of the `LATENCY`."""
+    if key == LATENCY:
+        return Axis.of(LATENCIES[percentile], f"Latency, {percentile} (ms)")
+    return Axis.of(key)
+
+
+def usual_x(points: pd.DataFrame) -> str:
+    """Return the setting for the horizontal axis: the first that joins points, else `clients`."""
+    swept = varying_settings(points, points.columns.intersection([*KEYS]))
+    for key in filter(swept.__contains__, NUMBERS):
+        if len({*rows_of(points, [each for each in swept if each != key])}) < len(points):
+            return key
+    return "clients"
 
 
 def label_by_folder(points: pd.DataFrame) -> pd.DataFrame:
@@ -122,10 +104,3 @@ def short_names(folders: Sequence[str]) -> dict[str, str]:
     last = {folder: PurePosixPath(folder).name or folder for folder in folders}
     names = list(last.values())
     return {folder: name if names.count(name) == 1 else folder for folder, name in last.items()}
-
-
-def _panels(points: pd.DataFrame, facet: str) -> list[tuple[str, pd.DataFrame]]:
-    if not facet:
-        return [("", points)]
-    values = sorted(points[facet].unique())
-    return [(label(facet, value), points[points[facet] == value]) for value in values]

@@ -1,21 +1,24 @@
 """Compares messages over sockets with messages sent as Ray calls."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
+from dataclasses import replace
 from typing import Any
 
 import pandas as pd
 import plotly.graph_objects as go
 
+from dashboards.plots.builders import Axis, Panel, lines
+from dashboards.plots.curves import Curve, hover_text, measured_line, points_with
 from dashboards.style import theme
-from experiments.results.statistics import host_us_per_message, medians, ratio
+from experiments.results.measures import MEASURES
+from experiments.results.statistics import host_us_per_message, ratio
 from experiments.results.store import CONFIGURATION_COLUMNS
 
+_PER_MESSAGE = "host_us_per_message"
 PANELS = {
-    "throughput_rps": "Throughput (requests/s)",
-    "latency_ms_p50": "Median latency (ms)",
-    "host_us_per_message": "CPU of hosts (µs/message)",
+    **{key: MEASURES[key].title for key in ("throughput_rps", "latency_ms_p50")},
+    _PER_MESSAGE: "CPU of hosts (µs/message)",
 }
-_TICKS = {"throughput_rps": theme.SI_TICKS}
 _NULL_ACTOR = "null actor"
 _APART = ("backend", "transport", "case")
 """Settings that distinguish curves, in addition to the protocol and its replicas."""
@@ -40,17 +43,14 @@ def has_both_transports(runs: pd.DataFrame) -> bool:
 def cost_per_curve(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
     """Return one row per curve and number of clients. `runs` must be valid.
 
-    Columns: `protocol`, `backend`, `transport`, `replicas`, `clients`, `curve` (its name),
-    `repeats`, the median of each key of `PANELS`, and its interval `<key>_low` and `<key>_high`.
-    `run` is the row name of the first repeat.
+    It is a table of points with `host_us_per_message`, and with `curve`, the name of each curve.
+    A row has the name of its first run.
     """
-    per_message = host_us_per_message(runs, counters).rename("host_us_per_message")
+    per_message = host_us_per_message(runs, counters).rename(_PER_MESSAGE)
     measured = runs[runs["backend"] != "simulation"].join(per_message, on="run_id")
-    keys = ["protocol", "backend", "transport", "replicas", "clients"]
-    rows = medians(measured, keys, PANELS).sort_values(keys, ignore_index=True)
-    curves = [_curve(*values) for values in rows[keys[:3]].itertuples(index=False)]
-    first = measured.assign(run=measured.index).groupby(keys)["run"].first()
-    return rows.assign(curve=curves).join(first, on=keys)
+    points = points_with(measured, _PER_MESSAGE)
+    kinds = (points[key] for key in ("protocol", "backend", "transport"))
+    return points.assign(curve=[*map(_curve, *kinds)])
 
 
 def _curve(protocol: Any, backend: Any, transport: Any) -> str:
@@ -95,27 +95,24 @@ def summary_sentences(table: pd.DataFrame) -> Iterator[str]:
     f"logarithmic. {theme.ERROR_BARS}",
     caption="Throughput, median latency and CPU time per message against the number of clients, "
     "for each transport. All axes are logarithmic.",
+    suits=has_both_transports,
 )
 def transport_costs(table: pd.DataFrame) -> go.Figure:
     """Plot the table of `cost_per_curve` against the clients, with one panel per measure.
 
     `layout.meta` has `summary_sentences`.
     """
-    figure = theme.panels(
-        transport_costs.title,
-        rows=1,
-        cols=len(PANELS),
-        horizontal_spacing=0.09,
-        subplot_titles=[*PANELS.values()],
-    )
-    curves = table.groupby(["protocol", "replicas", "backend", "transport"])
-    for column, (measure, title) in enumerate(PANELS.items(), start=1):
-        figure.add_traces([_line(rows, measure) for _, rows in curves], rows=1, cols=column)
-        ticks = _TICKS.get(measure, theme.PLAIN_TICKS)
-        figure.update_yaxes(theme.log_axis(title, table[measure], ticks), col=column)
-    figure.update_xaxes(theme.log_axis("Clients (count)", table["clients"]), dtick=1)
-    figure.update_yaxes(title_text="")
-    figure.update_traces(showlegend=True, col=1)
+    panels = [
+        Panel(table, Axis.of(measure, title, is_log=True), title)
+        for measure, title in PANELS.items()
+    ]
+    grid: dict[str, Any] = {
+        "columns": len(panels),
+        "horizontal_spacing": 0.09,
+        "shared_yaxes": False,
+    }
+    figure = lines(transport_costs.title, Axis.of("clients"), panels, line=_line, **grid)
+    figure.update_xaxes(dtick=1).update_yaxes(title_text="")
     figure.update_layout(height=500, legend=_BELOW, margin_t=_TOP)
     return figure.update_layout(meta=list(summary_sentences(table)))
 
@@ -126,38 +123,12 @@ _TOP = 56 + theme.TITLE_PIXELS
 _BELOW = {"orientation": "h", "x": 0, "xanchor": "left", "y": -0.2, "yanchor": "top"}
 
 
-def _line(rows: pd.DataFrame, measure: str) -> go.Scatter:
-    protocol, backend, transport, name = rows[["protocol", "backend", "transport", "curve"]].iloc[0]
-    _, dash, rank = _STYLES[backend, transport]
-    return go.Scatter(
-        x=rows["clients"],
-        y=rows[measure],
-        error_y=theme.interval(rows, measure),
-        mode="lines+markers",
-        cliponaxis=False,
-        name=name,
-        legendgroup=name,
-        showlegend=False,
-        line=theme.line(protocol, dash),
-        marker=theme.marker(protocol, rank),
-        hovertext=_hover_texts(rows),
-        hoverinfo="text",
-        customdata=rows["run"].tolist(),
-    )
-
-
-def _hover_texts(rows: pd.DataFrame) -> Sequence[str]:
-    return [
-        theme.hover(
-            row["curve"],
-            {
-                "Clients": f"{row['clients']:,}",
-                **{
-                    title: theme.format_significant(row[measure])
-                    for measure, title in PANELS.items()
-                },
-                "Repeats": f"{row['repeats']:g}",
-            },
-        )
-        for row in rows.to_dict("records")
+def _line(curve: Curve, x: str, y: str) -> dict[str, Any]:
+    first = curve.records[0]
+    _, dash, rank = _STYLES[first["backend"], first["transport"]]
+    hovers = [
+        hover_text(row["curve"], row, {PANELS[_PER_MESSAGE]: theme.measured(row, _PER_MESSAGE)})
+        for row in curve.records
     ]
+    look = {"line": theme.line(curve.protocol, dash), "marker": theme.marker(curve.protocol, rank)}
+    return measured_line(replace(curve, label=first["curve"]), x, y) | look | {"hovertext": hovers}

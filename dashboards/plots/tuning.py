@@ -5,21 +5,24 @@ import math
 import pandas as pd
 import plotly.graph_objects as go
 
+from dashboards.plots.builders import Axis, Panel, bars
 from dashboards.plots.curves import (
+    CELLS_AXIS,
     SETTINGS,
     group_names,
-    grouped_bars,
-    groups_layout,
     halo,
-    heat_map_cells,
+    has_few_settings,
+    heat_map,
     hover_text,
+    in_groups,
     legend_entry,
     marker_attributes,
-    measure_axis,
-    split_into_curves,
     varying_settings,
 )
 from dashboards.style import theme
+from dashboards.style.phrases import READS
+from experiments.results.estimate import is_at_most
+from experiments.results.measures import MEASURES, THROUGHPUT, has_own_latencies
 from experiments.results.peaks import as_asked, with_most_clients
 from experiments.results.statistics import ENDS, PERCENTILES
 from experiments.results.variants import with_variants
@@ -32,7 +35,14 @@ _LATENCY = "latency_ms_p99"
 
 def has_many_settings(points: pd.DataFrame) -> bool:
     """Return whether there are too many combinations of settings to draw a line for each."""
-    return len(split_into_curves(points)) > 12
+    return not has_few_settings(points)
+
+
+def within_bound(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
+    """Return the points whose 99th percentile is known to be at most this."""
+    if p99_ms_max == math.inf:
+        return points
+    return points[[is_at_most(each, _LATENCY, p99_ms_max) for each in points.to_dict("records")]]
 
 
 @theme.plot(
@@ -43,6 +53,7 @@ def has_many_settings(points: pd.DataFrame) -> bool:
     "settings within it.",
     caption="Throughput against the 99th percentile of the latency, with a marker for each "
     "combination of settings. Solid lines show the Pareto frontier of each protocol.",
+    suits=has_many_settings,
 )
 def best_settings(points: pd.DataFrame, p99_ms_max: float = math.inf) -> go.Figure:
     """Plot throughput against latency, and connect the best points of each protocol.
@@ -52,9 +63,9 @@ def best_settings(points: pd.DataFrame, p99_ms_max: float = math.inf) -> go.Figu
     figure = theme.figure(
         best_settings.title,
         xaxis=theme.padded_log_axis(
-            "Latency p99 (ms)", [*points[_LATENCY], p99_ms_max], theme.PLAIN_TICKS
+            MEASURES[_LATENCY].title, [*points[_LATENCY], p99_ms_max], theme.PLAIN_TICKS
         ),
-        yaxis=theme.linear_axis("Throughput (requests/s)"),
+        yaxis=Axis.of(THROUGHPUT).layout(points),
     )
     for protocol, rows in with_variants(points).groupby("protocol"):
         name = theme.label(str(protocol))
@@ -83,9 +94,9 @@ def best_settings(points: pd.DataFrame, p99_ms_max: float = math.inf) -> go.Figu
                 ordered, [hover_text(name, row) for row in ordered.to_dict("records")]
             ),
         )
-        accepted = best[best[_LATENCY] <= p99_ms_max]
+        accepted = within_bound(ordered, p99_ms_max)
         if math.isfinite(p99_ms_max) and len(accepted):
-            *_, (x, y) = accepted[[_LATENCY, "throughput_rps"]].to_numpy()
+            (x, y), *_ = accepted.nlargest(1, THROUGHPUT)[[_LATENCY, THROUGHPUT]].to_numpy()
             disc = halo(x, y, theme.colour(str(protocol)))
             figure.add_trace(disc.update(legendgroup=name, showlegend=False))
             figure.data = (figure.data[-1], *figure.data[:-1])
@@ -143,9 +154,7 @@ def throughput_by_batch_and_window(points: pd.DataFrame) -> go.Figure:
         figure.add_trace(cells, row=1, col=column)
         figure.update_xaxes(title_text=window_title, col=column)
         figure.update_yaxes(title_text=batch_title, col=column)
-    # The values grow by factors, so the axes use categories.
-    axis = {"type": "category", "showgrid": False, "showline": False, "ticks": ""}
-    figure.update_xaxes(axis).update_yaxes(axis)
+    figure.update_xaxes(CELLS_AXIS).update_yaxes(CELLS_AXIS)
     return figure.update_layout(margin_t=theme.TITLE_PIXELS + _HEADING_PIXELS)
 
 
@@ -156,26 +165,11 @@ def _heat_map(protocol: str, rows: pd.DataFrame, right: float) -> go.Heatmap:
         hover_text(name, row, {title: f"{row[key]:,}" for key, title in axes.items()})
         for row in rows.to_dict("records")
     ]
-    window_key, batch_key = axes
-    labelled = rows.assign(hover=hovers, name=rows.index)
-    table = labelled.pivot(index=batch_key, columns=window_key)
-    throughput = table["throughput_rps"]
-    return go.Heatmap(
-        x=[f"{window:,}" for window in throughput.columns],
-        y=[f"{batch:,}" for batch in throughput.index],
-        z=throughput,
-        zmin=0,
-        zmax=throughput.max(axis=None),
-        text=throughput.map(theme.format_si),
-        **heat_map_cells(protocol, table),
-        colorbar={
-            "x": right,
-            "thickness": 12,
-            "outlinewidth": 0,
-            "tickformat": theme.SI_TICKS,
-            "title": {"text": "requests/s"},
-        },
-    )
+    rates = rows[THROUGHPUT]
+    cells = rows.assign(hover=hovers, shade=rates, text=rates.map(theme.format_si))
+    scale = {"x": right, "thickness": 12, "outlinewidth": 0, "tickformat": theme.SI_TICKS}
+    colorbar = scale | {"title": {"text": "requests/s"}}
+    return heat_map(protocol, cells, *axes, zmax=rates.max(), colorbar=colorbar)
 
 
 # --- Ablation -----------------------------------------------------------------------------------
@@ -202,29 +196,11 @@ def ablation(points: pd.DataFrame) -> go.Figure:
 
 def _throughput_above_latency(title: str, busy: pd.DataFrame, idle: pd.DataFrame) -> go.Figure:
     """Plot the throughput of `busy` points, and the median latency of `idle` ones, by `group`."""
-    figure = theme.panels(title, rows=2, cols=1, shared_xaxes=True, vertical_spacing=0.06)
-    throughputs = [theme.format_si(rate) for rate in busy["throughput_rps"]]
-    latencies = [theme.format_significant(ms) for ms in idle["latency_ms_p50"]]
-    figure.add_traces(list(grouped_bars(busy, "throughput_rps", throughputs)), rows=1, cols=1)
-    figure.add_traces(list(grouped_bars(idle, "latency_ms_p50", latencies)), rows=2, cols=1)
-    figure.update_yaxes(measure_axis(busy, "throughput_rps", "Throughput (requests/s)"), row=1)
-    figure.update_yaxes(
-        measure_axis(idle, "latency_ms_p50", "Median latency (ms)", theme.PLAIN_TICKS), row=2
-    )
-    figure.update_traces(showlegend=False, row=2)
-    layout = groups_layout(busy)
-    return figure.update_layout(layout, height=640).update_xaxes(layout["xaxis"])
+    panels = [Panel(busy, Axis.of(THROUGHPUT)), Panel(idle, Axis.of("latency_ms_p50"))]
+    return bars(title, panels).update_layout(height=640)
 
 
 # --- Reads --------------------------------------------------------------------------------------
-
-
-READERS = {
-    "log": "every replica in order",
-    "leader": "the leader with a lease",
-    "any_replica": "any replica",
-}
-"""Who serves reads, by the value of `reads_from`."""
 
 
 def has_readers(points: pd.DataFrame) -> bool:
@@ -239,12 +215,13 @@ def has_readers(points: pd.DataFrame) -> bool:
     "all hosts serve reads. The lower panel shows the latency with the fewest clients. It is "
     f"lowest if a read waits for no other host. {theme.ERROR_BARS}",
     caption="Throughput {high_load} (top) and median latency with {fewest_clients} (bottom), with "
-    "reads {reads}.",
+    "reads served {reads}.",
+    suits=has_readers,
 )
 def readers(points: pd.DataFrame) -> go.Figure:
     """Plot the throughput with the most clients and the median latency with the fewest."""
-    drawn = points.assign(group=points["reads_from"].map(READERS))
-    drawn = drawn.sort_values("reads_from", key=lambda values: values.map([*READERS].index))
+    drawn = points.assign(group=points["reads_from"].map(READS))
+    drawn = drawn.sort_values("reads_from", key=lambda values: values.map([*READS].index))
     idle = drawn[drawn["clients"] == drawn["clients"].min()]
     return _throughput_above_latency(readers.title, with_most_clients(drawn), idle)
 
@@ -252,31 +229,19 @@ def readers(points: pd.DataFrame) -> go.Figure:
 @theme.plot(
     "Latency of reads and writes",
     f"Bars show the median latency with the fewest clients. {theme.ERROR_BARS}",
-    caption="Median latency of reads and writes. Reads were {reads}.",
+    caption="Median latency of reads and writes. Reads were served {reads}.",
+    suits=has_own_latencies,
 )
 def reads_and_writes(points: pd.DataFrame) -> go.Figure:
     """Plot the median latency of reads and of writes, side by side."""
-    curves = sorted(split_into_curves(with_fewest_clients(points)), key=lambda curve: curve.rank)
-    rows = pd.concat([curve.rows.assign(group=curve.settings) for curve in curves])
+    rows = in_groups(with_fewest_clients(points))
     if has_readers(points):
-        rows = rows.assign(group=rows["reads_from"].map(READERS))
-    figure = theme.panels(
-        reads_and_writes.title,
-        rows=1,
-        cols=2,
-        shared_yaxes=True,
-        subplot_titles=["Reads", "Writes"],
-        horizontal_spacing=0.04,
-    )
-    both = [_with_latency_of(operation, rows) for operation in ("read", "write")]
-    for column, bars in enumerate(both, 1):
-        numbers = [theme.format_significant(ms) for ms in bars["latency_ms_p50"]]
-        figure.add_traces([*grouped_bars(bars, "latency_ms_p50", numbers)], rows=1, cols=column)
-    figure.update_traces(showlegend=False, col=2)
-    axis = measure_axis(pd.concat(both), "latency_ms_p50", "Median latency (ms)", theme.PLAIN_TICKS)
-    figure.update_yaxes(axis).update_yaxes(title_text="", col=2)
-    layout = groups_layout(rows)
-    return figure.update_layout(layout).update_xaxes(layout["xaxis"])
+        rows = rows.assign(group=rows["reads_from"].map(READS))
+    panels = [
+        Panel(_with_latency_of(kind, rows), Axis.of("latency_ms_p50"), f"{kind.title()}s")
+        for kind in ("read", "write")
+    ]
+    return bars(reads_and_writes.title, panels, columns=2)
 
 
 def with_fewest_clients(points: pd.DataFrame) -> pd.DataFrame:

@@ -1,40 +1,23 @@
-"""Chooses the figures of the catalogue for a result folder, its report and a paper about it."""
+"""Draws the figures of the catalogue that suit a result folder."""
 
-import math
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.findings import Findings, accepted_p99_ms, find
+from dashboards.findings.questions import of_report
+from dashboards.findings.usage import read_load
 from dashboards.plots import headline
-from dashboards.plots.catalogue import (
-    CATALOGUE,
-    Role,
-    current_name,
-    entry_of,
-    has_curves_by_clients,
-    read_by_region,
-)
-from dashboards.plots.designs import designs, has_designs
-from dashboards.plots.distribution import latency_cdf
-from dashboards.plots.latency import latency_by_clients, latency_by_throughput
-from dashboards.plots.relief import has_relief
-from dashboards.plots.throughput import (
-    has_workloads,
-    landscape,
-    throughput_by_clients,
-    throughput_by_replicas,
-    throughput_by_request_size,
-)
-from dashboards.plots.time_series.events import has_faults
-from dashboards.plots.tuning import best_settings, has_many_settings
+from dashboards.plots.catalogue import CATALOGUE, current_name, entry_of, read_by_region
 from dashboards.style import theme
 from experiments.errors import InputError
 from experiments.results import statistics, store
-from experiments.results.peaks import BELOW
 from experiments.suite.run_config import one_of
+
+_BY_NAME_ONLY = ("custom", "run_over_time", "latency_distribution")
+"""Figures that can be drawn from any runs, so that they are not listed."""
 
 
 def names(folder: Path, runs: pd.DataFrame | None = None) -> list[str]:
@@ -46,20 +29,26 @@ def names(folder: Path, runs: pd.DataFrame | None = None) -> list[str]:
     return [*_suitable(folder, store.runs(folder) if runs is None else runs)]
 
 
-def figure(folder: Path, name: str = "", runs: pd.DataFrame | None = None) -> go.Figure:
+def figure(
+    folder: Path, name: str = "", runs: pd.DataFrame | None = None, **options: object
+) -> go.Figure:
     """Draw a figure of a result folder, or of some of its runs; by default the first of `names`.
 
     Raises InputError if it does not suit them, or ResultsError if a table cannot be read.
     """
     runs = store.runs(folder) if runs is None else runs
     suitable = _suitable(folder, runs)
+    if suitable and name in _BY_NAME_ONLY:
+        suitable = {name: (CATALOGUE[name].plot, runs)}
     if not suitable:
         raise InputError(f"{folder}: no run is valid, so there is nothing to draw")
     name = current_name(name, suitable) or next(iter(suitable))
     if name not in suitable:
         raise InputError(f"{folder}: figure {name!r}: {one_of(name, suitable)}")
     plot, drawn = suitable[name]
-    return draw(plot, folder, drawn)
+    for key in options.keys() - {*entry_of(plot).options}:
+        raise InputError(f"figure {name!r}: option {key!r}: {one_of(key, entry_of(plot).options)}")
+    return entry_of(plot).draw(folder, drawn, **options)
 
 
 def _suitable(
@@ -75,71 +64,21 @@ def _suitable(
         *of_report(points, accepted_p99_ms(folder)),
         *(each.plot for each in CATALOGUE.values() if each.suits(points)),
     ]
-    main = {plot.__name__: (plot, compared) for plot in of_finding(found)}
+    first: list[theme.Plot[...]] = [headline.throughput, headline.host_usage]
+    first = [found.plot] if found.plot else first * bool(found.comparison)
+    main = {plot.__name__: (plot, compared) for plot in first}
     return main | {plot.__name__: (plot, runs) for plot in plots}
 
 
-def of_finding(found: Findings) -> Sequence[theme.Plot[...]]:
-    """Return the figures that show a finding."""
+def of_headline(
+    folder: Path, runs: pd.DataFrame, found: Findings
+) -> Iterator[tuple[theme.Plot[...], go.Figure]]:
+    """Yield the figures of a finding. Raises ResultsError if a table of the next cannot be read."""
     if found.plot:
-        return [found.plot]
-    return [headline.throughput, headline.host_usage] if found.comparison else []
-
-
-def of_report(points: pd.DataFrame, p99_ms_max: float) -> Iterator[theme.Plot[...]]:
-    """Yield the figures that the report of these points shows. `p99_ms_max` is finite after tuning.
-
-    `Role` says which figures replace the general ones, which are about clients.
-    """
-    if points.empty:
-        return
-    if has_designs(points):  # It shows their faults and regions, too.
-        yield designs
-        return
-    special = [
-        each
-        for each in CATALOGUE.values()
-        if each.role in {Role.MAIN, Role.ASPECT} and each.suits(points)
-    ]
-    yield from (each.plot for each in special)
-    is_tuned = math.isfinite(p99_ms_max) or _has_only_many_settings(points)
-    if is_tuned:
-        yield best_settings
-    # Figures of faults do not show the runs without any.
-    fault_free = points[~has_faults(points)]
-    is_left_out = 0 < len(fault_free) < len(points) and has_curves_by_clients(fault_free)
-    if is_left_out or not (is_tuned or any(each.role is Role.MAIN for each in special)):
-        yield from (each.plot for each in CATALOGUE.values() if each.role is Role.GENERAL)
-    elif (points["peak_role"] == BELOW).any() and not has_many_settings(points):
-        yield latency_by_throughput
-
-
-def of_paper(points: pd.DataFrame, p99_ms_max: float) -> list[theme.Plot[...]]:
-    """Return the figures for a paper: those of `of_report`, along the settings that were swept.
-
-    A paper has no headline, which in a report shows the throughput along other settings. With the
-    general figures, it also gets the distribution of the latency.
-    """
-    plots = [*of_report(points, p99_ms_max)]
-    if throughput_by_clients not in plots:
-        return plots
-    plots += _suiting(points, latency_cdf)
-    swept = _suiting(points, landscape) or _suiting(
-        points, throughput_by_replicas, throughput_by_request_size
-    )
-    if has_curves_by_clients(points) or not swept:
-        return plots
-    by_clients = {throughput_by_clients, latency_by_clients, latency_by_throughput}
-    return [*swept, *(plot for plot in plots if plot not in by_clients)]
-
-
-def _suiting(points: pd.DataFrame, *plots: theme.Plot[...]) -> list[theme.Plot[...]]:
-    return [plot for plot in plots if entry_of(plot).suits(points)]
-
-
-def _has_only_many_settings(points: pd.DataFrame) -> bool:
-    """Return whether there are too many curves, and no figure that arranges them."""
-    return has_many_settings(points) and not (has_workloads(points) or has_relief(points))
+        yield found.plot, draw(found.plot, folder, runs if found.runs is None else found.runs)
+    elif found.comparison:
+        yield headline.throughput, headline.throughput(found.comparison)
+        yield headline.host_usage, headline.host_usage(read_load(folder, runs, found.comparison))
 
 
 def draw(

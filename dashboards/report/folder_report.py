@@ -1,15 +1,36 @@
-"""Returns the report of any folder: of a suite, a reproduction, a calibration or the validation."""
+"""Writes the report of any folder: of a suite, a reproduction, a calibration or the validation."""
 
 from pathlib import Path
 
+import pandas as pd
+
 from dashboards.report import model_reports, reproduction_report, suite_report
+from experiments.results.atomic_files import replace_file
 from experiments.results.reproduction_files import SCORECARD
+from experiments.results.store import REPORT_FILE, RUNS_FILE, result_folder
 
 
-def render(folder: Path) -> str:
+def write(folder: Path, warnings: pd.DataFrame | None = None) -> Path:
+    """Write the report of a folder into it, and return its path. Raises ResultsError.
+
+    `warnings` is the result of `check_results` for the runs of a suite, if the caller has it.
+    """
+    folder = result_folder(folder)
+    replace_file(path := folder / REPORT_FILE, render(folder, warnings).encode())
+    return path
+
+
+def update(folder: Path) -> None:
+    """Write the report of a suite, unless there is one that is as new as the results."""
+    report, runs = folder / REPORT_FILE, folder / RUNS_FILE
+    if not report.is_file() or report.stat().st_mtime < runs.stat().st_mtime:
+        write(folder)
+
+
+def render(folder: Path, warnings: pd.DataFrame | None = None) -> str:
     """Return the report of a folder. Raises ResultsError."""
     if model_reports.has_report(folder):
         return model_reports.render(folder)
     if (folder / SCORECARD).exists():
         return reproduction_report.render(folder, reproduction_report.available_figures(folder))
-    return suite_report.render_folder(folder)
+    return suite_report.render_folder(folder, warnings)

@@ -1,4 +1,4 @@
-"""Writes the reports of a calibration and of the validation of the model."""
+"""Renders the reports of a calibration and of the validation of the model."""
 
 from pathlib import Path
 
@@ -6,7 +6,6 @@ from dashboards.report import html
 from dashboards.report.model_figures import peaks_by_hosts, predicted_against_measured
 from dashboards.style import theme
 from experiments.results import model_errors, presentations
-from experiments.results.atomic_files import replace_file
 from experiments.results.calibration_file import CALIBRATION_FILE, Calibration, Cost
 from experiments.results.model_errors import CLOSE_SHARE, VALIDATION_FILE, Validation, format_error
 
@@ -14,12 +13,6 @@ from experiments.results.model_errors import CLOSE_SHARE, VALIDATION_FILE, Valid
 def has_report(folder: Path) -> bool:
     """Return whether a folder holds a calibration or the validation."""
     return any((folder / name).is_file() for name in (CALIBRATION_FILE, VALIDATION_FILE))
-
-
-def write(folder: Path) -> Path:
-    """Write the report of such a folder into it, and return its path. Raise ResultsError."""
-    replace_file(path := folder / "report.html", render(folder).encode())
-    return path
 
 
 def render(folder: Path) -> str:

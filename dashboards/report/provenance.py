@@ -7,29 +7,21 @@ from typing import Any, NamedTuple
 import pandas as pd
 
 from dashboards.style import theme
-from dashboards.style.setting_labels import repeat_name
+from dashboards.style.setting_labels import repeat_name, title
 from experiments.reproduction.figures import Figure
 from experiments.results import statistics
 from experiments.results.reproduction_files import COMMANDS
 from experiments.results.tables import failure_reason
 from experiments.results.variants import variant_of
 from experiments.runner.time_estimate import format_duration
+from experiments.suite.run_config import Trait, settings_with
 
 BACKENDS = {
     "simulation": "virtual time",
     "ray": "live, on Ray",
     "null_actor": "a null actor on Ray",
 }
-_SETTINGS = {
-    "egress_mbit_s": "uplink of a host (Mbit/s)",
-    "ingress_mbit_s": "downlink of a host (Mbit/s)",
-    "network_delay_ms": "one-way network delay (ms)",
-    "cpu_us_per_client_request": "CPU time to receive a request and reply (µs)",
-    "cpu_us_per_executed_request": "CPU time to execute a request (µs)",
-    "cpu_us_per_message": "CPU time to send or receive a message (µs)",
-    "cpu_ns_per_byte": "CPU time to send or receive a byte (ns)",
-    "modelled_cores": "cores of a host",
-}
+_LIMITS = ("egress_mbit_s", "ingress_mbit_s", "network_delay_ms", "modelled_cores")
 _FITTED_PROFILE = "srds12"
 
 
@@ -55,10 +47,9 @@ def fit(runs: pd.DataFrame) -> Fit | None:
 
 def limits(runs: pd.DataFrame, profiles: Sequence[str]) -> list[list[str]]:
     """Return one row per limit of hosts: its name, then its value in each profile."""
-    return [
-        [text, *(_setting(runs[runs["profile"] == profile], key) for profile in profiles)]
-        for key, text in _SETTINGS.items()
-    ]
+    costs = [key for key in settings_with(Trait.CPU_COST | Trait.OVERHEAD) if runs[key].any()]
+    parts = [runs[runs["profile"] == profile] for profile in profiles]
+    return [[title(key), *(_setting(each, key) for each in parts)] for key in (*_LIMITS, *costs)]
 
 
 def _most_common(column: "pd.Series[float]") -> float:

@@ -1,4 +1,4 @@
-"""Writes the report of a reproduction.
+"""Renders the report of a reproduction.
 
 A reproduction is a folder with one result folder per suite, and these files:
 
@@ -26,35 +26,15 @@ from dashboards.report.run_table import environment, summarise_warnings
 from experiments.analysis.result_checks import at_percentile, check_results
 from experiments.reproduction.figures import DEFAULT, EVALUATIONS, FIGURES, Evaluation, Figure
 from experiments.results import statistics, store
-from experiments.results.atomic_files import replace_file
-from experiments.results.reproduction_files import MESSAGES, OPTIONS_FILE, SCORECARD
-from experiments.results.store import RUNS_FILE, ResultsError, read_table
+from experiments.results.reproduction_files import (
+    MESSAGES,
+    OPTIONS_FILE,
+    VERDICT_COLOURS,
+    read_scores,
+)
+from experiments.results.store import RUNS_FILE, read_table
 
 COUNTS = Path(MESSAGES) / "counts.parquet"
-
-_SCORE = ("id", "claim", "paper", "ours", "verdict", "reason")
-
-_VERDICTS = {
-    "reproduced": "holds",
-    "trend": "partly",
-    "not reproduced": "fails",
-    "fitted": "neutral",
-    "not measured": "neutral",
-}
-"""The CSS class of each verdict of the scorecard."""
-
-
-def write(folder: Path, figures: Sequence[Figure]) -> Path:
-    """Write `report.html` of a reproduction with the given figures, and return its path.
-
-    Raises ResultsError if results are missing or unreadable, or if the report cannot be written.
-    """
-    path, html = folder / "report.html", render(folder, figures)
-    try:
-        replace_file(path, html.encode())
-    except OSError as error:
-        raise ResultsError(f"{path}: cannot be written: {error.strerror}") from error
-    return path
 
 
 def available_figures(folder: Path) -> list[Figure]:
@@ -118,7 +98,7 @@ def render(folder: Path, figures: Sequence[Figure]) -> str:
         summary=summary(scores),
         about=evaluation.about,
         fastest=fastest,
-        verdicts=_VERDICTS,
+        verdicts=VERDICT_COLOURS,
         scores=scores,
         figures=[_figure(folder, each) for each in figures],
         provenance=_provenance(_runs(folder, suites), figures) if suites else None,
@@ -167,17 +147,6 @@ def _warnings(runs: pd.DataFrame) -> pd.DataFrame:
 # --- The scorecard ------------------------------------------------------------------------------
 
 
-def read_scores(folder: Path) -> list[dict[str, str]]:
-    """Return the rows of the scorecard of a reproduction as strings. Raises ResultsError."""
-    path = folder / SCORECARD
-    try:
-        return [_checked(score) for score in json.loads(path.read_text(encoding="utf-8"))]
-    except OSError as error:
-        raise ResultsError(f"{path}: cannot be read: {error.strerror}") from error
-    except (TypeError, ValueError, KeyError) as error:
-        raise ResultsError(f"{path}: not a scorecard: {error}") from error
-
-
 def judged(scores: Sequence[dict[str, str]]) -> list[dict[str, str]]:
     """Return the claims that were tested: measured, and not fitted."""
     return [score for score in scores if score["verdict"] not in {"fitted", "not measured"}]
@@ -188,14 +157,6 @@ def summary(scores: Sequence[dict[str, str]]) -> str:
     verdicts = Counter(score["verdict"] for score in judged(scores))
     trends = f", {verdicts['trend']} as a trend" if verdicts["trend"] else ""
     return f"{verdicts['reproduced']} of {verdicts.total()} claims are reproduced{trends}"
-
-
-def _checked(score: Mapping[str, object]) -> dict[str, str]:
-    """Return a valid row of a scorecard. Raises TypeError, ValueError or KeyError otherwise."""
-    checked = {key: str(score[key]) for key in _SCORE}
-    if checked["verdict"] not in _VERDICTS:
-        raise ValueError(f"no such verdict: {checked['verdict']}")
-    return checked
 
 
 # --- Figures ------------------------------------------------------------------------------------

@@ -14,7 +14,7 @@ from dashboards.paper.methods import methods
 from dashboards.paper.references import MARKDOWN
 from dashboards.paper.tables import result_table, to_latex
 from dashboards.plots.curves import varying_settings
-from dashboards.report import figures, html, suite_report
+from dashboards.report import figures, folder_report, html
 from dashboards.style import theme
 from experiments.analysis.result_checks import (
     RuleSummary,
@@ -83,9 +83,12 @@ class Results:
         """The names of the figures that suit the runs, the main ones first."""
         return figures.names(self.folder, self.runs)
 
-    def figure(self, name: str = "") -> go.Figure:
-        """Draw one of the `figures` with Plotly, by default that of the main finding."""
-        return figures.figure(self.folder, name, self.runs)
+    def figure(self, name: str = "", **options: object) -> go.Figure:
+        """Draw one of the `figures` with Plotly, by default that of the main finding.
+
+        docs/figures.md lists the `options` that some have, and further figures.
+        """
+        return figures.figure(self.folder, name, self.runs, **options)
 
     def save_figure(self, file: str | PathLike[str], name: str = "", width: str = "8.4cm") -> Path:
         """Draw one of the `figures` for a column of a paper into a PDF, SVG or PNG file.
@@ -111,7 +114,7 @@ class Results:
 
     def report(self) -> Path:
         """Write the HTML report of the whole folder, and return its path."""
-        return suite_report.write(self.folder)
+        return folder_report.write(self.folder)
 
     def __repr__(self) -> str:
         """Return the findings, the warnings, and where the results are."""

@@ -2,36 +2,22 @@
 
 from collections.abc import Sequence
 from html import unescape
-from numbers import Real
 from typing import Any, NamedTuple
 
 import msgspec
 import pandas as pd
 
 from dashboards.plots.curves import SETTINGS, distinguishing_settings
-from dashboards.plots.time_series.events import has_faults
 from dashboards.style import setting_labels, theme
 from experiments.analysis.result_checks import RuleSummary, at_percentile, group_by_rule
-from experiments.results.limits import limit_name
+from experiments.results.limits import is_real, limit_name
+from experiments.results.measures import in_tables
 from experiments.results.peaks import AT
-from experiments.results.statistics import OPERATIONS, has_own_latencies, is_valid, medians
+from experiments.results.statistics import is_valid, medians
+from experiments.results.store import MACHINE_COLUMNS
 from experiments.results.variants import with_variants
 from experiments.suite import SHOWN_CHOICES
-from experiments.suite.run_config import SYSTEM_SETTINGS, RunConfig
-
-_MEASURES = {
-    "throughput_rps": "requests/s",
-    "latency_ms_p50": "p50 (ms)",
-    "latency_ms_p99": "p99 (ms)",
-    "read_ms_p50": "reads p50 (ms)",
-    "read_ms_p99": "reads p99 (ms)",
-    "write_ms_p50": "writes p50 (ms)",
-    "write_ms_p99": "writes p99 (ms)",
-    "leaderless_s": "time without a leader (s)",
-    "unavailability_s": "longest wait (s)",
-    "cpu_us_per_request": "CPU (µs/request)",
-}
-"""Metrics in the table of runs, with their column titles."""
+from experiments.suite.run_config import SYSTEM_SETTINGS, RunConfig, format_value
 
 _SETTINGS = ("protocol", *SETTINGS, "clients")
 _VALUES_MAX = 3
@@ -43,8 +29,6 @@ _OF_SYSTEMS = {
     "suspect_timeout_ms",
 }  # fmt: skip
 """The settings of a replicated system that also describe a real one."""
-
-_MACHINE = ("nodes", "cpu_model", "cores", "memory_bytes", "os", "commit")
 
 
 class RunTable(NamedTuple):
@@ -64,27 +48,19 @@ def run_table(runs: pd.DataFrame, warnings: pd.DataFrame, shown: Sequence[str] =
     runs = with_variants(runs)
     varied = [key for key in distinguishing_settings(runs, _SETTINGS[1:]) if key not in shown]
     swept = ["protocol", *varied, *shown]
-    hidden = {"latency_ms_p99" if has_faults(runs).any() else "unavailability_s"}
-    if not has_own_latencies(runs):
-        hidden.update(OPERATIONS)
-    measures = {
-        key: title
-        for key, title in _MEASURES.items()
-        if key not in hidden and runs[key].notna().any()
-    }
+    measures = {each.column: each.heading for each in in_tables(runs)}
     found = runs[["run_id", *swept]].merge(at_percentile(warnings), on="run_id")
     rules = found.groupby(swept)["rule"].agg(lambda each: ", ".join(each.unique()))
     results = medians(runs[is_valid(runs)], swept, measures)
     points = runs[swept].drop_duplicates().merge(results, "left").join(rules, on=swept)
-    limits = _limits(runs[is_valid(runs) & (runs["limited_by"] != "")], swept)
-    points = points.join(limits, on=swept) if len(limits) else points
-    points = points.fillna({"repeats": 0, "rule": "", "limit": ""}).sort_values(swept)
+    points = points.fillna({"repeats": 0, "rule": "", "limited_by": ""}).sort_values(swept)
+    has_limits = points["limited_by"].any()
     rows = [
         [
             *(_format_cell(key, point[key]) for key in swept),
             *(theme.measured(point, key) for key in measures),
             f"{point['repeats']:.0f}",
-            *([point["limit"]] if len(limits) else []),
+            *([limit_name(point)] if has_limits else []),
             *([point["rule"]] if len(rules) else []),
         ]
         for point in points.to_dict("records")
@@ -92,14 +68,8 @@ def run_table(runs: pd.DataFrame, warnings: pd.DataFrame, shown: Sequence[str] =
     numeric = [key for key in swept if pd.api.types.is_numeric_dtype(runs[key])]
     numeric += [*measures.values(), "repeats"]
     heads = [*swept, *measures.values(), "repeats"]
-    heads += [*(["limited by"] if len(limits) else []), *(["warnings"] if len(rules) else [])]
+    heads += [*(["limited by"] if has_limits else []), *(["warnings"] if len(rules) else [])]
     return RunTable(heads, rows, numeric)
-
-
-def _limits(runs: pd.DataFrame, swept: list[str]) -> "pd.Series[str]":
-    """Return what limited the runs of each point."""
-    named = runs[swept].assign(limit=[*map(limit_name, runs.to_dict("records"))])
-    return named.groupby(swept)["limit"].agg(lambda each: " or ".join(each.unique()))
 
 
 def peak_table(runs: pd.DataFrame, warnings: pd.DataFrame) -> RunTable | None:
@@ -115,7 +85,7 @@ def peak_table(runs: pd.DataFrame, warnings: pd.DataFrame) -> RunTable | None:
 def constant_settings(runs: pd.DataFrame) -> list[tuple[str, str]]:
     """Return the settings that are equal in all runs, with their values."""
     constant = [key for key in _SETTINGS if runs[key].nunique() == 1]
-    if (runs[_SYSTEM] != "").all():  # The defaults of protocols and of the model mean nothing.
+    if is_real(runs).all():  # The defaults of protocols and of the model mean nothing.
         usual = {key: getattr(RunConfig(), key) for key in SYSTEM_SETTINGS}
         unused = {key for key in usual.keys() - _OF_SYSTEMS if (runs[key] == usual[key]).all()}
         constant = [key for key in constant if key not in unused]
@@ -125,9 +95,12 @@ def constant_settings(runs: pd.DataFrame) -> list[tuple[str, str]]:
 def environment(runs: pd.DataFrame) -> list[tuple[str, str]]:
     """Return the machines, versions and commits of the runs, each with all its values."""
     versions = [key for key in runs.columns if key.endswith("_version") and key != _SYSTEM]
-    systems = runs[runs[_SYSTEM] != ""].groupby("protocol")[_SYSTEM]
+    systems = runs[is_real(runs)].groupby("protocol")[_SYSTEM]
     return [
-        *((key, _distinct_values(key, runs[key])) for key in [*_MACHINE, *versions]),
+        *(
+            (key, _distinct_values(key, runs[key]))
+            for key in [*MACHINE_COLUMNS, "commit", *versions]
+        ),
         *((f"{name}_version", _distinct_values(_SYSTEM, column)) for name, column in systems),
     ]
 
@@ -144,9 +117,7 @@ def _format_cell(key: str, value: Any) -> str:
         return setting_labels.label(key, value)
     if key == "memory_bytes":
         return f"{theme.format_si(value)}B"
-    if isinstance(value, Real):
-        return f"{value:,.12g}"
-    return str(value) or theme.MISSING_VALUE
+    return format_value(value) if value != "" else theme.MISSING_VALUE
 
 
 def summarise_warnings(warnings: pd.DataFrame, runs: pd.DataFrame) -> list[tuple[RuleSummary, str]]:

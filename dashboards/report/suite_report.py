@@ -1,4 +1,4 @@
-"""Writes the report of a result folder."""
+"""Renders the report of a result folder."""
 
 from collections.abc import Iterator
 from contextlib import suppress
@@ -6,25 +6,15 @@ from pathlib import Path
 from typing import Any
 
 import pandas as pd
-import plotly.graph_objects as go
 
-from dashboards.findings import (
-    Findings,
-    accepted_p99_ms,
-    compared_runs,
-    find,
-    host_load,
-    listed,
-)
+from dashboards.findings import accepted_p99_ms, find, listed
+from dashboards.findings.questions import of_report
 from dashboards.paper.methods import methods
 from dashboards.paper.references import PLAIN
 from dashboards.paper.tables import intervals, to_latex
-from dashboards.plots import headline
-from dashboards.plots.curves import busiest
-from dashboards.plots.time_series.events import has_faults
 from dashboards.plots.world_map import place_name
 from dashboards.report import html
-from dashboards.report.figures import draw, of_report
+from dashboards.report.figures import draw, of_headline
 from dashboards.report.run_table import (
     constant_settings,
     environment,
@@ -34,34 +24,12 @@ from dashboards.report.run_table import (
 )
 from dashboards.style import theme
 from dashboards.style.markup import shorten
+from experiments.analysis.placement import placement
 from experiments.analysis.result_checks import at_percentile, check_results
-from experiments.analysis.warm_up import enough_warmup_s
 from experiments.results import statistics, store
-from experiments.results.atomic_files import replace_file
 from experiments.results.store import ResultsError
 from experiments.suite.definition import split_description
 from experiments.suite.profile_file import Profile, is_own
-
-_FILE = "report.html"
-
-
-def write(results_dir: Path, warnings: pd.DataFrame | None = None) -> Path:
-    """Write `report.html` in a result folder, and return its path.
-
-    `warnings` is the result of `check_results`, if the caller has it. Raises ResultsError if there
-    are no runs, or if their table cannot be read.
-    """
-    results_dir = store.result_folder(results_dir)
-    path = results_dir / _FILE
-    replace_file(path, render_folder(results_dir, warnings).encode())
-    return path
-
-
-def update(folder: Path) -> None:
-    """Write the report of a result folder, unless there is one that is as new as the results."""
-    report, runs = folder / _FILE, folder / store.RUNS_FILE
-    if not report.is_file() or report.stat().st_mtime < runs.stat().st_mtime:
-        write(folder)
 
 
 def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
@@ -92,7 +60,7 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
         period=days[0] if len(days) == 1 else f"{days[0]} to {days[-1]}",
         **main,
         introduction=split_description(description)[1],
-        notes=[*_predictions(runs), *_places(runs), *_warm_up(folder, runs)],
+        notes=[*_predictions(runs), *_places(runs)],
         unread=dict.fromkeys(unread),
         warnings=summarise_warnings(at_percentile(warnings), runs),
         figures=figures,
@@ -125,32 +93,9 @@ def _places(runs: pd.DataFrame) -> Iterator[str]:
     """Name the region of each host, once for each value of the setting `regions`."""
     of_regions = runs[runs["regions"] != ""].groupby("regions")
     for text, replicas in of_regions["replicas"].max().items():
-        names = map(place_name, statistics.host_regions(str(text), replicas))
+        names = map(place_name, placement(str(text), replicas, 0).hosts)
         which = f" (regions = {shorten(str(text))})" if runs["regions"].nunique() > 1 else ""
         yield f"Hosts 0 to {replicas - 1} are in {listed(names)}, in this order{which}."
-
-
-def _warm_up(folder: Path, runs: pd.DataFrame) -> Iterator[str]:
-    """Report whether the warm-up was long enough for the faultless runs with the most clients."""
-    is_fixed = runs["run_length"] == "fixed"
-    measured = busiest(runs[statistics.is_valid(runs) & ~has_faults(runs) & is_fixed])
-    with suppress(ResultsError):  # Figures need the same tables, and report it.
-        timelines = dict([*store.timeline(folder, measured["run_id"]).groupby("run_id")])
-        rows = [run for run in measured.to_dict("records") if run["run_id"] in timelines]
-        found = [
-            (statistics.measured_window(run)[0], needed_s)
-            for run in rows
-            if (needed_s := enough_warmup_s(run, timelines[run["run_id"]])) is not None
-        ]
-        if found:
-            took_s, needed_s = max(found, key=lambda pair: pair[1] - pair[0])
-            is_enough = needed_s <= took_s
-            yield (
-                f"The warm-up of {took_s:g} s was {'long enough' if is_enough else 'too short'}: "
-                f"the throughput was steady after {needed_s:g} s."
-            )
-            if not is_enough:
-                yield f"Repeat the runs with --set warmup_s={needed_s:g}."
 
 
 def _latency_in_latex(regions: pd.DataFrame | None) -> str:
@@ -168,21 +113,8 @@ def _latency_in_latex(regions: pd.DataFrame | None) -> str:
 
 def summary(folder: Path, runs: pd.DataFrame, points: pd.DataFrame) -> dict[str, Any]:
     """Return the arguments of the macro `headline`: the main finding and its figures."""
-    found = find(runs, points, folder)
-    return {
-        "found": found,
-        "sentence": theme.split_by_protocol(found.sentence),
-        "headline": [*_headline_figures(folder, runs, found)],
-    }
-
-
-def _headline_figures(folder: Path, runs: pd.DataFrame, found: Findings) -> Iterator[go.Figure]:
-    """Yield the figures below a headline about throughput."""
-    if found.comparison is None or found.plot:
-        return
-    yield headline.throughput(found.comparison)
-    compared = compared_runs(runs, found.comparison)
+    found, drawn = find(runs, points, folder), []
     with suppress(ResultsError):  # The figure of all hosts needs the same tables, and reports it.
-        counters = store.counters(folder, compared["run_id"])
-        if compared["run_id"].isin(counters["run_id"]).all():
-            yield headline.host_usage(host_load(compared, counters))
+        for _, figure in () if found.plot else of_headline(folder, runs, found):
+            drawn.append(figure)
+    return {"found": found, "sentence": theme.split_by_protocol(found.sentence), "headline": drawn}

@@ -79,7 +79,7 @@ def _in_one_line(text: str) -> str:
     return "".join(each for each in " ".join(text.split()) if category(each) != "Cf")
 
 
-def listed(words: Iterable[str]) -> str:
-    """Join words by commas and "and"."""
+def listed(words: Iterable[str], conjunction: str = "and") -> str:
+    """Join words by commas and a conjunction."""
     *others, last = words
-    return f"{', '.join(others)} and {last}" if others else last
+    return f"{', '.join(others)} {conjunction} {last}" if others else last

@@ -2,7 +2,6 @@
 
 from collections.abc import Hashable, Iterable, Mapping
 from functools import cache
-from numbers import Real
 from typing import Any
 
 import msgspec
@@ -12,7 +11,7 @@ from dashboards.style.markup import figure_text, shorten
 from experiments.results.peaks import CHOSEN
 from experiments.results.store import CONFIGURATION_COLUMNS
 from experiments.suite import AUTO, Suite
-from experiments.suite.run_config import IMPLIED, NAMES, RunConfig
+from experiments.suite.run_config import DECLARED, IMPLIED, NAMES, RunConfig, format_value
 
 _NAMES = {
     "replicas": "n",
@@ -22,19 +21,6 @@ _UNITS = {"request_bytes": "bytes", "batch_bytes_max": "bytes"}
 """Units of settings that are shown without their own names, which end with the unit."""
 
 
-_TITLES = {
-    "protocol": "Protocol",
-    "clients": "Clients",
-    "replicas": "Replicas",
-    "case": "Case",
-    "workload": "Workload",
-    "request_bytes": "Request size (bytes)",
-    "batch_bytes_max": "Batch size (bytes)",
-    "window": "Window (open instances)",
-    "arrival_rate_rps": "Offered load (requests/s)",
-}
-
-
 def sized_item(services: Iterable[str]) -> str:
     """Return what `request_bytes` is the size of with these services: a record or a request."""
     return "record" if {*services} == {"kv"} else "request"
@@ -42,7 +28,7 @@ def sized_item(services: Iterable[str]) -> str:
 
 def title(key: str) -> str:
     """Return the title of a column with a setting, as text. Other names end with their unit."""
-    return _TITLES.get(key, key)
+    return DECLARED[key].title.removesuffix(" (count)")
 
 
 def label(key: str, value: object, services: Iterable[str] = ()) -> str:
@@ -75,13 +61,6 @@ def repeat_name(number: int) -> str:
     return f"repeat {number + 1}"
 
 
-def format_value(value: object) -> str:
-    """Return the value of a setting as text. Whole numbers have no decimal point."""
-    if isinstance(value, float) and value.is_integer():
-        return f"{value:.0f}"
-    return str(value)
-
-
 def non_default_settings(row: Mapping[Hashable, Any]) -> dict[str, str]:
     """Return the settings of a point that differ from their defaults, by name."""
     default = defaults(*(str(row[key]) for key in IMPLIED))
@@ -112,6 +91,4 @@ def defaults(*names: str) -> Mapping[str, Any]:
 
 
 def _brief(value: object) -> str:
-    if isinstance(value, Real) and not isinstance(value, bool):
-        return f"{value:,.12g}"
-    return shorten(str(value)) or "none"
+    return (shorten(value) or "none") if isinstance(value, str) else format_value(value)

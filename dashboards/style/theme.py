@@ -4,7 +4,6 @@ There is a light and a dark template. Colours that a figure sets itself are visi
 see `colour`, `with_opacity`, `MUTED` and `NEUTRAL_BACKGROUND`.
 """
 
-import math
 import re
 import zlib
 from collections.abc import Callable, Iterable, Mapping
@@ -20,12 +19,10 @@ from numpy.typing import ArrayLike
 from plotly.subplots import make_subplots
 
 from dashboards.style.markup import figure_text, shorten
-from experiments.results import presentations
-from experiments.results.offered_load import has_no_steady_value
+from experiments.results import estimate, presentations
+from experiments.results.estimate import Estimate
 from experiments.results.statistics import ENDS, Interval
-from experiments.results.statistics import interval as interval_of
 from experiments.results.variants import Variant
-from experiments.results.window_latency import is_lower_bound
 
 Number = float | int
 P = ParamSpec("P")
@@ -82,7 +79,7 @@ _TOP_LEFT = {
 }
 """Position of the title: in the corner, where it does not cover the labels above a panel."""
 
-MISSING_VALUE = "\N{EN DASH}"
+MISSING_VALUE = estimate.MISSING_VALUE
 """Shown instead of a missing number."""
 
 NOT_MODELLED = "not modelled"
@@ -113,9 +110,7 @@ _SYMBOLS = ("circle", "square", "diamond", "triangle-up", "cross", "x", "star", 
 _DASHES = ("solid", "dash", "dot", "dashdot", "longdash", "longdashdot")
 _SPAN_OF_CLOSE_TICKS = 2000
 _LABELLED_VALUES = np.outer(10.0 ** np.arange(-6, 12), [1, 2, 5]).ravel()
-_PLAIN_MIN, _PLAIN_END = 1e-9, 1e15
 _NOTHING: Mapping[str, str] = MappingProxyType({})
-_PREFIXES = ((1e9, "G"), (1e6, "M"), (1e3, "k"))
 
 
 def label(protocol: str) -> str:
@@ -176,52 +171,17 @@ def dash(rank: int) -> str:
     return _DASHES[rank % len(_DASHES)]
 
 
-def format_significant(value: Number) -> str:
-    """Return a number with three significant digits, or `MISSING_VALUE` if it is not finite.
-
-    Only very large and very small numbers have an exponent.
-    """
-    if not math.isfinite(value):
-        return MISSING_VALUE
-    if value == 0:
-        return "0"
-    if not _PLAIN_MIN <= abs(value) < _PLAIN_END:
-        return f"{value:.2e}"
-    decimals = max(0, 2 - math.floor(math.log10(abs(value))))
-    return f"{value:,.{decimals}f}"
+format_significant, measured = estimate.format_significant, estimate.measured
 
 
 def format_interval(found: Interval, unit: str = "") -> str:
-    """Return a median with its unit and, if it is visible, its interval, as 12.3 ms (11.9 to 12.8).
-
-    A dash replaces the word.
-    """
-    value, low, high = map(format_significant, found)
-    ends = f" ({low}\N{EN DASH}{high})" if {low, high} != {value} else ""
-    return f"{value} {unit}".strip() + ends.replace(f"{MISSING_VALUE})", "\N{INFINITY})")
+    """Return a median with its unit and, if it is visible, its interval."""
+    return Estimate(*found).text(unit)
 
 
 def format_si(value: Number, unit: str = "") -> str:
     """Return a number with SI prefix and unit, such as 1.23 M req/s."""
-    return _format_scaled(Interval(value, value, value), unit)
-
-
-def _format_scaled(found: Interval, unit: str) -> str:
-    scale, prefix = next((pair for pair in _PREFIXES if abs(found.value) >= pair[0]), (1.0, ""))
-    return format_interval(Interval(*(each / scale for each in found)), f"{prefix} {unit}".strip())
-
-
-def measured(point: Mapping[Any, Any], measure: str, unit: str = "") -> str:
-    """Return a measure of a point with its unit and interval, as `format_interval`.
-
-    A lower bound is marked as such, and has no interval.
-    """
-    if has_no_steady_value(point, measure):
-        return MISSING_VALUE
-    if is_lower_bound(point, measure):
-        return f"\N{GREATER-THAN OR EQUAL TO} {format_significant(point[measure])} {unit}".strip()
-    form = _format_scaled if measure == "throughput_rps" else format_interval
-    return form(interval_of(point, measure), unit)
+    return Estimate(value, value, value).text(unit, has_prefix=True)
 
 
 def measured_in_lines(point: Mapping[Any, Any], measure: str, unit: str = "") -> str:
@@ -236,13 +196,25 @@ ERROR_BARS = (
 """Ends the description of a figure with `interval`s."""
 
 
+Suits = Callable[[pd.DataFrame], bool]
+
+
+def _never(_points: pd.DataFrame) -> bool:
+    return False
+
+
 class Plot(Generic[P]):
     """A function that draws a figure from tables, with a title and a description for readers."""
 
     __name__: str
 
     def __init__(
-        self, draw: Callable[P, go.Figure], title: str, description: str, caption: str = ""
+        self,
+        draw: Callable[P, go.Figure],
+        title: str,
+        description: str,
+        caption: str = "",
+        suits: Suits = _never,
     ) -> None:
         update_wrapper(self, draw)
         self._draw = draw
@@ -251,6 +223,8 @@ class Plot(Generic[P]):
         """How to read the figure, for the dashboard and reports."""
         self.caption = caption or f"{title}."
         """What it shows, for a paper. `dashboards.paper.captions` fills in names in braces."""
+        self.suits = suits
+        """Returns whether it applies to some points, of which there is at least one."""
 
     def describe(self, *, has_intervals: bool) -> str:
         """Return the description, without `ERROR_BARS` if the figure has none."""
@@ -263,10 +237,10 @@ class Plot(Generic[P]):
 
 
 def plot(
-    title: str, description: str, caption: str = ""
+    title: str, description: str, caption: str = "", suits: Suits = _never
 ) -> Callable[[Callable[P, go.Figure]], Plot[P]]:
     """Return a decorator that makes a function a `Plot`."""
-    return lambda draw: Plot(draw, title, description, caption)
+    return lambda draw: Plot(draw, title, description, caption, suits)
 
 
 def figure(title: str, **layout: Any) -> go.Figure:
@@ -359,8 +333,9 @@ def deduplicate_legend(figure: go.Figure) -> None:
     """Show each name in the legend once, even if several traces have it."""
     shown: set[str] = set()
     for trace in figure.data:
-        trace.showlegend = trace.name not in shown
-        shown.add(trace.name)
+        if trace.showlegend is not False:
+            trace.showlegend = trace.name not in shown
+            shown.add(trace.name)
 
 
 def interval(rows: pd.DataFrame, measure: str) -> dict[str, Any]:

@@ -11,16 +11,18 @@ because repeats end when their variance happens to be low.
 
 import math
 from collections.abc import Mapping, Sequence
-from typing import Any, Literal, get_args
+from typing import Any, Literal, NamedTuple, get_args
 
 import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
 from actors.protocols.clients.latency_histogram import BUCKET_WIDTH
+from experiments.results.estimate import Estimate, judge
+from experiments.results.offered_load import sustained_load
 from experiments.results.peaks import as_asked, without_lower_loads
 from experiments.results.precision import WIDENING, student_t_975
-from experiments.results.statistics import POINT
+from experiments.results.statistics import POINT, Interval, summarise
 from experiments.results.store import CONFIGURATION_COLUMNS, Row
 from experiments.results.tables import failure_reason
 from experiments.runner.sweep import is_valid
@@ -69,7 +71,8 @@ def compare(
     Columns: `point` (its name); the settings that distinguish points; `runs_a`, `runs_b` (how many
     there are), `repeats_a`, `repeats_b` (how many of these are valid, and count), `failures_b` (why
     others of B's are not); for each measure of `COMPARED_METRICS` `<measure>_a`, `<measure>_b`
-    (medians), `<measure>_change` (a share; inf from 0, nan where not measured) and
+    (medians), `<measure>_a_text`, `<measure>_b_text` (the same with the mark of a lower bound),
+    `<measure>_change` (a share; inf from 0, nan where not measured) and
     `<measure>_change_low`, `<measure>_change_high` (nan without an interval); for each of
     `DECIDING_METRICS` `<measure>_verdict`; and `verdict`, which is the worst of these unless the
     point itself is missing. `threshold` is a share, too.
@@ -77,10 +80,9 @@ def compare(
     runs_a, runs_b = _comparable(runs_a), _comparable(runs_b)
     keys = varying_settings(runs_a, runs_b)
     points_a, points_b = group_by_point(runs_a, keys), group_by_point(runs_b, keys)
-    rows = [
-        _compared(keys, points_a.get(point, []), points_b.get(point, []), threshold)
-        for point in sorted(points_a | points_b)
-    ]
+    points = sorted(points_a | points_b)
+    of_a, of_b = (_sides([side.get(each, []) for each in points]) for side in (points_a, points_b))
+    rows = [_compared(keys, a, b, threshold) for a, b in zip(of_a, of_b, strict=True)]
     rows.sort(key=_sort_key)
     return pd.DataFrame(rows)
 
@@ -146,7 +148,8 @@ def varying_settings(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> list[str]:
 
 def _comparable(runs: pd.DataFrame) -> pd.DataFrame:
     """Return runs that match whatever a search for the peak has chosen: peaks match peaks."""
-    return as_asked(without_lower_loads(runs))
+    judged = (~sustained_load(runs)).astype(float).where(runs["faults"] == "")  # Of older results.
+    return as_asked(without_lower_loads(runs.assign(overloaded=runs["overloaded"].fillna(judged))))
 
 
 def _varying(runs: pd.DataFrame) -> set[str]:
@@ -183,46 +186,56 @@ def group_by_point(runs: pd.DataFrame, keys: Sequence[str]) -> dict[_Point, list
 # --- Changes within a point ---------------------------------------------------------------------
 
 
-def _compared(keys: Sequence[str], a: Sequence[_Run], b: Sequence[_Run], threshold: float) -> Row:
-    """Return the row of a point with these runs; one side may have none."""
-    first = (a or b)[0]
-    valid_a, valid_b = list(filter(is_valid, a)), list(filter(is_valid, b))
-    failures = [failure_reason(run) for run in b if not is_valid(run)]
+class _Side(NamedTuple):
+    """What A or B has of a point: its runs, those that are valid, and their medians."""
+
+    runs: Sequence[_Run]
+    valid: Sequence[_Run]
+    point: _Run
+
+
+def _sides(of_points: Sequence[Sequence[_Run]]) -> list[_Side]:
+    valid = [[*filter(is_valid, runs)] for runs in of_points]
+    return [*map(_Side, of_points, valid, summarise(valid))]
+
+
+def _compared(keys: Sequence[str], a: _Side, b: _Side, threshold: float) -> Row:
+    """Return the row of a point; one side may have no runs."""
+    first = (a.runs or b.runs)[0]
+    failures = [failure_reason(run) for run in b.runs if not is_valid(run)]
     row: Row = {
         "point": " ".join(
             f"{key}={format_value(first[key])}" for key in keys or DEFAULT_POINT_KEYS
         ),
         **{key: first[key] for key in keys},
-        "runs_a": len(a),
-        "runs_b": len(b),
-        "repeats_a": len(valid_a),
-        "repeats_b": len(valid_b),
+        "runs_a": len(a.runs),
+        "runs_b": len(b.runs),
+        "repeats_a": len(a.valid),
+        "repeats_b": len(b.valid),
         "failures_b": "; ".join(map(format_value, dict.fromkeys(failures))),
     }
-    has_precision = any(run.get("precision") for run in (*valid_a, *valid_b))
     for measure in COMPARED_METRICS:
-        values_a, values_b = (
-            np.array([run[measure] for run in side], float) for side in (valid_a, valid_b)
-        )
-        row |= _change(measure, values_a, values_b, WIDENING if has_precision else 1.0)
-    verdicts = {
-        f"{measure}_verdict": _judged(measure, row, threshold) for measure in DECIDING_METRICS
-    }
+        row |= _change(measure, a, b)
+    verdicts = {f"{each}_verdict": _judged(each, row, a, b, threshold) for each in DECIDING_METRICS}
     return row | verdicts | {"verdict": _overall(row, list(verdicts.values()))}
 
 
-def _change(measure: str, a: NDArray[np.float64], b: NDArray[np.float64], widening: float) -> Row:
-    before, after = (float(np.median(each)) if len(each) else math.nan for each in (a, b))
-    change = relative_change(before, after)
+def _change(measure: str, a: _Side, b: _Side) -> Row:
+    before, after = (Estimate.of(side.point, measure) for side in (a, b))
+    change = relative_change(before.value, after.value)
     resolution = BUCKET_WIDTH if measure.startswith("latency_ms_p") else 0.0
-    low, high = interval(a, b, resolution, widening)
+    has_precision = any(run.get("precision") for run in (*a.valid, *b.valid))
+    of_a, of_b = (np.array([run[measure] for run in side.valid], float) for side in (a, b))
+    low, high = interval(of_a, of_b, resolution, WIDENING if has_precision else 1.0)
     # The interval is that of the means, and may leave out the change of the medians.
     return {
-        f"{measure}_a": before,
-        f"{measure}_b": after,
+        f"{measure}_a": before.value,
+        f"{measure}_b": after.value,
+        f"{measure}_a_text": before.number,
+        f"{measure}_b_text": after.number,
         f"{measure}_change": change,
-        f"{measure}_change_low": min(low, change),
-        f"{measure}_change_high": max(high, change),
+        f"{measure}_change_low": np.minimum(low, change),
+        f"{measure}_change_high": np.maximum(high, change),
     }
 
 
@@ -258,15 +271,22 @@ def interval(
     return math.expm1(shift - half), math.expm1(shift + half)
 
 
-def _judged(measure: str, row: Row, threshold: float) -> Verdict:
-    change = row[f"{measure}_change"]
+def _judged(measure: str, row: Row, a: _Side, b: _Side, threshold: float) -> Verdict:
+    before, after = (Estimate.of(side.point, measure) for side in (a, b))
+    if a.valid and b.valid and (before.is_overloaded or after.is_overloaded):
+        if before.is_overloaded == after.is_overloaded:  # Only the throughput can decide.
+            return "within"
+        return "worse" if after.is_overloaded else "better"
+    change, low, high = (row[f"{measure}_change{end}"] for end in ("", "_low", "_high"))
     if math.isnan(change):
         return "not measured"
-    if abs(change) <= threshold + 1e-9:  # Allow for rounding.
-        return "within"
-    if row[f"{measure}_change_low"] <= 0 <= row[f"{measure}_change_high"]:
+    found = judge(Interval(1 + change, 1 + low, 1 + high), threshold + 1e-9)  # Allow for rounding.
+    is_worse = change * DECIDING_METRICS[measure] > 0
+    if found == "equal":
+        return "unclear" if after.is_lower_bound else "within"
+    if found == "unclear" or (before if is_worse else after).is_lower_bound:
         return "unclear"
-    return "worse" if change * DECIDING_METRICS[measure] > 0 else "better"
+    return "worse" if is_worse else "better"
 
 
 def _overall(row: Row, verdicts: Sequence[Verdict]) -> Verdict:

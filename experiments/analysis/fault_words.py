@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
-from actors.faults.schedule import Action, Event, Target, parse
+from actors.faults.schedule import Action, Event, FaultError, Target, parse
 
 _VERBS = {
     "kill": "was killed",
@@ -25,6 +25,14 @@ def describe_faults(faults: str) -> str:
 def first_verb(faults: str) -> str:
     """Return what the first event of a schedule does, such as "kill"."""
     return parse(faults)[0].action.verb
+
+
+def only_slows(faults: str) -> bool:
+    """Return whether a schedule delays messages, and stops nothing."""
+    try:
+        return {event.action.verb for event in parse(faults)} - {"heal"} == {"slow"}
+    except FaultError:  # Stored results can hold any text.
+        return False
 
 
 def name_faults(faults: str) -> str:

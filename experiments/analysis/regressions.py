@@ -7,6 +7,7 @@ from typing import Self
 
 import pandas as pd
 
+from actors.plugins.spelling import counted
 from experiments.analysis import comparison
 from experiments.errors import ArgumentError, InputError
 
@@ -45,8 +46,7 @@ class Comparison:
         found = ", ".join(
             f"{counts[each]} {each}" for each in comparison.VERDICTS if each in counts
         )
-        points = f"{total} point{'' if total == 1 else 's'}"
-        return f"{points}: {found} (threshold {self.threshold_percent:g}%)."
+        return f"{counted(total, 'point')}: {found} (threshold {self.threshold_percent:g}%)."
 
     def __bool__(self) -> bool:
         return self.regressions.empty

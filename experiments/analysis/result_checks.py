@@ -12,11 +12,11 @@ import numpy as np
 import pandas as pd
 
 from actors.services.kv_filling import FILLING_SHARE_MAX
-from experiments.analysis.wording import Wording, Words
+from experiments.analysis import wording
 from experiments.results import limits, offered_load
 from experiments.results.capacity import open_batches
-from experiments.results.peaks import as_asked
-from experiments.results.precision import WITHOUT_SEED
+from experiments.results.peaks import AT, as_asked
+from experiments.results.precision import is_random
 from experiments.results.statistics import PERCENTILES, POINT, is_valid, measured_window, varying
 from experiments.suite.run_config import BIN_S, config_of
 
@@ -51,8 +51,8 @@ MIXED_FRAMES = "mixed-frames"
 class Rule(NamedTuple):
     """A reason why numbers may mislead, and what to do."""
 
-    wording: Wording
-    """What was observed, and what that means for the result."""
+    words: str
+    """What was observed, and what that means for the result: a template of `wording`."""
     advice: str
     """What to do."""
     finds: Callable[[pd.DataFrame], "pd.Series[bool]"]
@@ -60,13 +60,6 @@ class Rule(NamedTuple):
     concerns: tuple[str, ...] = ()
     """Prefixes of the columns that may mislead; empty for all."""
     severity: Severity = "warning"
-    counts_points: bool = False
-    """Whether the warning about a group counts points, and not their runs."""
-
-    @property
-    def words(self) -> str:
-        """The template of the warning about one run."""
-        return self.wording.one
 
     @property
     def is_specific(self) -> bool:
@@ -78,12 +71,6 @@ class Rule(NamedTuple):
         return not self.concerns or column.startswith(self.concerns)
 
 
-def _depends_on_seed(runs: pd.DataFrame) -> "pd.Series[bool]":
-    """Return for each run whether its repeats can have other results."""
-    is_random = (runs[[*WITHOUT_SEED]] != [*WITHOUT_SEED.values()]).any(axis=1)
-    return is_random | runs["faults"].str.contains("..", regex=False)  # As in "1..2 kill host 0".
-
-
 def _is_late(lost: pd.DataFrame) -> "pd.Series[bool]":
     """Return which runs ended but do not count, because the machine was too slow."""
     return (lost["outcome"] != "ok") & (lost["safety"] != "")
@@ -93,55 +80,37 @@ _OFFER_LESS = "To measure latency, lower the offered rate with --set arrival_rat
 
 RULES: Mapping[str, Rule] = {
     "invalid-run": Rule(
-        Wording(
-            "The run failed, so its numbers do not count. The error was: {outcome}",
-            "{count} runs failed, so their numbers do not count. The first error was: "
-            "{outcome.first}",
-        ),
+        "{runs} failed, so {count:its|their} numbers do not count. The {count:|first }error was: "
+        "{outcome.first}",
         "Fix the cause, then run the same command again. It repeats only the failed runs.",
         lambda lost: (lost["outcome"] != "ok") & ~_is_late(lost),
         severity="error",
     ),
     "unsafe-run": Rule(
-        Wording(
-            "The run violated safety, so its numbers do not count. The violation was: {safety}",
-            "{count} runs violated safety, so their numbers do not count. The first violation "
-            "was: {safety.first}",
-        ),
+        "{runs} violated safety, so {count:its|their} numbers do not count. The {count:|first "
+        "}violation was: {safety.first}",
         "Fix the bug in the protocol, system or service, then run the command again with another "
         "--out folder.",
         lambda lost: lost["outcome"] == "ok",
         severity="error",
     ),
     "machine-too-slow": Rule(
-        Wording(
-            "This machine was too slow for the run, so its numbers do not count. The error was: "
-            "{outcome}",
-            "This machine was too slow for {count} runs, so their numbers do not count. The first "
-            "error was: {outcome.first}",
-        ),
+        "This machine was too slow for {runs}, so {count:its|their} numbers do not count. The "
+        "{count:|first }error was: {outcome.first}",
         "Close other programs and run the same command again, or add --set backend=simulation.",
         _is_late,
         severity="error",
     ),
     "lag": Rule(
-        Wording(
-            "This machine delivered messages {lag_ms:.2f} ms late on average, which inflates a "
-            "median latency of {latency_ms_p50:.2f} ms",
-            "In {count} runs, this machine delivered messages {lag_ms:.2f} ms late on average, "
-            "which inflates median latencies of {latency_ms_p50:.2f} ms",
-        ),
+        "This machine delivered messages {lag_ms:.2f} ms late on average, which inflates a median "
+        "latency of {latency_ms_p50:.2f} ms",
         "Use --set backend=simulation, or slow down time with --set dilation=10.",
         lambda runs: runs["is_limited"] & (runs["lag_ms"] > 0.1 * runs["latency_ms_p50"]),
         ("latency",),
     ),
     "no-warmup": Rule(
-        Wording(
-            "The warm-up of {warmup_s:g} s ended before the system reached a steady state, so the "
-            "results include its start-up",
-            "In {count} runs, the warm-up of {warmup_s:g} s ended before the system reached a "
-            "steady state, so the results include its start-up",
-        ),
+        "The warm-up of {warmup_s:g} s may have ended before the system reached a steady state, so "
+        "the results may include its start-up",
         "Warm up longer with --set warmup_s=SECONDS.",
         # After three latencies, clients that started together have spread out.
         lambda runs: (
@@ -152,70 +121,45 @@ RULES: Mapping[str, Rule] = {
         ),
     ),
     TOO_SHORT: Rule(
-        Wording(
-            "Only {samples:.0f} independent {samples:sample lies|samples lie} above the "
-            "{percentile_name}, so it may be noise. Collecting 10 takes at least {needed_s:,.0f} s",
-            "In {count} runs, only {samples:.0f} independent {samples:sample lies|samples lie} "
-            "above the {percentile_name}, so it may be noise. Collecting 10 takes at least "
-            "{needed_s.max:,.0f} s",
-        ),
+        "Only {samples:.0f} independent {samples:sample lies|samples lie} above the "
+        "{percentile_name}, so it may be noise. Collecting 10 takes at least {needed_s.max:,.0f} s",
         "Measure longer with --set duration_s=SECONDS, or use a lower percentile.",
         lambda runs: runs["samples"] < SAMPLES_MIN,
         ("latency",),
     ),
     "few-batches": Rule(
-        Wording(
-            "A single batch holds up to {burst:.0%} of the measured requests, so the throughput "
-            "may be off by as much",
-            "In {count} runs, a single batch holds up to {burst.max:.0%} of the measured "
-            "requests, so the throughput may be off by as much",
-        ),
+        "A single batch holds up to {burst.max:.0%} of the measured requests, so the throughput "
+        "may be off by as much",
         "Measure longer with --set duration_s=SECONDS.",
         lambda runs: runs["burst"] > 0.1,
         ("throughput", "cpu"),
     ),
     "few-repeats": Rule(
-        Wording(
-            "The point has only {repeats} {repeats:repeat|repeats}, so its differences from other "
-            "points may be noise",
-            "{count} points have fewer than 3 repeats, so their differences may be noise",
-        ),
+        "{points} {count:has|have} only {repeats} {repeats:repeat|repeats}, so {count:its|their} "
+        "differences from other points may be noise",
         "Use --set repeats=3.",
-        lambda runs: (runs["repeats"] < 3) & _depends_on_seed(runs),
+        lambda runs: (runs["repeats"] < 3) & runs["is_random"],
         severity="note",
-        counts_points=True,
     ),
     "saturated-client-actor": Rule(
-        Wording(
-            "A client actor used {cpu_cores_busiest_client_actor:.0%} of a core, so the run "
-            "measured the clients and not the protocol",
-            "In {count} runs, a client actor used {cpu_cores_busiest_client_actor:.0%} of a core, "
-            "so these runs measured the clients and not the protocol",
-        ),
+        "A client actor used {cpu_cores_busiest_client_actor:.0%} of a core, so the results show "
+        "the clients and not the protocol",
         "Spread the clients over more cores with --set client_actors=NUMBER, or use fewer clients.",
         # It also inflates the latency of a run that something else limits.
         lambda runs: runs["cpu_cores_busiest_client_actor"] >= limits.REAL_SATURATED_SHARE,
         ("throughput", "latency"),
     ),
     "busy-machine": Rule(
-        Wording(
-            "Other programs used {background_cpu_share:.0%} of the CPU during the run, which may "
-            "have lowered the throughput",
-            "Other programs used {background_cpu_share:.0%} of the CPU during {count} runs, which "
-            "may have lowered the throughput",
-        ),
+        "Other programs used {background_cpu_share:.0%} of the CPU during {runs}, which may have "
+        "lowered the throughput",
         "Close other programs, then run the command again with another --out folder.",
         # Ray itself takes a few percent.
         lambda runs: (runs["background_cpu_share"] > 0.1) & ~runs["models_cpu"],
         ("throughput", "latency"),
     ),
     "missed-reads": Rule(
-        Wording(
-            "{missed_read_share:.0%} of the reads found no value. Their replies are short, which "
-            "inflates the throughput",
-            "In {count} runs, {missed_read_share:.0%} of the reads found no value. Their replies "
-            "are short, which inflates the throughput",
-        ),
+        "{missed_read_share:.0%} of the reads found no value. Their replies are short, which "
+        "inflates the throughput",
         "Use clients that are equally fast, or load the store first with --set kv_writes=put.",
         lambda runs: (
             (runs["missed_read_share"] > 0.01)
@@ -226,80 +170,50 @@ RULES: Mapping[str, Rule] = {
         ("throughput", "latency"),
     ),
     "filling-store": Rule(
-        Wording(
-            "The store was still filling when the measurement began, so about {filling_share:.0%} "
-            "of the requests found no value. Their replies are short, which inflates the "
-            "throughput. Filling the store takes about {filling_rounded:,.0f} requests, or at "
-            "least {filling_s:,.1f} s",
-            "In {count} runs, the store was still filling when the measurement began, so about "
-            "{filling_share:.0%} of the requests found no value. Their replies are short, which "
-            "inflates the throughput. Filling the store takes about {filling_rounded:,.0f} "
-            "requests, or at least {filling_s:,.1f} s",
-        ),
+        "The store was still filling when the measurement began, so about {filling_share:.0%} of "
+        "the requests found no value. Their replies are short, which inflates the throughput. "
+        "Filling the store takes about {filling_rounded:,.0f} requests, or at least "
+        "{filling_s:,.1f} s",
         "Load the store first with --set kv_writes=put, use fewer keys with --set kv_keys=NUMBER, "
         "or warm up longer with --set warmup_s=SECONDS.",
         lambda runs: runs["filling_share"] > FILLING_SHARE_MAX,
         ("throughput", "latency"),
     ),
     "unanswered-requests": Rule(
-        Wording(
-            "When the load ended, {unanswered:,.0f} {unanswered:request was|requests were} still "
-            "unanswered, so the latencies from p{lower_bound_percentile:g} up are only lower "
-            "bounds",
-            "{count} runs ended with {unanswered:,.0f} unanswered {unanswered:request|requests} "
-            "each, so the latencies from p{lower_bound_percentile.min:g} up may be only lower "
-            "bounds",
-        ),
+        "When the load ended, {unanswered:,.0f} {unanswered:request was|requests were} still "
+        "unanswered, so the latencies from p{lower_bound_percentile.min:g} up are only lower "
+        "bounds",
         "End the fault earlier, or measure longer with --set duration_s=SECONDS.",
         lambda runs: runs["is_cut_short"],
         ("latency",),
     ),
     offered_load.RATE_MISSED: Rule(
-        Wording(
-            "The throughput was only {answered:.1%} of the offered {arrival_rate_rps:,.0f} "
-            "requests/s. The system is overloaded, so its latency grows with the length of the run",
-            "In {count} runs, the throughput was only {answered:.1%} of the offered "
-            "{arrival_rate_rps:,.0f} requests/s. The system is overloaded, so its latency grows "
-            "with the length of the run",
-        ),
+        "The throughput was only {answered:.1%} of the offered {arrival_rate_rps:,.0f} requests/s. "
+        "The system is overloaded, so its latency grows with the length of the run",
         _OFFER_LESS,
         lambda runs: (runs["overload_sign"] == offered_load.RATE_MISSED) & ~runs["is_cut_short"],
         ("latency",),
     ),
     offered_load.GROWING_QUEUE: Rule(
-        Wording(
-            "The number of requests in flight grew from {in_flight_first_third:,.0f} to "
-            "{in_flight_last_third:,.0f} during the measurement, so the latency has no steady "
-            "state",
-            "In {count} runs, the number of requests in flight kept growing, to as many as "
-            "{in_flight_last_third.max:,.0f}, so the latency has no steady state",
-        ),
+        "The number of requests in flight grew from {in_flight_first_third.min:,.0f} to "
+        "{in_flight_last_third.max:,.0f} during the measurement, so the latency has no steady "
+        "state",
         "Lower the offered rate with --set arrival_rate_rps=NUMBER, or warm up longer.",
         lambda runs: (runs["overload_sign"] == offered_load.GROWING_QUEUE) & (runs["faults"] == ""),
         ("latency",),
     ),
     offered_load.ABOVE_CAPACITY: Rule(
-        Wording(
-            "The offered {arrival_rate_rps:,.0f} requests/s exceed the computed capacity of "
-            "{capacity_rps:,.0f} requests/s. The system is overloaded, so its latency grows with "
-            "the length of the run",
-            "In {count} runs, the offered {arrival_rate_rps:,.0f} requests/s exceed the computed "
-            "capacity of {capacity_rps:,.0f} requests/s. The system is overloaded, so its latency "
-            "grows with the length of the run",
-        ),
+        "The offered {arrival_rate_rps:,.0f} requests/s exceed the computed capacity of "
+        "{capacity_rps:,.0f} requests/s. The system is overloaded, so its latency grows with the "
+        "length of the run",
         _OFFER_LESS,
         lambda runs: runs["overload_sign"] == offered_load.ABOVE_CAPACITY,
         ("latency",),
     ),
     "lost-messages": Rule(
-        Wording(
-            "Although no fault was injected, hosts dropped {dropped:,.0f} "
-            "{dropped:message|messages} and clients retransmitted {retried:,.0f} "
-            "{retried:request|requests}. The tail latency therefore includes timeouts",
-            "In each of {count} runs without faults, hosts dropped {dropped:,.0f} "
-            "{dropped:message|messages} and clients retransmitted {retried:,.0f} "
-            "{retried:request|requests}. The tail latency therefore includes timeouts",
-        ),
+        "Although no fault was injected, hosts dropped {dropped:,.0f} {dropped:message|messages} "
+        "and clients retransmitted {retried:,.0f} {retried:request|requests}. The tail latency "
+        "therefore includes timeouts",
         "Allow longer queues with --set queue_bytes_max=BYTES, or longer timeouts with --set "
         "client_timeout_ms=NUMBER.",
         lambda runs: (
@@ -310,104 +224,86 @@ RULES: Mapping[str, Rule] = {
         ("latency_ms_p9",),
     ),
     "lost-operations": Rule(
-        Wording(
-            "Although no fault was injected, {lost_operations:,.0f} "
-            "{lost_operations:operation|operations} failed or timed out. The tail latency "
-            "therefore includes timeouts",
-            "In each of {count} runs without faults, {lost_operations:,.0f} "
-            "{lost_operations:operation|operations} failed or timed out. The tail latency "
-            "therefore includes timeouts",
-        ),
+        "Although no fault was injected, {lost_operations:,.0f} "
+        "{lost_operations:operation|operations} failed or timed out. The tail latency therefore "
+        "includes timeouts",
         "Use fewer clients, or longer timeouts with --set client_timeout_ms=NUMBER.",
         lambda runs: (runs["faults"] == "") & (runs["lost_operations"] > 0),
         ("throughput", "latency"),
     ),
     "weak-verdict": Rule(
-        Wording(
-            "The verdict on the real system is {verdict}",
-            "In {count} runs, the verdict on the real system is {verdict.first}",
-        ),
+        "The verdict on the real system is {verdict.first}",
         "For an exact verdict, use --set service=kv --set kv_writes=put.",
         lambda runs: runs["verdict"] != "",
         ("safety",),
         severity="note",
     ),
     "changing-leader": Rule(
-        Wording(
-            "The run had {leader_changes:.0f} leader {leader_changes:change|changes}, although no "
-            "fault was injected. Each change stalls requests and lowers the throughput",
-            "{count} runs had {leader_changes:.0f} leader {leader_changes:change|changes} each, "
-            "although no fault was injected. Each change stalls requests and lowers the throughput",
-        ),
+        "The leader changed {leader_changes:.0f} {leader_changes:time|times}, although no fault "
+        "was injected. Each change stalls requests and lowers the throughput",
         "Raise the timeout with --set suspect_timeout_ms=8000, or reduce the load.",
         lambda runs: (runs["faults"] == "") & (runs["leader_changes"] > 0),
         ("throughput", "latency"),
     ),
     "rejected-connections": Rule(
-        Wording(
-            "Another program tried to connect {rejected_per_s:,.0f} times/s. Rejecting these "
-            "connections took CPU time from the run",
-            "During {count} runs, another program tried to connect {rejected_per_s:,.0f} times/s. "
-            "Rejecting these connections took CPU time from the runs",
-        ),
+        "Another program tried to connect {rejected_per_s:,.0f} times/s. Rejecting these "
+        "connections took CPU time from the run",
         "Stop that program, then run the command again with another --out folder.",
         # Each takes 0.3 ms, so these take 1% of a core.
         lambda runs: runs["rejected_per_s"] > 30,
     ),
     "full-window": Rule(
-        Wording(
-            "Requests queued because of {limiting_setting}, so this setting limited the "
-            "throughput, and not the protocol. The busiest resource, the {busiest_resource}, was "
-            "only {busiest_share:.0%} utilized",
-            "In {count} runs, requests queued because of {limiting_setting}, so a setting limited "
-            "the throughput, and not the protocol. The busiest resource was only "
-            "{busiest_share:.0%} utilized",
-        ),
+        "Requests queued because of {limiting_setting}, so a setting limited the throughput, and "
+        "not the protocol. It needed only {busiest_share:.0%} of the busiest resource",
         "Use --peak to tune this setting. If the suite sets it, add --set NAME=auto.",
         lambda runs: (
-            runs["is_top"] & runs["limited_by"].isin([*limits.WINDOWS, limits.BACKPRESSURE])
+            runs["is_as_set"] & runs["limited_by"].isin([*limits.WINDOWS, limits.BACKPRESSURE])
         ),
         ("throughput", "latency"),
     ),
-    "small-batches": Rule(
-        Wording(
-            "The {busiest_resource} was saturated, but small batches wasted "
-            "{batch_loss_share:.0%} of its capacity, so the throughput is below the peak",
-            "In {count} runs, small batches wasted {batch_loss_share:.0%} of the capacity of the "
-            "saturated resource, so the throughput is below the peak",
+    "window-between-regions": Rule(
+        "The window was full for {window_full_share:.0%} of the time, so requests waited for up to "
+        "a round trip between regions. The latency depends on this setting",
+        "Use --set window=64 --set dissemination_window=64.",
+        lambda runs: (
+            (runs["regions"] != "")
+            & (runs["window_full_share"] > limits.WINDOW_FULL_SHARE_MAX)
+            & runs["limited_by"].isin([limits.CLIENTS, limits.OFFERED_RATE])
         ),
-        "Use --peak to tune the batch size. If the suite sets it, add --set NAME=auto.",
-        lambda runs: runs["is_top"] & (runs["limited_by"] == limits.BATCH_SIZE),
+        ("latency",),
+    ),
+    "small-batches": Rule(
+        "The {busiest_resource} was saturated, but small batches wasted {batch_loss_share:.0%} of "
+        "its capacity, so the throughput is below the peak",
+        "Use --peak to tune the batches. If the suite sets them, add --set NAME=auto.",
+        lambda runs: (
+            runs["is_as_set"] & runs["limited_by"].isin([limits.BATCH_SIZE, *limits.DELAYS])
+        ),
         ("throughput",),
     ),
     "client-bound": Rule(
-        Wording(
-            "The system was not saturated with {clients:,} clients, so the throughput is below "
-            "its peak. Its busiest resource, the {busiest_resource}, was only {busiest_share:.0%} "
-            "utilized",
-            "In {count} runs, the system was not saturated with {clients:,} clients, so the "
-            "throughput is below its peak. Its busiest resource was only {busiest_share:.0%} "
-            "utilized",
-        ),
+        "The throughput with {clients:,} clients is below the peak, and more clients may raise it. "
+        "It needed {busiest_share:.0%} of the busiest resource",
         "Use --peak. If the suite sets the number of clients, add --set clients=auto.",
-        # Few clients, and those in regions, are meant to measure latency.
         lambda runs: (
-            runs["is_top"]
+            runs["is_as_set"]
             & (runs["limited_by"] == limits.CLIENTS)
             & ~runs["is_on_plateau"]
-            & (runs["regions"] == "")
-            & (runs["clients"] > runs["replicas"])
+            & ~runs["measures_latency"]
         ),
         ("throughput",),
         severity="note",
     ),
+    "peak-not-reached": Rule(
+        "The search ended before it reached the peak, at the limit of {limiting_setting}. The "
+        "throughput is only a lower bound",
+        "If the suite sets this limit or the duration, add --set NAME=auto. Otherwise raise it.",
+        lambda runs: (runs["peak_role"] == AT) & runs["limited_by"].isin(limits.OF_SETTINGS),
+        ("throughput",),
+    ),
     "unmodelled-disk": Rule(
-        Wording(
-            "The simulated disks synced any amount of data within 2 ms, so real disks may give a "
-            "lower throughput",
-            "In {count} runs, the simulated disks synced any amount of data within 2 ms, so real "
-            "disks may give a lower throughput",
-        ),
+        "The simulated disks synced any amount of data within 2 ms, so real disks may give a lower "
+        "throughput",
         "Model a real disk with --set disk=ssd or --set disk=cloud-volume.",
         lambda runs: (
             (runs["crash_model"] == "full")
@@ -419,32 +315,20 @@ RULES: Mapping[str, Rule] = {
         severity="note",
     ),
     MIXED_FRAMES: Rule(
-        Wording(
-            "The runs differ in their limit of requests per frame ({frames}), so their results "
-            "are not comparable",
-            "{count} runs differ in their limit of requests per frame ({frames}), so their "
-            "results are not comparable",
-        ),
+        "The limit of requests per frame differs ({frames}), so the results of {runs} are not "
+        "comparable with others",
         "Run all of them with the same --set requests_per_frame_max=NUMBER.",
         lambda runs: runs["frames"] != "",
     ),
     "mixed-code": Rule(
-        Wording(
-            "The run used commit {code:.9} and the latest run used {latest_code:.9}, so their "
-            "results are not comparable",
-            "{count} runs used commit {code:.9} and the latest run used {latest_code:.9}, so "
-            "their results are not comparable",
-        ),
+        "{runs} used commit {code:.9} and the latest run used {latest_code:.9}, so their results "
+        "are not comparable",
         "Run the suite again with another --out folder.",
         lambda runs: runs["code"] != runs["latest_code"],
     ),
     "mixed-placement": Rule(
-        Wording(
-            "The run had only {nodes} of the {nodes_max} Ray nodes that other runs had, so their "
-            "results are not comparable",
-            "{count} runs had only {nodes} of the {nodes_max} Ray nodes that other runs had, so "
-            "their results are not comparable",
-        ),
+        "{runs} had only {nodes} of the {nodes_max} Ray nodes that other runs had, so their "
+        "results are not comparable",
         "Restart the lost nodes and run the suite again, or add --set placement=strict_spread.",
         lambda runs: (runs["nodes"] > 0) & (runs["nodes"] < runs["nodes_max"]),
     ),
@@ -472,9 +356,9 @@ def check_results(runs: pd.DataFrame) -> pd.DataFrame:
     for name, rule in RULES.items():
         table = lost if rule.severity == "error" else valid
         table = by_percentile if name == TOO_SHORT else table
-        columns = ["run_id", "percentile", *rule.wording.columns]
+        columns = ["run_id", "percentile", *wording.columns(rule.words)]
         for run in table.loc[rule.finds(table).astype(bool), columns].to_dict("records"):
-            words = rule.wording.of_run(run)
+            words = wording.of_run(rule.words, run)
             rows.append((run["run_id"], name, rule.severity, words, run["percentile"]))
     # The dtype `str` would turn `Words` into plain text.
     found = pd.DataFrame(rows, columns=list(COLUMNS), dtype=object)
@@ -494,7 +378,8 @@ def check_comparable(runs: pd.DataFrame) -> pd.DataFrame:
     valid = runs.loc[is_valid(runs), ["folder", "run_id", "requests_per_frame_max"]]
     frames, rule = _frames_differ(valid), RULES[MIXED_FRAMES]
     found = valid[["folder", "run_id"]] if frames else valid[["folder", "run_id"]].head(0)
-    words = pd.Series([rule.wording.of_run({"frames": frames})] * len(found), found.index, object)
+    text = wording.of_run(rule.words, {"frames": frames})
+    words = pd.Series([text] * len(found), found.index, object)
     return found.assign(rule=MIXED_FRAMES, severity=rule.severity, words=words)
 
 
@@ -509,11 +394,11 @@ def group_by_rule(warnings: pd.DataFrame) -> list[RuleSummary]:
 
 def _together(rule: Rule, warnings: Sequence[str]) -> str:
     """Return the warnings of one rule as a single one."""
-    group = [each.facts for each in warnings if isinstance(each, Words)]
+    group = [each.facts for each in warnings if isinstance(each, wording.Words)]
     if len(group) < len(warnings):  # Warnings that were read from a file have only their text.
         return warnings[0]
-    count = sum(1 / run["repeats"] if rule.counts_points else 1 for run in group)
-    return rule.wording.of_group(group, math.ceil(count - ROUNDING))
+    count = sum(1 / run["repeats"] if "{points}" in rule.words else 1 for run in group)
+    return wording.of_group(rule.words, group, math.ceil(count - ROUNDING))
 
 
 def _frames_differ(runs: pd.DataFrame) -> str:
@@ -539,6 +424,7 @@ def _with_facts(runs: pd.DataFrame) -> pd.DataFrame:
     is_loaded = (runs["kv_writes"] != "mixed") & (runs["kv_reads"] != "scan")
     is_loaded &= (runs["service"] == "kv") & (runs["kv_trace"] == "")
     is_loaded &= runs["loading_share"].isna()  # Only older results need this estimate.
+    is_sustained = sustained_load(runs)
     code = runs["commit"].replace("", "unknown")
     facts: dict[str, Any] = {
         "code": code,
@@ -546,12 +432,14 @@ def _with_facts(runs: pd.DataFrame) -> pd.DataFrame:
         "lost_operations": runs["failed"] + runs["unknown"],
         "latest_code": code[runs["started_at"] == runs["started_at"].max()].max(),
         "is_limited": [config.is_limited for config in configs],
+        "is_random": np.array([*map(is_random, configs, runs["leader_changes"])], bool),
         "models_cpu": [config.models_cpu for config in configs],
+        "measures_latency": np.array([*map(limits.measures_latency, rows)], bool),
         "limiting_setting": [*map(limits.limit_in_words, rows)],
         "burst": runs["in_flight"].clip(upper=together) / runs["completed"].replace(0, np.nan),
         "loaded_keys": runs["kv_keys"].where(is_loaded, 0),
-        # A fault raises the mean, but only after the warm-up.
-        "mean_s": 1e-3 * runs["latency_ms_mean"].where(runs["faults"] == ""),
+        # A fault raises the mean only after the warm-up, and no warm-up ends an overload.
+        "mean_s": 1e-3 * runs["latency_ms_mean"].where((runs["faults"] == "") & is_sustained),
         "percentile": "",
         "repeats": runs.groupby(varying(runs, POINT))["run_id"].transform("size"),
         "answered": runs["throughput_rps"] / runs["arrival_rate_rps"],
@@ -562,7 +450,9 @@ def _with_facts(runs: pd.DataFrame) -> pd.DataFrame:
         "warmup_s": warmup_s,
         "duration_s": duration_s,
         "rejected_per_s": runs["rejected"] / (duration_s * runs["dilation"]),
-        "is_top": runs["clients"] == runs["clients"].groupby(curves).transform("max"),
+        # The highest load of a curve whose settings no search has chosen.
+        "is_as_set": (runs["clients"] == runs["clients"].groupby(curves).transform("max"))
+        & (runs["tuned"] == ""),
         "is_on_plateau": _is_on_plateau(runs, curves),
         "nodes_max": runs.groupby(placement)["nodes"].transform("max"),
         "frames": _frames_differ(runs),

@@ -6,7 +6,10 @@ range, and a text becomes its alternatives. A sentence is left out if one of its
     {lag_ms:.2f}          0.13, or 0.10 to 0.13
     {lag_ms.max:.2f}      the highest value; there are also `.min`, and `.first` for the first run
     {nodes:node|nodes}    the singular or the plural
-    {count}               the size of the group
+    {runs}, {points}      "the run" or "3 runs"; {count} is the size of the group alone
+
+Without these, the warning about a group begins with "In 3 runs". Templates lack the last full stop,
+as the column `words` does.
 """
 
 import re
@@ -27,29 +30,31 @@ class Words(str):
     facts: Facts
 
 
-class Wording(NamedTuple):
-    """The templates of a warning: what was observed, and what that means for the result.
+def columns(template: str) -> list[str]:
+    """Return the columns that a template names."""
+    return sorted({*_names(template)} - {"count", "runs", "points"})
 
-    Both lack the last full stop, as the column `words` does.
-    """
 
-    one: str
-    several: str
+def of_run(template: str, facts: Facts) -> Words:
+    """Return the warning about one run."""
+    words = Words(of_group(template, [facts], 1))
+    words.facts = facts
+    return words
 
-    @property
-    def columns(self) -> list[str]:
-        """The columns that the templates name."""
-        return sorted({*_names(self.one), *_names(self.several)} - {"count"})
 
-    def of_run(self, facts: Facts) -> Words:
-        """Return the warning about one run."""
-        words = Words(_filled(self.one, [facts], 1))
-        words.facts = facts
-        return words
-
-    def of_group(self, group: Sequence[Facts], count: int) -> str:
-        """Return the warning about a group of runs, which are `count` runs or points."""
-        return _filled(self.one if count == 1 else self.several, group, count)
+def of_group(template: str, group: Sequence[Facts], count: int) -> str:
+    """Return the warning about a group of runs, which are `count` runs or points."""
+    values = {
+        name: _Values([run[name] for run in group if _is_known(run[name])])
+        for name in columns(template)
+    }
+    unknown = {name for name, each in values.items() if not each.known}
+    whom = {f"{e}s": f"the {e}" if count == 1 else f"{count:,} {e}s" for e in ("run", "point")}
+    if count > 1 and whom.keys().isdisjoint(_names(template)):
+        template = f"In {{runs}}, {template[0].lower()}{template[1:]}"
+    sentences = (each for each in template.split(". ") if unknown.isdisjoint(_names(each)))
+    text = ". ".join(sentences).format(count=_Values([count]), **whom, **values)
+    return text[:1].upper() + text[1:]
 
 
 class _Values(NamedTuple):
@@ -77,16 +82,6 @@ class _Values(NamedTuple):
             return " to ".join(dict.fromkeys(format(end, spec) for end in (self.min, self.max)))
         texts = [*dict.fromkeys(format(text, spec) for text in self.known)]
         return " or ".join(texts if len(texts) <= _TEXTS_MAX else [*texts[:_TEXTS_MAX], "others"])
-
-
-def _filled(template: str, group: Sequence[Facts], count: int) -> str:
-    values = {
-        name: _Values([run[name] for run in group if _is_known(run[name])])
-        for name in {*_names(template)} - {"count"}
-    }
-    unknown = {name for name, each in values.items() if not each.known}
-    sentences = (each for each in template.split(". ") if unknown.isdisjoint(_names(each)))
-    return ". ".join(sentences).format(count=f"{count:,}", **values)
 
 
 def _is_known(value: object) -> bool:

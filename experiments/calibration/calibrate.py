@@ -4,6 +4,7 @@ A protocol of ours stands in for the measured system. It is simulated with the f
 each measured peak, which gives the model's error, and so are the protocols that offload its leader.
 """
 
+import math
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import product
 from pathlib import Path
@@ -17,7 +18,15 @@ from actors.protocols.registry import PROTOCOLS
 from actors.systems.registry import SYSTEMS
 from experiments.calibration import measured
 from experiments.calibration.disk import fit_disk
-from experiments.calibration.fit import Observation, fit, modelled_usage, values_of, with_cores
+from experiments.calibration.fit import (
+    OF_MESSAGES,
+    Observation,
+    Usage,
+    fit,
+    modelled_usage,
+    values_of,
+    with_cores,
+)
 from experiments.calibration.measured import Hosts, Measured, describe
 from experiments.calibration.prediction import Peak, Settings, config_with, simulate_peaks
 from experiments.errors import ArgumentError, InputError
@@ -31,8 +40,9 @@ from experiments.results.calibration_file import (
     Cost,
     UsageRow,
 )
-from experiments.results.capacity import capacity
+from experiments.results.capacity import batch_settings, capacity, request_bytes_in_batch
 from experiments.results.model_errors import FITTED, HELD_OUT, PREDICTED
+from experiments.suite import SHOWN_CHOICES
 from experiments.suite.overrides import Overrides, as_list
 from experiments.suite.profile_file import Profile
 from experiments.suite.run_config import IMPLIED, Value, check_setting, conflicts, one_of
@@ -51,7 +61,14 @@ class _Model(NamedTuple):
 
     def observe(self, point: Measured) -> Observation:
         settings = {**self.hosts.network, "protocol": self.protocol, **point.shape}
-        return Observation(config_with(settings), point.usage)
+        row, size = point.row, point.row.get("batch_bytes_mean", math.nan)
+        if row["protocol"] != self.protocol or math.isnan(size):
+            return Observation(config_with(settings), point.usage)
+        # A protocol of ours stands in for itself, with the routes and the batches that it had.
+        config = config_with(settings | {key: row[key] for key in SHOWN_CHOICES})
+        nearest = math.ceil(size + request_bytes_in_batch(config) / 2)  # They hold whole requests.
+        as_measured = replace(config, **{batch_settings(config).size: nearest})
+        return Observation(as_measured, point.usage, has_batches=True)
 
     def fit(self, points: Sequence[Measured]) -> dict[str, Cost]:
         return fit([*map(self.observe, points)])
@@ -84,27 +101,12 @@ def calibrate(
     source = store.result_folder(results)
     runs = store.runs(source)
     try:
-        runs = measured.runs_of_system(runs, system)
-        hosts = measured.hosts_of(runs)
+        model, peaks, fitted, costs, notes = fit_runs(runs, system, like, hold_out or {})
     except ArgumentError:
         raise
     except InputError as error:
         raise InputError(f"{source}: {error}") from error
-    points = statistics.aggregate_repeats(runs)
-    system = str(points["protocol"].iloc[0])
-    model = _Model(_stand_in(system, like), hosts)
-    highest = measured.highest(points)
-    peaks = [each for each in highest if limits.is_peak(each.row)] or highest
-    is_held = _held_out(points, hold_out or {})
-    held = {*points.loc[is_held, [*measured.SHAPE]].itertuples(index=False, name=None)}
-    fitted = [each for each in peaks if tuple(each.row[key] for key in measured.SHAPE) not in held]
-    if not fitted:
-        raise InputError(f"{source}: all peaks are held out, so there is nothing to fit")
-    costs = model.fit(fitted)
-    if not costs:
-        raise InputError(f"{source}: its runs have no usage of hosts, so there is nothing to fit")
-    costs |= fit_disk(points[~is_held], {**model.limits(costs, fitted), "protocol": model.protocol})
-
+    system = str(peaks[0].row["protocol"])
     folder = out or source.resolve().with_name(f"{source.resolve().name}-calibration")
     profile = Profile(f"calibrated on {system}", model.limits(costs, fitted))
     base: Settings = {"profile": profile.as_setting()}
@@ -126,13 +128,46 @@ def calibrate(
         [_point(model, each, found[name], peaks, fitted) for name, each in questions.items()],
         costs,
         [row for each in peaks for row in _usage_rows(model, costs, each, peaks)],
-        [*_notes(model, costs, fitted, len(highest) - len(peaks))],
+        notes,
         has_syncs=main.row["crash_model"] == "full",
     )
     profile = profile._replace(error_percent=calibration.error_percent)
     replace_file(folder / PROFILE_FILE, profile.to_toml().encode())
     replace_file(folder / CALIBRATION_FILE, msgspec.json.format(msgspec.json.encode(calibration)))
     return calibration
+
+
+class Fit(NamedTuple):
+    """The costs that some runs show, and the points that they come from."""
+
+    model: _Model
+    peaks: list[Measured]
+    fitted: list[Measured]
+    costs: dict[str, Cost]
+    notes: list[str]
+    """What the runs leave open."""
+
+
+def fit_runs(runs: pd.DataFrame, system: str | None, like: str | None, hold_out: Overrides) -> Fit:
+    """Fit the costs of a system to its runs. The arguments are those of `calibrate`."""
+    runs = measured.runs_of_system(runs, system)
+    points = statistics.aggregate_repeats(runs)
+    model = _Model(_stand_in(str(points["protocol"].iloc[0]), like), measured.hosts_of(runs))
+    highest = measured.highest(points)
+    peaks = [each for each in highest if limits.is_peak(each.row)] or highest
+    is_held = _held_out(points, hold_out)
+    held = {*points.loc[is_held, [*measured.SHAPE]].itertuples(index=False, name=None)}
+    # If the batches of a point are known, its usage shows the costs below the peak, too.
+    usable = [each for each in highest if each in peaks or model.observe(each).has_batches]
+    fitted = [each for each in usable if tuple(each.row[key] for key in measured.SHAPE) not in held]
+    if not fitted:
+        raise InputError("all peaks are held out, so there is nothing to fit")
+    fitted = [each for each in fitted if each.usage != Usage()]  # Groups have no single leader.
+    if not (costs := model.fit(fitted)):
+        raise InputError("its runs have no usage of a single leader, so there is nothing to fit")
+    costs |= fit_disk(points[~is_held], {**model.limits(costs, fitted), "protocol": model.protocol})
+    left_out = [each for each in highest if each not in usable]
+    return Fit(model, peaks, fitted, costs, [*_notes(model, costs, fitted, left_out)])
 
 
 def _stand_in(system: str, like: str | None) -> str:
@@ -165,7 +200,11 @@ def _held_out(points: pd.DataFrame, hold_out: Overrides) -> "pd.Series[bool]":
 
 
 def _main_point(peaks: Sequence[Measured]) -> Measured:
-    """Return the point of the headline: of those with the most hosts, the one in the middle."""
+    """Return the point of the headline: of those with the most hosts, the one in the middle.
+
+    It has a single leader, whose load the variants take.
+    """
+    peaks = [each for each in peaks if each.shape.get("groups", 1) == 1] or peaks
     most = [each for each in peaks if each.shape["replicas"] == peaks[-1].shape["replicas"]]
     return most[len(most) // 2]
 
@@ -252,14 +291,21 @@ def _usage_rows(
 
 
 def _notes(
-    model: _Model, costs: Mapping[str, Cost], fitted: Sequence[Measured], unsaturated: int
+    model: _Model,
+    costs: Mapping[str, Cost],
+    fitted: Sequence[Measured],
+    left_out: Sequence[Measured],
 ) -> Iterator[str]:
     """Yield what the runs leave open, and which runs would settle it."""
-    if unsaturated:
-        yield (
-            f"No resource of a host was saturated at {unsaturated} of the measured points, so they "
-            "are left out. Measure with --peak to include them."
+    if left_out:
+        advice = " Measure with --peak to include them." * (
+            not all(e.row["tuned"] for e in left_out)
         )
+        yield f"{len(left_out)} of the points did not reach a peak, and are left out.{advice}"
+    if unsettled := [key for key, cost in costs.items() if cost.is_open]:
+        yield f"These costs are open; the report has their ranges: {', '.join(unsettled)}."
+    if costs.keys().isdisjoint(OF_MESSAGES):
+        yield "Its batches are unknown, so the costs of requests include those of messages."
     if "cpu_us_per_client_request" in costs:
         yield from _notes_on_cpu(model.hosts.usable_cores(fitted), fitted)
     if "overhead_bytes_per_reply" not in costs:
@@ -269,6 +315,10 @@ def _notes(
             "No disk is modelled. Its sync time is fitted if a run with clients = 1 and "
             "crash_model = full is slower than the model without a disk."
         )
+    elif "disk_mb_s" not in costs:
+        yield "No run saturated the disk, so disk_mb_s is open, and a sync includes its writes."
+    elif "disk_sync_ms" not in costs:
+        yield "disk_sync_ms is open. To determine it, add a run with clients = 1."
 
 
 def _notes_on_cpu(cores: float, fitted: Sequence[Measured]) -> Iterator[str]:

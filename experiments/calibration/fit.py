@@ -6,7 +6,8 @@ throughput is not fitted, but follows from the costs and the limits of the hosts
 
 Measurements may leave costs open. With a single number of hosts, for example, the leader's CPU time
 can be divided in many ways between its clients and its followers. The fit then takes the middle of
-all divisions, which keeps the worst error small, and reports their range.
+all divisions, which keeps the worst error small, and reports their range. The range also covers the
+errors of the measurements, which move costs with similar effects far.
 """
 
 from collections.abc import Mapping, Sequence
@@ -17,29 +18,24 @@ import msgspec
 import numpy as np
 from msgspec.structs import replace
 
-from actors.protocols.config import WorkloadConfig
+from actors.protocols.config import CPU_COSTS, OVERHEADS, WorkloadConfig
 from experiments.results.calibration_file import Cost
 from experiments.results.capacity import usage_per_host
 from experiments.results.precision import Floats
 
-BYTE_COSTS = (
-    "overhead_bytes_per_client_request",
-    "overhead_bytes_per_reply",
-    "overhead_bytes_per_replicated_request",
-    "ack_bytes_per_replicated_request",
-)
-CPU_COSTS = (
-    "cpu_us_per_client_request",
-    "cpu_us_per_executed_request",
-    "cpu_us_per_replicated_request",
-    "cpu_ns_per_byte",
-)
+BYTE_COSTS = tuple(key for key in OVERHEADS if key not in (*CPU_COSTS, "packet_header_bytes"))
+
+OF_MESSAGES = ("overhead_bytes_per_message", "cpu_us_per_message")
+"""Unless the batches of a system are known, these count as costs of the requests in them."""
 
 _STEP = 100.0
 """A cost is raised by so much to find its effect: enough that whole packets hardly matter."""
 
 _EQUAL = 1e-4
 """Solutions are equally good if their relative errors differ by at most this."""
+
+_ERROR_MIN = 0.01
+"""The least error of a usage. Heartbeats, and messages that share a packet, cause about so much."""
 
 
 class Usage(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -55,6 +51,8 @@ class Observation(NamedTuple):
 
     config: WorkloadConfig
     usage: Usage
+    has_batches: bool = False
+    """Whether the batches of `config` are as large as the measured ones were."""
 
 
 def fit(observations: Sequence[Observation]) -> dict[str, Cost]:
@@ -62,12 +60,17 @@ def fit(observations: Sequence[Observation]) -> dict[str, Cost]:
 
     Costs on which nothing was observed are left out, as is that of a byte with a single size.
     """
-    of_bytes = _fit(observations, BYTE_COSTS, ("bytes_out", "bytes_in"))
+    hidden = set() if all(each.has_batches for each in observations) else {*OF_MESSAGES}
+    if len({each.config.request_bytes for each in observations}) < 2:
+        hidden.add("cpu_ns_per_byte")
+    byte_costs, cpu_costs = (
+        [k for k in keys if k not in hidden] for keys in (BYTE_COSTS, CPU_COSTS)
+    )
+    of_bytes = _fit(observations, byte_costs, ("bytes_out", "bytes_in"))
     with_bytes = [
         each._replace(config=replace(each.config, **values_of(of_bytes))) for each in observations
     ]
-    has_sizes = len({each.config.request_bytes for each in observations}) > 1
-    return of_bytes | _fit(with_bytes, CPU_COSTS if has_sizes else CPU_COSTS[:-1], ("cpu_us",))
+    return of_bytes | _fit(with_bytes, cpu_costs, ("cpu_us",))
 
 
 def values_of(costs: Mapping[str, Cost]) -> dict[str, float]:
@@ -99,7 +102,7 @@ def _fit(
 ) -> dict[str, Cost]:
     """Fit some costs to some resources. Errors count as shares of the highest usage of a point."""
     effects, targets = [], []
-    for config, usage in observations:
+    for config, usage, _ in observations:
         measured = _known(usage, usage, resources)
         if measured.any():
             without = replace(config, **dict.fromkeys(keys, 0.0))
@@ -110,11 +113,26 @@ def _fit(
             targets.append((measured - base) / measured.max())
     if not effects:
         return {}
-    solutions = _best_solutions(np.vstack(effects), np.concatenate(targets))
+    equations = np.vstack(effects), np.concatenate(targets)
+    solutions = _best_solutions(*equations)
+    values, reach = solutions.mean(axis=0), _reach(*equations, solutions[0])
+    lows, highs = np.maximum(solutions.min(axis=0) - reach, 0), solutions.max(axis=0) + reach
     return {
-        key: Cost(*(float(f"{each:.4g}") for each in (values.mean(), values.min(), values.max())))
-        for key, values in zip(keys, solutions.T, strict=True)
+        key: Cost(*(float(f"{each:.4g}") for each in numbers))
+        for key, *numbers in zip(keys, values, lows, highs, strict=True)
     }
+
+
+def _reach(effects: Floats, targets: Floats, solution: Floats) -> Floats:
+    """Return by how much the errors of the measurements can move each cost.
+
+    A fit absorbs a part of them. So each counts twice as much as the largest one that remains,
+    and at least `_ERROR_MIN`.
+    """
+    lengths = np.maximum(np.linalg.norm(effects, axis=0), np.finfo(float).tiny)
+    error = max(2 * np.abs(effects @ solution - targets).max(), _ERROR_MIN)
+    reach: Floats = error * np.abs(np.linalg.pinv(effects / lengths, _EQUAL)).sum(axis=1) / lengths
+    return reach
 
 
 def _known(usage: Usage, measured: Usage, resources: Sequence[str]) -> Floats:

@@ -9,25 +9,31 @@ import numpy as np
 import pandas as pd
 
 from actors.host_limits.profiles import TCP_HEADER_BYTES
-from actors.protocols.config import Config, WorkloadConfig
+from actors.protocols.config import HostLimits, WorkloadConfig
+from actors.protocols.traits import Trait
 from experiments.calibration.fit import Usage
 from experiments.errors import ArgumentError, InputError
 from experiments.results import limits, statistics
-from experiments.suite.run_config import RunConfig, Value, format_value, one_of
+from experiments.suite.run_config import (
+    THROTTLES,
+    RunConfig,
+    Value,
+    format_value,
+    one_of,
+    settings_with,
+)
 
 Row = Mapping[Any, Any]
 
-_OF_CLIENTS = ("workload", "client_actors", "arrival_rate_rps", "client_timeout_ms", "seed")
-SHAPE = (
-    "replicas",
-    "service",
-    *(
-        key
-        for key in WorkloadConfig.__struct_fields__
-        if key not in (*Config.__struct_fields__, *_OF_CLIENTS)
-    ),
+_OF_ALL_RUNS = ("protocol", "regions", "crash_model", "reads_from", *HostLimits.__struct_fields__)
+_OF_NO_PEAK = ("workload", "transport", "seed", *settings_with(Trait.TUNED), *THROTTLES)
+SHAPE = tuple(
+    key for key in WorkloadConfig.__struct_fields__ if key not in (*_OF_ALL_RUNS, *_OF_NO_PEAK)
 )
-"""The settings that distinguish peaks. All others only lead up to a peak."""
+"""The settings that distinguish peaks. Others are equal in all runs, or only lead up to a peak."""
+
+NETWORK = ("egress_mbit_s", "ingress_mbit_s", "network_delay_ms", "packet_header_bytes")
+"""The limits that a profile takes from the measured hosts, without a fit."""
 
 _DELAY_MS = 0.1
 """The one-way delay that is assumed if the runs name none. It hardly changes a peak."""
@@ -116,20 +122,19 @@ def highest(points: pd.DataFrame) -> list[Measured]:
 def hosts_of(runs: pd.DataFrame) -> Hosts:
     """Return the hosts on which all runs were measured. Raise InputError if they differ."""
     first, *others = map(_hosts_of, runs.to_dict("records"))
-    if any(each != first for each in others):
+    costs = {*HostLimits.__struct_fields__} - {"profile", "disk", "dilation"}
+    if any(each != first for each in others) or statistics.varying_settings(runs, costs):
         raise InputError("has runs on hosts with different limits; calibrate each kind by itself")
     return first
 
 
 def _hosts_of(row: Row) -> Hosts:
     most = limits.capacities(row)
-    network = {
+    network = {key: row[key] for key in NETWORK} | {
         "egress_mbit_s": most["network_mbit_s_out"],
         "ingress_mbit_s": most["network_mbit_s_in"],
         "network_delay_ms": row["network_delay_ms"] or _DELAY_MS,
-        "packet_header_bytes": (
-            TCP_HEADER_BYTES if limits.is_real(row) else row["packet_header_bytes"]
-        ),
+        **({"packet_header_bytes": TCP_HEADER_BYTES} if limits.is_real(row) else {}),
     }
     limited = {key: float(value) for key, value in network.items() if math.isfinite(value)}
     cores = float(most["cpu_cores"]) if math.isfinite(most["cpu_cores"]) else 1.0

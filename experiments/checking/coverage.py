@@ -2,6 +2,8 @@
 
 from collections.abc import Mapping
 
+from actors.plugins.spelling import counted
+
 _EXPECTED = {
     "crashes": ("crash", "crashes"),
     "restarts": ("restart", "restarts"),
@@ -14,16 +16,12 @@ _EXPECTED = {
 
 def describe_coverage(coverage: Mapping[str, int]) -> list[str]:
     """Return a line for what has happened, and one for what never has."""
-    counted = {
+    nouns = {
         "requests": ("answered request", "answered requests"),
         **_EXPECTED,
         "cases with groups": ("case with groups", "cases with groups"),
     }
-    seen = [
-        f"{count:,} {one if count == 1 else many}"
-        for key, (one, many) in counted.items()
-        if (count := coverage.get(key))
-    ]
+    seen = [counted(coverage[key], *noun) for key, noun in nouns.items() if coverage.get(key)]
     unseen = [many for key, (_, many) in _EXPECTED.items() if not coverage.get(key)]
     lines = {"Tested with": seen, "Not tested, because none occurred:": unseen}
     return [f"{start} {', '.join(parts)}." for start, parts in lines.items() if parts]

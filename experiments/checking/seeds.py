@@ -13,6 +13,7 @@ from actors.checker.scenarios import (
     sizes_in_turn,
 )
 from actors.checker.violations import severity
+from actors.plugins.spelling import counted
 from actors.protocols.registry import replicated_protocols
 from experiments.checking import workers
 from experiments.checking.case_options import SEED_MAX, check_names
@@ -58,8 +59,8 @@ class CheckResult:
         """How many cases have run, and how many of them failed."""
         failed, planned = len(self.failures), max(self.planned, self.cases)
         ran = f"{self.cases:,} of " if self.cases < planned else ""
-        cases = f"{ran}{planned:,} case{'' if planned == 1 else 's'}"
-        return f"{cases}, {failed or 'no'} failure{'s' if failed > 1 else ''}"
+        failures = counted(failed, "failure") if failed else "no failure"
+        return f"{ran}{counted(planned, 'case')}, {failures}"
 
 
 def check_seeds(

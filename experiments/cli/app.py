@@ -14,6 +14,7 @@ import typer
 from experiments import __version__
 from experiments.cli import options
 from experiments.cli.groups import Group, RootGroup, exit_with_error
+from experiments.cli.options import argument, option
 from experiments.errors import InputError
 from experiments.testbed.cgroups import CORES_MAX
 from experiments.testbed.network import RATE_MBIT_S_MAX
@@ -101,12 +102,8 @@ def run(
 @app.command(rich_help_panel=_RUN)
 def tune(
     suite: options.SuiteName,
-    p99_ms: Annotated[
-        float, typer.Option(metavar="MS", min=0.001, help="Limit on the 99th percentile latency.")
-    ],
-    trials: Annotated[
-        int, typer.Option(metavar="N", min=1, help="Points to try for each protocol and case.")
-    ] = 40,
+    p99_ms: Annotated[float, option("MS", "Limit on the 99th percentile latency.", min=0.001)],
+    trials: Annotated[int, option("N", "Points to try for each protocol and case.", min=1)] = 40,
     out: options.Out = None,
     settings: options.Settings = None,
     address: options.Address = None,
@@ -122,31 +119,23 @@ def tune(
 def calibrate(
     folder: options.ResultFolder,
     out: Annotated[
-        Path | None,
-        typer.Option(
-            metavar="DIR", help="Folder for profile and report. Default: DIR-calibration."
-        ),
+        Path | None, option("DIR", "Folder for profile and report. Default: DIR-calibration.")
     ] = None,
     system: Annotated[
-        str | None,
-        typer.Option(
-            metavar="NAME", help="Fit the runs of this protocol. Default: the real system."
-        ),
+        str | None, option("NAME", "Fit the runs of this protocol. Default: the real system.")
     ] = None,
     like: Annotated[
-        str | None,
-        typer.Option(metavar="NAME", help="Protocol that stands in for it in the simulator."),
+        str | None, option("NAME", "Protocol that stands in for it in the simulator.")
     ] = None,
     hold_out: Annotated[
-        list[str] | None,
-        typer.Option(metavar="KEY=VALUE", help="Only test the fit with these points. Repeatable."),
+        list[str] | None, option("KEY=VALUE", "Only test the fit with these points. Repeatable.")
     ] = None,
     settings: Annotated[
         list[str] | None,
-        typer.Option(
+        option(
+            "KEY=VALUE",
+            "Also predict this setting. A list is swept: 'replicas=[9, 11]'. Repeatable.",
             "--set",
-            metavar="KEY=VALUE",
-            help="Also predict this setting. A list is swept: 'replicas=[9, 11]'. Repeatable.",
         ),
     ] = None,
 ) -> None:
@@ -176,15 +165,11 @@ def calibrate(
 def bench(
     protocol: options.Protocols = None,
     clients: Annotated[
-        list[int] | None,
-        typer.Option(metavar="N", help="Number of closed-loop clients. Repeatable."),
+        list[int] | None, option("N", "Number of closed-loop clients. Repeatable.")
     ] = None,
-    replicas: Annotated[
-        int | None, typer.Option(metavar="N", help="Number of replicas. Default: 3.")
-    ] = None,
+    replicas: Annotated[int | None, option("N", "Number of replicas. Default: 3.")] = None,
     seconds: Annotated[
-        float | None,
-        typer.Option(metavar="S", help="Length of the measurement window. Default: 3."),
+        float | None, option("S", "Length of the measurement window. Default: 3.")
     ] = None,
     settings: options.Settings = None,
     json_file: options.JsonFile = None,
@@ -206,23 +191,20 @@ def bench(
 @app.command("report", rich_help_panel=_READ)
 def write_report(folder: options.ResultFolder) -> None:
     """Write the HTML report of a result folder."""
-    from dashboards.report import model_reports
-    from experiments.cli import calibrate, run
+    from experiments.cli import run
 
-    (calibrate if model_reports.has_report(folder) else run).write_report(folder)
+    run.write_report(folder)
 
 
 @app.command(rich_help_panel=_READ)
 def compare(
-    folder_a: Annotated[Path, typer.Argument(metavar="A", help="Result folder of the baseline.")],
-    folder_b: Annotated[
-        Path, typer.Argument(metavar="B", help="Result folder to compare with it.")
-    ],
+    folder_a: Annotated[Path, argument("A", "Result folder of the baseline.")],
+    folder_b: Annotated[Path, argument("B", "Result folder to compare with it.")],
     threshold: Annotated[
         float,
-        typer.Option(
-            metavar="PERCENT",
-            help="Accepted loss of throughput, and accepted rise of the 99th percentile latency.",
+        option(
+            "PERCENT",
+            "Accepted loss of throughput, and accepted rise of the 99th percentile latency.",
         ),
     ] = 5.0,
 ) -> int:
@@ -234,14 +216,11 @@ def compare(
 
 @app.command(rich_help_panel=_READ)
 def dashboard(
-    folder: Annotated[
-        Path, typer.Argument(metavar="DIR", help="Folder that contains the result folders.")
-    ] = Path("results"),
+    folder: Annotated[Path, argument("DIR", "Folder that contains the result folders.")] = Path(
+        "results"
+    ),
     host: Annotated[
-        str,
-        typer.Option(
-            metavar="IP", help="Address to listen on. 0.0.0.0 lets other machines connect."
-        ),
+        str, option("IP", "Address to listen on. 0.0.0.0 lets other machines connect.")
     ] = "127.0.0.1",
     port: options.Port = 8050,
 ) -> None:
@@ -259,13 +238,10 @@ def dashboard(
 @app.command(rich_help_panel=_PAPER)
 def figure(
     folder: options.ResultFolder,
-    name: Annotated[
-        str, typer.Argument(metavar="NAME", help="Figure, such as throughput_by_clients.")
-    ],
+    name: Annotated[str, argument("NAME", "Figure, such as throughput_by_clients.")],
     width: options.Width = None,
     out: Annotated[
-        Path | None,
-        typer.Option(metavar="FILE", help="PDF, SVG or PNG file to write. Default: NAME.pdf."),
+        Path | None, option("FILE", "PDF, SVG or PNG file to write. Default: NAME.pdf.")
     ] = None,
 ) -> None:
     """Draw one figure at the column width of a paper."""
@@ -278,9 +254,7 @@ def figure(
 def paper(
     folder: options.ResultFolder,
     width: options.Width = None,
-    out: Annotated[
-        Path | None, typer.Option(metavar="DIR", help="Folder to write. Default: DIR/paper.")
-    ] = None,
+    out: Annotated[Path | None, option("DIR", "Folder to write. Default: DIR/paper.")] = None,
 ) -> None:
     """Write figures, a table, methods and references, in LaTeX and Markdown."""
     from experiments.cli import publish
@@ -290,12 +264,9 @@ def paper(
 
 @app.command(rich_help_panel=_PAPER)
 def bundle(
-    folder: Annotated[
-        Path, typer.Argument(metavar="DIR", help="Result folder, or the folder of a reproduction.")
-    ],
+    folder: Annotated[Path, argument("DIR", "Result folder, or the folder of a reproduction.")],
     out: Annotated[
-        Path | None,
-        typer.Option(metavar="FILE.tar.gz", help="Archive to write. Default: DIR.tar.gz."),
+        Path | None, option("FILE.tar.gz", "Archive to write. Default: DIR.tar.gz.")
     ] = None,
 ) -> None:
     """Pack results and code into one archive, for artifact evaluation."""
@@ -327,16 +298,14 @@ def check(
     protocol: options.Protocols = None,
     replicas: Annotated[
         list[int] | None,
-        typer.Option(
-            metavar="N", help="Number of replicas. Default: 3, 5 and 7 in turn. Repeatable."
-        ),
+        option("N", "Number of replicas. Default: 3, 5 and 7 in turn. Repeatable."),
     ] = None,
-    seeds: Annotated[str, typer.Option(metavar="A..B", help="Random seeds to test.")] = "1..500",
+    seeds: Annotated[str, option("A..B", "Random seeds to test.")] = "1..500",
     faults: Annotated[
         str,
-        typer.Option(
-            metavar="SCENARIO",
-            help="Faults to inject: none, network, views, crash, epoch, full, slow, plots, "
+        option(
+            "SCENARIO",
+            "Faults to inject: none, network, views, crash, epoch, full, slow, plots, "
             "plots-epoch, plots-full, plots-reads, plots-restarts, outages, links, snapshots, "
             "forgotten, tight, isolated, connections, reads, rivals, unsynced, promises, "
             "split-votes, groups, groups-restarts, or all in turn. The plots are adversarial "
@@ -344,18 +313,11 @@ def check(
         ),
     ] = "all",
     seed: Annotated[
-        int | None,
-        typer.Option(
-            metavar="N", help="Replay one seed of one --protocol, and minimize a failure.", min=0
-        ),
+        int | None, option("N", "Replay one seed of one --protocol, and minimize a failure.", min=0)
     ] = None,
     trace: Annotated[bool, typer.Option("--trace", help="With --seed: print every event.")] = False,
-    requests: Annotated[
-        int, typer.Option(metavar="N", help="With --seed: number of requests.", min=1, max=1000)
-    ] = 50,
-    without: Annotated[
-        str, typer.Option(metavar="N,N", help="With --seed: numbers of the faults to skip.")
-    ] = "",
+    requests: Annotated[int, option("N", "With --seed: number of requests.", min=1, max=1000)] = 50,
+    without: Annotated[str, option("N,N", "With --seed: numbers of the faults to skip.")] = "",
     mutants: Annotated[
         bool,
         typer.Option(
@@ -392,8 +354,7 @@ def check(
 def messages(
     protocol: options.Protocols = None,
     replicas: Annotated[
-        list[int] | None,
-        typer.Option(metavar="N", help="Number of replicas. Default: 3, 5, 7 and 9. Repeatable."),
+        list[int] | None, option("N", "Number of replicas. Default: 3, 5, 7 and 9. Repeatable.")
     ] = None,
     json_file: options.JsonFile = None,
 ) -> int:
@@ -408,7 +369,7 @@ def messages(
 
 @app.command(rich_help_panel=_TEACH)
 def exercises(
-    folder: Annotated[Path, typer.Argument(metavar="DIR", help="Folder for the files.")],
+    folder: Annotated[Path, argument("DIR", "Folder for the files.")],
 ) -> None:
     """Write the exercises: small protocols for students to complete."""
     from experiments.cli import grade as command
@@ -420,31 +381,24 @@ def exercises(
 def grade(
     files: Annotated[
         list[Path],
-        typer.Argument(
-            metavar="PATH...",
-            help="Solutions, or a folder or zip file of them, as Moodle and Canvas hand it out.",
+        argument(
+            "PATH...",
+            "Solutions, or a folder or zip file of them, as Moodle and Canvas hand it out.",
         ),
     ],
     exercise: Annotated[
-        str | None,
-        typer.Option(metavar="NAME", help="Grade only this exercise, by its name or number."),
+        str | None, option("NAME", "Grade only this exercise, by its name or number.")
     ] = None,
     hint: Annotated[
-        int | None,
-        typer.Option(
-            metavar="N", help="With one file: show a hint. 3 reveals the most.", min=1, max=3
-        ),
+        int | None, option("N", "With one file: show a hint. 3 reveals the most.", min=1, max=3)
     ] = None,
-    seconds: Annotated[
-        int, typer.Option(metavar="S", help="CPU time limit for each file.", min=1, max=3600)
-    ] = 30,
+    seconds: Annotated[int, option("S", "CPU time limit for each file.", min=1, max=3600)] = 30,
     memory_mb: Annotated[
-        int, typer.Option("--memory", metavar="MB", help="Memory limit for each file.", min=50)
+        int, option("MB", "Memory limit for each file.", "--memory", min=50)
     ] = 500,
     json_file: options.JsonFile = None,
     csv_file: Annotated[
-        Path | None,
-        typer.Option("--csv", metavar="FILE", dir_okay=False, help="Also write the grades as CSV."),
+        Path | None, option("FILE", "Also write the grades as CSV.", "--csv", dir_okay=False)
     ] = None,
 ) -> int:
     """Grade solutions of the exercises. Exit with 1 if one fails."""
@@ -457,10 +411,9 @@ def grade(
 
 @app.command(rich_help_panel=_TEACH)
 def site(
-    folder: Annotated[Path, typer.Argument(metavar="DIR", help="Folder to write.")],
+    folder: Annotated[Path, argument("DIR", "Folder to write.")],
     results: Annotated[
-        list[Path] | None,
-        typer.Option(metavar="DIR", help="Include the report of this result folder. Repeatable."),
+        list[Path] | None, option("DIR", "Include the report of this result folder. Repeatable.")
     ] = None,
     offline: Annotated[
         bool, typer.Option("--offline", help="Include Pyodide, the Python for browsers (10 MB).")
@@ -485,18 +438,16 @@ def reproduce(
         ),
     ] = "spaxos",
     figure: Annotated[
-        list[str] | None, typer.Option(metavar="ID", help="Reproduce only this figure. Repeatable.")
+        list[str] | None, option("ID", "Reproduce only this figure. Repeatable.")
     ] = None,
     claim: Annotated[
-        list[str] | None,
-        typer.Option(metavar="ID", help="Run only what this claim needs. Repeatable."),
+        list[str] | None, option("ID", "Run only what this claim needs. Repeatable.")
     ] = None,
     quick: Annotated[
         bool, typer.Option("--quick", help="Use fewer and shorter runs, which take a few minutes.")
     ] = False,
     out: Annotated[
-        Path | None,
-        typer.Option(metavar="DIR", help="Result folder. Default: results/reproduction."),
+        Path | None, option("DIR", "Result folder. Default: results/reproduction.")
     ] = None,
     backend: Annotated[
         Literal["ray", "simulation"] | None,
@@ -556,9 +507,7 @@ def submit(
             "or install them only if they differ (auto)."
         ),
     ] = "auto",
-    remote_dir: Annotated[
-        str, typer.Option(metavar="DIR", help="Result folder on the head node.")
-    ] = "~/paxoscope",
+    remote_dir: Annotated[str, option("DIR", "Result folder on the head node.")] = "~/paxoscope",
     parallel: options.Parallel = None,
 ) -> int:
     """Run a suite as a job on a Ray cluster. Finished runs are skipped."""
@@ -609,24 +558,22 @@ def stop(job: options.Job, address: options.Head) -> None:
 testbed = typer.Typer(help="Emulate a Ray cluster of several hosts on this machine.")
 app.add_typer(testbed, name="testbed", cls=Group, rich_help_panel=_CLUSTER)
 
-_Hosts = Annotated[
-    int, typer.Option(metavar="N", help="Number of hosts, beside the head.", min=1, max=100)
-]
+_Hosts = Annotated[int, option("N", "Number of hosts, beside the head.", min=1, max=100)]
 _Rate = Annotated[
     float,
-    typer.Option(
+    option(
+        "MBIT",
+        "Bandwidth of a host in each direction. 0 means no limit.",
         "--rate-mbit-s",
-        metavar="MBIT",
-        help="Bandwidth of a host in each direction. 0 means no limit.",
         min=0,
         max=RATE_MBIT_S_MAX,
     ),
 ]
 _Cores = Annotated[
     float,
-    typer.Option(
-        metavar="N",
-        help="CPU quota of a host, if this machine has cgroups. 0 means no limit.",
+    option(
+        "N",
+        "CPU quota of a host, if this machine has cgroups. 0 means no limit.",
         min=0,
         max=CORES_MAX,
     ),
@@ -643,10 +590,9 @@ def start_testbed(hosts: _Hosts = 3, rate: _Rate = 100.0, cores: _Cores = 1.0) -
 
 @testbed.command("run", context_settings={"allow_interspersed_args": False})
 def run_on_testbed(
-    command: Annotated[list[str], typer.Argument(metavar="COMMAND", help="Command to run.")],
+    command: Annotated[list[str], argument("COMMAND", "Command to run.")],
     on: Annotated[
-        int | None,
-        typer.Option(metavar="N", help="Number of the test bed. Default: a temporary one."),
+        int | None, option("N", "Number of the test bed. Default: a temporary one.")
     ] = None,
     hosts: _Hosts = 3,
     rate: _Rate = 100.0,
@@ -669,8 +615,7 @@ def list_testbeds() -> None:
 @testbed.command("down")
 def remove_testbeds(
     numbers: Annotated[
-        list[int] | None,
-        typer.Argument(metavar="N", help="Numbers of the test beds. Default: the only one."),
+        list[int] | None, argument("N", "Numbers of the test beds. Default: the only one.")
     ] = None,
     everything: Annotated[bool, typer.Option("--all", help="Remove all test beds.")] = False,
 ) -> None:

@@ -10,8 +10,7 @@ from pathlib import Path
 
 import msgspec
 import numpy as np
-from rich import box
-from rich.table import Column, Table
+from rich.table import Table
 
 from experiments.errors import EXIT_FAILED, InputError
 from experiments.results.store import Row
@@ -20,7 +19,7 @@ from experiments.runner.progress_display import points_table
 from experiments.runner.sweep import is_valid
 from experiments.suite import load_suite
 from experiments.suite.overrides import Overrides
-from experiments.terminal import Terminal
+from experiments.terminal import Terminal, numbers, titled_table
 
 
 def run(overrides: Overrides, *, address: str | None, json_file: Path | None) -> int:
@@ -46,8 +45,7 @@ def run(overrides: Overrides, *, address: str | None, json_file: Path | None) ->
 
 def _memory_table(rows: Sequence[Row]) -> Table:
     title = "Memory of the largest actor, MB: after warm-up -> at the end"
-    numbers = (Column(each, justify="right") for each in ("clients", "warm-up s", *ROLES))
-    table = Table("protocol", *numbers, title=title, title_justify="left", box=box.SIMPLE_HEAD)
+    table = titled_table(title, "protocol", *numbers("clients", "warm-up s", *ROLES))
     for row in rows:
         run = (row["protocol"], f"{row['clients']:,}", f"{row['settled_s']:g}")
         table.add_row(*run, *(_growth(row, f"rss_mb_{role}") for role in ROLES))

@@ -17,21 +17,16 @@ from experiments.analysis.result_checks import at_percentile, check_comparable, 
 from experiments.cli.run import warnings_table
 from experiments.errors import EXIT_FAILED
 from experiments.results import store
-from experiments.runner.progress_display import format_measure
+from experiments.results.estimate import MISSING_VALUE
+from experiments.results.measures import MEASURES
 from experiments.suite.run_config import format_value
 from experiments.terminal import Terminal
 
 _WIDTH = 80
-_MEASURES = {
-    "throughput_rps": "throughput req/s",
-    "latency_ms_p50": "latency p50 ms",
-    "latency_ms_p99": "latency p99 ms",
-    "cpu_us_per_request": "CPU µs/request",
-}
 _STYLES = {"lost": "bold red", "worse": "bold red", "unclear": "yellow", "better": "green"}
 _MEANINGS = {
     "lost": "A has valid runs of the point, but all runs of B failed",
-    "unclear": "the change is not significant. Run more repeats",
+    "unclear": "the change may be noise, or hidden by a lower bound. Measure more",
     "not measured": "A has no valid run of the point, or no request completed",
 }
 _Point = Mapping[Hashable, Any]
@@ -87,15 +82,15 @@ def _points(points: Sequence[_Point]) -> Iterator[RenderableType]:
         yield Text.assemble((f"{verdict}: ", _STYLES.get(verdict, "")), (name, "bold"))
         if point["failures_b"]:
             yield Text(f"  invalid in B: {point['failures_b']}", "red")
-        yield _grid([_measure_row(point, measure) for measure in _MEASURES])
+        yield _grid([_measure_row(point, measure) for measure in comparison.COMPARED_METRICS])
 
 
 def _measure_row(point: _Point, measure: str) -> Sequence[Text]:
     verdict = point[f"{measure}_verdict"] if measure in comparison.DECIDING_METRICS else ""
     marked = verdict if verdict in _STYLES else ""
     return [
-        Text(f"  {_MEASURES[measure]}"),
-        *(Text(format_measure(measure, point[f"{measure}_{side}"])) for side in ("a", "b")),
+        Text(f"  {MEASURES[measure].brief}"),
+        *(Text(point[f"{measure}_{side}_text"].replace(MISSING_VALUE, "-")) for side in "ab"),
         Text(_percent(point[f"{measure}_change"])),
         Text(_interval(point, measure)),
         Text(marked, _STYLES.get(marked, "")),

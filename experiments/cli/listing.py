@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from rich.table import Table
+from rich.table import Column
 from rich.text import Text
 
 from actors.plugins.extensions import Extensions
@@ -12,7 +12,7 @@ from actors.systems.registry import SYSTEMS
 from experiments.runner.time_estimate import expected_s, format_duration
 from experiments.suite import expand, load_suite, shipped_suites
 from experiments.suite.definition import split_description
-from experiments.terminal import Terminal
+from experiments.terminal import Terminal, titled_table
 
 
 def show() -> None:
@@ -31,9 +31,7 @@ def show() -> None:
         "Real systems": _descriptions(SYSTEMS),
         "Services": _descriptions(SERVICES),
     }.items():
-        table = Table(title=title, title_justify="left", show_header=False, box=None)
-        table.add_column(no_wrap=True)
-        table.add_column()
+        table = titled_table(title, Column(no_wrap=True), "", show_header=False, box=None)
         for name, description in descriptions.items():
             table.add_row(name, Text(description))
         console.print(table)

@@ -2,18 +2,20 @@
 
 import json
 from collections.abc import Iterable, Sequence
+from functools import partial
 from pathlib import Path
 
 import pandas as pd
-from rich import box
-from rich.table import Column, Table
+from rich.table import Table
 from rich.text import Text
 
 from actors.protocols.registry import replicated_protocols
 from experiments.checking import message_counts
 from experiments.checking.message_counts import PROFILE, REPLICAS, MessageCount
 from experiments.errors import EXIT_FAILED
-from experiments.terminal import Terminal
+from experiments.terminal import Terminal, numbers, titled_table
+
+_narrow_table = partial(titled_table, padding=(0, 1, 0, 0), show_edge=False, pad_edge=False)
 
 
 def run(protocols: Sequence[str], replicas: Sequence[int], json_file: Path | None) -> int:
@@ -30,11 +32,9 @@ def run(protocols: Sequence[str], replicas: Sequence[int], json_file: Path | Non
 
 
 def _counts_table(counts: Iterable[MessageCount]) -> Table:
-    table = _table(
-        "Messages per request: one request at a time, without batching",
-        ("protocol", "accept_to"),
-        ("n", "formula", "", "messages", "network", ""),
-    )
+    title = "Messages per request: one request at a time, without batching"
+    right = numbers("n", "formula", "", "messages", "network", "")
+    table = _narrow_table(title, "protocol", "accept_to", *right)
     for row in counts:
         expected, verdict = "", Text()
         if row.formula is not None:
@@ -42,20 +42,16 @@ def _counts_table(counts: Iterable[MessageCount]) -> Table:
             is_right = row.messages == row.formula
             verdict = Text("ok", "green") if is_right else Text("differs", "bold red")
         counted = str(row.messages), str(row.network_messages)
-        numbers = str(row.replicas), row.formula_text, expected, *counted
-        table.add_row(row.protocol, row.accept_to, *numbers, verdict)
+        cells = str(row.replicas), row.formula_text, expected, *counted
+        table.add_row(row.protocol, row.accept_to, *cells, verdict)
     return table
 
 
 def _load_table(loaded: pd.DataFrame) -> Table:
-    table = _table(
-        f"Per request under load: n = 3, {PROFILE}; all hosts, and the busiest one",
-        ("protocol",),
-        (
-            *("clients", "req/s", "messages", "frames", "bytes"),
-            *("busiest\nhost:\nmessages", "busiest\nhost:\nbytes"),
-        ),
-    )
+    title = f"Per request under load: n = 3, {PROFILE}; all hosts, and the busiest one"
+    of_all = numbers("clients", "req/s", "messages", "frames", "bytes")
+    of_busiest = numbers("busiest\nhost:\nmessages", "busiest\nhost:\nbytes")
+    table = _narrow_table(title, "protocol", *of_all, *of_busiest)
     protocols = loaded["protocol"].nunique()
     for number, row in enumerate(loaded.to_dict("records"), start=1):
         table.add_row(
@@ -65,12 +61,4 @@ def _load_table(loaded: pd.DataFrame) -> Table:
             *(f"{row[key]:#.3g}".rstrip(".") for key in loaded.columns[3:]),
             end_section=protocols > 1 and number % protocols == 0,
         )
-    return table
-
-
-def _table(title: str, texts: Iterable[str], numbers: Iterable[str]) -> Table:
-    """Return a table with columns for texts, then for numbers, that fits 80 characters."""
-    right = (Column(header, justify="right") for header in numbers)
-    table = Table(*texts, *right, title=title, title_justify="left", box=box.SIMPLE_HEAD)
-    table.padding, table.show_edge, table.pad_edge = (0, 1, 0, 0), False, False
     return table

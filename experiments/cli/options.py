@@ -12,6 +12,16 @@ if TYPE_CHECKING:
     from experiments.suite.overrides import Overrides
 
 
+def option(metavar: str, description: str, *names: str, **checks: Any) -> Any:
+    """Return an option with a value. By default, it has the name of its parameter."""
+    return typer.Option(*names, metavar=metavar, help=description, **checks)
+
+
+def argument(metavar: str, description: str) -> Any:
+    """Return a positional argument."""
+    return typer.Argument(metavar=metavar, help=description)
+
+
 def overrides(texts: list[str] | None, **options: Any) -> "Overrides":
     """Return the overrides of `--set`, and of those options for single settings that are given."""
     from experiments.suite.overrides import from_texts
@@ -22,7 +32,7 @@ def overrides(texts: list[str] | None, **options: Any) -> "Overrides":
 
 def precision(description: str) -> Any:
     """Return an option for a precision, which is written as in a suite."""
-    return typer.Option(metavar="PERCENT", parser=_percent, help=description)
+    return option("PERCENT", description, parser=_percent)
 
 
 def _percent(text: str) -> float:
@@ -36,7 +46,7 @@ def _percent(text: str) -> float:
 
 def protocols(description: str) -> Any:
     """Return the option `--protocol`. It takes names, labels as in figures, and files."""
-    return typer.Option("--protocol", metavar="NAME", callback=_names_of, help=description)
+    return option("NAME", description, "--protocol", callback=_names_of)
 
 
 def _names_of(labels: list[str] | None) -> list[str] | None:
@@ -56,45 +66,33 @@ def refuse(options: set[str], reason: str) -> None:
 SuiteName = Annotated[
     str, typer.Argument(help="Name of a suite in `paxoscope list`, or path of a TOML file.")
 ]
-ResultFolder = Annotated[Path, typer.Argument(metavar="DIR", help="Result folder.")]
-Out = Annotated[
-    Path | None,
-    typer.Option("--out", metavar="DIR", help="Result folder. Default: results/<suite>."),
-]
+ResultFolder = Annotated[Path, argument("DIR", "Result folder.")]
+Out = Annotated[Path | None, option("DIR", "Result folder. Default: results/<suite>.", "--out")]
 Settings = Annotated[
     list[str] | None,
-    typer.Option(
+    option(
+        "KEY=VALUE",
+        "Override a setting. A list is swept: 'clients=[10, 100]'. Repeatable.",
         "--set",
-        metavar="KEY=VALUE",
-        help="Override a setting. A list is swept: 'clients=[10, 100]'. Repeatable.",
     ),
 ]
-Address = Annotated[
-    str | None,
-    typer.Option(metavar="HOST:6379", help="Ray cluster to use. Default: this machine."),
-]
+Address = Annotated[str | None, option("HOST:6379", "Ray cluster to use. Default: this machine.")]
 Parallel = Annotated[
     int | None,
-    typer.Option(
-        metavar="N", min=1, help="Maximum number of concurrent simulations. Default: one per core."
-    ),
+    option("N", "Maximum number of concurrent simulations. Default: one per core.", min=1),
 ]
 Protocols = Annotated[list[str] | None, protocols("Use only this protocol. Repeatable.")]
 JsonFile = Annotated[
-    Path | None,
-    typer.Option("--json", metavar="FILE", dir_okay=False, help="Also write the table as JSON."),
+    Path | None, option("FILE", "Also write the table as JSON.", "--json", dir_okay=False)
 ]
-Port = Annotated[int, typer.Option(metavar="N", help="Port to listen on.", min=0, max=65535)]
-Width = Annotated[
-    str | None,
-    typer.Option(metavar="LENGTH", help="Column width in cm, mm, in or pt. Default: 8.4cm."),
-]
-Job = Annotated[str, typer.Argument(metavar="ID", help="Job ID, as printed by `paxoscope submit`.")]
+Port = Annotated[int, option("N", "Port to listen on.", min=0, max=65535)]
+Width = Annotated[str | None, option("LENGTH", "Column width in cm, mm, in or pt. Default: 8.4cm.")]
+Job = Annotated[str, argument("ID", "Job ID, as printed by `paxoscope submit`.")]
 Head = Annotated[
     str,
-    typer.Option(
-        metavar="http://HEAD:8265",
+    option(
+        "http://HEAD:8265",
+        "Address of the Ray cluster's dashboard.",
         envvar="RAY_API_SERVER_ADDRESS",
-        help="Address of the Ray cluster's dashboard.",
     ),
 ]

@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from dashboards.paper import document, images
-from dashboards.report import figures, suite_report
+from dashboards.report import figures, folder_report
 from experiments.results import bundle as bundling
 from experiments.results.store import RUNS_FILE
 from experiments.terminal import visible
@@ -29,5 +29,5 @@ def bundle(folder: Path, out: Path | None) -> None:
     """Pack results into one archive, with a current report."""
     if (folder / RUNS_FILE).is_file():
         document.update(folder)
-        suite_report.update(folder)
+        folder_report.update(folder)
     print(visible(f"bundle: {bundling.write(folder, out)}"))

@@ -1,25 +1,20 @@
 """`paxoscope run` and `paxoscope report`: run a suite, show warnings and write the report."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import pandas as pd
-from rich.table import Table
+from rich.table import Column, Table
 from rich.text import Text
 
-from experiments.analysis.result_checks import (
-    Severity,
-    at_percentile,
-    check_results,
-    group_by_rule,
-)
+from experiments.analysis.result_checks import Severity, at_percentile, check_results, group_by_rule
 from experiments.errors import EXIT_FAILED
 from experiments.results import statistics, store
 from experiments.runner.progress_display import peak_settings, points_table
 from experiments.runner.suite_run import load_runnable, run_suite
 from experiments.suite.definition import split_description
 from experiments.suite.overrides import Overrides
-from experiments.terminal import Terminal, visible
+from experiments.terminal import Terminal, titled_table, visible
 
 POINTS_MAX = 1000
 """A sweep with more points prints no table of them."""
@@ -64,20 +59,21 @@ def run(
 
         # As in the report.
         found = find(of_folder, statistics.aggregate_repeats(of_folder), ended.folder)
-        console.print(Text(found.sentence, "bold"), soft_wrap=True)
-        if found.reason:
-            console.print(Text(found.reason), soft_wrap=True)
-        if found.conditions:
-            console.print(Text(found.conditions), soft_wrap=True)
+        conclude(console, found.sentence, [found.reason, found.conditions])
         write_report(ended.folder, warnings)
     return 0 if ended.has_succeeded else EXIT_FAILED
 
 
+def conclude(console: Terminal, sentence: str, details: Sequence[str]) -> None:
+    """Print a finding, and below it those details that are not empty."""
+    console.print(Text(sentence, "bold"), soft_wrap=True)
+    for each in filter(None, details):
+        console.print(Text(each), soft_wrap=True)
+
+
 def warnings_table(title: str, warnings: pd.DataFrame) -> Table:
     """Return a table of the warnings of `check_results`, a line for each rule."""
-    table = Table(title=title, title_justify="left", box=None, show_header=False, padding=(0, 1))
-    table.add_column(no_wrap=True)
-    table.add_column()
+    table = titled_table(title, Column(no_wrap=True), "", show_header=False, box=None)
     for each in group_by_rule(warnings):
         severity = Text(each.rule.severity, _SEVERITIES[each.rule.severity])
         table.add_row(severity, Text(f"{each.name}: {each.words}. {each.rule.advice}"))
@@ -87,6 +83,6 @@ def warnings_table(title: str, warnings: pd.DataFrame) -> Table:
 def write_report(folder: Path, warnings: pd.DataFrame | None = None) -> None:
     """Write the report of a folder, with these `warnings` if they are known; print its path."""
     # Plotly is slow to import, and not needed until here.
-    from dashboards.report import suite_report  # noqa: PLC0415
+    from dashboards.report import folder_report  # noqa: PLC0415
 
-    print(visible(f"report: {suite_report.write(folder, warnings)}"))
+    print(visible(f"report: {folder_report.write(folder, warnings)}"))

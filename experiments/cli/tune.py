@@ -4,17 +4,20 @@ from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 
-from rich import box
-from rich.table import Table
+from rich.table import Column, Table
 
 from experiments.cli.run import write_report
 from experiments.errors import EXIT_FAILED
-from experiments.runner.progress_display import format_measure
+from experiments.results.estimate import Estimate
+from experiments.results.measures import MEASURES
+from experiments.runner.progress_display import brief
 from experiments.runner.tuning import Search, Trial, tune
 from experiments.suite import Suite, load_suite
 from experiments.suite.overrides import Overrides
 from experiments.suite.run_config import format_value
-from experiments.terminal import Terminal
+from experiments.terminal import Terminal, numbers, titled_table
+
+_SHOWN = "throughput_rps", "latency_ms_p99"
 
 
 def run(
@@ -48,26 +51,24 @@ def _name(suite: Suite) -> str:
 
 def _describe(trial: Trial) -> str:
     settings = " ".join(f"{key}={format_value(value)}" for key, value in trial.settings.items())
-    rate, p99 = (format_measure(key, getattr(trial, key)) for key in Trial._fields[1:])
-    return f"{settings}: {rate} req/s, p99 {p99} ms"
+    rate, p99 = (brief(trial.point, key) for key in _SHOWN)
+    is_overloaded = Estimate.of(trial.point, _SHOWN[1]).is_overloaded
+    return f"{settings}: {rate} req/s, {'overloaded' if is_overloaded else f'p99 {p99} ms'}"
 
 
 def _table(searches: Sequence[Search], p99_ms: float) -> Table:
-    title = f"Highest throughput with a 99th percentile of at most {p99_ms:g} ms"
-    table = Table(title=title, title_justify="left", box=box.SIMPLE_HEAD)
-    table.add_column("protocol")
-    for header in ("req/s", "p99 ms"):
-        table.add_column(header, justify="right", no_wrap=True)
-    table.add_column("settings", overflow="fold")
-    table.add_column("tried", justify="right")
+    title = f"Highest throughput found with a 99th percentile of at most {p99_ms:g} ms"
+    shown = numbers(*(MEASURES[key].brief for key in _SHOWN))
+    table = titled_table(title, "protocol", *shown, Column("settings", overflow="fold"), "tried")
     for search in searches:
         suite, tried = search
         points = len(list(suite.points()))
-        distinct = len({tuple(trial.settings.values()) for trial in tried})
         if best := search.best:
-            measures = [format_measure(key, getattr(best, key)) for key in Trial._fields[1:]]
+            measures = [brief(best.point, key) for key in _SHOWN]
             settings = "\n".join(f"{k} = {format_value(v)}" for k, v in best.settings.items())
         else:
             measures, settings = ["", ""], "none meets the latency limit"
-        table.add_row(_name(suite), *measures, settings, f"{distinct:,} of {points:,}")
+        table.add_row(_name(suite), *measures, settings, f"{len(tried):,} of {points:,}")
+        if len(tried) < points:
+            table.caption = "Points that were not tried may be better. Raise --trials to try more."
     return table

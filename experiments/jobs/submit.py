@@ -15,19 +15,13 @@ from tempfile import TemporaryDirectory
 import pandas as pd
 
 from actors.operating_system import PRINT_PATH_OF_OUTPUT
+from actors.plugins.spelling import counted
 from experiments.errors import InputError
 from experiments.jobs.dependencies import Dependencies, pip_requirements
 from experiments.jobs.fetch import SUITE_KEY, OnResults, attach, hints_for
 from experiments.jobs.job_client import RayJobClient
 from experiments.results import environment
-from experiments.results.store import (
-    RUNS_FILE,
-    SUITE_FILE,
-    ResultsWriter,
-    all_runs,
-    arrow,
-    encode,
-)
+from experiments.results.store import RUNS_FILE, SUITE_FILE, ResultsWriter, all_runs, arrow, encode
 from experiments.runner.peak_search import at_peaks
 from experiments.runner.progress_display import warn_of_other_version
 from experiments.runner.signals import with_hint
@@ -71,8 +65,9 @@ def submit(
         return 0
     requirements = pip_requirements(client, dependencies)
     job_id = f"paxoscope-{secrets.token_hex(6)}"
-    count = f"{len(missing)} {'run' if len(missing) == 1 else 'runs'}"
-    print(visible(f"{suite.name}: {count}, submitted as {job_id}"), flush=True)
+    print(
+        visible(f"{suite.name}: {counted(len(missing), 'run')}, submitted as {job_id}"), flush=True
+    )
     hints = hints_for(job_id, address, folder)
     with with_hint(lambda: f"this does not stop the job\n{hints}"), TemporaryDirectory() as package:
         _build_job_package(Path(package), suite, folder, replaced)

@@ -13,17 +13,18 @@ import pandas as pd
 from msgspec.structs import replace
 from rich.text import Text
 
+from actors.plugins.spelling import counted
 from experiments.checking import message_counts
 from experiments.errors import ArgumentError, InputError
 from experiments.reproduction import figures
 from experiments.reproduction.claims import CLAIMS, points_of, scorecard
+from experiments.results import reproduction_files as files
 from experiments.results import store
 from experiments.results.atomic_files import link_out, replace_file
 from experiments.results.peaks import TRIAL
-from experiments.results.reproduction_files import COMMANDS, MESSAGES, OPTIONS_FILE, SCORECARD
 from experiments.results.store import RUNS_FILE, ResultsWriter
 from experiments.runner.progress_display import warn_of_other_version
-from experiments.runner.suite_run import run_suite, runs_left, this_command, time_left_s
+from experiments.runner.suite_run import run_suite, this_command, time_left_s
 from experiments.runner.sweep import pending_runs
 from experiments.runner.time_estimate import format_duration
 from experiments.suite import RunSpec, Suite, load_suite
@@ -81,7 +82,7 @@ def reproduce(
     pending: dict[Path, list[RunSpec]] = {}
     for path, suite in suites.items():
         with ResultsWriter(path, suite) as results:
-            pending[path] = runs_left(suite, results)
+            pending[path] = pending_runs(suite, results)
     missing = [run for of_suite in pending.values() for run in of_suite]
     left_s = sum(time_left_s(suite, pending[path]) for path, suite in suites.items())
     console.print(_announcement(len(wanted), missing, left_s))
@@ -103,8 +104,7 @@ def reproduce(
 
 
 def _announcement(figure_count: int, runs: Sequence[RunSpec], left_s: float) -> str:
-    counts = (figure_count, "figure"), (len(runs), "run")
-    what = ", ".join(f"{count} {noun}{'s' * (count != 1)}" for count, noun in counts)
+    what = f"{counted(figure_count, 'figure')}, {counted(len(runs), 'run')}"
     has_searches = any(run.config.peak_role == TRIAL for run in runs)
     return f"{what}{' or more' * has_searches}, about {format_duration(left_s)}"
 
@@ -138,7 +138,7 @@ def _lock_options(folder: Path, kind: dict[str, object]) -> None:
     """Reserve a folder for these options, because quick and full runs must not be mixed."""
     if link := link_out(folder, folder):
         raise InputError(f"{link}: leads out of {folder}; choose --out")
-    path = folder / OPTIONS_FILE
+    path = folder / files.OPTIONS_FILE
     try:
         existing = json.loads(path.read_bytes()) if path.is_file() else kind
     except ValueError as error:
@@ -162,20 +162,14 @@ def _write_all(
     folder: Path, scores: Sequence[Mapping[str, str]], figure_ids: Sequence[str]
 ) -> None:
     """Write the files beside the suites' folders that the report needs."""
-    rows = _earlier_scores(folder) | {score["id"]: score for score in scores}
+    with suppress(store.ResultsError):  # The first reproduction has no scorecard yet.
+        scores = [*files.read_scores(folder), *scores]
+    rows = {score["id"]: score for score in scores}
     ordered = [rows[claim.claim_id] for claim in CLAIMS if claim.claim_id in rows]
-    path = folder / COMMANDS
+    path = folder / files.COMMANDS
     before = path.read_text(errors="replace").splitlines() if path.is_file() else []
     commands = dict.fromkeys([*before, this_command()])
-    replace_file(folder / SCORECARD, f"{json.dumps(ordered, indent=1)}\n".encode())
+    replace_file(folder / files.SCORECARD, f"{json.dumps(ordered, indent=1)}\n".encode())
     replace_file(path, "".join(f"{each}\n" for each in commands).encode())
     if "messages" in figure_ids:
-        message_counts.write(folder / MESSAGES)
-
-
-def _earlier_scores(folder: Path) -> dict[str, object]:
-    """Return the rows of the scorecard by id, or none if it is missing or damaged."""
-    try:
-        return {row["id"]: row for row in json.loads((folder / SCORECARD).read_bytes())}
-    except (OSError, ValueError, TypeError, KeyError):
-        return {}
+        message_counts.write(folder / files.MESSAGES)

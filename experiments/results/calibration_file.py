@@ -6,6 +6,7 @@ from pathlib import Path
 
 import msgspec
 
+from actors.plugins.spelling import counted
 from experiments.results import presentations
 from experiments.results.model_errors import HELD_OUT, Point
 
@@ -19,6 +20,11 @@ class Cost(msgspec.Struct, frozen=True):
     value: float
     low: float
     high: float
+
+    @property
+    def is_open(self) -> bool:
+        """Whether the range reaches further from the value than a tenth of it."""
+        return max(self.high - self.value, self.value - self.low) > self.value / 10
 
 
 class CalibratedPoint(Point, frozen=True, kw_only=True):
@@ -127,7 +133,7 @@ class Calibration(msgspec.Struct, frozen=True):
             return
         held = sum(each.role == HELD_OUT for each in peaks)
         is_tested = held or any(each.error_if_left_out is not None for each in peaks)
-        count = f"{len(peaks)} measured {'peak' if len(peaks) == 1 else 'peaks'}"
+        count = counted(len(peaks), "measured peak")
         yield f"{self.error_percent}% is the model's largest error at {count}."
         if not is_tested:
             yield "It was fitted to all of them, so predictions may err more: measure more points."

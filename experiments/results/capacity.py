@@ -265,6 +265,7 @@ class BatchSettings(NamedTuple):
 
     window: str
     size: str
+    delay: str
     hosts: int
     """How many hosts, or leaders of groups, make batches."""
 
@@ -280,9 +281,8 @@ def batch_settings(config: WorkloadConfig) -> BatchSettings:
     hosts = (
         config.replicas if protocol and protocol.clients_go_to != "leader" else config.group_count
     )
-    if protocol and protocol.orders_ids:
-        return BatchSettings("dissemination_window", "dissemination_batch_bytes_max", hosts)
-    return BatchSettings("window", "batch_bytes_max", hosts)
+    own = "dissemination_" if protocol and protocol.orders_ids else ""
+    return BatchSettings(f"{own}window", f"{own}batch_bytes_max", f"{own}batch_delay_ms", hosts)
 
 
 def request_bytes_in_batch(config: WorkloadConfig) -> int:

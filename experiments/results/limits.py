@@ -4,11 +4,15 @@
 `limited_by` judges a row by these columns. The first of these causes that applies is the limit:
 
 1. Open-loop clients got the rate that they offered.
-2. A resource of a host was saturated. If small batches wasted it, their size is the limit.
+2. A resource of a host was saturated. If small batches wasted it, the limit is their maximum size
+   or, if they were not full, the delay for which they wait.
 3. A client actor, or the machine that all actors share, was saturated.
 4. Full batches, or between regions any batches, waited for the window, or hosts applied
    backpressure.
 5. Nothing was busy and nothing waited, so there were too few clients.
+
+Counters do not always show a cause. In virtual time, `experiments.runner.causes` then tries the
+`suspects`.
 """
 
 import math
@@ -21,7 +25,7 @@ import pandas as pd
 from msgspec.structs import replace
 from numpy.typing import ArrayLike
 
-from actors.protocols.config import WRITES_PER_SYNC
+from actors.protocols.config import CPU_COSTS, WRITES_PER_SYNC
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.spaxos.batch_ids import ID_BYTES
 from experiments.results.capacity import (
@@ -48,13 +52,26 @@ RESOURCES = UPLINK, DOWNLINK, CPU, DISK = "uplink", "downlink", "CPU", "disk"
 """The limits that belong to the hosts. Only a run that one of them limits has reached a peak."""
 
 WINDOWS = "window", "dissemination_window"
+DELAYS = "batch_delay_ms", "dissemination_batch_delay_ms"
 BATCH_SIZE, BACKPRESSURE = "batch size", "pending_requests_max"
 CLIENTS, OFFERED_RATE = "clients", "offered rate"
+OF_SETTINGS = (*WINDOWS, *DELAYS, BATCH_SIZE, BACKPRESSURE, CLIENTS)
+"""The limits that a search for the peak removes."""
+
 HARNESS = CLIENT_ACTOR, MACHINE = "client actor", "machine"
 """The limits that belong to the real cores, and not to the system under test."""
 
+LEADER = "the leader"
+"""Whose resource it is, as the column `busiest_resource` has it after "of"."""
+
 SATURATED_SHARE = 0.9
 """Utilization from which a modelled resource is saturated."""
+
+IDLE_SHARE = 0.1
+"""Below this utilization, batches that grow take hardly any longer, so more clients help."""
+
+TIE_SHARE = 0.02
+"""Resources whose utilizations differ by less than this are equally busy."""
 
 REAL_SATURATED_SHARE = 0.85
 """The same for real cores, which also work for the operating system and for Ray."""
@@ -71,7 +88,13 @@ BACKLOG_SHARE_MAX = 0.5
 WINDOW_FULL_SHARE_MAX = 2 / 3
 """Share of the time for which the window may be full if the hosts are in several regions."""
 
-EVIDENCE = ("busiest_share", "batch_loss_share", "backlog_share", "machine_share")
+EVIDENCE = (
+    "busiest_share",
+    "batch_loss_share",
+    "backlog_share",
+    "machine_share",
+    "batch_bytes_mean",
+)
 """The numbers that `evidence` returns, beside the text `busiest_resource`."""
 
 
@@ -90,19 +113,11 @@ RESOURCE_OF_USAGE: Mapping[str, Resource] = {
 }
 """Resources by their column in `experiments.results.statistics.usage_by_host`."""
 
-_CPU_MODEL = (
-    "cpu_us_per_client_request",
-    "cpu_us_per_executed_request",
-    "cpu_us_per_replicated_request",
-    "cpu_us_per_message",
-    "cpu_ns_per_byte",
-)
-
 
 def capacities(run: Row) -> dict[str, float]:
     """Return the limit of each of `RESOURCE_OF_USAGE` on a host of a run, or inf without one."""
     found = {usage: run[each.setting] or math.inf for usage, each in RESOURCE_OF_USAGE.items()}
-    if not any(run[key] for key in _CPU_MODEL):
+    if not any(run[key] for key in CPU_COSTS):
         found["cpu_cores"] = math.inf  # `modelled_cores` limits only modelled CPU.
     link_mbit_s = run.get("link_mbit_s", math.nan)
     real: dict[str, float] = dict.fromkeys(found, float(link_mbit_s))
@@ -120,9 +135,9 @@ def own_capacities(run: Row) -> dict[str, float]:
     return capacities(run) | ({"cpu_cores": math.inf} if is_shared else {})
 
 
-def is_real(run: Row) -> bool:
-    """Return whether a valid run or a point is of a real system."""
-    return bool(run.get("host_cores", math.nan) > 0)
+def is_real(run: Any) -> Any:
+    """Return whether a run or a point is of a real system; of a table, for each row."""
+    return (run.get("system_version", "") != "") | (run.get("host_cores", math.nan) > 0)
 
 
 def is_undecided(run: Row) -> bool:
@@ -143,11 +158,16 @@ def _causes(run: Row, config: RunConfig) -> Iterator[tuple[str, bool]]:
     yield OFFERED_RATE, is_answered and not run["overloaded"] > 0
     least = SATURATED_SHARE if config.is_limited else REAL_SATURATED_SHARE
     is_saturated = run["busiest_share"] >= least
-    yield BATCH_SIZE, is_saturated and run["batch_loss_share"] > BATCH_LOSS_SHARE_MAX
-    yield run["busiest_resource"].partition(" ")[0], is_saturated
+    is_wasted, names = run["batch_loss_share"] > BATCH_LOSS_SHARE_MAX, batch_settings(config)
+    has_room = run.get("batch_bytes_mean", math.nan) < getattr(config, names.size) / 2
+    # A search finds the peak with the batches that the user has asked for.
+    is_asked = (
+        config.tuned and (names.delay if has_room else names.size) not in config.tuned.split()
+    )
+    yield names.delay if has_room else BATCH_SIZE, is_saturated and is_wasted and not is_asked
+    yield busiest(run).resource, is_saturated
     yield CLIENT_ACTOR, run["cpu_cores_busiest_client_actor"] >= REAL_SATURATED_SHARE
     yield MACHINE, run["machine_share"] >= REAL_SATURATED_SHARE
-    names = batch_settings(config)
     yield names.window, run["backlog_share"] > BACKLOG_SHARE_MAX
     # With dissemination, the leader has its own window. It limits if few ids fit an instance.
     has_few_ids = config.batch_bytes_max // ID_BYTES < config.dissemination_window * names.hosts
@@ -157,6 +177,34 @@ def _causes(run: Row, config: RunConfig) -> Iterator[tuple[str, bool]]:
     yield "window", bool(config.regions) and run["window_full_share"] > WINDOW_FULL_SHARE_MAX
     yield BACKPRESSURE, config.clients > config.pending_requests_max * names.hosts
     yield CLIENTS, True
+
+
+def suspects(run: Row) -> list[str]:
+    """Return what else than `limited_by` may have limited a run: settings, and last a resource.
+
+    Batches that are not full grow with the clients. Whether that helps more than a larger window,
+    or than waiting for requests, depends on how long the larger batches take.
+    """
+    limit, names = run["limited_by"], batch_settings(config_of(run))
+    if run["backlog_share"] > BACKLOG_SHARE_MAX or run["clients"] == 1:
+        return []
+    if limit in (names.delay, BATCH_SIZE):
+        return [*dict.fromkeys([CLIENTS, names.delay, limit]), busiest(run).resource]
+    if limit in (CLIENTS, *WINDOWS) and run["busiest_share"] > IDLE_SHARE * (limit == CLIENTS):
+        return [*dict.fromkeys([CLIENTS, WINDOWS[0], names.window]), busiest(run).resource]
+    return []
+
+
+class Busiest(NamedTuple):
+    """The two parts of the column `busiest_resource`. Both are empty if nothing was busy."""
+
+    resource: str
+    host: str
+
+
+def busiest(run: Row) -> Busiest:
+    """Return the busiest resource of a run or a point, and whose it is."""
+    return Busiest(*run["busiest_resource"].partition(" of ")[::2])
 
 
 # --- Evidence -----------------------------------------------------------------------------------
@@ -196,6 +244,7 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Row) -> dict[str, A
         "batch_loss_share": loss,
         "backlog_share": backlog,
         "machine_share": float(machine),
+        "batch_bytes_mean": batch_bytes / batches if batches else math.nan,
     }
 
 
@@ -208,12 +257,14 @@ def _busiest(shares: Mapping[str, ArrayLike], leads: ArrayLike) -> dict[str, Any
     """Return the resource with the highest utilization; each array has a value for each host."""
     by_host = {name: np.asarray(shares[name], float) for name in RESOURCES if name in shares}
     peaks = {name: float(np.fmax.reduce(used, initial=0.0)) for name, used in by_host.items()}
-    name = max(peaks, key=peaks.__getitem__)
+    # Clients pile up at a slow host until its links are full. What limits all hosts is the cause.
+    tied = [name for name, most in peaks.items() if most >= (1 - TIE_SHARE) * max(peaks.values())]
+    name = max(tied, key=lambda each: np.nansum(by_host[each]))
     used, most = by_host[name], peaks[name]
     if not most:
         return {"busiest_resource": "", "busiest_share": math.nan}
     other = "a follower" if np.any(leads) else "the busiest host"
-    host = "the leader" if np.asarray(leads)[(used == most).argmax()] else other
+    host = LEADER if np.asarray(leads)[(used == most).argmax()] else other
     if len(used) > 1 and most <= BALANCE_TOLERANCE * np.fmin.reduce(used):
         host = "every host"
     # Work counts when it is reserved, so the share may slightly exceed 1.
@@ -267,6 +318,7 @@ def older_evidence(run: Row) -> dict[str, Any]:
         "batch_loss_share": 1 - run["throughput_rps"] / run["capacity_rps"],
         "backlog_share": run["window_full_share"] if has_backlog else 0.0,
         "machine_share": machine,
+        "batch_bytes_mean": math.nan,
     }
 
 
@@ -292,6 +344,32 @@ def is_peak(run: Row) -> bool:
     return run["limited_by"] in RESOURCES
 
 
+def better_options(run: Row) -> str:
+    """Return options with which the protocol of a run or a point has a clearly higher capacity."""
+    protocol, config = PROTOCOLS.shipped().get(run["protocol"]), config_of({"seed": 0, **run})
+    for options in protocol.tuned_options if protocol and not run["protocol_options"] else ():
+        other = capacity(replace(config.workload_config(), protocol_options=options))
+        if other.throughput_rps * (1 - BATCH_LOSS_SHARE_MAX) > run["capacity_rps"]:
+            return options
+    return ""
+
+
+def saturates_leader(run: Row) -> bool:
+    """Return whether a resource of the leader's host limited a run or a point."""
+    return is_peak(run) and busiest(run).host == LEADER
+
+
+def measures_latency(run: Row) -> bool:
+    """Return whether the load of a run or a point is meant to stay below the peak.
+
+    Such are an offered rate, clients in regions, and at most one client for each host.
+    """
+    is_light = bool(run["regions"]) or run["clients"] <= run["replicas"]
+    return run["limited_by"] == OFFERED_RATE or (
+        is_light and run["limited_by"] in (CLIENTS, *WINDOWS)
+    )
+
+
 def limit_name(run: Row) -> str:
     """Return the limit of a run or a point for a table, such as "uplink of the leader"."""
     return str(run["busiest_resource"] if is_peak(run) else run["limited_by"])
@@ -302,8 +380,8 @@ def limit_in_words(run: Row) -> str:
     limit = run["limited_by"]
     if is_peak(run):
         return f"the {run['busiest_resource']}"
-    if limit in (*WINDOWS, BACKPRESSURE):
-        return f"{limit} = {run[limit]:,}"
+    if limit in (*WINDOWS, *DELAYS, BACKPRESSURE):
+        return f"{limit} = {run[limit]:,.10g}"
     words = {
         BATCH_SIZE: "the size of its batches",
         CLIENTS: f"the number of clients ({run['clients']:,})",

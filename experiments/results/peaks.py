@@ -9,6 +9,7 @@ from itertools import chain
 import pandas as pd
 from pandas.api.types import is_numeric_dtype
 
+from experiments.results.limits import DELAYS
 from experiments.results.statistics import POINT, is_valid, varying
 from experiments.suite import AUTO
 
@@ -24,11 +25,22 @@ def as_asked(table: pd.DataFrame) -> pd.DataFrame:
     if "tuned" not in table or not table["tuned"].any():
         return table
     names = {text: text.split() for text in table["tuned"].unique()}
+    # Release 0.2.0 listed them in another order, and left the delays of batches at 0.
+    alike = {
+        text: " ".join(sorted(sorted({*keys} - {*DELAYS}), key=clients_first))
+        for text, keys in names.items()
+    }
     chosen = {}
-    for key in {*chain(*names.values())} & {*table}:
+    for key in {*chain(*names.values()), *DELAYS} & {*table}:
         is_chosen = table["tuned"].isin([text for text, keys in names.items() if key in keys])
+        is_chosen |= (table["tuned"] != "") & (table[key] == 0) & (key in DELAYS)
         chosen[key] = table[key].mask(is_chosen, CHOSEN if is_numeric_dtype(table[key]) else AUTO)
-    return table.assign(**chosen, peak_role="")
+    return table.assign(**chosen, peak_role="", tuned=table["tuned"].map(alike))
+
+
+def clients_first(key: str) -> bool:
+    """Return the place of a setting in the column `tuned`, which begins with the clients."""
+    return key != "clients"
 
 
 def found_by_searches(runs: pd.DataFrame) -> pd.DataFrame:

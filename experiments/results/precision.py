@@ -24,8 +24,10 @@ import numpy as np
 import pandas as pd
 from numpy.typing import ArrayLike, NDArray
 
+from actors.plugins.spelling import counted
 from actors.protocols.clients.latency_histogram import BUCKET_WIDTH
 from actors.protocols.registry import PROTOCOLS
+from actors.protocols.traits import Trait
 from actors.services.kv_filling import FILLING_SHARE_MAX
 from experiments.results.offered_load import (
     answers_offered_rate,
@@ -33,7 +35,7 @@ from experiments.results.offered_load import (
     sustained_load,
 )
 from experiments.results.window_latency import is_lower_bound
-from experiments.suite.run_config import RunConfig
+from experiments.suite.run_config import RunConfig, settings_with
 
 Floats = NDArray[np.float64]
 
@@ -53,15 +55,7 @@ alone needs a factor of 1.25.
 MEASURES: Mapping[str, str] = {"throughput_rps": "throughput", "latency_ms_p99": "p99"}
 """The measures that must be exact, with their names."""
 
-WITHOUT_SEED: Mapping[str, object] = {
-    "backend": "simulation",
-    "arrival_rate_rps": 0,
-    "service": "null",
-    "jitter_ms": 0,
-    "loss_fraction": 0,
-    "crash_model": "crash_stop",
-}
-"""Settings with which only the times of faults can be random."""
+_WITHOUT_SEED = {key: getattr(RunConfig(), key) for key in settings_with(Trait.RANDOM)}
 
 _FREEDOM = np.array([math.inf, 30, 15, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1.5, 1])
 _T_975 = (
@@ -138,15 +132,20 @@ def rounding(run: Mapping[Any, Any] | pd.DataFrame, measure: str) -> Any:
     return BUCKET_WIDTH / 2 if "_ms_p" in measure else 0.0
 
 
-def is_random(config: RunConfig) -> bool:
+def is_random(config: RunConfig, leader_changes: float = 0) -> bool:
     """Return whether repeats with other seeds can have other results.
 
+    Raft's timeouts are random, which matters once a run has had `leader_changes`.
     Nothing is known about a protocol of the user's own.
     """
+    protocol = PROTOCOLS.shipped().get(config.protocol)
     return (
-        any(getattr(config, key) != value for key, value in WITHOUT_SEED.items())
-        or config.protocol not in PROTOCOLS.shipped()
+        protocol is None
+        or config.backend != "simulation"
+        or any(getattr(config, key) != value for key, value in _WITHOUT_SEED.items())
+        or (config.crash_model != "crash_stop" and not config.models_disk)  # It syncs in 0 to 2 ms.
         or ".." in config.faults  # As in "1..2 kill host 0".
+        or (protocol.specification == "raft" and leader_changes > 0)
     )
 
 
@@ -217,8 +216,7 @@ def exactness(
     It needs from `least` to `most` repeats.
     """
     if len(rows) < max(least, 2):  # A single run has no variance.
-        valid = f"{len(rows)} valid {'run' if len(rows) == 1 else 'runs'}"
-        reason = f"it rests on {valid}" if rows else ""
+        reason = f"it rests on {counted(len(rows), 'valid run')}" if rows else ""
         return Exactness(math.inf, MEASURES[measure], repeats_needed=least, reason=reason)
     if reason := why_repeats_cannot_tell(rows, measure):
         return Exactness(math.inf, MEASURES[measure], len(rows), reason=reason)

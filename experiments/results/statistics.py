@@ -5,21 +5,21 @@ exact sums and percentiles from merged histograms, so neither is averaged.
 """
 
 import math
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any, NamedTuple
 
 import numpy as np
 import pandas as pd
-from numpy.typing import NDArray
 
 from actors.protocols.clients import latency_histogram
 from actors.protocols.clients.regions import parse
 from actors.services.kv_filling import filling_requests, filling_share
-from experiments.results import precision, window_latency
+from experiments.results import measures, precision, window_latency
 from experiments.results.capacity import open_batches
-from experiments.results.offered_load import overloaded
-from experiments.results.steady_window import PARTS, changes_without_a_part
+from experiments.results.offered_load import NOISE_SIGMAS, overloaded
+from experiments.results.precision import Floats
+from experiments.results.steady_window import PARTS, changes_without_a_part, steady_from
 from experiments.results.window_latency import lower_bounds, percentiles_ms, waiting_at
 from experiments.suite.run_config import BIN_S, RunConfig
 
@@ -42,12 +42,7 @@ USAGE = ("cpu_cores", "network_mbit_s_out", "network_mbit_s_in")
 
 _WHOSE = ("leader_host", "other_hosts")
 
-METRICS = (
-    "throughput_rps", "latency_ms_mean", *PERCENTILES, "cpu_us_per_request",
-    "service_ms_p50", "service_ms_p99", *OPERATIONS, "in_flight", "lag_ms",
-    "unavailability_s", "leaderless_s",
-    *(f"{each}_{whose}" for each in USAGE for whose in _WHOSE),
-)  # fmt: skip
+METRICS = tuple(measures.MEASURES)
 """The metrics of a point, each over its repeats."""
 
 REAL_LIMITS = ("host_cores", "link_mbit_s")
@@ -66,7 +61,7 @@ RECOVERED_SHARE = 0.9
 """Share of the throughput before the faults at which a run has recovered."""
 
 REPEATS_FOR_CONFIDENCE = precision.REPEATS_FOR_CONFIDENCE
-student_t_975 = precision.student_t_975
+student_t_975, has_own_latencies = precision.student_t_975, measures.has_own_latencies
 
 _BINS_PER_S = round(1 / BIN_S)
 
@@ -113,7 +108,7 @@ def run_metrics(config: RunConfig, tables: Mapping[str, pd.DataFrame]) -> dict[s
         "leaderless_s": leaderless_s(events),
         "leader_changes": _leader_changes(samples),
         "window_full_share": _window_full_share(config, samples),
-        "recovery_s": recovery_s(replies, faults_s[faults_s >= 0]),
+        "recovery_s": recovery_s(replies, faults_s[faults_s >= 0], config.arrival_rate_rps),
         "cpu_us_per_request": float(hosts["cpu_cores"].sum(min_count=1)) * us_per_core,
         "cpu_us_per_request_leader_host": float(leader["cpu_cores"]) * us_per_core,
         "cpu_us_per_request_other_hosts": float(others["cpu_cores"]) * us_per_core,
@@ -166,12 +161,6 @@ def _by_operation(config: RunConfig, operations: pd.DataFrame | None) -> dict[st
 def _named(kind: str, latencies_ms: Mapping[str, float]) -> dict[str, float]:
     """Return `PERCENTILES` by the columns of another kind of latency, such as `read_ms_p50`."""
     return {column.replace("latency", kind): ms for column, ms in latencies_ms.items()}
-
-
-def has_own_latencies(table: pd.DataFrame) -> bool:
-    """Return whether reads and writes differ in latency, by more than the width of buckets."""
-    difference = table["read_ms_p50"] - table["write_ms_p50"]
-    return bool((difference.abs() > 0.05 * table["write_ms_p50"]).any())
 
 
 def lateness_ms(
@@ -253,9 +242,7 @@ def in_window(table: pd.DataFrame, warmup_s: float, duration_s: float) -> pd.Dat
     return table[(since_s > 0) & (since_s <= duration_s)]
 
 
-def replies_by_bin(
-    timeline: pd.DataFrame, warmup_s: float, duration_s: float
-) -> NDArray[np.float64]:
+def replies_by_bin(timeline: pd.DataFrame, warmup_s: float, duration_s: float) -> Floats:
     """Return the completed requests in each bin of the window; shape (bins,)."""
     # A client actor has no rows after its last reply, and none at all if it was killed.
     bins = range(round(warmup_s / BIN_S), round((warmup_s + duration_s) / BIN_S))
@@ -263,9 +250,13 @@ def replies_by_bin(
     return completed.reindex(bins, fill_value=0).to_numpy(np.float64)
 
 
-def unavailability_s(
-    config: RunConfig, replies: NDArray[np.float64], latency: pd.DataFrame
-) -> float:
+def enough_warmup_s(run: Mapping[Any, Any], timeline: pd.DataFrame) -> float | None:
+    """Return when the throughput of a run became steady, or None: for programs of 0.1.0."""
+    bins = steady_from(replies_by_bin(timeline, 0.0, sum(measured_window(run))))
+    return None if bins is None else bins / _BINS_PER_S
+
+
+def unavailability_s(config: RunConfig, replies: Floats, latency: pd.DataFrame) -> float:
     """Return the longest time without any reply, or that a client waited for one.
 
     `replies` as `replies_by_bin`. A time without replies covers requests that were never answered.
@@ -307,13 +298,13 @@ def leaderless_s(events: pd.DataFrame) -> float:
     return float((events["time_s"] - lost_s)[is_view].groupby(lost_s).min().max())
 
 
-def recovery_s(replies: NDArray[np.float64], faults_s: NDArray[np.float64]) -> float:
+def recovery_s(replies: Floats, faults_s: Floats, arrival_rate_rps: float = 0.0) -> float:
     """Return the longest time from a fault until the throughput is back to stay.
 
     A second is low if its throughput is below `RECOVERED_SHARE` of the mean before the first fault,
-    and twice as far below it as any second then. The throughput is back at the first bin that
-    begins no low second, after the last low one before the next fault. It has half of the usual
-    replies. Low seconds that miss less than half of what the lowest one misses are noise.
+    twice as far below it as any second then, and further than random arrivals explain. It is back
+    at the first bin with half of the usual replies that begins no low second, after the last low
+    one before the next fault. Seconds that miss less than half as much as the lowest one are noise.
 
     `faults_s` are the times of the faults, in seconds since the first bin of `replies` began. Those
     in the last second of `replies` are ignored. nan if no fault is left, if nothing was completed
@@ -328,7 +319,8 @@ def recovery_s(replies: NDArray[np.float64], faults_s: NDArray[np.float64]) -> f
     usual = before.mean()
     missing = usual - _by_second(replies)
     noise = (usual - _by_second(before)).max(initial=0.0)
-    tolerated = max(usual - RECOVERED_SHARE * usual, min(2 * noise, 0.5 * usual))
+    of_arrivals = (NOISE_SIGMAS + 1) * math.sqrt(arrival_rate_rps) * BIN_S  # `usual` errs, too.
+    tolerated = max(usual - RECOVERED_SHARE * usual, min(max(2 * noise, of_arrivals), 0.5 * usual))
     is_back = (missing <= tolerated) & (replies[: len(missing)] >= 0.5 * usual)
     back = np.append(np.flatnonzero(is_back), math.inf)
     longest_s = 0.0
@@ -342,7 +334,7 @@ def recovery_s(replies: NDArray[np.float64], faults_s: NDArray[np.float64]) -> f
     return longest_s if longest_s < math.inf else math.nan
 
 
-def _by_second(replies: NDArray[np.float64]) -> NDArray[np.float64]:
+def _by_second(replies: Floats) -> Floats:
     """Return the mean of `replies` over each second, by the bin that begins it."""
     if len(replies) < _BINS_PER_S:
         return np.empty(0)
@@ -397,11 +389,6 @@ def region_names(runs: pd.DataFrame) -> set[str]:
     return {name for text in runs["regions"].unique() for name in parse(text).names}
 
 
-def host_regions(regions: str, replicas: int) -> list[str]:
-    """Return the region of each host. `regions` is the setting of that name."""
-    return [*map(parse(regions).name, range(replicas))]
-
-
 def latency_by_region(
     runs: pd.DataFrame, timeline: pd.DataFrame, latency: pd.DataFrame
 ) -> pd.DataFrame:
@@ -410,10 +397,10 @@ def latency_by_region(
     Columns: region, protocol, replicas, whether it `has_host`, the `medians` of `PERCENTILES` over
     repeats, and `run`, the row name of the first repeat. `runs` are valid runs.
     """
-    rows = []
+    rows, caveats = [], ["overloaded", "lower_bound_percentile"]
     for run in runs[runs["regions"] != ""].to_dict("records"):
         regions = parse(run["regions"])
-        with_hosts = host_regions(run["regions"], run["replicas"])
+        with_hosts = [*map(regions.name, range(run["replicas"]))]
         bins = timeline[timeline["run_id"] == run["run_id"]]
         histograms = latency[latency["run_id"] == run["run_id"]]
         span = measured_window(run)
@@ -421,10 +408,11 @@ def latency_by_region(
         for region, of_region in window.groupby(window["client_actor"].map(regions.name)):
             point = {"region": region, "protocol": run["protocol"], "replicas": run["replicas"]}
             point |= {"has_host": region in with_hosts, "precision": run.get("precision", 0.0)}
+            point |= {key: run.get(key, math.nan) for key in caveats}
             own = histograms[histograms["client_actor"].isin(of_region["client_actor"])]
             rows.append(point | percentiles(of_region, own, sum(span)))
     keys = ["region", "protocol", "replicas", "has_host"]
-    table = pd.DataFrame(rows, columns=[*keys, "precision", *PERCENTILES])
+    table = pd.DataFrame(rows, columns=[*keys, "precision", *caveats, *PERCENTILES])
     table = medians(table, keys, PERCENTILES)
     first = runs.assign(run=runs.index).groupby(["protocol", "replicas"])["run"].first()
     return table.join(first, on=["protocol", "replicas"])
@@ -575,18 +563,24 @@ def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
     points = valid.groupby(varying(valid, POINT), sort=False, dropna=False)
     # Its capacity follows from the configuration: all repeats have the same.
     of_all = dict.fromkeys(("run_length", "capacity_rps", "bottleneck"), "first")
-    of_all |= {key: "min" for key in (*REAL_LIMITS, "nodes") if key in valid}
+    of_all |= {key: "min" for key in (*REAL_LIMITS, "nodes", "system_version") if key in valid}
     observed = dict.fromkeys(("latency_ms_p50", "latency_ms_p99"), "median")
+    of_all |= {"batch_bytes_mean": "median"} if "batch_bytes_mean" in valid else {}
     same = points.agg({"dilation": "max"} | of_all | observed)
     same = same.rename(columns=lambda column: column.replace("latency", "observed"))
-    # The limit of a point is that of the repeat with its median throughput.
-    rank = points["throughput_rps"].rank(method="first", na_option="bottom")
-    is_median = rank == (points["throughput_rps"].transform("size") + 1) // 2
-    limits = valid.loc[is_median, [*LIMIT]].set_axis(points.ngroup()[is_median]).sort_index()
-    return medians(valid, POINT, METRICS).assign(**same.reset_index(drop=True), **limits)
+    return medians(valid, POINT, METRICS).assign(**same.reset_index(drop=True))
 
 
-def medians(rows: pd.DataFrame, keys: Iterable[str], measures: Iterable[str]) -> pd.DataFrame:
+def summarise(groups: Sequence[Sequence[Mapping[Any, Any]]]) -> list[dict[Any, Any]]:
+    """Return the `medians` of `METRICS` for each group of valid runs. An empty one has nan."""
+    rows = pd.DataFrame([{**row, "group": at} for at, group in enumerate(groups) for row in group])
+    known = [key for key in METRICS if key in rows]
+    by_group = medians(rows, ["group"], known).set_index("group").to_dict("index") if known else {}
+    nothing = dict.fromkeys(METRICS, math.nan) | dict.fromkeys(LIMIT, "")
+    return [nothing | by_group.get(at, {}) for at in range(len(groups))]
+
+
+def medians(rows: pd.DataFrame, keys: Iterable[str], columns: Iterable[str]) -> pd.DataFrame:
     """Return one row for each combination of `keys`, in order of their first row.
 
     It has `repeats`, their number, the `precision` of their suite, and the median of each measure.
@@ -595,7 +589,7 @@ def medians(rows: pd.DataFrame, keys: Iterable[str], measures: Iterable[str]) ->
     ones. With a precision, the interval is that of `experiments.results.precision`. All three are
     nan if one of the repeats has no value. Overloaded points have no latencies.
     """
-    keys, names = [*keys], [*measures]
+    keys, names = [*keys], [*columns]
     point = rows.groupby(varying(rows, keys), sort=False, dropna=False).ngroup()
     numbers = rows[names].astype(float)
     values = numbers.groupby(point)
@@ -609,31 +603,37 @@ def medians(rows: pd.DataFrame, keys: Iterable[str], measures: Iterable[str]) ->
     asked = rows.get("precision", pd.Series(0.0, rows.index)).groupby(point).max()
     if asked.any():
         has_precision = repeats.gt(1) & asked.gt(0)
-        reach = values.std().mul(precision.intervals_per_deviation(repeats), axis=0)
-        for of_ranks in (ends[""] - ends["_low"], ends["_high"] - ends[""]):
-            of_ranks.loc[repeats < REPEATS_FOR_CONFIDENCE] = 0.0
-            reach = reach.where(reach > of_ranks, of_ranks)
+        reach, array = 0.0 * ends[""], numbers.to_numpy()
+        for number in repeats.index[has_precision]:
+            reach.loc[number] = precision.interval_reach(array[values.indices[number]])
         rounding = {name: precision.rounding(rows, name) for name in names}
         reach += ends[""] * pd.DataFrame(rounding, rows.index).groupby(point).median()
         ends["_low"].loc[has_precision] = (ends[""] - reach).clip(lower=0.0)
         ends["_high"].loc[has_precision] = ends[""] + reach
     is_measured = values.count().eq(repeats, axis=0)
-    columns = [table.where(is_measured).add_suffix(end) for end, table in ends.items()]
+    known = [table.where(is_measured).add_suffix(end) for end, table in ends.items()]
     settings = rows.loc[~point.duplicated(), keys].reset_index(drop=True)
-    points = pd.concat([settings.assign(repeats=repeats, precision=asked), *columns], axis=1)
+    points = pd.concat([settings.assign(repeats=repeats, precision=asked), *known], axis=1)
     return _with_caveats(points, rows, point)
 
 
 def _with_caveats(
     points: pd.DataFrame, rows: pd.DataFrame, point: "pd.Series[int]"
 ) -> pd.DataFrame:
-    """Return points with the caveats that their repeats have about latencies.
+    """Return points with the `LIMIT` of their repeats, and with their caveats about latencies.
 
-    `lower_bound_percentile` is the lowest of the repeats. A point is `overloaded` if half of them
-    are. Then it has no latencies.
+    `lower_bound_percentile` is the lowest of the repeats, and `unanswered` the highest. A point is
+    `overloaded` if half of them are. Then it has no latencies.
     """
-    if "lower_bound_percentile" in rows:
-        points["lower_bound_percentile"] = rows["lower_bound_percentile"].groupby(point).min()
+    for key, how in (("lower_bound_percentile", "min"), ("unanswered", "max")):
+        if key in rows:
+            points[key] = rows[key].groupby(point).agg(how)
+    if {*LIMIT} <= {*rows}:  # The limit is that of the repeat with the median throughput.
+        rates = rows["throughput_rps"].groupby(point)
+        is_median = (
+            rates.rank(method="first", na_option="bottom") == (rates.transform("size") + 1) // 2
+        )
+        points[[*LIMIT]] = rows.loc[is_median, [*LIMIT]].set_axis(point[is_median])
     if "overloaded" in rows:
         points["overloaded"] = np.ceil(rows["overloaded"].groupby(point).median())
         points.loc[points["overloaded"] > 0, points.columns.str.startswith("latency_ms")] = math.nan
@@ -675,9 +675,14 @@ def varying(rows: pd.DataFrame, keys: Iterable[str]) -> list[str]:
     They make the same groups as all keys, in a fraction of the time.
     """
     keys = [*keys]
-    values = rows[keys].to_numpy(object)
-    differs = (values != values[:1]).any(axis=0)
-    return [key for key, differ in zip(keys, differs, strict=True) if differ] or keys[:1]
+    return varying_settings(rows, keys) or keys[:1]
+
+
+def varying_settings(table: pd.DataFrame, keys: Iterable[str]) -> list[str]:
+    """Return the columns among `keys` that have several values."""
+    keys = [*keys]
+    values = table[keys].to_numpy(object)  # Much faster than column by column.
+    return [keys[at] for at in np.flatnonzero((values != values[:1]).any(axis=0))]
 
 
 def _ratio(numerator: float, denominator: float) -> float:

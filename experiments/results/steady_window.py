@@ -125,7 +125,7 @@ def steady_window(
     count = len(histograms) // bins
     steps = histograms[: count * bins].reshape(count, bins, BUCKETS).sum(axis=1)
     replies = steps.sum(axis=1)
-    first = _steady_from(replies.astype(float))
+    first = steady_from(replies.astype(float))
     if first is None:
         return None
     started = math.ceil(ROUND_TRIPS_MIN * latest_s / (bins * BIN_S))
@@ -161,7 +161,7 @@ def changes_without_a_part(parts: NDArray[np.int64]) -> tuple[float, float]:
     return float(change), max(0.0, float(change_of_p99))
 
 
-def _steady_from(observations: Floats) -> int | None:
+def steady_from(observations: Floats) -> int | None:
     """Return how many observations to leave out, by MSER; None if there are too few."""
     count, half = len(observations), len(observations) // 2
     if not half:

@@ -34,8 +34,9 @@ from experiments.results import journal, presentations, table_files
 from experiments.results.atomic_files import make_folder, replace_file, replace_files
 from experiments.results.journal import JOURNAL_FILE, Journal
 from experiments.results.limits import with_limits
+from experiments.results.measures import DIAGNOSTICS, MEASURES
 from experiments.results.peaks import found_by_searches
-from experiments.results.statistics import METRICS, OPERATIONS, PERCENTILES, is_valid, varying
+from experiments.results.statistics import PERCENTILES, is_valid, varying
 from experiments.results.table_files import digest, parse, read_file
 from experiments.suite import Suite
 from experiments.suite.revisions import (
@@ -53,6 +54,7 @@ arrow, encode, read_table = table_files.arrow, table_files.encode, table_files.r
 
 RUNS_FILE = "runs.parquet"
 SUITE_FILE = "suite.toml"
+REPORT_FILE = "report.html"
 
 RESULTS_FORMAT = 2
 """Changes with the names of settings and columns. Other formats are refused."""
@@ -91,34 +93,25 @@ CONFIGURATION_COLUMNS = tuple(
 )
 """The first columns of runs.parquet; measurements and provenance follow."""
 
-RUNS_COLUMNS = (
-    *RunConfig.__struct_fields__,
-    "repeat", "capacity_rps", "bottleneck", *METRICS, "leader_changes", "completed", "retried",
-    "window_full_share", "dropped", "rejected", "in_flight_first_third", "in_flight_last_third",
-    "recovery_s",
-    "linearizability_checked", "cpu_cores_busiest_client_actor", "nodes",
-    "background_cpu_share", "wall_s", "cores", "memory_bytes", "results_format", "suite",
-    "outcome", "safety", "run_id", "started_at", "cpu_model", "os", "commit",
-    "own_digests",
+MACHINE_COLUMNS = ("nodes", "cpu_model", "cores", "memory_bytes", "os")
+
+_IN_EVERY_TABLE = (
+    *FIRST_COLUMNS, *MACHINE_COLUMNS,
+    "capacity_rps", "bottleneck", "completed", "retried", "dropped", "rejected", "recovery_s",
+    "background_cpu_share", "wall_s", "results_format", "run_id", "started_at", "commit",
 )  # fmt: skip
-"""The columns of runs.parquet that readers need."""
 
 ADDED_COLUMNS = {
     **{key: getattr(RunConfig(), key) for key in ADDED_SETTINGS},
-    **dict.fromkeys(("leaderless_s", "leader_changes", "linearizability_checked"), math.nan),
-    **dict.fromkeys(("window_full_share", *OPERATIONS), math.nan),
-    **dict.fromkeys(("window_start_s", "window_s", "burst_share"), math.nan),
-    **dict.fromkeys(("throughput_error_share", "p99_error_share"), math.nan),
-    **dict.fromkeys(("unanswered", "lower_bound_percentile", "overloaded"), math.nan),
-    **dict.fromkeys(("filling_share", "filling_requests"), math.nan),
+    **{key: math.nan for key in (*MEASURES, *DIAGNOSTICS) if key not in _IN_EVERY_TABLE},
+    **dict.fromkeys(("checksums", "own_digests", "system_version"), ""),
     "precision": 0.0,
     "revision": 0,
-    "checksums": "",
-    "own_digests": "",
-    "system_version": "",
-    **dict.fromkeys(("host_cores", "link_mbit_s", "failed", "unknown"), math.nan),
 }
-"""Columns that older results of the same format do not have, with the values that they get."""
+"""Columns that older results of the same format may not have, with the values that they get."""
+
+RUNS_COLUMNS = (*dict.fromkeys([*RunConfig.__struct_fields__, *_IN_EVERY_TABLE, *MEASURES]),)
+"""The columns of runs.parquet that readers need."""
 
 SMALL = 256
 """Up to so many runs, their table is rewritten after each run."""
@@ -140,8 +133,13 @@ class FolderInUse(ResultsError):  # noqa: N818 # The world's state, not an error
 
 
 def result_folder(path: str | Path) -> Path:
-    """Return the folder that a path names, directly or by one of its files."""
+    """Return the folder that a path names, directly or by one of its own files.
+
+    Raises ResultsError for any other file, which would be ignored.
+    """
     path = Path(path)
+    if path.is_file() and path.name not in (RUNS_FILE, SUITE_FILE, REPORT_FILE):
+        raise ResultsError(f"{path}: is a file; give a result folder, or its {RUNS_FILE}")
     return path.parent if path.is_file() else path
 
 

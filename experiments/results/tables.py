@@ -54,6 +54,8 @@ class RunResult(NamedTuple):
     """When the measured window began, in seconds under load; nan for `warmup_s`."""
     window_s: float = math.nan
     """How long the measured window was; nan for `duration_s`."""
+    limited_by: str = ""
+    """Its limit, if experiments have decided it. Otherwise that follows from the tables."""
 
     def measured_config(self, config: RunConfig) -> RunConfig:
         """Return the configuration of the run, with the times of its measured window."""

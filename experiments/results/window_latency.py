@@ -19,6 +19,7 @@ import pandas as pd
 
 from actors.faults.schedule import LOAD_HAS_ENDED
 from actors.protocols.clients.latency_histogram import Counts, bucket_value_s, merge, percentile_s
+from experiments.results.measures import WAIT
 from experiments.suite.run_config import BIN_S, WINDOW_ERROR_MAX, RunConfig
 
 PERCENTILES = {
@@ -77,6 +78,8 @@ def lower_bounds(config: RunConfig, tables: Mapping[str, pd.DataFrame]) -> dict[
 
 def is_lower_bound(row: Mapping[Any, Any], measure: str) -> bool:
     """Return whether a measure of a run or of a point is only a lower bound."""
+    if measure == WAIT:
+        return bool(row.get("unanswered", 0) > 0)
     return bool(PERCENTILES.get(measure, math.nan) >= row.get("lower_bound_percentile", math.nan))
 
 

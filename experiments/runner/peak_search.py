@@ -71,6 +71,11 @@ class SuiteAtPeaks(Suite, frozen=True, kw_only=True):
         return iter(self.found)
 
 
+def with_points(suite: Suite, points: Iterable[RunConfig]) -> Suite:
+    """Return a suite that has these points instead of its own, and searches no peaks."""
+    return SuiteAtPeaks(**asdict(suite) | {"peak": False}, found=tuple(points))
+
+
 class PeakPlan(SweepObserver):
     """The searches of a suite, given the rows of trials that have ended.
 
@@ -98,7 +103,7 @@ class PeakPlan(SweepObserver):
         """
         found = [point for each in self.searches if not each.next for point in each.points()]
         found += [point for point in self._suite.points() if not has_peak(point)]
-        return SuiteAtPeaks(**asdict(self._suite) | {"peak": False}, found=tuple(found))
+        return with_points(self._suite, found)
 
     def parts(self, runs: Iterable[RunSpec]) -> Iterator[Iterator[RunSpec]]:
         """Yield trials to carry out one part after the other, of the searches that `runs` begin."""

@@ -12,11 +12,12 @@ from functools import cached_property
 from itertools import combinations
 
 import numpy as np
-from msgspec.inspect import FloatType, IntType
 from msgspec.structs import replace
 
+from actors.host_limits.actor_limits import CLIENT_CPU_REQUESTS
 from actors.protocols.clients import regions
 from actors.protocols.config import CLIENTS_MAX, WINDOW_MAX, WorkloadConfig
+from actors.protocols.traits import Trait
 from actors.services.kv_filling import filling_requests
 from actors.simulation.host_simulator import DISK_SYNC_MAX_S
 from actors.systems.registry import find_protocol, is_system
@@ -28,17 +29,20 @@ from experiments.results.capacity import (
     request_bytes_in_batch,
     usage_per_host,
 )
-from experiments.results.peaks import AT, BELOW, TRIAL
+from experiments.results.peaks import AT, BELOW, TRIAL, clients_first
 from experiments.results.store import Row
 from experiments.results.tables import OK, is_valid
 from experiments.runner.time_estimate import run_s
+from experiments.suite import SHOWN_CHOICES
 from experiments.suite.run_config import (
     BIN_S,
     ENVELOPE_BYTES,
-    KINDS,
+    SYSTEM_SETTINGS,
     RunConfig,
     Value,
     conflicts,
+    in_range,
+    settings_with,
     value_bytes_max,
     window_max,
 )
@@ -52,17 +56,10 @@ _TIMEOUTS = {
 }
 """The least value of each timeout, in latencies. Shorter ones take a queue for a failure."""
 
-TUNED = (
-    "clients", "client_actors", "window", "dissemination_window", "batch_bytes_max",
-    "dissemination_batch_bytes_max", "protocol_options", "accept_to", *_TIMEOUTS,
-    "pending_requests_max", "frame_bytes_max", "queue_bytes_max", "retained_log_bytes_max",
-    "journal_bytes_max", "warmup_s", "duration_s", "cooldown_s",
-)  # fmt: skip
+TUNED = tuple(sorted(settings_with(Trait.TUNED), key=clients_first))
 """The settings that a search may choose."""
 
-_OF_SYSTEMS = (
-    "clients", "client_actors", "client_timeout_ms", "warmup_s", "duration_s", "cooldown_s",
-)  # fmt: skip
+_OF_SYSTEMS = ("clients", *(key for key in TUNED if key not in SYSTEM_SETTINGS))
 """Those that it may choose for a real system, which is measured as it is configured."""
 
 _SYSTEM_CLIENTS, _SYSTEM_RPS = 32, 1000.0
@@ -81,6 +78,9 @@ TRIALS_MAX = 12
 
 SIMULATION_S_MAX = 300.0
 """A search tries no load whose simulation is expected to take longer."""
+
+_LATENCIES_MIN = 6
+"""How many latencies a run lasts at least, if the user has fixed its length."""
 
 _BATCH_S = 0.02
 """A batch should keep the busiest resource busy for about so long at most."""
@@ -191,9 +191,20 @@ class PeakSettings:
         rate, clients = self._enough_clients(config)
         while True:
             found = self._with_room(self._with(config, {"clients": _round(clients)}), rate)
+            if self._needs_delay(found):
+                found = next(self._longer_delay(found, 1.0), found)
             if _is_affordable(found) or clients < 2 * config.client_actors:
                 return self._trial if any(conflicts(found)) else found
             clients /= 2
+
+    def _needs_delay(self, config: RunConfig) -> bool:
+        """Return whether groups would waste a CPU on the few requests that it reads at once.
+
+        Each group sends those right away, whereas the window of a single leader holds them back.
+        """
+        small_rps = self._capacity(config, CLIENT_CPU_REQUESTS * request_bytes_in_batch(config))
+        is_wasteful = small_rps < (1 - limits.BATCH_LOSS_SHARE_MAX) * self._capacity(config)
+        return config.group_count > 1 and config.models_cpu and is_wasteful
 
     def _efficient_bytes(self, config: RunConfig) -> int:
         """Return the smallest size of batches that wastes hardly any capacity."""
@@ -242,8 +253,11 @@ class PeakSettings:
     def _capacity(self, config: RunConfig, batch_bytes: int = 0, batches: int = 0) -> float:
         """Return the capacity with ordered reads, and by default with any number of batches."""
         changes = {"window": WINDOW_MAX, "dissemination_window": batches or 4}
-        if batch_bytes and self._names.size in self._free:
-            changes[self._names.size] = batch_bytes
+        if batch_bytes:
+            key = self._names.size
+            changes[key] = min(
+                batch_bytes, batch_bytes if key in self._free else getattr(config, key)
+            )
         changed = replace(_ordered(config), **changes)
         if changed not in self._capacities:
             self._capacities[changed] = math.inf
@@ -269,12 +283,14 @@ class PeakSettings:
     def _steps(self, row: Row) -> Sequence[Step]:
         """Return the steps that may remove the limit of a run, the most likely first."""
         load, batches, options = self._more_clients, self._larger_batches, self._other_options
-        if limits.is_peak(row):  # More load makes larger batches, which waste less of it.
-            return load, options
+        delay = self._longer_delay
+        if limits.is_peak(row):  # Larger batches waste less of it.
+            return (delay, load, options) if row["batch_loss_share"] > 0 else (load, options)
         steps: Mapping[str, Sequence[Step]] = {
             "window": (self._wider_leader_window, load),  # Unless it is the next one.
             self._names.window: (self._wider_window, batches, options),
             limits.CLIENTS: (load, self._wider_window),
+            self._names.delay: (delay, load, self._narrower_window, options),
             limits.BATCH_SIZE: (load, batches, self._narrower_window, options),
             limits.CLIENT_ACTOR: (self._more_client_actors, load),
             limits.MACHINE: (load, options),
@@ -299,6 +315,13 @@ class PeakSettings:
     def _narrower_window(self, config: RunConfig, _: float) -> Iterator[RunConfig]:
         """Make requests wait for each other, so that batches fill."""
         yield self._with(config, {self._names.window: getattr(config, self._names.window) // 4})
+
+    def _longer_delay(self, config: RunConfig, _: float) -> Iterator[RunConfig]:
+        """Let batches wait for requests. A busy CPU would otherwise serve each one by itself."""
+        if find_protocol(config.protocol).batches_requests and self._names.delay in self._free:
+            latency_ms = 1e3 * config.clients / self._capacity(config)
+            if delay_ms := max(2 * getattr(config, self._names.delay), latency_ms / 8):
+                yield self._with(config, {self._names.delay: float(f"{delay_ms:.2g}")})
 
     def _larger_batches(self, config: RunConfig, factor: float) -> Iterator[RunConfig]:
         if find_protocol(config.protocol).batches_requests:
@@ -325,6 +348,10 @@ class PeakSettings:
     def _with_room(self, config: RunConfig, rate: float) -> RunConfig:
         """Return settings whose buffers, timeouts and times suit the load, at about this rate."""
         names, default = self._names, RunConfig()
+        if "duration_s" not in self._free:  # Requests that take about as long would distort it.
+            most_rps = rate if self._capacity(config) == math.inf else self._capacity(config)
+            fitting = _round(most_rps * config.load_s / _LATENCIES_MIN)
+            config = self._with(config, {"clients": min(config.clients, fitting)})
         in_flight = config.clients * request_bytes_in_batch(config)
         open_bytes = config.window * value_bytes_max(config) + ENVELOPE_BYTES
         needed = {
@@ -368,9 +395,7 @@ class PeakSettings:
 
     def _with(self, config: RunConfig, changes: Mapping[str, Value]) -> RunConfig:
         """Return the settings with those changes that are allowed, within their ranges."""
-        allowed = {
-            key: _in_range(key, value) for key, value in changes.items() if key in self._free
-        }
+        allowed = {key: in_range(key, value) for key, value in changes.items() if key in self._free}
         changed = replace(config, **allowed)
         if "clients" in allowed:
             clients = min(changed.clients, CLIENTS_MAX // changed.group_count)
@@ -379,9 +404,7 @@ class PeakSettings:
 
     def _key(self, config: RunConfig) -> tuple[object, ...]:
         """Return what makes a trial a new one."""
-        shape = (config.clients, config.client_actors, config.protocol_options, config.window)
-        batches = (getattr(config, key) for key in (self._names.window, self._names.size))
-        return (*shape, *batches)
+        return tuple(getattr(config, key) for key in ("clients", *SHOWN_CHOICES))
 
 
 def _most_promising(trials: Sequence[Trial]) -> int:
@@ -431,15 +454,6 @@ def _open_s(config: RunConfig) -> float:
 def _ordered(config: RunConfig) -> WorkloadConfig:
     """Return the settings with ordered reads, whose cost is known."""
     return replace(config.workload_config(), reads_from="log")
-
-
-def _in_range(key: str, value: Value) -> Value:
-    kind = KINDS[key]
-    if isinstance(value, str) or not isinstance(kind, IntType | FloatType):
-        return value
-    assert kind.ge is not None and kind.le is not None, key  # noqa: PT018 - one claim.
-    inside = min(max(value, kind.ge), kind.le)
-    return int(inside) if isinstance(kind, IntType) else float(inside)
 
 
 def _round(value: float) -> int:

@@ -13,6 +13,7 @@ from itertools import combinations
 import numpy as np
 from msgspec.structs import replace
 
+from actors.plugins.spelling import counted
 from experiments.results.peaks import AT
 from experiments.results.precision import (
     MEASURES,
@@ -41,10 +42,7 @@ class PointPlan:
         self.config = point
         self.run_ids = [run.run_id for run in runs]
         self._asked_share = suite.precision / 100
-        self._is_random = is_random(point)
-        # Without chance, one run is enough.
-        least = max(suite.repeats, REPEATS_MIN) if self._is_random else 1
-        self._least = min(least, len(runs))
+        self._repeats_min = min(max(suite.repeats, REPEATS_MIN), len(runs))
         self._again = [run for run in runs if run.run_id in rows and run.run_id in again]
         self._waiting = [*self._again, *(run for run in runs if run.run_id not in rows)]
         self._rows = [rows[each] for each in self.run_ids if each in rows and each not in again]
@@ -57,6 +55,9 @@ class PointPlan:
 
     def _judge(self) -> None:
         self._valid = [row for row in self._rows if is_valid(row)]
+        changes = max((row["leader_changes"] for row in self._valid), default=0)
+        self._is_random = is_random(self.config, changes)
+        self._least = self._repeats_min if self._is_random else 1  # Else one run is enough.
         self._by_measure = {key: self._exactness(key, self._asked_share) for key in MEASURES}
         self.exactness = max(self._by_measure.values())
 
@@ -106,7 +107,7 @@ class PointPlan:
     def progress(self) -> str:
         """How exact the point is, and how many runs it still needs."""
         left = len(self.expected) + self._under_way
-        more = _runs(left, "more ")
+        more = counted(left, "more run")
         if self.exactness.share == math.inf:
             return more if left else self.exactness.reason or "no more runs"
         if self.rivals and self.exactness.share <= self._asked_share:
@@ -116,7 +117,7 @@ class PointPlan:
     @property
     def shortfall(self) -> str:
         """Why the point is less exact than asked; empty if it is exact, or if all runs failed."""
-        known, after = self.exactness, _runs(len(self._rows))
+        known, after = self.exactness, counted(len(self._rows), "run")
         if known.share <= self._asked_share and self.rivals:
             others = " and ".join(self.rivals)
             return f"{known} after {after}, but intervals overlap those of {others}"
@@ -192,10 +193,6 @@ class PrecisionPlan(SweepObserver):
             more, fewer = each.expected[len(earlier) :], earlier[len(each.expected) :]
             for progress in self.progress:
                 progress.expect(more, instead_of=fewer)
-
-
-def _runs(count: int, kind: str = "") -> str:
-    return f"{count} {kind}{'run' if count == 1 else 'runs'}"
 
 
 def _without_protocol(point: RunConfig) -> RunConfig:

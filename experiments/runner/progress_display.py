@@ -1,27 +1,25 @@
 """Terminal output of a sweep: the progress, a line for each run, and a table of the points."""
 
-import math
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice
 from textwrap import wrap
 from typing import Any, Self
 
-import numpy as np
 import pandas as pd
-from rich import box
 from rich.progress import BarColumn, MofNCompleteColumn
 from rich.segment import Segment
 from rich.table import Table
 from rich.text import Text
 
 from experiments.results import environment
-from experiments.results.limits import BACKPRESSURE, WINDOWS, is_undecided, limit_name
-from experiments.results.offered_load import has_no_steady_value
+from experiments.results.estimate import MISSING_VALUE, Estimate
+from experiments.results.limits import BACKPRESSURE, DELAYS, WINDOWS, is_undecided, limit_name
+from experiments.results.measures import MEASURES, USUAL, WAIT
 from experiments.results.peaks import AT
+from experiments.results.statistics import summarise
 from experiments.results.store import Row
 from experiments.results.tables import failure_reason
 from experiments.results.variants import Variant
-from experiments.results.window_latency import is_lower_bound
 from experiments.runner.peak_search import PeakPlan
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.sweep import is_valid
@@ -35,18 +33,17 @@ from experiments.suite import (
     repeats,
 )
 from experiments.suite.run_config import format_value
-from experiments.terminal import LiveProgress, PlainColumn, Terminal
+from experiments.terminal import LiveProgress, PlainColumn, Terminal, titled_table
 
-_MEASURES = {
-    "req/s": "throughput_rps",
-    "p50\nms": "latency_ms_p50",
-    "p99\nms": "latency_ms_p99",
-}
-_METRICS_WITHOUT_FAULTS = {"CPU\nµs/req": "cpu_us_per_request"}
-_UNDER_FAULTS = {"wait\ns": "unavailability_s", "recovery\ns": "recovery_s"}
+_WITHOUT_FAULTS, _WITH_FAULTS = ("cpu_us_per_request",), ("unavailability_s", "recovery_s")
 _OPTIONAL = ("cpu_us_per_request", "limited_by", "latency_ms_p50")
 """The columns that a narrow terminal does not show, the least important first."""
-_SHORT_LIMITS = {**dict.fromkeys(WINDOWS, "window"), BACKPRESSURE: "pending requests", "": "-"}
+_SHORT_LIMITS = {
+    **dict.fromkeys(WINDOWS, "window"),
+    **dict.fromkeys(DELAYS, "batch delay"),
+    BACKPRESSURE: "pending requests",
+    "": "-",
+}
 _ERROR_FACTOR_MAX, _ERROR_S_MAX = 1.3, 5.0
 """An announced time is corrected if it is wrong by both."""
 _WORD_MAX = 10
@@ -172,22 +169,22 @@ def points_table(suite: Suite, rows: Mapping[str, Row], width: int = 80) -> Tabl
 def _points_table(suite: Suite, rows: Mapping[str, Row], omitted: Sequence[str]) -> Table:
     swept = [key for key in suite.varying_settings if key not in DEFAULT_POINT_KEYS]
     for key, default in Variant._field_defaults.items():  # Groups make it another protocol.
-        unnamed = (each for each in suite.points() if key in suite.base or "group" not in each.case)
-        if key not in swept and any(getattr(each, key) != default for each in unnamed):
+        is_of_cases = key not in suite.base and len(suite.cases) > 1  # Their names stand for it.
+        if (
+            key not in swept
+            and not is_of_cases
+            and any(getattr(each, key) != default for each in suite.points())
+        ):
             swept.append(key)
-    table = Table(
-        title=Text(suite.name),
-        title_justify="left",
-        caption_justify="left",
-        box=box.SIMPLE_HEAD,
-        padding=(0, 1, 0, 0),
-    )
+    table = titled_table(Text(suite.name), caption_justify="left", padding=(0, 1, 0, 0))
     plan = PrecisionPlan(suite, rows) if suite.precision else None
     reasons: dict[str, None] = {}
     shortfalls: list[str] = []
     has_faults = any(each.faults for each in suite.points())
-    measures = _MEASURES | (_UNDER_FAULTS if has_faults else _METRICS_WITHOUT_FAULTS)
-    measures = {header: key for header, key in measures.items() if key not in omitted}
+    measures = (*USUAL, *(_WITH_FAULTS if has_faults else _WITHOUT_FAULTS))
+    headers = {
+        key: MEASURES[key].brief.replace(" ", "\n") for key in measures if key not in omitted
+    }
     has_limit = not has_faults and "limited_by" not in omitted
     table.add_column("protocol", no_wrap=True)
     for header in ("n", "clients"):
@@ -200,28 +197,29 @@ def _points_table(suite: Suite, rows: Mapping[str, Row], omitted: Sequence[str])
             min_width=_width(key, values, is_alone=len(swept) == 1),
             overflow="fold",
         )
-    for header in [*measures, *(["\N{PLUS-MINUS SIGN}\n%"] if plan else [])]:
+    for header in [*headers.values(), *(["\N{PLUS-MINUS SIGN}\n%"] if plan else [])]:
         table.add_column(header, justify="right", no_wrap=True)
     if has_limit:
         table.add_column("limited\nby", min_width=8, overflow="fold")
     table.add_column("runs", min_width=4, overflow="fold")
-    for point in suite.points():
+    of_points = [(point, repeats(suite, point)) for point in suite.points()]
+    found = ([rows.get(run.run_id) for run in runs] for _, runs in of_points)
+    counted = summarise([[row for row in ran if row and is_valid(row)] for ran in found])
+    for (point, runs), summary in zip(of_points, counted, strict=True):
         settings = [format_value(getattr(point, key)) for key in (*DEFAULT_POINT_KEYS, *swept)]
-        runs = repeats(suite, point)
         ran = [rows.get(run.run_id) for run in runs]
         if plan:  # Their number was not known before.
             ran = [row for row in ran if row] or [None]
-        valid = [row for row in ran if row is not None and is_valid(row)]
-        medians = [_format_median(measure, valid) for measure in measures.values()]
+        medians = [brief(summary, measure) for measure in headers]
         verdict = _verdict(ran, point.dilation)
         if plan:
             known = plan.point_of(runs[0])
             medians.append(known.exactness.percent)
-            if valid == ran:
-                verdict = Text.assemble((f"{len(valid)} ", "green"), verdict)
+            if all(map(is_valid, ran)):
+                verdict = Text.assemble((f"{len(ran)} ", "green"), verdict)
             if known.shortfall:
                 shortfalls.append(f"{describe_point(suite, point)}: {known.shortfall}")
-        limit = [_limit(valid)] if has_limit else []
+        limit = [_SHORT_LIMITS.get(by := summary["limited_by"], by)] if has_limit else []
         table.add_row(*settings, *medians, *limit, verdict)
         reasons |= dict.fromkeys(failure_reason(row) for row in ran if row and not is_valid(row))
     if reasons or shortfalls:
@@ -235,13 +233,6 @@ def peak_settings(suite: Suite) -> Iterator[str]:
     for point in suite.points():
         if point.peak_role == AT:
             yield describe_point(suite, point, with_choices=True)
-
-
-def _limit(rows: Sequence[Row]) -> str:
-    """Return what limited the one of these valid runs that has the median throughput."""
-    ordered = sorted(rows, key=lambda row: row["throughput_rps"])
-    limit = ordered[(len(rows) - 1) // 2]["limited_by"] if rows else ""
-    return _SHORT_LIMITS.get(limit, limit)
 
 
 def _width(key: str, values: Sequence[object], *, is_alone: bool) -> int:
@@ -275,34 +266,17 @@ def _verdict(ran: Sequence[Row | None], dilation: float) -> Text:
 def _result(row: Row) -> str:
     if not is_valid(row):
         return failure_reason(row)
-    throughput, p50, p99, cpu = (
-        _format_median(measure, [row])
-        for measure in (*_MEASURES.values(), *_METRICS_WITHOUT_FAULTS.values())
-    )
+    throughput, p50, p99, cpu = (brief(row, each) for each in (*USUAL, *_WITHOUT_FAULTS))
     if row["throughput_rps"]:
         cpu = "not modelled" if cpu == "-" else f"{cpu} µs/req"
-    is_overloaded = has_no_steady_value(row, "latency_ms_p99")
+    is_overloaded = Estimate.of(row, "latency_ms_p99").is_overloaded
     latency = "overloaded" if is_overloaded else f"p50 {p50} ms, p99 {p99} ms"
+    wait = f", longest wait {brief(row, WAIT)} s" if row["faults"] else ""
     limit = f", limited by {limit_name(row)}" if row["limited_by"] else ""
     safety = "safety undecided" if is_undecided(row) else "safe"
-    return f"{throughput} req/s, {latency}, CPU {cpu}{limit}, {safety}"
+    return f"{throughput} req/s, {latency}{wait}, CPU {cpu}{limit}, {safety}"
 
 
-def _format_median(measure: str, rows: Sequence[Row]) -> str:
-    """Format the median of valid runs: "-" if it has no steady value; a lower bound is marked."""
-    if 2 * sum(has_no_steady_value(row, measure) for row in rows) >= len(rows):
-        return "-"
-    text = format_measure(measure, float(np.median([row[measure] for row in rows])))
-    is_bound = any(is_lower_bound(row, measure) for row in rows)
-    return f"\N{GREATER-THAN OR EQUAL TO}{text}" if is_bound else text
-
-
-def format_measure(measure: str, value: float) -> str:
-    """Format a value of the result table; nan as "-".
-
-    Throughput is a whole number. Others have three significant digits, or all before the point.
-    """
-    if math.isnan(value):
-        return "-"
-    is_whole = measure == "throughput_rps" or value >= 100
-    return f"{value:,.{0 if is_whole else 1 if value >= 10 else 2}f}"
+def brief(point: Row, measure: str) -> str:
+    """Return the median of a measure for the terminal: with its mark, and "-" if there is none."""
+    return Estimate.of(point, measure).number.replace(MISSING_VALUE, "-")

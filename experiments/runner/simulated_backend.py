@@ -9,8 +9,9 @@ from actors.simulation.run import SimulationError, simulate_run
 from experiments.errors import RunFailed
 from experiments.results.steady_window import SteadyWindow
 from experiments.results.tables import RunResult, to_tables
+from experiments.runner.causes import cause
 from experiments.runner.local_pool import LocalWorkerPool, Report, WorkerPool, map_unordered, report
-from experiments.runner.sweep import RunEvent, carry_out, failure
+from experiments.runner.sweep import RunEvent, carry_out, failure, limit_of
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig
 
@@ -51,7 +52,17 @@ def run_parallel(configs: Sequence[RunConfig]) -> list[RunResult]:
 
 
 def _simulate(run: RunSpec) -> RunResult:
-    return carry_out(partial(simulate, run.config, report))
+    return carry_out(partial(simulate_with_cause, run.config, report))
+
+
+def simulate_with_cause(
+    config: RunConfig, on_progress: Callable[[float], None] | None = None
+) -> RunResult:
+    """Return the result of `simulate`, with the limit that experiments find."""
+    result = simulate(config, on_progress)
+    if config.faults or not config.has_costs:
+        return result
+    return result._replace(limited_by=cause(config, limit_of(config, result)))
 
 
 def simulate(config: RunConfig, on_progress: Callable[[float], None] | None = None) -> RunResult:

@@ -16,11 +16,12 @@ from actors.protocols.clients import regions
 from actors.protocols.clients.arrivals import MIN_POLL_INTERVAL_S
 from actors.protocols.config import HostLimits, WorkloadConfig
 from actors.protocols.registry import LEADER, PROTOCOLS
+from actors.protocols.traits import Trait
 from actors.services.registry import SERVICES
 from actors.simulation.host_simulator import DISK_SYNC_MAX_S
 from experiments.results.capacity import batch_settings, capacity, open_batches
 from experiments.results.steady_window import BURST_SHARE_MAX, ROUND_TRIPS_MIN, SLOWER_MIN
-from experiments.suite.run_config import BIN_S, RunConfig
+from experiments.suite.run_config import BIN_S, RunConfig, settings_with
 
 
 class Work(NamedTuple):
@@ -130,12 +131,7 @@ def _capacity_rps(config: RunConfig) -> float:
     return readers * _cached_capacity_rps(WorkloadConfig(**settings))
 
 
-_CAPACITY_SETTINGS = (
-    *HostLimits.__struct_fields__,
-    *("replicas", "groups", "group_replicas", "accept_to", "crash_model", "request_bytes"),
-    *("batch_bytes_max", "dissemination_batch_bytes_max", "requests_per_frame_max"),
-    *("kv_get_fraction", "kv_reads", "kv_writes"),
-)
+_CAPACITY_SETTINGS = (*HostLimits.__struct_fields__, *settings_with(Trait.CAPACITY))
 """Those that change the capacity most. Points that differ only in others share its computation."""
 
 

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
+from actors.plugins.spelling import counted
 from actors.runtime.cores import available_cores
 from experiments.results import store
 from experiments.results.peaks import TRIAL
@@ -20,12 +21,11 @@ from experiments.results.store import RUNS_FILE, ResultsWriter, Row
 from experiments.results.tables import OK, is_valid
 from experiments.runner import backends
 from experiments.runner.monitor import ProgressWriter
-from experiments.runner.observer import SweepObserver
 from experiments.runner.peak_search import PeakPlan, copy_trials, peak_plan
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.progress_display import ProgressDisplay, warn_of_other_version
 from experiments.runner.signals import with_hint
-from experiments.runner.sweep import pending_runs, plan_of, rows_of, run_all
+from experiments.runner.sweep import pending_runs, plan_of, rows_of, run_planned
 from experiments.runner.time_estimate import Corrections, SweepProgress, format_duration
 from experiments.suite import RunSpec, Suite, expand
 from experiments.suite.overrides import Overrides
@@ -132,31 +132,20 @@ def _sweep(  # noqa: PLR0917 # The first five are the same for all sweeps of a s
     display = ProgressDisplay(console, suite, runs, plan, **estimate)
     console.print_progress(announcement(suite, runs, display.remaining_s()))
     with ProgressWriter(results.folder, suite, runs, **estimate) as monitor, display:
-        observers: list[SweepObserver] = [display, monitor]
+        shown = display, monitor
         if plan:
-            plan.progress = display, monitor
-            observers.insert(0, plan)
-        for backend, its_own in backends.backends_for(runs, address, monitor.telemetry, parallel):
+            plan.progress = shown
+        for backend, own in backends.backends_for(runs, address, monitor.telemetry, parallel):
             with backend:
-                for part in plan.parts(its_own) if plan else [its_own]:
-                    run_all(suite, part, backend=backend, results=results, observers=observers)
+                run_planned(suite, own, plan, backend=backend, results=results, observers=shown)
 
 
 def announcement(suite: Suite, runs: Sequence[RunSpec], left_s: float) -> str:
     """Return the line that says how many of the runs of a suite are left, and for how long."""
-    count = len(runs)
-    what = f"{count} {'run' if count == 1 else 'runs'}{' or more' if suite.precision else ''}"
+    what = counted(len(runs), "run") + " or more" * bool(suite.precision)
     if runs[0].config.peak_role == TRIAL:
-        what = f"searching {count} {'peak' if count == 1 else 'peaks'}"
+        what = f"searching {counted(len(runs), 'peak')}"
     return f"{suite.name}: {what}, about {format_duration(left_s)}"
-
-
-def runs_left(suite: Suite, results: ResultsWriter) -> list[RunSpec]:
-    """Return the missing runs of a suite. A search for a peak counts as its next trial."""
-    if not suite.peak:
-        return pending_runs(suite, results)
-    searches = peak_plan(suite, results)
-    return [*searches.expected, *pending_runs(searches.suite_at_peaks(), results)]
 
 
 def time_left_s(suite: Suite, runs: Sequence[RunSpec]) -> float:

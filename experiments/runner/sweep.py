@@ -29,7 +29,7 @@ from experiments.results.store import (
 )
 from experiments.results.tables import OK, RunResult
 from experiments.runner.observer import SweepObserver
-from experiments.runner.peak_search import at_peaks, peak_plan
+from experiments.runner.peak_search import PeakPlan, peak_plan
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.signals import signals_deferred
 from experiments.suite import RunSpec, Suite, expand, run_id_of
@@ -99,11 +99,11 @@ def pending_runs(suite: Suite, results: ResultsWriter) -> list[RunSpec]:
     """Return the unfinished runs of `suite` in the order in which to run them.
 
     With a precision, these are the runs that are expected to be enough. With `peak`, they are the
-    next trials, or the runs at the peaks if all searches have ended.
+    next trial of each search, and the runs at the peaks of those that have ended.
     """
-    if suite.peak and (trials := peak_plan(suite, results).expected):
-        return trials
-    suite = at_peaks(suite, results)
+    if suite.peak:
+        searches = peak_plan(suite, results)
+        return [*searches.expected, *pending_runs(searches.suite_at_peaks(), results)]
     runs = expand(suite)
     ids = stored_ids(runs, results)
     finished = finished_runs(ids.values(), results)
@@ -172,6 +172,21 @@ def run_all(
                     observer.finished(run, row)
 
 
+def run_planned(
+    suite: Suite,
+    runs: Sequence[RunSpec],
+    plan: PeakPlan | PrecisionPlan | None,
+    *,
+    backend: Backend,
+    results: ResultsWriter,
+    observers: Sequence[SweepObserver] = (),
+) -> None:
+    """Carry out `runs` as `run_all` does, and those that a plan adds with their results."""
+    observers = [plan, *observers] if plan else observers
+    for part in plan.parts(runs) if plan else [runs]:
+        run_all(suite, part, backend=backend, results=results, observers=observers)
+
+
 def _of_one_version(run: RunSpec, measured: RunResult) -> RunResult:
     """Return the result of a run, or a failure if the user's files have changed since its id."""
     with suppress(OSError):  # One was removed.
@@ -237,7 +252,7 @@ def _measured_columns(config: RunConfig, measured: RunResult) -> Row:
 
 def _limit_columns(config: RunConfig, measured: RunResult, facts: Row) -> Row:
     found = limits.evidence(measured.measured_config(config), measured.tables["counters"], facts)
-    return found | {"limited_by": limits.limited_by(facts | found)}
+    return found | {"limited_by": measured.limited_by or limits.limited_by(facts | found)}
 
 
 def _capacity_columns(config: RunConfig) -> Row:

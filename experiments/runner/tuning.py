@@ -4,23 +4,30 @@ The axes of a suite are the values to choose from. The runs of each trial are st
 any suite. So finished runs are never repeated, and an interrupted search resumes.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+import math
+from collections import deque
+from collections.abc import Callable, Iterator
+from functools import partial
+from itertools import filterfalse, product
 from pathlib import Path
 from typing import NamedTuple
 
-import numpy as np
 import optuna
 from msgspec.structs import replace
 
 from actors.runtime.cores import available_cores
 from actors.systems.registry import find_protocol
 from experiments.errors import InputError
+from experiments.results.estimate import is_at_most
+from experiments.results.measures import THROUGHPUT
+from experiments.results.statistics import summarise
 from experiments.results.store import ResultsWriter, Row
 from experiments.runner.backends import backends_for
+from experiments.runner.peak_search import with_points
 from experiments.runner.signals import with_hint
 from experiments.runner.suite_run import this_command
-from experiments.runner.sweep import Backend, is_valid, pending_runs, plan_of, rows_of, run_all
-from experiments.suite import Suite, expand, repeats
+from experiments.runner.sweep import is_valid, pending_runs, plan_of, rows_of, run_planned
+from experiments.suite import Suite, repeats
 from experiments.suite.run_config import KINDS, Value
 
 SEED = 1
@@ -29,6 +36,8 @@ SEED = 1
 ROUNDS_MIN = 10
 """Least number of times that the search learns from earlier trials."""
 
+_LATENCY = "latency_ms_p99"
+
 
 class Trial(NamedTuple):
     """A point that was tried: medians over its valid runs, or nan."""
@@ -36,6 +45,12 @@ class Trial(NamedTuple):
     settings: dict[str, Value]
     throughput_rps: float
     latency_ms_p99: float
+    point: Row = {}  # noqa: RUF012 # Nothing changes it.
+    """All its medians, with their marks."""
+
+    def is_within(self, p99_ms: float) -> bool:
+        """Return whether its 99th percentile is known to be at most this."""
+        return is_at_most(self._asdict() | self.point, _LATENCY, p99_ms)
 
 
 class Search(NamedTuple):
@@ -47,7 +62,7 @@ class Search(NamedTuple):
     @property
     def best(self) -> Trial | None:
         """The trial with the highest throughput among those within the latency limit."""
-        fast = [each for each in self.trials if each.latency_ms_p99 <= self.suite.p99_ms_max]
+        fast = [each for each in self.trials if each.is_within(self.suite.p99_ms_max)]
         return max(fast, key=lambda each: (each.throughput_rps, -each.latency_ms_p99), default=None)
 
 
@@ -76,7 +91,7 @@ def tune(
         ResultsWriter(folder, suite) as results,
     ):
         for search in searches:
-            for trial in _search(search.suite, results, p99_ms, trials, address):
+            for trial in _search(search.suite, results, trials, address):
                 search.trials.append(trial)
                 on_trial(search)
     return searches
@@ -116,56 +131,69 @@ def _with_own_batches(suite: Suite) -> Suite:
 
 
 def _search(
-    suite: Suite, results: ResultsWriter, p99_ms: float, trials: int, address: str | None
+    suite: Suite, results: ResultsWriter, trials: int, address: str | None
 ) -> Iterator[Trial]:
-    """Try points of a suite, and prefer those that are likely to have a high throughput."""
-    optuna.logging.set_verbosity(optuna.logging.ERROR)
-    study = optuna.create_study(direction="maximize", sampler=optuna.samplers.TPESampler(seed=SEED))
-    point = next(suite.points())
+    """Try different points of a suite, each as the suite of that point would run."""
+    plan, point = TuningPlan(suite), next(suite.points())
     ((backend, _),) = backends_for(repeats(suite, point), address)
     cores = available_cores() if point.backend == "simulation" else 1
+    trials = min(trials, math.prod(map(len, suite.axes.values())))
     at_once = max(1, min(cores, trials // ROUNDS_MIN))  # Guesses cost more than idle cores.
     with backend:
         for first in range(0, trials, at_once):
-            asked = [study.ask() for _ in range(min(at_once, trials - first))]
-            choices = [
-                {
-                    key: values[trial.suggest_int(key, 0, len(values) - 1)]
-                    for key, values in suite.axes.items()
-                }
-                for trial in asked
-            ]
-            found = _measure(suite, choices, backend, results)
-            for trial, measured in zip(asked, found, strict=True):
-                if np.isfinite(measured.latency_ms_p99):
-                    trial.set_constraint("p99_ms", measured.latency_ms_p99 - p99_ms)
-                    study.tell(trial, measured.throughput_rps)
-                else:
-                    study.tell(trial, state=optuna.trial.TrialState.FAIL)
-                yield measured
+            choices = [plan.choose() for _ in range(min(at_once, trials - first))]
+            points = [next(replace(suite, base=suite.base | e, axes={}).points()) for e in choices]
+            chosen = with_points(suite, points)
+            runs = pending_runs(chosen, results)
+            repeating = plan_of(chosen, results, runs) if suite.precision else None
+            run_planned(chosen, runs, repeating, backend=backend, results=results)
+            rows = (rows_of(repeats(suite, each), results).values() for each in points)
+            for settings, found in zip(
+                choices, summarise([[*filter(is_valid, each)] for each in rows]), strict=True
+            ):
+                yield plan.learn(Trial(settings, found[THROUGHPUT], found[_LATENCY], found))
 
 
-def _measure(
-    suite: Suite, choices: Sequence[dict[str, Value]], backend: Backend, results: ResultsWriter
-) -> list[Trial]:
-    """Run the unfinished runs of some points of a suite, and return all of these points."""
-    points = [replace(suite, base=suite.base | settings, axes={}) for settings in choices]
-    # Several trials may choose the same point.
-    missing = {run.run_id: run for point in points for run in pending_runs(point, results)}
-    while missing:
-        run_all(suite, list(missing.values()), backend=backend, results=results)
-        inexact = points if suite.precision else []
-        missing = {run.run_id: run for point in inexact for run in plan_of(point, results).expected}
-    return [
-        _summarise(settings, [*rows_of(expand(point), results).values()])
-        for settings, point in zip(choices, points, strict=True)
-    ]
+class TuningPlan:
+    """Chooses the next point of a suite, and prefers those likely to have a high throughput."""
 
+    def __init__(self, suite: Suite) -> None:
+        optuna.logging.set_verbosity(optuna.logging.ERROR)
+        sampler = optuna.samplers.TPESampler(seed=SEED)
+        self._study = optuna.create_study(direction="maximize", sampler=sampler)
+        self._suite = suite
+        self._tried: set[tuple[int, ...]] = set()
+        self._under_way: deque[optuna.Trial] = deque()
 
-def _summarise(settings: dict[str, Value], rows: Sequence[Row]) -> Trial:
-    valid = [row for row in rows if is_valid(row)]
-    medians = (
-        float(np.median([row[key] for row in valid])) if valid else float("nan")
-        for key in ("throughput_rps", "latency_ms_p99")
-    )
-    return Trial(settings, *medians)
+    def choose(self) -> dict[str, Value]:
+        """Return settings that were not tried yet: the sampler's choice, or the nearest to it."""
+        axes = self._suite.axes
+        trial, places = self._ask()
+        if places in self._tried:
+            self._study.tell(trial, state=optuna.trial.TrialState.FAIL)
+            every = product(*(range(len(values)) for values in axes.values()))
+            nearest = min(
+                filterfalse(self._tried.__contains__, every), key=partial(math.dist, places)
+            )
+            self._study.enqueue_trial(dict(zip(axes, nearest, strict=True)))
+            trial, places = self._ask()
+        self._tried.add(places)
+        self._under_way.append(trial)
+        return {key: axes[key][at] for key, at in zip(axes, places, strict=True)}
+
+    def _ask(self) -> tuple[optuna.Trial, tuple[int, ...]]:
+        trial, axes = self._study.ask(), self._suite.axes.items()
+        return trial, tuple(trial.suggest_int(key, 0, len(values) - 1) for key, values in axes)
+
+    def learn(self, measured: Trial) -> Trial:
+        """Take the result of the earliest choice that has none into account, and return it."""
+        trial, bound_ms = self._under_way.popleft(), self._suite.p99_ms_max
+        if math.isnan(measured.throughput_rps):
+            self._study.tell(trial, state=optuna.trial.TrialState.FAIL)
+            return measured
+        excess_ms = measured.latency_ms_p99 - bound_ms
+        if not (measured.is_within(bound_ms) or excess_ms > 0):  # Its latency is not known.
+            excess_ms = bound_ms
+        trial.set_constraint("p99_ms", excess_ms)
+        self._study.tell(trial, measured.throughput_rps)
+        return measured

@@ -8,6 +8,7 @@ import msgspec
 from msgspec.structs import replace
 
 from actors.protocols.clients.regions import normal_form
+from actors.protocols.traits import Trait
 from experiments.suite.definition import Suite
 from experiments.suite.revisions import options_today
 from experiments.suite.run_config import (
@@ -16,15 +17,13 @@ from experiments.suite.run_config import (
     config_of,
     format_value,
     identity,
+    settings_with,
 )
 
 DEFAULT_POINT_KEYS = ("protocol", "replicas", "clients")
 """The settings that describe a run if its suite sweeps none."""
 
-SHOWN_CHOICES = (
-    "client_actors", "window", "dissemination_window", "batch_bytes_max",
-    "dissemination_batch_bytes_max", "protocol_options", "accept_to",
-)  # fmt: skip
+SHOWN_CHOICES = settings_with(Trait.SHOWN)
 """Of the settings that a search for the peak chooses beside the clients, those that shape it."""
 
 

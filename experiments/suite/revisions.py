@@ -10,6 +10,37 @@ REVISION = 1
 SUITE_DIGEST = "# digest of all lines above: "
 """Begins the last line of the suite in a result folder."""
 
+IN_EVERY_RESULT = (
+    "profile", "egress_mbit_s", "ingress_mbit_s", "network_delay_ms", "cpu_us_per_client_request",
+    "cpu_us_per_executed_request", "cpu_us_per_message", "cpu_ns_per_byte", "modelled_cores",
+    "dilation", "cores_per_host", "protocol", "replicas", "clients", "service", "accept_to",
+    "window", "batch_bytes_max", "batch_delay_ms", "dissemination_batch_bytes_max",
+    "dissemination_batch_delay_ms", "dissemination_window", "ack_delay_ms", "heartbeat_interval_ms",
+    "suspect_timeout_ms", "retransmit_timeout_ms", "catch_up_delay_ms", "fetch_delay_ms",
+    "pending_requests_max", "requests_per_frame_max", "execution_backlog_max", "frame_bytes_max",
+    "queue_bytes_max", "transport", "crash_model", "retained_log_bytes_max", "journal_bytes_max",
+    "client_actors", "request_bytes", "arrival_rate_rps", "client_timeout_ms", "kv_keys",
+    "kv_get_fraction", "seed", "warmup_s", "duration_s", "cooldown_s", "placement", "host_labels",
+    "client_labels", "case", "faults", "backend",
+)  # fmt: skip
+"""The settings that the format of results had from its beginning. This list never changes."""
+
+ADDED_BY_FIRST_RELEASE = (
+    "protocol_options", "regions", "workload", "kv_reads", "kv_writes", "kv_zipf_skew",
+    "kv_conflict_fraction", "kv_value_sizes", "kv_trace", "jitter_ms", "loss_fraction",
+    "reads_from",
+)  # fmt: skip
+"""The further settings of release 0.1.0. This list never changes either."""
+
+ADDED_BY_SECOND_RELEASE = (
+    "kv_popular_keys", "own_files", "run_length", "client_groups", "disk", "disk_sync_ms",
+    "disk_mb_s", "tuned", "peak_role", "packet_header_bytes", "overhead_bytes_per_message",
+    "overhead_bytes_per_client_request", "overhead_bytes_per_reply",
+    "overhead_bytes_per_replicated_request", "ack_bytes_per_replicated_request",
+    "cpu_us_per_replicated_request", "groups", "group_replicas",
+)  # fmt: skip
+"""Those of release 0.2.0, in the order on which its links to points depend."""
+
 RAFT_PROTOCOLS = ("raft", "pigraft", "sraft")
 FORMER_PUBLISHED = "elections=refusing_in_turn"
 _HELPED, _PUBLISHED = "elections=helped", "elections=published"

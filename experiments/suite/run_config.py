@@ -1,7 +1,9 @@
 """The settings of one run, and the checks of their values and combinations."""
 
+import math
 import re
 from collections.abc import Iterable, Iterator, Mapping
+from numbers import Integral, Real
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
@@ -14,10 +16,12 @@ from actors.faults import schedule, validation
 from actors.host_limits.profiles import DISKS, PROFILES
 from actors.plugins.spelling import UNITS, did_you_mean, find_name, is_number, parse_number, plain
 from actors.plugins.user_code import digest_file
+from actors.protocols import traits
 from actors.protocols.clients import regions
-from actors.protocols.config import OVERHEADS, SCANNED_KEYS_MAX, WINDOW_MAX, Config, WorkloadConfig
+from actors.protocols.config import SCANNED_KEYS_MAX, WINDOW_MAX, Config, WorkloadConfig
 from actors.protocols.execution.service import ReadableService
 from actors.protocols.registry import PROTOCOLS, parse_options
+from actors.protocols.traits import Trait as Trait  # noqa: PLC0414 # Dashboards import no actors.
 from actors.services.registry import SERVICES
 from actors.services.trace_file import largest_value
 from actors.services.workloads import WORKLOADS
@@ -26,7 +30,12 @@ from actors.transport.codec import FrameDecoder
 from experiments.errors import InputError
 from experiments.suite import profile_file, region_file
 from experiments.suite.group_conflicts import group_conflicts
-from experiments.suite.revisions import identifying_options
+from experiments.suite.revisions import (
+    ADDED_BY_FIRST_RELEASE,
+    ADDED_BY_SECOND_RELEASE,
+    IN_EVERY_RESULT,
+    identifying_options,
+)
 from experiments.suite.system_conflicts import system_conflicts
 
 SEEDS = 1 << 63
@@ -57,13 +66,19 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
     """All settings of one run: the system, its load, and the measured window."""
 
     warmup_s: Annotated[
-        float, Meta(ge=0, le=3600, description="time under load before the measured window")
+        float,
+        Meta(ge=0, le=3600, description="time under load before the measured window"),
+        Trait.TUNED | Trait.THROTTLE,
     ] = 2.0
     duration_s: Annotated[
-        float, Meta(ge=BIN_S, le=86_400, description="length of the measured window")
+        float,
+        Meta(ge=BIN_S, le=86_400, description="length of the measured window"),
+        Trait.TUNED | Trait.THROTTLE,
     ] = 5.0
     cooldown_s: Annotated[
-        float, Meta(ge=0, le=3600, description="time under load after the measured window")
+        float,
+        Meta(ge=0, le=3600, description="time under load after the measured window"),
+        Trait.TUNED,
     ] = 0.3
     run_length: Annotated[
         Literal["fixed", "as_needed"],
@@ -82,7 +97,7 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
     client_labels: Annotated[str, Meta(description="node labels for client actors")] = (
         "paxoscope!=host"
     )
-    case: Annotated[str, Meta(description="name of the case of the suite")] = ""
+    case: Annotated[str, Meta(title="Case", description="name of the case of the suite")] = ""
     faults: Annotated[
         str,
         Meta(description="fault schedule, as docs/suites.md describes; empty = none"),
@@ -133,16 +148,27 @@ SYSTEM_SETTINGS = Config.__struct_fields__
 SET_BY_PAXOSCOPE = ("own_files", "tuned", "peak_role")
 """Settings that identify a run, but that no user chooses."""
 
-ADDED_SETTINGS = (
-    "protocol_options", "regions", "workload", "kv_reads", "kv_writes", "kv_zipf_skew",
-    "kv_conflict_fraction", "kv_value_sizes", "kv_trace", "jitter_ms", "loss_fraction",
-    "reads_from", "kv_popular_keys", "own_files", "run_length", "client_groups", "disk",
-    "disk_sync_ms", "disk_mb_s", "tuned", "peak_role", *OVERHEADS, "groups", "group_replicas",
-)  # fmt: skip
+ADDED_SETTINGS = tuple(key for key in RunConfig.__struct_fields__ if key not in IN_EVERY_RESULT)
 """Settings that older results of the same format do not have. All their runs had the default."""
 
-NEW_SETTINGS = ADDED_SETTINGS[ADDED_SETTINGS.index("reads_from") + 1 :]
+NEW_SETTINGS = tuple(
+    key
+    for key in dict.fromkeys([*ADDED_BY_SECOND_RELEASE, *ADDED_SETTINGS])
+    if key not in ADDED_BY_FIRST_RELEASE
+)
 """Those that the first release did not have, so that links to points do not contain them."""
+
+DECLARED = traits.declared(RunConfig)
+"""The traits and the texts of each setting."""
+
+
+def settings_with(trait: Trait) -> tuple[str, ...]:
+    """Return the names of the settings that have a trait, or any of several."""
+    return traits.settings_with(trait, RunConfig)
+
+
+THROTTLES = settings_with(Trait.THROTTLE)
+"""The settings that can keep a run, or a search, from reaching the peak."""
 
 
 def config_of(row: Mapping[Any, Any]) -> RunConfig:
@@ -191,8 +217,8 @@ def digest_own_files(config: RunConfig) -> str:
 
 def format_value(value: object) -> str:
     """Return a value of a setting, or of a table, as one line of text."""
-    if isinstance(value, int | float):
-        return f"{value:,}" if isinstance(value, int) else f"{value:,.12g}"
+    if isinstance(value, Real):
+        return f"{value:,}" if isinstance(value, Integral) else f"{value:,.12g}"
     line = " ".join(str(value).split()) or "none"
     return "".join(character if character.isprintable() else "?" for character in line)
 
@@ -212,6 +238,16 @@ KINDS = {
 def setting_unit(key: str) -> str:
     """Return the unit in the name of a setting."""
     return next((part for part in key.split("_") if part in UNITS), "")
+
+
+def in_range(key: str, value: Value) -> Value:
+    """Return the value of a setting that is nearest to a number. Other values stay as they are."""
+    kind = KINDS[key]
+    if isinstance(value, str) or not isinstance(kind, IntType | FloatType):
+        return value
+    assert kind.ge is not None and kind.le is not None, key  # noqa: PT018 - one claim.
+    inside = min(max(value, kind.ge), kind.le)
+    return math.ceil(inside) if isinstance(kind, IntType) else float(inside)
 
 
 def check_setting(key: str, value: object) -> Value:

@@ -18,50 +18,23 @@ from dashboards.app.components import (
     report_link,
     warnings_alert,
 )
+from dashboards.app.export import figure_code
 from dashboards.app.pages import paper, playground
-from dashboards.app.pages.runs.url_state import KEYS, PROTOCOL, RunsState, filter_by
+from dashboards.app.pages.runs.url_state import PROTOCOL, RunsState, filter_by
 from dashboards.app.result_index import ResultIndex
-from dashboards.findings import Comparison, Fact, Findings, compared_runs, host_load
+from dashboards.findings import Comparison, Fact, Findings, compared_runs
 from dashboards.playground.lessons import REQUEST_BYTES
-from dashboards.plots import headline
 from dashboards.plots.curves import distinguishing_settings
+from dashboards.plots.scatter import KEYS
 from dashboards.report import figures
 from dashboards.report.reproduction_report import judged
 from dashboards.style import theme
-from experiments.results import store
 from experiments.results.store import ResultsError
 
-_RUNS = """\
-from pathlib import Path
-
-import paxoscope
-from experiments.results import statistics
-
-folder = Path({folder!r})
-runs = paxoscope.runs(folder)
-"""
-_COMPARISON = """\
-from dashboards import findings
-from dashboards.plots import headline
-
-comparison = findings.find(runs, statistics.aggregate_repeats(runs), folder).comparison
-compared = findings.compared_runs(runs, comparison)
-"""
-_THROUGHPUT = "headline.throughput(comparison).show()\n"
-_HOSTS = """\
-counters = paxoscope.measurements(folder, "counters", compared["run_id"])
-headline.host_usage(findings.host_load(compared, counters)).show()
-"""
 _PLAIN_LINK = {"color": "inherit", "textDecoration": "none"}
 
 _FOLDERS_MAX = 20
 """Number of folders that are searched for a comparison under load."""
-
-_FIGURE = """\
-from dashboards.report import figures
-
-figures.figure(folder, runs=runs).show()
-"""
 
 
 def layout(results: ResultIndex, query: str) -> Any:
@@ -140,7 +113,7 @@ def _page(results: ResultIndex, names: list[str], name: str, findings: Findings)
             report_link(name),
         ]
     )
-    if findings.comparison:
+    if findings.comparison or findings.plot:
         columns = 1 if findings.plot else 2
         yield dmc.SimpleGrid(
             results.cached("findings", [name], lambda: [*_draw(results, name)]),
@@ -167,20 +140,13 @@ def _warnings(results: ResultIndex, name: str, comparison: Comparison | None) ->
 
 
 def _draw(results: ResultIndex, name: str) -> Iterator[Any]:
-    findings = results.findings(name)
-    assert findings.comparison is not None
-    folder, runs, plot = results.path(name), results.runs([name]), findings.plot
-    code = _RUNS.format(folder=str(folder.absolute()))
+    findings, folder = results.findings(name), results.path(name)
     try:
-        if plot:
-            yield graph("findings", figures.figure(folder, runs=runs), code + _FIGURE)
-            yield dmc.Text(plot.description, c="dimmed", size="sm")
-            return
-        code += _COMPARISON
-        yield graph("throughput", headline.throughput(findings.comparison), code + _THROUGHPUT)
-        compared = compared_runs(runs, findings.comparison)
-        load = host_load(compared, store.counters(folder, compared["run_id"]))
-        yield graph("hosts", headline.host_usage(load), code + _HOSTS)
+        for plot, drawn in figures.of_headline(folder, results.runs([name]), findings):
+            shown_as = "findings" if findings.plot else plot.__name__.replace("host_usage", "hosts")
+            yield graph(shown_as, drawn, figure_code({folder: ""}, plot.__name__))
+        if findings.plot:
+            yield dmc.Text(findings.plot.description, c="dimmed", size="sm")
     except ResultsError as error:
         yield error_alert("A table of these runs cannot be read", str(error))
 

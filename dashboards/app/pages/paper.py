@@ -21,22 +21,16 @@ from dashboards.app.components import (
     warning_badge,
     warnings_for_column,
 )
+from dashboards.app.export import figure_code
 from dashboards.app.result_index import ResultIndex
 from dashboards.report import reproduction_report
 from dashboards.report.reproduction_report import evaluation_of, is_quick, missing_results_command
 from experiments.analysis.result_checks import TOO_SHORT
 from experiments.reproduction.claims import CLAIMS
 from experiments.reproduction.figures import FIGURES, Figure
+from experiments.results.reproduction_files import VERDICT_COLOURS, read_scores
 from experiments.results.statistics import is_valid
 from experiments.results.store import ResultsError
-
-_COLOURS = {
-    "reproduced": "teal",
-    "trend": "yellow",
-    "not reproduced": "red",
-    "fitted": "gray",
-    "not measured": "gray",
-}
 
 HEADLINES = ("spaxos-ratio", "spaxos-grows", "jpaxos-followers", "different-workloads")
 """The claims that come first."""
@@ -45,17 +39,6 @@ FIGURE_BY_CLAIM = {each.claim_id: FIGURES[each.figure].figure_id for each in CLA
 """The id of the figure that shows a claim best, by the id of the claim."""
 
 _FIGURE_PIXELS = 340
-
-_CODE = """\
-from pathlib import Path
-
-import paxoscope  # Finds the packages below, whatever the current folder holds.
-from dashboards.report import reproduction_report
-from experiments.reproduction.figures import FIGURES
-
-folder = Path({folder!r})
-reproduction_report.draw(folder, FIGURES[{figure_id!r}]).show()
-"""
 
 
 def layout(results: ResultIndex, query: str) -> Any:
@@ -94,7 +77,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
 
 def scores_by_importance(folder: Path) -> list[dict[str, str]]:
     """Return the rows of a scorecard, the headline claims first. Raises ResultsError."""
-    by_id = {score["id"]: score for score in reproduction_report.read_scores(folder)}
+    by_id = {score["id"]: score for score in read_scores(folder)}
     return [by_id[each] for each in dict.fromkeys([*HEADLINES, *by_id]) if each in by_id]
 
 
@@ -126,12 +109,13 @@ def _card(score: Mapping[str, str], warnings: pd.DataFrame, available: set[str])
     has_figure = FIGURE_BY_CLAIM.get(score["id"]) in available
     parts = {part: {"claim": score["id"], "part": part} for part in ("figure", "seen")}
     figure = html.Div(id=parts["figure"], style={"minHeight": _FIGURE_PIXELS})
+    colour = VERDICT_COLOURS[score["verdict"]]
     numbers = [("Paper", score["paper"]), ("Here", score["ours"])]
     return dmc.Paper(
         [
             dmc.Group(
                 [
-                    dmc.Badge(score["verdict"], color=_COLOURS[score["verdict"]], variant="light"),
+                    dmc.Badge(score["verdict"], color=colour, variant="light"),
                     *warning_badge(warnings),
                 ]
             ),
@@ -162,7 +146,7 @@ def _figure(results: ResultIndex, name: str, claim_id: str, figure: Figure) -> A
         return error_alert("This figure cannot be shown", str(error))
     if drawn is None:
         return error_alert("Nothing to draw", "No run of this figure is valid.")
-    code = _CODE.format(folder=str(folder.absolute()), figure_id=figure.figure_id)
+    code = figure_code({folder / suite: "" for suite in figure.suites}, figure.plot)
     return graph(claim_id, drawn, code)
 
 

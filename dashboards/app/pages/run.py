@@ -2,8 +2,8 @@
 
 import html
 import math
-import typing
 from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 from urllib.parse import parse_qs, urlencode
@@ -23,6 +23,7 @@ from dashboards.app.components import (
     warnings_alert,
     warnings_for_column,
 )
+from dashboards.app.export import figure_code
 from dashboards.app.result_index import ResultIndex
 from dashboards.findings import bottleneck
 from dashboards.plots.curves import cpu_per_request
@@ -32,39 +33,22 @@ from dashboards.plots.time_series.events import events_in_window, has_faults
 from dashboards.plots.time_series.run import run_over_time
 from dashboards.report.provenance import BACKENDS
 from dashboards.style import theme
-from dashboards.style.setting_labels import format_value, repeat_name
+from dashboards.style.setting_labels import repeat_name
 from experiments.analysis.result_checks import PERCENTILE, RULES, at_percentile, check_results
 from experiments.results import limits, statistics, store
+from experiments.results.estimate import in_words
+from experiments.results.measures import MEASURES, THROUGHPUT, WAIT
 from experiments.results.store import ResultsError
 from experiments.results.variants import variant_of
-from experiments.suite.run_config import RunConfig
+from experiments.suite.run_config import DECLARED, RunConfig, format_value
 
 _TABLES = ("timeline", "latency", "counters", "events")
+_TILES = (THROUGHPUT, "latency_ms_p50", "latency_ms_p99", "latency_ms_p999", "cpu_us_per_request")
 _VERDICT = (
     "outcome", "safety", "linearizability_checked",
     "retried", "unavailability_s", "recovery_s", "lag_ms",
 )  # fmt: skip
 _PROVENANCE = ("started_at", "wall_s", "backend", "seed", "run_id", "suite", "commit")
-_MACHINE = ("nodes", "cpu_model", "cores", "memory_bytes", "os")
-MEANINGS = {
-    key: " ".join(
-        each.description for each in typing.get_args(hint) if hasattr(each, "description")
-    )
-    for key, hint in typing.get_type_hints(RunConfig, include_extras=True).items()
-}
-"""Descriptions of the settings."""
-
-_CODE = """\
-import paxoscope
-from {module} import {name}
-
-folder, run_id = {folder!r}, {run_id!r}
-runs = paxoscope.runs(folder)
-run = runs[runs["run_id"] == run_id]
-{tables}
-figure = {name}({arguments})
-figure.show()
-"""
 
 
 class MetricTile(NamedTuple):
@@ -218,23 +202,10 @@ def _tile_warnings(number: MetricTile, warnings: pd.DataFrame) -> pd.DataFrame:
 
 
 def _metric_tiles(run: "pd.Series[Any]") -> list[MetricTile]:
-    found = [
-        MetricTile(
-            "Throughput", theme.format_si(run["throughput_rps"], "requests/s"), "throughput_rps"
-        ),
-        *(
-            MetricTile(title, f"{theme.format_significant(run[column])} ms", column)
-            for title, column in (
-                ("Median latency", "latency_ms_p50"),
-                ("99th percentile", "latency_ms_p99"),
-                ("99.9th percentile", "latency_ms_p999"),
-            )
-        ),
-        MetricTile("CPU of all hosts", cpu_per_request(run.to_dict()), "cpu_us_per_request"),
-    ]
-    if run["faults"]:
-        for title, column in (("Longest wait", "unavailability_s"), ("Recovery", "recovery_s")):
-            found.append(MetricTile(title, f"{theme.format_significant(run[column])} s", column))
+    row = run.to_dict()
+    shown = [*_TILES, *([WAIT, "recovery_s"] if run["faults"] else [])]
+    texts = {key: in_words(row, key) for key in shown} | {_TILES[-1]: cpu_per_request(row)}
+    found = [MetricTile(MEASURES[key].label, text, key) for key, text in texts.items()]
     safety = {"ok": "passed", "": "not checked"}.get(run["safety"], "broken")
     if safety == "passed" and limits.is_undecided(run.to_dict()):
         safety = "undecided"
@@ -246,57 +217,29 @@ def _metric_tiles(run: "pd.Series[Any]") -> list[MetricTile]:
 
 def _figures(path: Path, found: pd.DataFrame, tables: Mapping[str, pd.DataFrame]) -> Iterator[Any]:
     run = found.iloc[0]
-    run_id = str(run["run_id"])
+    code = partial(figure_code, {path: ""}, run_ids=[run["run_id"]])
     timeline, latency, counters, events = tables.values()
     if len(timeline):
         yield dmc.Text(run_over_time.description, c="dimmed", size="sm")
         drawn = run_over_time(run, timeline, latency, counters, events)
-        yield graph("over-time", drawn, _code(path, run_id, run_over_time, _TABLES))
+        yield graph("over-time", drawn, code(run_over_time.__name__))
         if has_faults(found).any():
             yield _events(run, events)
     if len(statistics.usage_by_run(found, counters)):
         drawn = usage_of_hosts(found, counters)
-        yield graph(
-            "hosts", drawn, _code(path, run_id, usage_of_hosts, ("counters",), run_as="run")
-        )
+        yield graph("hosts", drawn, code(usage_of_hosts.__name__))
     if len(latency):
         yield dmc.Text(latency_distribution.description, c="dimmed", size="sm")
         drawn = latency_distribution(run, latency, timeline)
-        code = _code(path, run_id, latency_distribution, ("latency", "timeline"))
-        yield graph("distribution", drawn, code)
-
-
-def _code(
-    path: Path,
-    run_id: str,
-    plot: theme.Plot[...],
-    tables: Sequence[str],
-    *,
-    run_as: str = "run.iloc[0]",
-) -> str:
-    """Return Python that draws a figure from the files. `run_as` is its argument for the run."""
-    return _CODE.format(
-        module=plot.__module__,
-        name=plot.__name__,
-        folder=str(path.absolute()),
-        run_id=run_id,
-        tables="\n".join(
-            f'{name} = paxoscope.measurements(folder, "{name}", [run_id])' for name in tables
-        ),
-        arguments=", ".join([run_as, *tables]),
-    )
+        yield graph("distribution", drawn, code(latency_distribution.__name__))
 
 
 def _events(run: "pd.Series[Any]", events: pd.DataFrame) -> Any:
     rows = [
-        [f"{event.time_s:.2f}", html.unescape(event.text), _duration(event.ended_s - event.time_s)]
-        for event in events_in_window(run.to_dict(), events)
+        [f"{time_s:.2f}", html.unescape(text), f"{end_s - time_s:.2f}" * (end_s > time_s)]
+        for time_s, text, _, end_s in events_in_window(run.to_dict(), events)
     ]
     return table(["time in the measured window (s)", "event", "duration (s)"], rows)
-
-
-def _duration(seconds: float) -> str:
-    return f"{seconds:.2f}" if seconds else ""
 
 
 # --- Configuration ------------------------------------------------------------------------------
@@ -307,13 +250,13 @@ def _configuration(run: "pd.Series[Any]") -> Any:
     for key, default in msgspec.structs.asdict(RunConfig()).items():
         value = format_value(run[key])
         if run[key] == default:
-            others.append([key, value, MEANINGS[key]])
+            others.append([key, value, DECLARED[key].description])
         else:
-            changed.append([key, value, format_value(default), MEANINGS[key]])
+            changed.append([key, value, format_value(default), DECLARED[key].description])
     versions = [key for key in run.index if str(key).endswith("_version")]
     facts = {
         "Verdict": [key for key in _VERDICT if key in run],
-        "Provenance": [*_PROVENANCE, *_MACHINE, *versions],
+        "Provenance": [*_PROVENANCE, *store.MACHINE_COLUMNS, *versions],
         "Everything that was recorded": [*run.index],
     }
     return dmc.Accordion(

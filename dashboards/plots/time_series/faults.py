@@ -8,9 +8,11 @@ from typing import Any, NamedTuple
 import pandas as pd
 import plotly.graph_objects as go
 
+from dashboards.plots.builders import Axis
 from dashboards.plots.curves import PERCENTILES, legend_entry
 from dashboards.plots.time_series.events import Event, FaultyRun, events_in_window, select_runs
 from dashboards.style import setting_labels, theme
+from experiments.results.measures import THROUGHPUT
 from experiments.results.statistics import measured_window, over_time
 from experiments.suite.run_config import BIN_S
 
@@ -48,6 +50,7 @@ class Label(NamedTuple):
     "reply. The background is grey while a fault lasts. Point at a triangle for details.",
     caption=f"Throughput and latency over time, in bins of {1000 * BIN_S:g} ms. "
     "{faults} Vertical lines mark events. {worst_runs}",
+    suits=lambda points: bool(points["faults"].any()),
 )
 def runs_with_faults(
     runs: pd.DataFrame, timeline: pd.DataFrame, latency: pd.DataFrame, events: pd.DataFrame
@@ -93,7 +96,7 @@ def _share_axes(figure: go.Figure, bins: pd.DataFrame) -> float:
     """Give all rows the same axes, which fit the bins of all runs. Return the top throughput."""
     top = 1.1 * max(1.0, float(bins["throughput_rps"].max()))
     latencies = bins[[PERCENTILES[each] for each in _DASHES]]
-    figure.update_yaxes(theme.linear_axis("Throughput<br>(requests/s)"), range=[0, top], col=1)
+    figure.update_yaxes(Axis.of(THROUGHPUT).in_two_lines.layout(bins), range=[0, top], col=1)
     figure.update_yaxes(theme.padded_log_axis("Latency (ms)", latencies, theme.PLAIN_TICKS), col=2)
     return top
 
@@ -164,6 +167,12 @@ def _line(bins: pd.DataFrame, run: FaultyRun, column: str, values: Mapping[str, 
         line=theme.line(run.row["protocol"]) | {"width": 1.5},
         hovertemplate=f"{label}<extra></extra>",
     )
+
+
+def line_over_time(x: Any, y: Any, name: str, look: Mapping[str, Any]) -> go.Scatter:
+    """Return a line whose hover label has its name, the time and the value."""
+    hover = f"{name}, %{{x:.2f}} s: %{{y:.3~s}}<extra></extra>"
+    return go.Scatter(x=x, y=y, mode="lines", name=name, line=look, hovertemplate=hover)
 
 
 def event_markers(events: Sequence[Event], top: float) -> go.Scatter:

@@ -1,15 +1,23 @@
 """Plots the current run."""
 
 from collections.abc import Iterator, Sequence
+from itertools import product
 from typing import Any, NamedTuple
 
 import pandas as pd
 import plotly.graph_objects as go
 
+from dashboards.plots.builders import Axis
 from dashboards.plots.time_series.events import Event, events_in_window
-from dashboards.plots.time_series.faults import event_texts, legend_above, phase_shapes
+from dashboards.plots.time_series.faults import (
+    event_texts,
+    legend_above,
+    line_over_time,
+    phase_shapes,
+)
 from dashboards.style import theme
 from experiments.results.capacity import batch_settings
+from experiments.results.measures import THROUGHPUT
 from experiments.results.progress_file import CurrentRun, ProgressSample
 from experiments.results.store import EVENTS_COLUMNS
 
@@ -18,39 +26,34 @@ MAX_EVENTS = 40
 
 
 class _Panel(NamedTuple):
-    """A panel in the grid, with its y axis."""
+    """A panel: its y axis, its place in the grid, and how many rows of the grid it takes."""
 
-    title: str
-    """Ends with the unit in parentheses."""
-    ticks: str
+    y: Axis
     row: int
     column: int
     rows: int
-    """Height of the panel, in rows of the grid."""
-    is_log: bool = False
+    legend: str | None = None
 
 
-_THROUGHPUT, _LATENCY, _CPU, _OUT, _IN = range(5)
-_PANELS = (
-    _Panel("Throughput<br>(requests/s)", theme.SI_TICKS, 1, 1, 3),
-    # A fault can increase latency a thousandfold. A linear axis would make all other values flat.
-    _Panel("Latency<br>(ms)", theme.PLAIN_TICKS, 4, 1, 3, is_log=True),
-    _Panel("CPU by host<br>(cores)", theme.PLAIN_TICKS, 1, 2, 2),
-    _Panel("Network out<br>(Mbit/s)", theme.PLAIN_TICKS, 3, 2, 2),
-    _Panel("Network in<br>(Mbit/s)", theme.PLAIN_TICKS, 5, 2, 2),
+_THROUGHPUT = _Panel(Axis.of(THROUGHPUT), 1, 1, 3)
+# A fault can increase latency a thousandfold. A linear axis would make all other values flat.
+_LATENCY = _Panel(Axis.of("latency_ms_p50", "Latency (ms)", is_log=True), 4, 1, 3, "legend2")
+_OF_HOSTS = (  # They share the legend of the first.
+    _Panel(Axis.of("cpu_cores", "CPU by host (cores)"), 1, 2, 2, "legend"),
+    _Panel(Axis.of("network_mbit_s_out", "Network out (Mbit/s)"), 3, 2, 2),
+    _Panel(Axis.of("network_mbit_s_in", "Network in (Mbit/s)"), 5, 2, 2),
 )
 _ROWS, _COLUMNS = 6, 2
 _HEIGHT_PIXELS = 560
 _FAULT_MARK = "\N{BLACK DOWN-POINTING SMALL TRIANGLE}"
 _OTHER_MARK = "\N{WHITE DOWN-POINTING SMALL TRIANGLE}"
-_LEGENDS = {_CPU: "legend", _LATENCY: "legend2"}
-"""Panels with a legend. The legend of the CPU panel also applies to the network panels."""
 
 
 class _Line(NamedTuple):
     name: str
-    panel: int
+    panel: _Panel
     look: dict[str, Any]
+    values: list[float | None]
 
 
 @theme.plot(
@@ -62,10 +65,9 @@ class _Line(NamedTuple):
 def run_in_progress(run: CurrentRun) -> go.Figure:
     """Plot a run so far. `new_data` returns the updates of the figure."""
     figure = _grid()
-    so_far = new_data(run, run.moments)
-    for line, x, y in zip(_lines(run), so_far["x"], so_far["y"], strict=True):
-        place = _PANELS[line.panel]
-        figure.add_trace(_trace(line, x, y), place.row, place.column)
+    times_s = [moment.time_s for moment in run.moments]
+    for line in _lines(run, run.moments):
+        figure.add_trace(_trace(line, times_s), line.panel.row, line.panel.column)
     figure.update_xaxes(range=[0, run.config.load_s])
     events = fault_events(run)[-MAX_EVENTS:]
     columns = [{"xref": axis, "yref": "paper", "y0": 0, "y1": 1} for axis in ("x", "x2")]
@@ -79,17 +81,8 @@ def run_in_progress(run: CurrentRun) -> go.Figure:
 
 def new_data(run: CurrentRun, moments: Sequence[ProgressSample]) -> dict[str, list[list[Any]]]:
     """Return the new points of each line of the figure, in the format of Dash's `extendData`."""
-    times_s = [moment.time_s for moment in moments]
-    by_host = [[moment.hosts.get(host) for moment in moments] for host in _hosts(run)]
-    y: list[list[Any]] = [
-        [moment.throughput_rps for moment in moments],
-        [moment.latency_ms_p50 for moment in moments],
-        [moment.latency_ms_p99 for moment in moments],
-        *([used and used.cpu_cores for used in host] for host in by_host),
-        *([used and used.network_mbit_s_out for used in host] for host in by_host),
-        *([used and used.network_mbit_s_in for used in host] for host in by_host),
-    ]
-    return {"x": [times_s] * len(y), "y": y}
+    y = [line.values for line in _lines(run, moments)]
+    return {"x": [[moment.time_s for moment in moments]] * len(y), "y": y}
 
 
 def fault_events(run: CurrentRun) -> list[Event]:
@@ -101,17 +94,15 @@ def fault_events(run: CurrentRun) -> list[Event]:
     return events_in_window(whole, events, names_leader=batches.hosts == 1 or batches.disseminates)
 
 
-def _lines(run: CurrentRun) -> Iterator[_Line]:
-    """Yield each line, in the order of `new_data`."""
-    yield _Line("throughput", _THROUGHPUT, theme.line(run.config.protocol))
-    yield _Line("p50", _LATENCY, theme.line(run.config.protocol))
-    yield _Line("p99", _LATENCY, theme.line(run.config.protocol, "dash"))
-    for panel in (_CPU, _OUT, _IN):
-        yield from (_Line(f"host {host}", panel, theme.host_line(host)) for host in _hosts(run))
-
-
-def _hosts(run: CurrentRun) -> range:
-    return range(run.config.replicas)
+def _lines(run: CurrentRun, moments: Sequence[ProgressSample]) -> Iterator[_Line]:
+    """Yield each line, with its values at some moments."""
+    solid, dashed = (theme.line(run.config.protocol, dash) for dash in ("solid", "dash"))
+    yield _Line("throughput", _THROUGHPUT, solid, [each.throughput_rps for each in moments])
+    yield _Line("p50", _LATENCY, solid, [each.latency_ms_p50 for each in moments])
+    yield _Line("p99", _LATENCY, dashed, [each.latency_ms_p99 for each in moments])
+    for panel, host in product(_OF_HOSTS, range(run.config.replicas)):
+        used = [getattr(each.hosts.get(host), panel.y.column, None) for each in moments]
+        yield _Line(f"host {host}", panel, theme.host_line(host), used)
 
 
 # --- Drawing ------------------------------------------------------------------------------------
@@ -119,45 +110,29 @@ def _hosts(run: CurrentRun) -> range:
 
 def _grid() -> go.Figure:
     specs: list[list[dict[str, int] | None]] = [[None] * _COLUMNS for _ in range(_ROWS)]
-    for panel in _PANELS:
+    panels = _THROUGHPUT, _LATENCY, *_OF_HOSTS
+    for panel in panels:
         specs[panel.row - 1][panel.column - 1] = {"rowspan": panel.rows}
     figure = theme.panels(
         "", rows=_ROWS, cols=_COLUMNS, specs=specs, vertical_spacing=0.07, horizontal_spacing=0.09
     )
-    for panel in _PANELS:
-        axis = theme.linear_axis(panel.title, panel.ticks)
-        if panel.is_log:
-            axis |= {"type": "log"}
-        figure.update_yaxes(axis, row=panel.row, col=panel.column)
     figure.update_xaxes(matches="x", showticklabels=False)
-    for panel in _PANELS:
-        if panel.row + panel.rows > _ROWS:
+    for y, row, column, rows, legend in panels:
+        axis = theme.linear_axis(y.in_two_lines.title, y.ticks)
+        figure.update_yaxes(axis, type="log" if y.is_log else None, row=row, col=column)
+        if row + rows > _ROWS:
             time = "Time since the clients started (s)"
-            figure.update_xaxes(
-                title_text=time, showticklabels=True, row=panel.row, col=panel.column
-            )
-    return figure.update_layout(
-        height=_HEIGHT_PIXELS,
-        margin={"t": 64, "b": 48},
-        **{
-            legend: legend_above(figure, _PANELS[panel].row, _PANELS[panel].column)
-            for panel, legend in _LEGENDS.items()
-        },
-    )
+            figure.update_xaxes(title_text=time, showticklabels=True, row=row, col=column)
+        if legend:
+            figure.update_layout({legend: legend_above(figure, row, column)})
+    return figure.update_layout(height=_HEIGHT_PIXELS, margin={"t": 64, "b": 48})
 
 
-def _trace(line: _Line, x: Sequence[float], y: Sequence[float | None]) -> go.Scatter:
-    return go.Scatter(
-        x=[0.0, *x],  # Plotly cannot extend lines without points.
-        y=[None, *y],
-        mode="lines",
-        name=line.name,
-        line=line.look,
-        legendgroup=line.name,
-        showlegend=line.panel in _LEGENDS,
-        legend=_LEGENDS.get(line.panel),
-        hovertemplate=f"{line.name}, %{{x:.1f}} s: %{{y:.3~s}}<extra></extra>",
-    )
+def _trace(line: _Line, times_s: Sequence[float]) -> go.Scatter:
+    # Plotly cannot extend lines without points.
+    drawn = line_over_time([0.0, *times_s], [None, *line.values], line.name, line.look)
+    legend = line.panel.legend
+    return drawn.update(legendgroup=line.name, showlegend=bool(legend), legend=legend)
 
 
 def _mark(event: Event) -> dict[str, Any]:

@@ -8,17 +8,21 @@ import pandas as pd
 import plotly.graph_objects as go
 from numpy.typing import NDArray
 
-from dashboards.findings.bottleneck import capacities
+from dashboards.plots.builders import Axis
+from dashboards.plots.host_usage import NEAR_SHARE
 from dashboards.plots.time_series.events import events_in_window
 from dashboards.plots.time_series.faults import (
     event_markers,
     event_texts,
     legend_above,
+    line_over_time,
     phase_shapes,
     two_columns,
     whole_panel,
 )
 from dashboards.style import theme
+from experiments.results.limits import own_capacities
+from experiments.results.measures import THROUGHPUT
 from experiments.results.statistics import (
     has_single_leader,
     measured_window,
@@ -29,9 +33,6 @@ from experiments.results.statistics import (
 from experiments.suite.run_config import BIN_S
 
 PERCENTILES = {"p50": 50.0, "p99": 99.0, "p99.9": 99.9}
-
-NEAR_SHARE = 0.4
-"""A panel shows the capacity if a value reaches at least this share of it."""
 
 _LEGEND_PIXELS = 22
 """Height of the legend above a panel."""
@@ -100,10 +101,7 @@ def run_over_time(
 
 
 def _client_panels(
-    run: "pd.Series[Any]",
-    timeline: pd.DataFrame,
-    latency: pd.DataFrame,
-    counters: pd.DataFrame,
+    run: "pd.Series[Any]", timeline: pd.DataFrame, latency: pd.DataFrame, counters: pd.DataFrame
 ) -> list[Panel]:
     replies = replies_by_bin(timeline, 0.0, float(timeline["time_s"].max()))
     middles_s = (np.arange(len(replies)) + 0.5) * BIN_S
@@ -116,7 +114,7 @@ def _client_panels(
     ]
     return [
         Panel(
-            "Throughput<br>(requests/s)",
+            Axis.of(THROUGHPUT).in_two_lines.title,
             theme.SI_TICKS,
             [throughput.update(showlegend=False)],
             run["capacity_rps"],
@@ -165,7 +163,7 @@ def _gauge(
 def _host_panels(run: "pd.Series[Any]", counters: pd.DataFrame, end_s: float) -> list[Panel]:
     used = usage_by_host(counters, *measured_window(run.to_dict()))
     leads = dict(zip(used["host"], used["leads"], strict=True))
-    has = capacities(run.to_dict())
+    has = own_capacities(run.to_dict())
     is_modelled = np.isfinite(has["cpu_cores"])
     rates = [
         ("CPU of each host<br>(cores)", "modelled_cpu_s" if is_modelled else "cpu_s", 1.0),
@@ -275,7 +273,6 @@ def _host_lines(
             name=f"{name} (leader)" if host not in others else name,
             legendgroup=name,
             showlegend=host not in others or host == others[0],
-            hovertemplate=f"host {host}, %{{x:.2f}} s: %{{y:.3~s}}<extra></extra>",
         )
         if host in others:
             line.line.update(color=theme.MUTED, width=1)
@@ -292,11 +289,4 @@ def _dashed_lines(run: "pd.Series[Any]", found: dict[str, "pd.Series[float]"]) -
 
 
 def _line(x: Any, y: Any, protocol: str, name: str, dash: str = "solid") -> go.Scatter:
-    return go.Scatter(
-        x=x,
-        y=y,
-        mode="lines",
-        name=name,
-        line=theme.line(protocol, dash) | {"width": 1.5},
-        hovertemplate=f"{name}, %{{x:.2f}} s: %{{y:.3~s}}<extra></extra>",
-    )
+    return line_over_time(x, y, name, theme.line(protocol, dash) | {"width": 1.5})

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from actors.host_limits.actor_limits import CHUNK_BYTES, CLIENT_CPU_S, ActorLimits
+from actors.host_limits.actor_limits import CHUNK_BYTES, ActorLimits
 from actors.host_limits.limited_runner import LimitedNodeRunner
 from actors.host_limits.resource_budget import PACKET_BYTES, HostResources
 from actors.protocols.config import Config
@@ -404,7 +404,7 @@ def test_messages_of_hosts_do_not_wait_for_the_cpu_time_of_all_requests() -> Non
     rig.receive(CLIENT_ACTOR, requests(1000))
     rig.clock.run(0.5)
     rig.receive(PEER)
-    assert rig.delivered_at() - 0.5 < 4 * CLIENT_CPU_S
+    assert rig.delivered_at() - 0.5 < 0.1, "less than the interval of heartbeats"
     assert rig.delivered_at() == pytest.approx(1.0, rel=1e-3), "no time is lost"
 
 

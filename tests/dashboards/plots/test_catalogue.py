@@ -67,7 +67,7 @@ def test_every_released_figure_of_the_reproduction_keeps_its_plot() -> None:
     assert {old: FIGURES[old].plot for old in IN_REPRODUCTIONS} == IN_REPRODUCTIONS
 
 
-def test_the_catalogue_has_every_figure_but_those_of_one_run_and_of_custom_axes() -> None:
+def test_the_catalogue_has_every_figure_that_stored_results_can_have() -> None:
     modules = pkgutil.walk_packages(plots.__path__, f"{plots.__name__}.")
     found = {
         each.__name__
@@ -75,5 +75,5 @@ def test_the_catalogue_has_every_figure_but_those_of_one_run_and_of_custom_axes(
         for each in vars(import_module(module.name)).values()
         if isinstance(each, Plot)
     }
-    others = {"latency_distribution", "run_in_progress", "run_over_time", "scatter_plot"}
+    others = {"run_in_progress", "scatter_plot"}
     assert found - others == CATALOGUE.keys()

@@ -67,10 +67,12 @@ def test_a_throughput_below_the_peak_has_a_hollow_marker() -> None:
         assert [symbol.endswith("-open") for symbol in line.marker.symbol] == [False, True]
 
 
-def test_the_finding_has_the_gain_of_each_design_over_one_leader() -> None:
+def test_the_finding_has_the_best_design_and_the_guarantee_that_it_gives_up() -> None:
     found = find(PEAKS, aggregate_repeats(PEAKS))
     assert found.plot is designs
-    assert numbers(found.sentence)[-3:] == ["2.0", "3.0", "4.0"]
+    assert numbers(found.sentence)[-1] == "4.0"
+    assert "no total order" in found.sentence
+    assert numbers(found.reason) == ["3.0"], "the best design that keeps all guarantees"
 
 
 def test_the_best_design_has_the_highest_throughput_or_the_shortest_time() -> None:

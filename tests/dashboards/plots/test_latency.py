@@ -4,10 +4,8 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from dashboards.findings.comparison import SAME_SHARE
 from dashboards.plots.distribution import latency_distribution
 from dashboards.plots.latency import (
-    TIE_SHARE,
     knee,
     latency_by_clients,
     latency_by_region,
@@ -292,10 +290,6 @@ def test_a_map_awards_a_tie_to_no_protocol(median_ms: float, low_ms: float) -> N
     (tokyo,) = (note.text for note in figure.layout.annotations if "Tokyo" in note.text)
     assert "tie: JPaxos, Raft<br>" in tokyo
     assert figure.data[1].marker.color[1] == theme.MUTED
-
-
-def test_the_map_and_the_findings_agree_on_what_is_equally_fast() -> None:
-    assert TIE_SHARE == SAME_SHARE
 
 
 def test_the_distributions_of_trials_end_at_the_share_that_did_not_fail() -> None:

@@ -3,15 +3,14 @@ import pandas as pd
 import plotly.graph_objects as go
 import pytest
 
+from dashboards.plots.builders import CAPACITY_LABEL
 from dashboards.plots.throughput import (
-    CAPACITY_LABEL,
     has_workloads,
     landscape,
     throughput_by_clients,
     throughput_by_replicas,
     throughput_by_request_size,
     throughput_by_workload,
-    throughput_lines,
 )
 from dashboards.style import theme
 from experiments.results.statistics import aggregate_repeats
@@ -30,8 +29,8 @@ def points() -> pd.DataFrame:
 
 
 def lines_of(points: pd.DataFrame) -> tuple[go.Scatter, ...]:
-    figure = go.Figure().add_traces(list(throughput_lines(points, "replicas")))
-    return figure.data  # type: ignore[no-any-return]
+    traces = throughput_by_replicas(points).data
+    return tuple(each for each in traces if each.x[0] is not None or each.name == CAPACITY_LABEL)
 
 
 def column_of(points: pd.DataFrame, protocol: str, column: str) -> list[float]:

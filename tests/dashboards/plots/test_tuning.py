@@ -5,7 +5,6 @@ import pandas as pd
 import pytest
 
 from dashboards.plots.tuning import (
-    READERS,
     ablation,
     best_settings,
     has_many_settings,
@@ -15,6 +14,7 @@ from dashboards.plots.tuning import (
     throughput_by_batch_and_window,
 )
 from dashboards.style import theme
+from dashboards.style.phrases import READS
 from experiments.results.statistics import aggregate_repeats
 from experiments.suite import load_suite
 from tests.dashboards.result_set import runs_of, with_data
@@ -131,7 +131,7 @@ def test_reads_are_shown_with_the_most_and_with_the_fewest_clients() -> None:
     assert not has_readers(points[points["reads_from"] == "log"])
     assert not has_readers(points.assign(window=range(len(points))))
     above, below = (trace for trace in readers(points).data if trace.type == "bar")
-    assert list(above.x) == list(below.x) == list(READERS.values())
+    assert list(above.x) == list(below.x) == list(READS.values())
     assert {points.loc[name, "clients"] for name in above.customdata} == {1000}
     assert {points.loc[name, "clients"] for name in below.customdata} == {10}
 

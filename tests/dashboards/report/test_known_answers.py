@@ -102,8 +102,8 @@ def test_the_headline_compares_the_message_delays_of_protocols(tmp_path: Path) -
     folder = simulated(tmp_path, {"protocol": ["jpaxos", "spaxos"]})
     runs = store.runs(folder)
     found = find(runs, aggregate_repeats(runs), folder)
-    assert facts(found.sentence) == ["S-Paxos", "JPaxos"], "no ratio without peaks"
-    assert "JPaxos 1.51 S-Paxos" in " ".join(facts(found.reason))
+    assert facts(found.sentence) == ["1", "8.00", "JPaxos", "12.0", "S-Paxos"]
+    assert facts(found.reason) == ["JPaxos", "33%"]
     assert found.comparison is not None
     rates = {trace.name: trace.y[0] for trace in headline.throughput(found.comparison).data}
     assert (rates["JPaxos"], rates["S-Paxos"]) == near(1e3 / JPAXOS_MS, 1e3 / (6 * DELAY_MS))

@@ -31,15 +31,15 @@ def test_the_limits_of_every_profile_are_listed() -> None:
     ethernet = runs(profile="ethernet-100mbit", egress_mbit_s=100.0, cpu_us_per_client_request=0.0)
     table = pd.concat([runs(), ethernet], ignore_index=True)
     rows = provenance.limits(table, ["srds12", "ethernet-100mbit"])
-    assert ["uplink of a host (Mbit/s)", "1,000", "100"] in rows
-    assert ["CPU time to receive a request and reply (µs)", "12.7", theme.MISSING_VALUE] in rows
+    assert ["Uplink of a host (Mbit/s)", "1,000", "100"] in rows
+    assert ["CPU per client request (µs)", "12.7", theme.MISSING_VALUE] in rows
 
 
 def test_a_swept_limit_is_listed_with_its_range() -> None:
     swept = runs("srds12_split", cpu_us_per_client_request=8.46, cpu_us_per_executed_request=5.64)
     table = pd.concat([runs(), swept.iloc[:2]], ignore_index=True)
     rows = provenance.limits(table, ["srds12"])
-    assert ["CPU time to execute a request (µs)", "1.4 (swept: 1.4 to 5.64)"] in rows
+    assert ["CPU per executed request (µs)", "1.4 (swept: 1.4 to 5.64)"] in rows
     fit = provenance.fit(table)
     assert fit is not None
     assert fit.leader_us == "14.1"

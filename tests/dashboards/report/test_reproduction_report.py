@@ -7,7 +7,7 @@ import pandas as pd
 import pytest
 
 from dashboards.plots.catalogue import CATALOGUE
-from dashboards.report import plotly_script, reproduction_report
+from dashboards.report import folder_report, plotly_script, reproduction_report
 from experiments.checking import message_counts
 from experiments.reproduction.figures import FIGURES
 from experiments.results.store import ResultsError
@@ -52,6 +52,10 @@ def render(folder: Path, *figure_ids: str) -> str:
     return html.replace(plotly_script.text(), "")
 
 
+def test_the_report_of_any_folder_may_be_that_of_a_reproduction(folder: Path) -> None:
+    assert SCORES[0]["claim"] in unescape(folder_report.write(folder).read_text("utf-8"))
+
+
 def words_of(html: str) -> str:
     text = re.sub(r"<[^>]+>", "", re.sub(r"<script.*?</script>", "", html, flags=re.DOTALL))
     return " ".join(unescape(text).split())
@@ -69,9 +73,7 @@ def page(tmp_path_factory: pytest.TempPathFactory) -> str:
     (folder / "commands.txt").write_text("paxoscope reproduce --quick\n")
     runs = runs_of(clients=(1, 100), repeats=1).assign(profile="srds12", backend="simulation")
     write_suite(folder, "srds12_clients", failed(runs, 0, outcome="late"))
-    path = reproduction_report.write(folder, [FIGURES[each] for each in SHARED_FIGURES])
-    assert path == folder / "report.html"
-    html = path.read_text(encoding="utf-8")
+    html = reproduction_report.render(folder, [FIGURES[each] for each in SHARED_FIGURES])
     assert html.count(plotly_script.text()) == 1
     return html.replace(plotly_script.text(), "")
 
@@ -87,8 +89,8 @@ def test_the_page_has_the_finding_then_claims_then_figures_then_the_rest(page: s
 
 def test_each_claim_has_a_row_with_a_coloured_verdict(page: str) -> None:
     assert re.findall(r'class="verdict (\w+)">([\w ]+)<', page) == [
-        *(("holds", "reproduced"), ("partly", "trend"), ("fails", "not reproduced")),
-        ("holds", "reproduced"),
+        *(("green", "reproduced"), ("yellow", "trend"), ("red", "not reproduced")),
+        ("green", "reproduced"),
     ]
 
 
@@ -157,7 +159,7 @@ def test_messages_have_a_table_with_formulas_and_a_play_of_a_request(folder: Pat
     message_counts.write(folder / "messages")
     html = render(folder, "messages")
     assert '<td class="number">n² + n + 2</td>' in html
-    assert html.count('<span class="verdict holds">equal</span>') == 56
+    assert html.count('<span class="verdict green">equal</span>') == 56
     assert '"protocol": "spaxos"' in html[html.index('id="recorded"') :]
     assert Page(html).headings == [SUMMARY, FIGURES["messages"].title, "Repeating the runs"]
 
@@ -168,7 +170,7 @@ def test_a_count_that_differs_from_its_formula_is_marked(folder: Path) -> None:
     counts = pd.read_parquet(path)
     counts.loc[0, "messages"] += 1
     counts.to_parquet(path)
-    assert render(folder, "messages").count('<span class="verdict fails">differs</span>') == 1
+    assert render(folder, "messages").count('<span class="verdict red">differs</span>') == 1
 
 
 def test_every_figure_of_the_evaluation_can_be_drawn() -> None:
@@ -198,18 +200,18 @@ def test_an_invalid_scorecard_is_reported_in_one_line(folder: Path, content: str
     if content is not None:
         (folder / "scorecard.json").write_text(content)
     with pytest.raises(ResultsError, match=r"scorecard\.json: ") as raised:
-        reproduction_report.write(folder, [FIGURES["throughput-clients"]])
+        reproduction_report.render(folder, [FIGURES["throughput-clients"]])
     assert "\n" not in str(raised.value)
 
 
 def test_a_suite_without_results_is_reported(folder: Path) -> None:
     with pytest.raises(ResultsError, match="no results here"):
-        reproduction_report.write(folder, [FIGURES["throughput-clients"]])
+        reproduction_report.render(folder, [FIGURES["throughput-clients"]])
 
 
 def test_missing_message_counts_are_reported_in_one_line(folder: Path) -> None:
     with pytest.raises(ResultsError, match=r"counts\.parquet: cannot be read") as raised:
-        reproduction_report.write(folder, [FIGURES["messages"]])
+        reproduction_report.render(folder, [FIGURES["messages"]])
     assert "\n" not in str(raised.value)
 
 

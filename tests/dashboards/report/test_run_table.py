@@ -23,16 +23,16 @@ def test_a_number_has_its_interval_over_the_repeats() -> None:
     runs = runs_of(("jpaxos",), clients=(1_000,))
     runs["throughput_rps"], runs["latency_ms_p50"] = [1.2e6, 1.3e6, 1.4e6], 0.5432
     (row,) = rows_of(runs)
-    assert (row["requests/s"], row["p50 (ms)"]) == ("1.30 M (1.20\N{EN DASH}1.40)", "0.543")
+    assert (row["Requests/s"], row["p50 (ms)"]) == ("1.30 M (1.20\N{EN DASH}1.40)", "0.543")
     (single,) = rows_of(runs[:1])
-    assert (single["requests/s"], single["repeats"]) == ("1.20 M", "1")
+    assert (single["Requests/s"], single["repeats"]) == ("1.20 M", "1")
 
 
 def test_only_runs_with_faults_show_the_longest_wait() -> None:
-    assert "longest wait (s)" not in rows_of(runs_of())[0]
+    assert "Longest wait (s)" not in rows_of(runs_of())[0]
     runs = results_with_faults("", "2 kill host leader", protocols=("jpaxos",)).runs
     runs["unavailability_s"] = [0.0, 0.7]
-    assert [row["longest wait (s)"] for row in rows_of(runs)] == ["0", "0.700"]
+    assert [row["Longest wait (s)"] for row in rows_of(runs)] == ["0", "0.700"]
 
 
 def test_a_row_names_the_rules_that_its_repeats_break() -> None:
@@ -47,7 +47,7 @@ def test_only_valid_repeats_count() -> None:
     for row in range(3, 6):
         runs = failed(runs, row, outcome="lost")
     rows = rows_of(runs)
-    assert [(row["repeats"], row["requests/s"] != theme.MISSING_VALUE) for row in rows] == [
+    assert [(row["repeats"], row["Requests/s"] != theme.MISSING_VALUE) for row in rows] == [
         ("2", True),
         ("0", False),
     ]

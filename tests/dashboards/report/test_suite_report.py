@@ -12,7 +12,7 @@ import pytest
 from dashboards.plots.open_loop import latency_at_equal_load
 from dashboards.plots.throughput import throughput_by_clients
 from dashboards.plots.transport_cost import transport_costs
-from dashboards.report import plotly_script, suite_report
+from dashboards.report import folder_report, plotly_script, suite_report
 from dashboards.style import theme
 from experiments.results.atomic_files import replace_files
 from experiments.results.store import (
@@ -115,7 +115,7 @@ def page(tmp_path_factory: pytest.TempPathFactory) -> str:
     """Write the report of a small result set. Return it without Plotly."""
     folder = tmp_path_factory.mktemp("results")
     write_results(folder, SMALL)
-    path = suite_report.write(folder)
+    path = folder_report.write(folder)
     assert path == folder / "report.html"
     html = path.read_text(encoding="utf-8")
     assert html.count(plotly_script.text()) == 1
@@ -134,32 +134,14 @@ def test_the_report_explains_error_bars_only_if_there_are_some(page: str) -> Non
 
 def test_the_report_is_updated_once_there_are_new_results(tmp_path: Path) -> None:
     write_results(tmp_path, runs_of(clients=(10,)))
-    suite_report.update(tmp_path)
+    folder_report.update(tmp_path)
     report, runs = tmp_path / "report.html", tmp_path / RUNS_FILE
     report.write_text("as new as the results")
-    suite_report.update(tmp_path)
+    folder_report.update(tmp_path)
     assert report.read_text() == "as new as the results"
     os.utime(runs, (runs.stat().st_atime, report.stat().st_mtime + 1))
-    suite_report.update(tmp_path)
+    folder_report.update(tmp_path)
     assert "<html" in report.read_text()
-
-
-@pytest.mark.parametrize(
-    ("warmup_s", "note"),
-    [
-        (2.0, "The warm-up of 2 s was long enough: the throughput was steady after 0.5 s."),
-        (
-            0.2,
-            "The warm-up of 0.2 s was too short: the throughput was steady after 0.5 s. "
-            "Repeat the runs with --set warmup_s=0.5.",
-        ),
-    ],
-)
-@pytest.mark.long
-def test_the_report_says_whether_the_warm_up_was_long_enough(warmup_s: float, note: str) -> None:
-    runs, timeline, *_ = results_with_faults("")
-    steady = timeline.assign(completed=1000 * (timeline["time_s"] > 0.55))
-    assert note in render(runs.assign(warmup_s=warmup_s), timeline=steady)
 
 
 def test_runs_with_faults_begin_with_the_time_without_replies(tmp_path: Path) -> None:
@@ -167,7 +149,7 @@ def test_runs_with_faults_begin_with_the_time_without_replies(tmp_path: Path) ->
     names = ("timeline", "latency", "events")
     write_results(tmp_path, runs, **dict(zip(names, over_time, strict=True)))
     html = (
-        suite_report.write(tmp_path).read_text(encoding="utf-8").replace(plotly_script.text(), "")
+        folder_report.write(tmp_path).read_text(encoding="utf-8").replace(plotly_script.text(), "")
     )
     assert Page(html).headings == ["Runs with faults", *RECORDS]
     assert re.search(r"<h1>[^<]*crash[^<]* 0.\d+ s", html)
@@ -207,7 +189,7 @@ def test_a_report_that_cannot_be_written_keeps_the_earlier_one(
 
     monkeypatch.setattr("os.fsync", refuse)
     with pytest.raises(OSError, match="No space"):
-        suite_report.write(tmp_path)
+        folder_report.write(tmp_path)
     assert (tmp_path / "report.html").read_text() == "earlier"
     assert sorted(tmp_path.iterdir()) == before
 
@@ -305,7 +287,7 @@ def test_a_folder_without_runs_is_refused_in_one_line(tmp_path: Path) -> None:
     with ResultsWriter(tmp_path, Suite(name="synthetic")):
         pass
     with pytest.raises(ResultsError) as raised:
-        suite_report.write(tmp_path)
+        folder_report.write(tmp_path)
     assert isinstance(raised.value, ValueError)
     assert "\n" not in str(raised.value)
 
@@ -313,7 +295,7 @@ def test_a_folder_without_runs_is_refused_in_one_line(tmp_path: Path) -> None:
 def test_an_empty_table_of_runs_is_refused(tmp_path: Path) -> None:
     runs_of(clients=(1,)).iloc[:0].to_parquet(tmp_path / "runs.parquet")
     with pytest.raises(ResultsError, match="no results here yet"):
-        suite_report.write(tmp_path)
+        folder_report.write(tmp_path)
 
 
 @pytest.mark.long

@@ -7,6 +7,7 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
+from experiments.analysis import wording
 from experiments.analysis.result_checks import (
     COLUMNS,
     PERCENTILE,
@@ -63,19 +64,18 @@ def test_valid_results_have_no_warnings() -> None:
 @pytest.mark.parametrize("name", RULES)
 def test_every_warning_is_whole_sentences_and_names_settings_only_in_commands(name: str) -> None:
     rule = RULES[name]
-    assert "{count}" in rule.wording.several
     assert rule.advice.endswith(".")
-    for sentence in ". ".join([*rule.wording, rule.advice]).split(". "):
+    for sentence in ". ".join([rule.words, rule.advice]).split(". "):
         assert not sentence[0].islower()
         assert "_" not in re.sub(r"--set \w+=\w+|\{.*?\}", "", sentence)
 
 
 @pytest.mark.parametrize("name", RULES)
 def test_every_warning_can_be_filled_in_for_a_run_and_for_a_group(name: str) -> None:
-    wording = RULES[name].wording
-    run = {key: "abc" if "code" in key else 2 for key in wording.columns}
-    assert "{" not in wording.of_run(run)
-    assert "77" in numbers(wording.of_group([run, run], 77))
+    words = RULES[name].words
+    run = {key: "abc" if "code" in key else 2 for key in wording.columns(words)}
+    assert "{" not in wording.of_run(words, run)
+    assert "77" in numbers(wording.of_group(words, [run, run], 77))
 
 
 @pytest.mark.parametrize(
@@ -131,7 +131,7 @@ def test_the_warning_about_a_group_has_the_range_of_its_numbers() -> None:
 
 
 def test_too_few_repeats_are_counted_by_point() -> None:
-    assert together(FAULTLESS[FAULTLESS["repeat"] < 2], "few-repeats") == ["4", "3"]
+    assert together(FAULTLESS[FAULTLESS["repeat"] < 2], "few-repeats") == ["4", "2"]
 
 
 def test_warnings_can_be_stored_and_grouped_again(tmp_path: Path) -> None:
@@ -477,6 +477,12 @@ def test_between_regions_a_full_window_is_reported_without_a_full_batch() -> Non
     assert [*rules(far)] == ["full-window"]
     for no_limit in ({"window_full_share": 0.5}, {"busiest_share": 0.95}, {"regions": ""}):
         assert "full-window" not in rules(judged(far, **no_limit)), no_limit
+
+
+def test_between_regions_a_full_window_adds_latency_even_if_it_is_not_the_limit() -> None:
+    far = TOP.assign(regions="aws-2020", window_full_share=0.9, limited_by="clients")
+    assert "window-between-regions" in rules(far)
+    assert "window-between-regions" not in rules(far.assign(window_full_share=0.5))
 
 
 def test_backpressure_is_reported_like_a_full_window() -> None:

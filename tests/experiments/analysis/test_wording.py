@@ -5,11 +5,13 @@ from copy import deepcopy
 
 import pytest
 
-from experiments.analysis.wording import Wording
+from experiments.analysis.wording import of_group as warning
+from experiments.analysis.wording import of_run
 
 
 def of_group(template: str, *values: object) -> str:
-    return Wording(template, template).of_group([{"x": each} for each in values], len(values))
+    text = warning(f"{{runs}}: {template}", [{"x": each} for each in values], len(values))
+    return text.partition(": ")[2]
 
 
 @pytest.mark.parametrize(
@@ -36,11 +38,17 @@ def test_a_sentence_with_an_unknown_value_is_left_out(unknown: object) -> None:
     assert of_group("First. It is {x}. Last", unknown) == "First. Last"
 
 
+def test_a_group_is_counted_once() -> None:
+    assert warning("It took {x} s", [{"x": 1}, {"x": 3}], 2) == "In 2 runs, it took 1 to 3 s"
+    assert warning("{runs} failed", [{}, {}], 2) == "2 runs failed"
+    assert warning("{runs} failed", [{}], 1) == "The run failed"
+
+
 def test_a_value_is_never_read_as_a_template() -> None:
     assert of_group("It was {x}", "{y}. {") == "It was {y}. {"
 
 
 def test_a_warning_keeps_its_facts_when_it_is_copied() -> None:
-    words = Wording("{x} ms", "").of_run({"x": 3})
+    words = of_run("{x} ms", {"x": 3})
     copy = deepcopy(words)
     assert (copy, copy.facts) == ("3 ms", {"x": 3})

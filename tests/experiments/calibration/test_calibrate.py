@@ -8,13 +8,13 @@ import paxoscope
 from dashboards.report import folder_report
 from experiments.calibration import measured
 from experiments.calibration.calibrate import _questions
-from experiments.calibration.disk import fit_disk
 from experiments.errors import InputError
 from experiments.results.calibration_file import CalibratedPoint, Calibration
 from experiments.results.limits import RAY_CORES, is_undecided
 from experiments.results.model_errors import FITTED, HELD_OUT, PREDICTED
 from experiments.suite.overrides import Overrides
 from experiments.suite.profile_file import Profile
+from tests.support.facts import numbers
 
 SUITE = """
 [base]
@@ -125,14 +125,15 @@ def test_a_variant_that_lacks_an_asked_setting_is_left_out_unless_it_is_named(
     assert found & {"jpaxos", "pigpaxos", "spaxos", "mencius"} == expected
 
 
-def test_runs_on_different_hosts_are_refused(tmp_path: Path) -> None:
-    mixed = run(tmp_path, replicas=3, request_bytes=1000, egress_mbit_s=[1, 2])
-    with pytest.raises(InputError, match="different limits"):
-        paxoscope.calibrate(mixed)
+def test_groups_are_not_taken_for_the_single_leader(tmp_path: Path) -> None:
+    """The leader sends 4,008 bytes and their headers twice: 148 requests fill 10 Mbit/s."""
+    found = paxoscope.calibrate(run(tmp_path, replicas=3, request_bytes=4000, groups=[1, 0]))
+    rates = [float(each) for each in numbers(found.sentence)[:2]]
+    assert rates == pytest.approx([148, 1.95 * 148], rel=0.1)
 
 
-@pytest.mark.parametrize("key", ["crash_model", "system_version", "protocol_options"])
-def test_a_faster_kind_of_run_does_not_hide_a_slower_one(
+@pytest.mark.parametrize("key", ["system_version", "protocol_options"])
+def test_a_faster_kind_of_real_run_does_not_hide_a_slower_one(
     results: paxoscope.Results, key: str
 ) -> None:
     runs = results.runs.assign(system_version="1")
@@ -146,15 +147,6 @@ def test_a_real_run_whose_replies_nobody_checked_is_undecided(results: paxoscope
     real = own | {"host_cores": 1.0}
     checked = real | {"linearizability_checked": 1.0}
     assert [*map(is_undecided, (own, real, checked))] == [False, True, False]
-
-
-def test_a_lone_client_and_a_saturated_disk_show_the_limits_of_the_disk(tmp_path: Path) -> None:
-    disk = {"crash_model": "full", "disk_sync_ms": 4.0, "disk_mb_s": 0.2, "window": 64}
-    durable = run(tmp_path, replicas=3, request_bytes=100, clients=[1, 800], **disk)
-    model = {"protocol": "raft", "profile": "tcp-10mbit"}
-    found = fit_disk(durable.points, model)
-    assert found["disk_sync_ms"].value == pytest.approx(4, rel=0.3)
-    assert found["disk_mb_s"].value == pytest.approx(0.2, rel=0.1)
 
 
 def test_a_real_system_gets_the_cores_that_it_used_when_they_limited_it(

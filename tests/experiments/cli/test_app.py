@@ -84,9 +84,9 @@ def test_a_sweep_ends_with_a_table_of_its_points(bench: Bench) -> None:
     ]
     assert header == ["protocol", "n", "clients", "req/s", "ms", "ms", "µs/req", "by", "runs"]
     assert [(*row[:4], *row[-3:]) for row in rows] == [
-        ("jpaxos", "3", "1", "70", "21,429", "clients", "ok"),
+        ("jpaxos", "3", "1", "70.0", "21,429", "clients", "ok"),
         ("jpaxos", "3", "1,000", "70,000", "21.4", "clients", "ok"),
-        ("spaxos", "3", "1", "70", "21,429", "clients", "ok"),
+        ("spaxos", "3", "1", "70.0", "21,429", "clients", "ok"),
         ("spaxos", "3", "1,000", "70,000", "21.4", "clients", "ok"),
     ]
     for fact in ("few-repeats: ", "4 points", "--set repeats=3"):
@@ -256,18 +256,12 @@ def test_a_sweep_that_loses_its_cluster_prints_how_to_resume(
     assert result.exit_code == 1
 
 
-def test_the_report_is_written_and_its_path_printed(
-    bench: Bench, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    report = ModuleType("dashboards.report.suite_report")
-    report.write = lambda folder, _: folder / "report.html"  # type: ignore[attr-defined] # Stand-in.
-    monkeypatch.setitem(sys.modules, "dashboards.report.suite_report", report)
-    monkeypatch.setattr("dashboards.report.suite_report", report, raising=False)
+def test_the_report_is_written_and_its_path_printed(bench: Bench) -> None:
     result = _invoke("run", str(bench.suite), "--out", str(bench.out))
     finding, conditions, path = result.stdout.splitlines()[-3:]
     assert "3 hosts on Ray" in conditions
     assert all(fact in finding for fact in ("JPaxos and S-Paxos", "clients", "1,000"))
-    assert "JPaxos and S-Paxos reach about the same throughput." in finding
+    assert "times" not in finding, "neither has reached its peak"
     assert path == f"report: {bench.out / 'report.html'}"
     again = _invoke("report", str(bench.out))
     assert again.stdout == f"report: {bench.out / 'report.html'}\n"
@@ -279,7 +273,7 @@ def test_the_terminal_and_the_report_have_the_same_main_finding(bench: Bench) ->
     for protocols in ("[jpaxos, spaxos]", "raft"):
         options = "--out", str(bench.out), "--set", f"protocol={protocols}"
         result = _invoke("run", str(bench.suite), *options)
-        sentence = "JPaxos and S-Paxos reach about the same throughput."
+        sentence = "Neither JPaxos nor S-Paxos reached its peak"
         assert sentence in result.stdout
         html = (bench.out / "report.html").read_text()
         assert sentence in re.sub("<[^>]*>", "", html)

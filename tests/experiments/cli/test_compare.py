@@ -50,16 +50,12 @@ def test_a_point_shows_both_sides_the_change_and_its_interval(tmp_path: Path) ->
     result = compared(tmp_path, RUNS, slower(RUNS, 0.5))
     name, throughput, *others = block(result, "protocol=jpaxos clients=100")
     assert name[0] == "worse:"
-    assert throughput[:2] == ["throughput", "req/s"]
-    before, after, change, low, to, high, verdict = throughput[2:]
+    assert throughput[0] == "req/s"
+    before, after, change, low, to, high, verdict = throughput[1:]
     assert int(before.replace(",", "")) == pytest.approx(2 * int(after.replace(",", "")), abs=2)
     assert (change, to, verdict) == ("-50.0%", "to", "worse")
     assert float(low.rstrip("%")) < -50 < float(high.rstrip("%")) < 0
-    assert [line[:2] for line in others] == [
-        ["latency", "p50"],
-        ["latency", "p99"],
-        ["CPU", "µs/request"],
-    ]
+    assert [line[:2] for line in others] == [["p50", "ms"], ["p99", "ms"], ["CPU", "µs/req"]]
 
 
 @pytest.mark.parametrize(
@@ -153,6 +149,11 @@ def test_a_folder_without_results_is_refused(tmp_path: Path) -> None:
     good = folder(tmp_path / "a", RUNS)
     assert_refused(invoke(good, tmp_path / "none"), "no results here")
     assert invoke(good / "runs.parquet", good).exit_code == 0
+
+
+def test_a_file_in_a_result_folder_is_not_taken_for_that_folder(tmp_path: Path) -> None:
+    (other := folder(tmp_path / "a", RUNS) / "some.csv").touch()
+    assert invoke(other, other.parent).exit_code == 2
 
 
 def test_a_corrupt_folder_is_refused(tmp_path: Path) -> None:

@@ -1,5 +1,6 @@
 """`paxoscope tune` on a backend that needs no cluster."""
 
+import math
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -7,13 +8,15 @@ import pytest
 from msgspec.structs import replace
 from typer.testing import CliRunner, Result
 
+import paxoscope
 from experiments.cli.app import app
 from experiments.results import store
 from experiments.results.tables import RunResult
 from experiments.runner import tuning as search
 from experiments.runner.sweep import Backend
-from experiments.suite import RunSpec, expand, load_suite
+from experiments.suite import RunSpec, expand, load_suite, parse
 from experiments.suite.run_config import RunConfig
+from tests.support.facts import numbers
 from tests.support.fake_backend import FakeBackend, measured
 
 pytestmark = pytest.mark.slow
@@ -117,12 +120,10 @@ def test_many_cores_do_not_make_the_search_blind(
     """All trials at once would be a random choice."""
     monkeypatch.setattr("experiments.runner.tuning.available_cores", lambda: 64)
     asked: list[int] = []
-    measure = search._measure
+    with_points = search.with_points
     monkeypatch.setattr(
-        "experiments.runner.tuning._measure",
-        lambda suite, choices, *others: (
-            asked.append(len(choices)) or measure(suite, choices, *others)
-        ),
+        "experiments.runner.tuning.with_points",
+        lambda suite, points: asked.append(len(points)) or with_points(suite, points),
     )
     virtual = ("--set", "backend=simulation", "--set", "network_delay_ms=1")
     tuning.run("--p99-ms", "10", "--trials", "25", "--set", "protocol=jpaxos", *virtual)
@@ -162,3 +163,18 @@ def test_a_suite_without_settings_to_choose_from_is_refused(tuning: Tuning) -> N
     result = tuning.run("--p99-ms", "10", "--set", "clients=10", "--set", "window=1")
     assert result.exit_code == 2
     assert "--set 'window=[1, 10, 50]'" in result.output
+
+
+def test_the_best_rate_is_the_highest_that_overloads_nothing(tmp_path: Path) -> None:
+    """The leader sends 1,008 bytes twice, so 10 Mbit/s carry 615 requests/s."""
+    hosts = {"backend": "simulation", "protocol": "raft", "profile": "ethernet-10mbit"}
+    load = {"request_bytes": 1000, "clients": 200, "warmup_s": 0.5, "duration_s": 2}
+    rates = {"arrival_rate_rps": [100, 300, 500, 580, 650, 700, 900, 2000]}
+    suite = parse({"name": "rates", "base": hosts | load, "axes": rates})
+    (found,) = search.tune(suite, tmp_path, p99_ms=1000, trials=8, address=None, on_trial=id)
+    assert len({each.settings["arrival_rate_rps"] for each in found.trials}) == 8
+    assert found.best.settings == {"arrival_rate_rps": 580}
+    results = paxoscope.load(tmp_path)
+    assert numbers(results.findings.sentence)[-3:] == ["1000", "580", "574"]
+    older = paxoscope.Results(tmp_path, results.runs.assign(overloaded=math.nan))
+    assert {*paxoscope.compare(older, results).points["verdict"]} <= {"within", "unclear"}

@@ -16,7 +16,8 @@ from experiments.results.peaks import TRIAL
 from experiments.results.store import ResultsWriter
 from experiments.results.tables import RunResult
 from experiments.runner import backends
-from experiments.runner.suite_run import runs_left, time_left_s
+from experiments.runner.suite_run import time_left_s
+from experiments.runner.sweep import pending_runs
 from experiments.runner.time_estimate import expected_s
 from experiments.suite import RunSpec, load_suite
 from experiments.suite.run_config import RunConfig
@@ -114,7 +115,7 @@ def test_the_protocol_family_is_a_separate_evaluation(stage: Stage) -> None:
 def test_the_announced_time_includes_all_that_a_search_for_a_peak_runs(tmp_path: Path) -> None:
     suite = load_suite("design_prices")
     with ResultsWriter(tmp_path, suite) as results:
-        runs = runs_left(suite, results)
+        runs = pending_runs(suite, results)
     assert {run.config.peak_role for run in runs} == {TRIAL, ""}
     assert time_left_s(suite, runs) > expected_s(runs)
 

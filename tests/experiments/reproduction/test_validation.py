@@ -3,7 +3,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from dashboards.report import model_reports
+from dashboards.report import folder_report
 from experiments.calibration.prediction import config_with
 from experiments.reproduction import validation
 from experiments.reproduction.validation import Source, fitted_settings, sources
@@ -49,4 +49,4 @@ def test_the_paxos_of_the_mencius_paper_is_predicted_without_a_fit(
     monkeypatch.setattr(validation, "sources", lambda: [first])
     (point,) = validation.validate(tmp_path, Terminal(quiet=True)).studies[0].points
     assert abs(point.error) < 0.04
-    assert study.source in model_reports.write(tmp_path).read_text()
+    assert study.source in folder_report.write(tmp_path).read_text()

@@ -40,10 +40,10 @@ def draw(seed: int) -> list[RunConfig]:
 
 
 def short_and_long(config: RunConfig) -> list[dict[str, float]]:
-    """Return the metrics of a run, and of one with twice its warm-up and twice its window."""
+    """Return the metrics of a run, and of one with twice its warm-up and four windows."""
     short = simulate(config)
     steady = short.measured_config(config)
-    times = {"warmup_s": 2 * steady.warmup_s, "duration_s": 2 * steady.duration_s}
+    times = {"warmup_s": 2 * steady.warmup_s, "duration_s": 4 * steady.duration_s}
     longer = replace(config, run_length="fixed", **times)
     return [run_metrics(steady, short.tables), run_metrics(longer, simulate(longer).tables)]
 

@@ -710,3 +710,11 @@ def test_programs_of_the_release_get_half_an_interval() -> None:
     point = {"throughput_rps": 10.0, "throughput_rps_low": 9.0, "throughput_rps_high": 13.0}
     assert statistics.half_interval(point, "throughput_rps") == 3.0
     assert math.isnan(statistics.half_interval({"throughput_rps": 10.0}, "throughput_rps"))
+
+
+def test_the_noise_of_arrivals_is_no_recovery() -> None:
+    rng = np.random.default_rng(1)
+    times = [
+        statistics.recovery_s(1.0 * rng.poisson(20, 80), np.array([2.0]), 200) for _ in range(50)
+    ]
+    assert sum(each > 0.2 for each in times) <= 1

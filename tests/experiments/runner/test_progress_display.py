@@ -26,8 +26,12 @@ RUNS = expand(SUITE)
 
 def _row(throughput_rps: float = 1000.0, outcome: str = OK, safety: str = OK) -> Row:
     measures = ("latency_ms_p50", "latency_ms_p95", "latency_ms_p99", "cpu_us_per_request")
-    verdicts = {"outcome": outcome, "safety": safety, "wall_s": 9.0, "dilation": 1.0}
-    limit = {"limited_by": "uplink", "busiest_resource": "uplink of the leader"}
+    verdicts = {"outcome": outcome, "safety": safety, "faults": "", "wall_s": 9.0, "dilation": 1.0}
+    limit = {
+        "limited_by": "uplink",
+        "busiest_resource": "uplink of the leader",
+        "busiest_share": 1.0,
+    }
     return dict.fromkeys(measures, 1.5) | verdicts | limit | {"throughput_rps": throughput_rps}
 
 
@@ -97,8 +101,8 @@ def test_a_suite_with_faults_shows_waits_and_recovery_times() -> None:
     }
     table = _printed(rows, suite)
     assert re.search(r" wait +recovery +\n", table)
-    assert re.search(r" none .* 0\.80 +- +ok", table)
-    assert re.search(r" 0 kill host 1; 1 kill host leader .* 0\.80 +0\.90 +ok", table)
+    assert re.search(r" none .* 0\.800 +- +ok", table)
+    assert re.search(r" 0 kill host 1; 1 kill host leader .* 0\.800 +0\.900 +ok", table)
 
 
 def test_a_suite_without_faults_shows_no_waits() -> None:
@@ -139,14 +143,14 @@ def test_long_values_of_a_swept_setting_are_folded_on_80_columns() -> None:
     rows = {run.run_id: _row() | gaps for run in expand(suite)}
     table = _printed(rows, suite, width=80)
     assert "\N{HORIZONTAL ELLIPSIS}" not in table
-    assert {"recovery", "leader;", "follower", "0.90"} <= {*table.split()}
+    assert {"recovery", "leader;", "follower", "0.900"} <= {*table.split()}
 
 
 def test_measured_values_keep_three_digits() -> None:
     run = next(run for run in RUNS if run.repeat == 0)
     latencies = {"latency_ms_p50": 0.4567, "latency_ms_p99": 4567.8, "cpu_us_per_request": 45.67}
     table = _printed({run.run_id: _row() | latencies})
-    assert re.search(r" 0\.46 +4,568 +45\.7 ", table)
+    assert re.search(r" 0\.457 +4,568 +45\.7 ", table)
 
 
 def test_each_warning_has_its_reason_the_number_of_runs_and_advice() -> None:
@@ -218,8 +222,5 @@ def test_a_point_shows_its_groups_although_they_are_not_swept() -> None:
     assert re.search(r"raft +5 +10 +7 +1,000", table)
 
 
-@pytest.mark.parametrize(("name", "has_column"), [("sharded", True), ("7 groups", False)])
-def test_groups_have_a_column_unless_their_case_names_them(name: str, has_column: bool) -> None:
-    suite = Suite(name="s", base={"protocol": "raft"}, cases={"one": {}, name: {"groups": 7}})
-    table = _printed({run.run_id: _row() for run in expand(suite)}, suite)
-    assert bool(re.search(r"case +groups", table)) == has_column
+def test_a_low_throughput_keeps_its_digits() -> None:
+    assert "0.0500" in _printed({run.run_id: _row(0.05) for run in RUNS})

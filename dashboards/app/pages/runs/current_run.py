@@ -9,12 +9,14 @@ from html import unescape
 from typing import Any
 
 import dash_mantine_components as dmc
+import pandas as pd
 from dash import Dash, Input, Output, State, dcc, html, no_update
 
 from dashboards.app.components import error_alert, graph, tile
 from dashboards.app.result_index import ResultIndex, SweepWatcher, WatchedSweep
 from dashboards.plots.time_series.progress import fault_events, new_data, run_in_progress
-from dashboards.style import theme
+from experiments.results.estimate import in_words
+from experiments.results.measures import MEASURES, USUAL
 from experiments.results.progress_file import CurrentRun, Progress, ProgressSample
 from experiments.runner.time_estimate import format_duration
 
@@ -149,13 +151,9 @@ def _current(progress: Progress) -> Iterator[Any]:
 
 
 def _tiles(run: CurrentRun, last: ProgressSample) -> Sequence[Any]:
-    numbers = {
-        "Throughput": theme.format_si(last.throughput_rps, "requests/s"),
-        "Median latency": _ms(last.latency_ms_p50),
-        "99th percentile": _ms(last.latency_ms_p99),
-        "Time": f"{last.time_s:.0f} of {run.config.load_s:g} s",
-    }
-    return [tile(title, value) for title, value in numbers.items()]
+    known = pd.Series({key: getattr(last, key) for key in USUAL}, dtype=float).to_dict()
+    time = tile("Time", f"{last.time_s:.0f} of {run.config.load_s:g} s")
+    return [*(tile(MEASURES[key].label, in_words(known, key)) for key in USUAL), time]
 
 
 def _recent_events(run: CurrentRun) -> Iterator[Any]:
@@ -166,9 +164,3 @@ def _recent_events(run: CurrentRun) -> Iterator[Any]:
     words += [f"{each.time_s:.1f} s {unescape(each.text)}" for each in events[-EVENTS_LISTED:]]
     if words:
         yield dmc.Text(f"Events: {'; '.join(words)}", size="sm")
-
-
-def _ms(latency_ms: float | None) -> str:
-    if latency_ms is None:
-        return theme.MISSING_VALUE
-    return f"{theme.format_significant(latency_ms)} ms"

@@ -41,22 +41,25 @@ from dashboards.app.pages.runs import current_run, table
 from dashboards.app.pages.runs.metrics import METRICS, SETTINGS
 from dashboards.app.pages.runs.plot_catalog import (
     CUSTOM,
-    PLOT_TYPES,
     Selection,
+    can_draw,
     code,
+    draw,
     limit_lines,
     missing,
     select_plot,
 )
-from dashboards.app.pages.runs.url_state import KEYS, RunsState, usual_x
+from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import Folder, ResultIndex, SweepWatcher
 from dashboards.findings import conditions
+from dashboards.plots.catalogue import CATALOGUE
 from dashboards.plots.curves import (
     LATENCIES,
     PERCENTILES,
     distinguishing_settings,
     varying_settings,
 )
+from dashboards.plots.scatter import KEYS, usual_x
 from dashboards.style import theme
 from dashboards.style.setting_labels import label
 from experiments.analysis.result_checks import PERCENTILE
@@ -260,7 +263,7 @@ def _connect_figure(app: Dash, results: ResultIndex) -> None:
         },
         prevent_initial_call=True,
     )
-    def draw(
+    def redraw(
         shown: Mapping[str, Any] | None, choices: Mapping[str, str | None], folders: list[str]
     ) -> dict[str, Any]:
         if shown is None:  # The table has not loaded yet.
@@ -347,7 +350,7 @@ def _controls(results: ResultIndex, state: RunsState) -> list[Any]:
     points = results.points(state.folders)
     if points.empty:
         return [*(_select(key, "", {}, "") for key in CHOICES), dmc.Box(id="runs-axes")]
-    figures = {name: each.title for name, each in PLOT_TYPES.items() if each.can_draw(points)}
+    figures = {name: each.plot.title for name, each in CATALOGUE.items() if can_draw(name, points)}
     varied = varying_settings(points, KEYS)
     x = state.x or usual_x(points)
     settings = {key: SETTINGS[key].title for key in SETTINGS if key in {*varied, x}}
@@ -427,17 +430,16 @@ def _drawn(chosen: Selection) -> dict[str, Any]:
         return _nothing_drawn("No valid run passes these filters. Remove one of them.")
     name = select_plot(chosen.state, chosen.points)
     drawn, hint = limit_lines(chosen, name)
-    plot = PLOT_TYPES[name]
     try:
-        figure = plot.draw(drawn)
+        figure = draw(drawn, name)
     except ResultsError as error:
         return _nothing_drawn(f"This figure cannot be drawn: {error}.")
     lacking = missing(drawn) if name == CUSTOM else []
     return {
         "figure": figure,
-        "code": code(drawn, plot),
+        "code": code(drawn, name),
         "notice": " ".join([*lacking, hint]),  # A text, because components are slow to replace.
-        "see": plot.description,
+        "see": CATALOGUE[name].plot.description,
         "conditions": conditions(chosen.points),
         "axes": _axes_style(name),
         "comparison": _comparison(chosen),

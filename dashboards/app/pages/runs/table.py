@@ -11,34 +11,22 @@ import pandas as pd
 from dashboards.app.export import to_csv
 from dashboards.app.pages.runs.current_run import describe
 from dashboards.app.pages.runs.metrics import SETTINGS
-from dashboards.app.pages.runs.url_state import KEYS, PROTOCOL, RunsState
+from dashboards.app.pages.runs.url_state import PROTOCOL, RunsState
 from dashboards.app.result_index import ResultIndex, WatchedSweep
 from dashboards.paper.tables import intervals, to_latex
 from dashboards.plots.curves import distinguishing_settings
-from dashboards.plots.time_series.events import has_faults
+from dashboards.plots.scatter import KEYS
 from dashboards.style import theme
 from experiments.results.limits import limit_name
-from experiments.results.statistics import ENDS, has_own_latencies, is_valid, ratio
+from experiments.results.measures import MEASURES, in_tables
+from experiments.results.statistics import ENDS, is_valid, ratio
 from experiments.results.tables import failure_reason
 
-_AFTER_FAULTS = {
-    "leaderless_s": "Without a leader (s)",
-    "unavailability_s": "Longest wait (s)",
-}
-_BY_OPERATION = {
-    "read_ms_p50": "Reads, p50 (ms)",
-    "write_ms_p50": "Writes, p50 (ms)",
-}
-MEASURES = {
-    "throughput_rps": "Requests/s",
-    "latency_ms_p50": "p50 (ms)",
-    "latency_ms_p99": "p99 (ms)",
-    **_BY_OPERATION,
-    "cpu_us_per_request": "CPU per request (µs)",
-    **_AFTER_FAULTS,
-}
-"""The measured columns, with their titles. `<column>_low` and `<column>_high` have the interval,
-and `<column>_text` all three. Those that no run has measured are not shown."""
+_SHOWN = [key for key, each in MEASURES.items() if each.heading]
+"""The measured columns of rows. `<column>_low` and `<column>_high` have the interval, and
+`<column>_text` all three with their marks."""
+
+_CAVEATS = ("overloaded", "lower_bound_percentile", "unanswered")
 
 _HEIGHT_PIXELS = 420
 
@@ -113,7 +101,7 @@ def running_row(folder: str, sweep: WatchedSweep) -> dict[str, Any]:
     now = msgspec.structs.asdict(run.moments[-1]) if run.moments else {}
     settings = msgspec.structs.asdict(run.config)
     return {
-        **{key: now[key] for key in MEASURES if key in now},
+        **{key: now[key] for key in _SHOWN if key in now},
         **_settings({**settings, "folder": folder}, list(settings)),
         **about,
     }
@@ -126,14 +114,15 @@ def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]
         return []
     measures = [
         {
-            "field": key,
-            "headerName": title,
+            "field": (key := each.column),
+            "headerName": each.heading,
+            "headerTooltip": f"{each.label}: {each.meaning}",
             "filter": "agNumberColumnFilter",
             "minWidth": 120,
             "cellClass": "measure",  # It shows the interval in a second line.
             "valueFormatter": {"function": f"measured(params.value, params.data.{key}_text)"},
         }
-        for key, title in _shown_measures(runs)
+        for each in in_tables(runs)
     ]
     return [
         *map(_setting_column, _setting_keys(runs)),
@@ -142,15 +131,6 @@ def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]
         {"field": "repeats", "filter": "agNumberColumnFilter"},
         {"field": "note", "tooltipField": "note", "minWidth": 200, "width": 330},
     ]
-
-
-def _shown_measures(table: pd.DataFrame) -> list[tuple[str, str]]:
-    hidden = {
-        *(() if has_faults(table).any() else _AFTER_FAULTS),
-        *(() if has_own_latencies(table) else _BY_OPERATION),
-        *(() if table["cpu_us_per_request"].notna().any() else ["cpu_us_per_request"]),
-    }
-    return [(key, title) for key, title in MEASURES.items() if key not in hidden]
 
 
 def _setting_keys(runs: pd.DataFrame) -> list[str]:
@@ -166,12 +146,9 @@ def _settings(row: Mapping[Any, Any], keys: Sequence[str]) -> dict[str, Any]:
 
 def _measured(point: Mapping[Any, Any]) -> dict[str, float | str | None]:
     """Return each measure, the ends of its interval, and all three as text."""
-    found: dict[str, float | str | None] = {}
-    for key in MEASURES:
-        numbers = {f"{key}{end}": point[f"{key}{end}"] for end in ENDS}
-        found |= {name: each if math.isfinite(each) else None for name, each in numbers.items()}
-        found[f"{key}_text"] = theme.measured(point, key).replace(" (", "\n(")
-    return found
+    keys = [*_CAVEATS, *(f"{key}{end}" for key in _SHOWN for end in ENDS)]
+    texts = {f"{key}_text": theme.measured(point, key).replace(" (", "\n(") for key in _SHOWN}
+    return {**{key: point[key] if math.isfinite(point[key]) else None for key in keys}, **texts}
 
 
 def _setting_column(key: str) -> dict[str, Any]:
@@ -191,18 +168,21 @@ def as_text(
     """Return rows and intervals as CSV or, if `kind` is "tex", as a table for LaTeX."""
     frame = pd.DataFrame(list(rows))
     titles = {column["field"]: column.get("headerName") or column["field"] for column in shown}
+    measured = [key for key in titles if key in _SHOWN]
+    # Missing values are None, as JSON has them.
+    numbers = frame.reindex(columns=[*_CAVEATS, *(k + e for k in measured for e in ENDS)])
+    estimates = {key: intervals(numbers.astype(float), key) for key in measured}
     if kind == "tex":
-        measured = [key for key in titles if key in MEASURES]
-        # Missing values are None, as JSON has them.
-        numbers = frame.astype({f"{key}{end}": float for key in measured for end in ENDS})
-        frame = frame.assign(**{key: intervals(numbers, key) for key in measured})
         # Notes are sentences, too wide for a paper.
         shown_keys = [key for key in titles if key in frame and key != "note"]
-        return to_latex(frame[shown_keys].rename(columns=titles))
+        return to_latex(frame.assign(**estimates)[shown_keys].rename(columns=titles))
+    for key, column in estimates.items():
+        if any(each.is_lower_bound for each in column):
+            frame[f"{key}_is_lower_bound"] = [each.is_lower_bound for each in column]
     ends = {
-        f"{key}{end}": f"{title}{end.replace('_', ', ')}"
+        f"{key}{end}": title + end.replace("_", ", ", 1).replace("_", " ")
         for key, title in titles.items()
-        for end in ENDS
+        for end in (*ENDS, "_is_lower_bound")
     }
     return to_csv(frame[[key for key in ends if key in frame]].rename(columns=ends))
 
@@ -214,10 +194,10 @@ def compare(one: Mapping[Any, Any], other: Mapping[Any, Any]) -> list[tuple[str,
     """Return a row for each measure of two points: its title, both values, and their ratio."""
     return [
         (
-            title,
-            theme.measured(one, key),
+            each.heading,
+            theme.measured(one, key := each.column),
             theme.measured(other, key),
             theme.format_interval(ratio(other, one, key), "times"),
         )
-        for key, title in _shown_measures(pd.DataFrame([one, other]))
+        for each in in_tables(pd.DataFrame([one, other]))
     ]

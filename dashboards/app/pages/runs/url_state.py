@@ -6,16 +6,11 @@ from dataclasses import dataclass, fields
 from typing import Any
 from urllib.parse import parse_qs, urlencode
 
-import pandas as pd
-
 from dashboards.app.pages.runs.metrics import METRICS, SETTINGS
-from dashboards.plots.curves import LATENCIES, rows_of, varying_settings
-from dashboards.plots.curves import SETTINGS as FURTHER_KEYS
+from dashboards.plots.curves import LATENCIES
+from dashboards.plots.scatter import KEYS
 
 PROTOCOL = "protocol"
-
-KEYS = (PROTOCOL, "clients", *FURTHER_KEYS, "folder")
-"""Columns that can distinguish two points: the whole configuration, and the folder."""
 
 
 @dataclass(frozen=True)
@@ -83,18 +78,3 @@ def filter_by(settings: Mapping[str, Any]) -> str:
         for key, value in settings.items()
     }
     return json.dumps(model) if model else ""
-
-
-def usual_x(points: pd.DataFrame) -> str:
-    """Return the setting for the horizontal axis: the first that joins points, else `clients`."""
-    return usual_axes(points)[0]
-
-
-def usual_axes(points: pd.DataFrame) -> tuple[str, list[str]]:
-    """Return the setting of `usual_x`, and the settings that distinguish lines."""
-    swept = varying_settings(points, KEYS)
-    for key in filter(swept.__contains__, SETTINGS):
-        others = [each for each in swept if each != key]
-        if len({*rows_of(points, others)}) < len(points):
-            return key, others
-    return "clients", [key for key in swept if key != "clients"]

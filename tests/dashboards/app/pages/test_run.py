@@ -7,10 +7,10 @@ from typing import Any
 import pandas as pd
 import pytest
 
-from dashboards.app.pages.run import MEANINGS, layout, run_link
+from dashboards.app.pages.run import layout, run_link
 from dashboards.app.result_index import ResultIndex
 from experiments.results import store
-from experiments.suite.run_config import RunConfig
+from experiments.suite.run_config import DECLARED, RunConfig
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import failed, results_with_faults, runs_of
 from tests.support.page_content import drawn_by_code, graphs, links, texts
@@ -63,7 +63,7 @@ def test_a_run_has_its_figures_and_the_code_that_draws_them(
     text = texts(shown)
     assert "below its peak" in text
     assert re.search(r"This run reached \d+% of that", text)
-    assert text.index("its peak") < text.index("99.9th percentile")
+    assert text.index("its peak") < text.index("99.9th percentile latency")
     assert "CPU of all hosts | not modelled" in text
 
 
@@ -74,8 +74,8 @@ def test_changed_settings_come_first_with_their_meaning(tmp_path: Path) -> None:
 
 
 def test_every_setting_has_a_description() -> None:
-    assert MEANINGS.keys() == set(RunConfig.__struct_fields__)
-    assert all(MEANINGS.values())
+    assert DECLARED.keys() == set(RunConfig.__struct_fields__)
+    assert all(each.description for each in DECLARED.values())
 
 
 def test_a_failed_run_shows_the_reason_and_the_available_data(tmp_path: Path) -> None:
@@ -101,8 +101,8 @@ def test_warnings_are_shown_beside_the_affected_numbers(tmp_path: Path) -> None:
     text = texts(page_of(tmp_path, alone))
     tiles = dict(re.findall(r"\| ([\w. ]+) \| [^|]* \| Warnings: ([^|]*) \|", text))
     assert "Throughput" not in tiles, "the missing repeats concern all numbers"
-    assert " 5 " in tiles["99.9th percentile"]
-    assert "99th percentile" not in tiles
+    assert " 5 " in tiles["99.9th percentile latency"]
+    assert "99th percentile latency" not in tiles
     assert "Safety" not in tiles
 
 

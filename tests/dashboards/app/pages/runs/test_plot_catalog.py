@@ -10,14 +10,17 @@ import pytest
 
 from dashboards.app.pages.runs.plot_catalog import (
     CUSTOM,
-    PLOT_TYPES,
     Selection,
+    can_draw,
     code,
+    draw,
     limit_lines,
     select_plot,
 )
-from dashboards.app.pages.runs.url_state import RunsState, usual_x
+from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import ResultIndex
+from dashboards.plots.catalogue import CATALOGUE
+from dashboards.plots.scatter import usual_x
 from tests.dashboards.plots.test_relief import relieved_runs
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import (
@@ -75,7 +78,7 @@ def select_all(results: ResultIndex, state: RunsState) -> Selection:
 
 def drawable(results: ResultIndex, *folders: str) -> set[str]:
     points = select_all(results, RunsState(folders=folders)).points
-    return {key for key, drawing in PLOT_TYPES.items() if drawing.can_draw(points)}
+    return {name for name in CATALOGUE if can_draw(name, points)}
 
 
 def test_the_swept_settings_decide_which_plots_are_available(results: ResultIndex) -> None:
@@ -190,13 +193,13 @@ def test_the_python_code_draws_the_same_figure(
     monkeypatch.setattr(go.Figure, "show", lambda _: None)  # It would open a browser.
     chosen = select_all(results, state)
     assert select_plot(state, chosen.points) == state.figure
-    drawing = PLOT_TYPES[state.figure]
     names: dict[str, Any] = {}
-    exec(code(chosen, drawing), names)  # noqa: S102 # Users paste this code.
+    exec(program := code(chosen, state.figure), names)  # noqa: S102 # Users paste this code.
+    assert "dashboards" not in program
     # The row names in `customdata` differ, because the code loads the results itself.
     pasted, drawn = (
         each.for_each_trace(lambda trace: trace.update(customdata=None))
-        for each in (names["figure"], drawing.draw(chosen))
+        for each in (names["figure"], draw(chosen, state.figure))
     )
     assert pasted.to_json() == drawn.to_json()
 
@@ -210,7 +213,7 @@ def test_every_mark_with_a_hover_label_refers_to_a_point_or_run(
     known = {*chosen.points.index, *(runs["folder"] + "/" + runs["run_id"])}
     labelled = [
         trace
-        for trace in PLOT_TYPES[state.figure].draw(chosen).data
+        for trace in draw(chosen, state.figure).data
         if trace.hoverinfo != "skip" and trace.x is not None and trace.x[0] is not None
     ]
     assert labelled
@@ -228,5 +231,5 @@ def test_the_python_code_selects_only_the_chosen_points(
     state = RunsState(folders=("clients",), figure="throughput_by_clients")
     chosen = Selection.of(results, state, points.index[points["clients"] > 1])
     names: dict[str, Any] = {}
-    exec(code(chosen, PLOT_TYPES["throughput_by_clients"]), names)  # noqa: S102 # As above.
-    assert set(names["points"]["clients"]) == {10, 100}
+    exec(code(chosen, "throughput_by_clients"), names)  # noqa: S102 # As above.
+    assert set(names["results"].points["clients"]) == {10, 100}

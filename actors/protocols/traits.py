@@ -1,0 +1,65 @@
+"""The properties of settings that other code acts on.
+
+They stand in the annotation of a setting's field, beside its range and description. No other module
+keeps a list of settings: it asks for those with a trait.
+"""
+
+from enum import Flag, auto
+from functools import cache
+from typing import NamedTuple, get_type_hints
+
+from msgspec import Meta
+
+
+class Trait(Flag):
+    """A property of a setting."""
+
+    NONE = 0
+    CPU_COST = auto()
+    """It is CPU time that a modelled host spends."""
+    OVERHEAD = auto()
+    """A real network or a real system adds it to our messages (`actors.host_limits.overheads`)."""
+    RANDOM = auto()
+    """With another value than its default, results depend on the seed."""
+    CAPACITY = auto()
+    """It changes the computed capacity much, as all limits of hosts do."""
+    TUNED = auto()
+    """A search for the peak may choose it."""
+    SHOWN = auto()
+    """The value that a search chooses is shown, because it shapes the peak."""
+    THROTTLE = auto()
+    """Its value can keep the throughput below the peak."""
+
+
+class InWords(NamedTuple):
+    """How the methods paragraph states a setting. `{}` stands for its value."""
+
+    template: str
+
+
+class Declared(NamedTuple):
+    """What the field of a setting declares."""
+
+    traits: Trait
+    title: str
+    """The title of an axis or a column, which ends with the unit. By default, its name."""
+    description: str
+    words: str
+    """The template of `InWords`, or empty."""
+
+
+@cache
+def declared(settings: type) -> dict[str, Declared]:
+    """Return what each field of a class of settings declares, by its name and in order."""
+    found = {}
+    for key, annotation in get_type_hints(settings, include_extras=True).items():
+        marks = {type(mark): mark for mark in annotation.__metadata__}
+        words = marks.get(InWords, InWords("")).template
+        meta, traits = marks[Meta], marks.get(Trait, Trait.NONE)
+        found[key] = Declared(traits, meta.title or key, meta.description, words)
+    return found
+
+
+def settings_with(traits: Trait, settings: type) -> tuple[str, ...]:
+    """Return the names of the fields of a class of settings that have any of these traits."""
+    return tuple(key for key, each in declared(settings).items() if each.traits & traits)

@@ -1,0 +1,128 @@
+"""Declares the measured columns of the table of runs: what each means, and how it is shown.
+
+A new column needs an entry here, beside the code that computes it. Older results then get nan, and
+a `Measure` has a median over repeats and can be on an axis.
+"""
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+import pandas as pd
+
+
+class Measure(NamedTuple):
+    """A number that each run measures."""
+
+    column: str
+    name: str
+    """Its name in a sentence."""
+    unit: str
+    meaning: str
+    heading: str = ""
+    """Its short title in tables of points, with the unit. Without one, they do not show it."""
+    brief: str = ""
+    """The same in the terminal."""
+
+    @property
+    def label(self) -> str:
+        """Its name at the beginning of a line."""
+        return self.name[0].upper() + self.name[1:]
+
+    @property
+    def title(self) -> str:
+        """Its title on an axis, with the unit in parentheses."""
+        return f"{self.label} ({self.unit})"
+
+
+def _latency(q: str, name: str, *, is_shown: bool = False) -> Measure:
+    """Return the measure of a percentile, such as "99.9", of the latency of all requests."""
+    meaning = f"{q}% of the requests took at most so long"
+    titles = (f"p{q} (ms)", f"p{q} ms") if is_shown else ()
+    return Measure(f"latency_ms_p{q.replace('.', '')}", name, "ms", meaning, *titles)
+
+
+def _of_operation(kind: str, q: str) -> Measure:
+    """Return the measure of a percentile of the latency of reads or of writes."""
+    heading = f"{kind.title()}s, p{q} (ms)" if q in ("50", "99") else ""
+    meaning = f"{q}% of the {kind}s took at most so long"
+    column = f"{kind}_ms_p{q.replace('.', '')}"
+    return Measure(column, f"latency of {kind}s, p{q}", "ms", meaning, heading)
+
+
+_BY_OPERATION = [
+    _of_operation(kind, q) for kind in ("read", "write") for q in ("50", "95", "99", "99.9")
+]
+_HOSTS = {"leader_host": "the leader's host", "other_hosts": "another host"}
+_USAGE = (
+    ("cpu_cores", "CPU of", "cores", "busy cores"),
+    ("network_mbit_s_out", "network out,", "Mbit/s", "sent to other hosts and to clients"),
+    ("network_mbit_s_in", "network in,", "Mbit/s", "received from other hosts and from clients"),
+)
+
+_ALL = (
+    Measure("throughput_rps", "throughput", "requests/s", "answered in the measured window",
+            "Requests/s", "req/s"),
+    Measure("latency_ms_mean", "mean latency", "ms", "from the first attempt to the reply"),
+    _latency("50", "median latency", is_shown=True),
+    _latency("95", "95th percentile latency"),
+    _latency("99", "99th percentile latency", is_shown=True),
+    _latency("99.9", "99.9th percentile latency"),
+    Measure("service_ms_p50", "service time, p50", "ms", "open loop, from when a request was sent"),
+    Measure("service_ms_p99", "service time, p99", "ms", "open loop, from when a request was sent"),
+    *_BY_OPERATION,
+    Measure("missed_read_share", "missed reads", "share", "reads that found no value"),
+    Measure("loading_share", "loading requests", "share", "requests that still loaded the store"),
+    Measure("cpu_us_per_request", "CPU of all hosts", "µs/request", "without that of the clients",
+            "CPU per request (µs)", "CPU µs/req"),
+    Measure("in_flight", "requests in flight", "count", "arrived and not answered, on average"),
+    Measure("lag_ms", "lag of the modelled hosts", "ms", "mean lateness of the latest actor"),
+    Measure("leaderless_s", "time without a leader", "s", "from a fault until another replica led",
+            "Without a leader (s)"),
+    Measure("unavailability_s", "longest wait", "s", "of a client for a reply",
+            "Longest wait (s)", "wait s"),
+    Measure("recovery_s", "recovery", "s", "from a fault until the throughput was back",
+            brief="recovery s"),
+    Measure("leader_changes", "leader changes", "count", "how often the leader was replaced"),
+    *(
+        Measure(f"{column}_{whose}", f"{name} {host}", unit, meaning)
+        for column, name, unit, meaning in _USAGE
+        for whose, host in _HOSTS.items()
+    ),
+)  # fmt: skip
+
+MEASURES: Mapping[str, Measure] = {each.column: each for each in _ALL}
+"""The columns that a point has the median and the interval of."""
+
+THROUGHPUT, MEAN_LATENCY, WAIT = "throughput_rps", "latency_ms_mean", "unavailability_s"
+
+USUAL = (THROUGHPUT, "latency_ms_p50", "latency_ms_p99")
+"""The measures that every summary has."""
+
+AFTER_FAULTS = ("leaderless_s", WAIT, "recovery_s")
+"""The measures that only runs with faults show."""
+
+DIAGNOSTICS = (
+    "completed", "retried", "dropped", "rejected", "failed", "unknown", "unanswered",
+    "lower_bound_percentile", "overloaded", "in_flight_first_third", "in_flight_last_third",
+    "filling_share", "filling_requests", "burst_share", "throughput_error_share", "p99_error_share",
+    "window_full_share", "window_start_s", "window_s", "linearizability_checked", "host_cores",
+    "link_mbit_s", "cpu_cores_busiest_client_actor", "cpu_us_per_request_leader_host",
+    "cpu_us_per_request_other_hosts", "batch_bytes_mean",
+)  # fmt: skip
+"""Further numbers of a run, by which it is judged. docs/results.md describes them."""
+
+
+def has_own_latencies(table: pd.DataFrame) -> bool:
+    """Return whether reads and writes differ in latency, by more than the width of buckets."""
+    difference = table["read_ms_p50"] - table["write_ms_p50"]
+    return bool((difference.abs() > 0.05 * table["write_ms_p50"]).any())
+
+
+def in_tables(table: pd.DataFrame) -> list[Measure]:
+    """Return the measures that a table of these runs or points shows."""
+    hidden = {
+        *(() if table["faults"].any() else AFTER_FAULTS),
+        *(() if has_own_latencies(table) else (each.column for each in _BY_OPERATION)),
+    }
+    shown = (each for each in _ALL if each.heading and each.column not in hidden)
+    return [each for each in shown if table[each.column].notna().any()]

@@ -1,0 +1,87 @@
+"""Terminal, report, dashboard, LaTeX, CSV, `compare` and `tune` show the same marked estimate."""
+
+import io
+import re
+from pathlib import Path
+
+import pandas as pd
+import pytest
+
+from dashboards.app.pages.runs import table as runs_page
+from dashboards.app.result_index import ResultIndex
+from dashboards.report.results import Results
+from dashboards.report.run_table import run_table
+from experiments.analysis.comparison import compare
+from experiments.results.estimate import AT_LEAST, MISSING_VALUE, format_significant
+from experiments.results.statistics import summarise
+from experiments.runner.progress_display import points_table
+from experiments.runner.tuning import Trial
+from experiments.suite import Suite
+from tests.laws.drawn import Draw, brief, stored
+
+P99 = "latency_ms_p99"
+
+
+def shown(suite: Suite, results: Results) -> dict[str, str]:
+    """Return the 99th percentile of a single point in each output, as plain text."""
+    runs, index, name = results.runs, ResultIndex(results.folder.parent), [results.folder.name]
+    terminal = points_table(suite, runs.set_index("run_id", drop=False).to_dict("index"), 200)
+    report = run_table(runs, results.warnings)
+    rows, columns = runs_page.table_rows(index, name), runs_page.columns(index, name)
+    csv = pd.read_csv(io.StringIO(runs_page.as_text(rows, columns, "csv"))).iloc[0]
+    texts = {
+        "terminal": next(next(iter(e.cells)) for e in terminal.columns if "p99" in e.header),
+        "report": dict(zip(report.heads, report.rows[0], strict=True))["p99 (ms)"],
+        "dashboard": rows[0][f"{P99}_text"],
+        "its LaTeX": _cell(runs_page.as_text(rows, columns, "tex"), "p99"),
+        "its CSV": AT_LEAST * bool(csv.get("p99 (ms), is lower bound"))
+        + format_significant(csv["p99 (ms)"]),
+        "paper": _cell(results.latex_table(), "Latency p99"),
+        "compare": compare(runs, runs)[f"{P99}_b_text"][0],
+    }
+    return {name: _plain(text) for name, text in texts.items()}
+
+
+def _cell(latex: str, title: str) -> str:
+    """Return the number in a column of a table with one row."""
+    lines = latex.splitlines()
+    heads = re.sub(r"\\multicolumn\{2\}\{c\}(\{.*?\})", r"\1 & ", lines[2]).split("&")
+    at = [each.strip(" {}\\") for each in heads].index(title)
+    return lines[-3].split("&")[at].removesuffix(r"\\")
+
+
+def _plain(text: str) -> str:
+    median = re.sub(r"[\s,]", "", text.partition("(")[0]).replace(r"\geq", AT_LEAST)
+    return median if re.search(r"\d", median) else MISSING_VALUE
+
+
+@pytest.mark.slow
+def test_all_outputs_agree(draw: Draw, tmp_path: Path) -> None:
+    settings = brief(draw) | {"jitter_ms": draw.choice((0, 2))}
+    suite, results = stored(tmp_path / "laws", settings, draw.choice((1, 3)))
+    if results and results.runs[P99].notna().all():
+        texts = shown(suite, results)
+        assert len({*texts.values()}) == 1, texts
+        (point,) = summarise([results.runs.to_dict("records")])
+        is_known = texts["terminal"][0].isdigit()
+        assert Trial({}, 1.0, point[P99], point).is_within(1e6) == is_known
+
+
+def test_every_output_marks_a_lower_bound(tmp_path: Path) -> None:
+    load = {"network_delay_ms": 5, "clients": 3, "warmup_s": 0.3, "duration_s": 1.5}
+    outage = {"faults": "0.3 pause host 0; 0.3 pause host 1", "cooldown_s": 0.3}
+    assert {*shown(*stored(tmp_path / "laws", load | outage)).values()} == {f"{AT_LEAST}1526"}
+
+
+@pytest.mark.slow
+def test_the_map_and_the_findings_have_the_same_ties(draw: Draw, tmp_path: Path) -> None:
+    places = draw.sample(["ireland", "tokyo", "virginia", "oregon"], 3)
+    a, b, c = places
+    ab, ac, bc = (draw.between(50, 100) for _ in places)
+    regions = f"{a} {b} {ab}, {a} {c} {ac}, {b} {c} {bc}"
+    base = {"regions": regions, "network_delay_ms": 0.1, "clients": 3, "client_actors": 3}
+    protocols = draw.sample(["raft", "jpaxos", "spaxos", "mencius"], 2)
+    _, results = stored(tmp_path, base | {"warmup_s": 1}, axes={"protocol": protocols})
+    labels = [each.text for each in results.figure("latency_map").layout.annotations]
+    clear = [fact for fact in results.findings.facts if "lower latency" in fact.value]
+    assert len(clear) == 3 - sum("tie" in text for text in labels)

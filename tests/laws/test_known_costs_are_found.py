@@ -1,0 +1,82 @@
+"""Calibration on simulated runs returns their costs within 10%, or says that a cost is open."""
+
+from pathlib import Path
+
+import pytest
+from msgspec.structs import replace
+
+from actors.protocols.config import HostLimits
+from experiments.calibration.calibrate import fit_runs
+from experiments.results.capacity import capacity
+from experiments.suite.run_config import config_of
+from tests.laws.drawn import PATIENT, Draw, Settings, stored
+
+pytestmark = pytest.mark.slow
+
+_NOT_MODELLED = ("profile", "disk", "dilation", "cores_per_host", "modelled_cores")
+LIMITS = [key for key in HostLimits.__struct_fields__ if key not in _NOT_MODELLED]
+
+_TYPICAL = {
+    "egress_mbit_s": 20,
+    "ingress_mbit_s": 20,
+    "network_delay_ms": 1,
+    "packet_header_bytes": 66,
+    "cpu_us_per_client_request": 400,
+    "cpu_us_per_message": 400,
+    "disk_sync_ms": 4,
+    "disk_mb_s": 1,
+}
+"""With these values, and 100 of all others, each cost is a visible part of the usage."""
+
+
+def mistakes(folder: Path, hosts: Settings, **parts: object) -> dict[str, tuple[float, ...]]:
+    """Return the limits that calibration gets wrong without saying so: true and fitted values."""
+    times = {"warmup_s": 1.0, "duration_s": 2.0, "window": 8, "batch_bytes_max": 16_000}
+    times["heartbeat_interval_ms"] = (
+        2000  # On hosts this slow, they would be a tenth of all messages.
+    )
+    _, results = stored(folder, PATIENT | times | hosts, **parts)
+    model, _, fitted, costs, notes = fit_runs(results.runs, None, None, {})
+    found = model.limits(costs, fitted)
+    is_open = {key for key in LIMITS if key in costs and costs[key].is_open}
+    is_open |= {key for key in LIMITS if key not in found and key in " ".join(notes)}
+    if len(fitted) > 1:  # Even open costs add up to the capacity of a system that was not measured.
+        true = config_of(fitted[0].row | {"seed": 1, "replicas": 7, "crash_model": "crash_stop"})
+        predicted_rps = capacity(replace(true, **found)).throughput_rps
+        assert predicted_rps == pytest.approx(capacity(true).throughput_rps, rel=0.1)
+    return {
+        key: (hosts[key], found.get(key))
+        for key in hosts.keys() & {*LIMITS} - is_open
+        if found.get(key) != pytest.approx(hosts[key], rel=0.1)
+    }
+
+
+def test_known_costs_are_found(draw: Draw, tmp_path: Path) -> None:
+    """If a new limit of hosts fails here, give its field a trait, or add it to `NETWORK`."""
+    hosts: Settings = {key: _TYPICAL.get(key, 100) * draw.between(0.7, 1.5) for key in LIMITS}
+    hosts["protocol"] = draw.choice(("raft", "jpaxos", "multipaxos"))
+    busy = {"clients": 100, "duration_s": 4.0}
+    cases = {
+        f"{replicas} {size}": busy | {"replicas": replicas, "request_bytes": size, **batches}
+        for replicas in (3, 5)
+        for size, batches in ((100, {"batch_delay_ms": 50}), (2000, {"batch_bytes_max": 4100}))
+    }
+    if draw.chance(0.5):
+        hosts = {key: value for key, value in hosts.items() if "disk" not in key}
+    else:
+        hosts["crash_model"] = "full"
+        cases["alone"] = {"clients": 1, "request_bytes": 100}
+    assert mistakes(tmp_path, hosts, cases=cases) == {}, hosts
+
+
+def test_a_sync_is_not_taken_for_the_time_to_write(tmp_path: Path) -> None:
+    hosts = {"protocol": "raft", "profile": "tcp-100mbit", "request_bytes": 16_000, "window": 8}
+    disk = {"crash_model": "full", "disk_sync_ms": 5, "disk_mb_s": 4, "batch_bytes_max": 65_507}
+    assert mistakes(tmp_path, hosts | disk, axes={"clients": [1, 100]}) == {}
+
+
+def test_groups_do_not_count_for_the_bandwidth_of_a_disk(tmp_path: Path) -> None:
+    hosts = {"protocol": "raft", "profile": "tcp-100mbit", "replicas": 5, "request_bytes": 2000}
+    disk = {"crash_model": "full", "disk_mb_s": 1, "clients": 100}
+    cases = {"one": {}, "many": {"groups": 0, "group_replicas": 3}}
+    assert mistakes(tmp_path, hosts | disk, cases=cases) == {}

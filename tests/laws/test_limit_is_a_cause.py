@@ -1,0 +1,85 @@
+"""Relax what `limited_by` names: the throughput rises. Relaxing something else helps no more."""
+
+import pytest
+
+from actors.protocols.config import CPU_COSTS
+from experiments.results import limits
+from experiments.results.capacity import batch_settings
+from tests.laws.drawn import Draw, Settings, loaded, rate, row, steady
+from tests.support.simulated import point
+
+pytestmark = pytest.mark.slow
+
+RISE, NOISE = 1.05, 1.2
+
+
+def relaxed(settings: Settings, latency_ms: float, *names: str) -> Settings:
+    """Return settings with more of these limits. Those that do not exist stay."""
+    config = point(**settings)
+    batches = batch_settings(config)
+    doubled = {
+        limits.UPLINK: {"egress_mbit_s": 2},
+        limits.DOWNLINK: {"ingress_mbit_s": 2},
+        limits.CPU: dict.fromkeys(CPU_COSTS, 0.5),
+        limits.DISK: {"disk_mb_s": 2, "disk_sync_ms": 0.5},
+        limits.BATCH_SIZE: {batches.size: 2},
+        **{window: {window: 8} for window in limits.WINDOWS},
+    }
+    factors = {key: by for name in names for key, by in doubled.get(name, {name: 2}).items()}
+    changed = {key: getattr(config, key) * by for key, by in factors.items()}
+    waiting = {batches.delay: latency_ms / 4} if batches.delay in names else {}
+    return settings | changed | waiting
+
+
+def test_the_named_limit_is_a_cause(draw: Draw) -> None:
+    settings = steady(loaded(draw))
+    run = row(point(**settings), with_cause=True)
+    limit, batches = run["limited_by"], batch_settings(point(**settings))
+
+    def gain(*names: str) -> float:
+        changed = relaxed(settings, run["latency_ms_mean"], *names)
+        return rate(changed) / run["throughput_rps"] if changed != settings else 1.0
+
+    own, of_load = gain(limit), [limits.CLIENTS, batches.window, limits.BATCH_SIZE]
+    # Below saturation, any faster resource shortens the round trip of closed-loop clients.
+    rivals = [*limits.RESOURCES] * limits.is_peak(run) + of_load
+    same = {limit, limits.BATCH_SIZE} if limit in limits.WINDOWS else {limit}  # It holds batches.
+    rivals = [each for each in rivals if each not in same]
+    tried = rivals if own < RISE else draw.sample(rivals, min(2, len(rivals)))
+    assert {each: by for each in tried if (by := gain(each)) > NOISE * own} == {}, (limit, own)
+    nearly_saturated = [limits.busiest(run).resource] * (run["busiest_share"] > 0.8)
+    tied = (gain(limit, *rivals, *more) for more in ([], [batches.delay], nearly_saturated))
+    assert own >= RISE or max(tied) >= RISE, "not even with what ties with it"
+    assert run["busiest_share"] >= limits.SATURATED_SHARE or not limits.is_peak(run)
+
+
+def test_a_window_limits_if_larger_batches_take_longer() -> None:
+    relays = {"protocol": "pigraft", "protocol_options": "relay_groups=1", "replicas": 5}
+    load = {"request_bytes": 4000, "clients": 35, "warmup_s": 0.2, "duration_s": 0.6}
+    config = point(**relays, **load, profile="tcp-100mbit", window=5)
+    assert row(config, with_cause=True)["limited_by"] == "window"
+
+
+def test_of_two_saturated_links_the_one_that_all_hosts_saturate_is_the_limit() -> None:
+    """Each host of Mencius receives 4,008 bytes and their headers: 2,980 fill 100 Mbit/s."""
+    load = {"request_bytes": 4000, "clients": 1000, "warmup_s": 1.5, "duration_s": 4}
+    found = row(point(**load, profile="tcp-100mbit", protocol="mencius", replicas=5, window=8))
+    assert found["throughput_rps"] == pytest.approx(2980, rel=0.02)
+    assert limits.limit_name(found) == "downlink of every host"
+
+
+@pytest.mark.parametrize("design", [{"clients": 4}, {"clients": 200, "groups": 0}])
+def test_a_busy_cpu_is_no_peak_if_many_more_clients_would_fill_the_batches(design: dict) -> None:
+    """They reach 816 and 3,397 requests/s, and with enough clients 1,564 and 4,494."""
+    hosts = {"protocol": "raft", "replicas": 5, "network_delay_ms": 0.4, "modelled_cores": 2}
+    costs = {"cpu_us_per_client_request": 900, "cpu_us_per_executed_request": 250}
+    load = {"cpu_us_per_message": 150, "request_bytes": 200, "warmup_s": 0.5, "duration_s": 1}
+    assert not limits.is_peak(row(point(**hosts, **costs, **load, **design), with_cause=True))
+
+
+def test_an_experiment_measures_the_workload_and_not_the_loading_of_its_store() -> None:
+    """Twice the clients give 1.72 times the throughput, and eight times the window 1.02."""
+    store = {"service": "kv", "kv_writes": "put", "kv_keys": 250, "kv_get_fraction": 0.9}
+    hosts = {"protocol": "raft", "profile": "tcp-10mbit", "network_delay_ms": 5, "window": 1}
+    load = {"reads_from": "any_replica", "request_bytes": 2000, "clients": 4, "duration_s": 2}
+    assert row(point(**store, **hosts, **load), with_cause=True)["limited_by"] == "clients"

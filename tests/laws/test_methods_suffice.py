@@ -1,0 +1,56 @@
+"""A setting that changes a result changes the methods paragraph. Limits of hosts are in words."""
+
+import pandas as pd
+import pytest
+
+from actors.protocols.config import HostLimits
+from dashboards.paper.methods import methods
+from dashboards.paper.references import PLAIN
+from experiments.results.measures import MEASURES
+from experiments.suite.run_config import KINDS, config_of
+from tests.laws.drawn import Draw, Settings, brief, other_value, row
+from tests.support.facts import numbers
+from tests.support.simulated import point
+
+_NOT_MODELLED = ("profile", "disk", "dilation", "cores_per_host")
+_PROVENANCE = {"commit": "", "paxoscope_version": "0", "ray_version": "0", "system_version": ""}
+
+
+def paragraph(run: Settings) -> str:
+    return methods(pd.DataFrame([_PROVENANCE | run]), PLAIN)
+
+
+def left_out(settings: Settings, keys: list[str]) -> list[str]:
+    """Return the settings whose change does not show in the paragraph, but in the results."""
+    run = row(point(**settings))
+    before, found = paragraph(run), []
+    for key in keys:
+        if (value := other_value(settings, key)) is not None:
+            changed = point(**settings | {key: value})
+            same_results = run | {each: getattr(changed, each) for each in KINDS}
+            if paragraph(same_results) == before:
+                after = row(config_of(same_results))
+                expected = pytest.approx([run[each] for each in MEASURES], nan_ok=True)
+                found += [key] * ([after[each] for each in MEASURES] != expected)
+    return found
+
+
+def test_the_methods_suffice(draw: Draw) -> None:
+    settings = brief(draw)
+    assert left_out(settings, draw.sample([*KINDS], 10)) == [], settings
+
+
+@pytest.mark.long
+def test_the_methods_have_every_setting() -> None:
+    hosts = {"protocol": "raft", "profile": "srds12", "network_delay_ms": 5, "crash_model": "full"}
+    load = {"service": "kv", "kv_keys": 10, "clients": 6, "warmup_s": 0.1, "duration_s": 0.3}
+    assert left_out(hosts | load, [*KINDS]) == []
+
+
+@pytest.mark.parametrize("key", [k for k in HostLimits.__struct_fields__ if k not in _NOT_MODELLED])
+def test_each_limit_of_hosts_is_in_words(key: str) -> None:
+    """If this fails, give the field `InWords` and a trait, or a sentence in `about_hosts`."""
+    settings = {"profile": "srds12", "crash_model": "full", "warmup_s": 0, "duration_s": 0.1}
+    text = paragraph(row(point(**settings, clients=1)) | {key: 37})
+    assert {"37", "74"} & {*numbers(text)}, "its value, or that of a round trip"
+    assert key not in text

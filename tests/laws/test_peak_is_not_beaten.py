@@ -1,0 +1,60 @@
+"""Other values of the settings that a search chooses give at most 10% more than its peak."""
+
+import math
+
+import pytest
+from msgspec.structs import asdict
+
+from experiments.results.capacity import batch_settings, request_bytes_in_batch
+from experiments.results.store import Row
+from experiments.runner.peak_search import PeakPlan
+from experiments.suite import parse
+from experiments.suite.run_config import KINDS, config_of
+from tests.benchmarks.peaks import best_capacity_rps
+from tests.laws.drawn import PATIENT, Draw, Settings, rate, row, steady, system
+
+pytestmark = pytest.mark.slow
+
+
+def peak_of(settings: Settings) -> Row:
+    base = settings | {"backend": "simulation"}
+    suite = parse({"name": "laws", "peak": True, "loads_below_peak": 0, "base": base})
+    (search,) = PeakPlan(suite, {}).searches
+    while search.next:
+        search.add(row(search.next.config, with_cause=True))
+    return max((found for _, found in search.trials), key=lambda found: found["throughput_rps"])
+
+
+def test_a_peak_is_not_beaten(draw: Draw) -> None:
+    peak = peak_of(system(draw))
+    config, most_rps = config_of(peak), 1.1 * peak["throughput_rps"]
+    if best_capacity_rps(config) <= most_rps:
+        return  # Arithmetic proves it.
+    names, found = batch_settings(config), {key: asdict(config)[key] for key in KINDS} | PATIENT
+    for _ in range(3):
+        window, requests = draw.choice((1, 2, 8, 32)), draw.choice((8, 32, 128))
+        other = {
+            "clients": math.ceil(config.clients * draw.choice((1, 2, 4))),
+            names.window: window,
+            names.size: min(requests * request_bytes_in_batch(config) + 16, 400_000),
+            names.delay: draw.choice((0, 0.1, 0.25)) * peak["latency_ms_mean"],
+        }
+        times = {key: found.pop(key, 0) for key in ("warmup_s", "duration_s")}
+        assert rate(steady(found | other, 12)) <= most_rps, (other, times)
+
+
+@pytest.mark.long
+def test_the_search_fills_the_batches_of_groups_on_a_busy_cpu() -> None:
+    """A host serves a third of the clients and executes all: 1 / (333 + 100 µs) is 2,308/s."""
+    hosts = {"protocol": "raft", "groups": 0, "network_delay_ms": 0.5, "request_bytes": 100}
+    costs = {"cpu_us_per_client_request": 1000, "cpu_us_per_executed_request": 100}
+    peak = peak_of(hosts | costs | {"cpu_us_per_message": 200})
+    assert peak["throughput_rps"] == pytest.approx(2308, rel=0.06)
+    assert peak["limited_by"] == "CPU"
+
+
+def test_a_search_keeps_the_latency_well_below_a_fixed_duration() -> None:
+    """A disk of 2 MB/s writes at most 995 requests of 2,010 bytes in a second."""
+    disk = {"crash_model": "full", "disk_sync_ms": 12, "disk_mb_s": 2, "network_delay_ms": 0.5}
+    load = {"protocol": "spaxos", "request_bytes": 2000, "warmup_s": 2, "duration_s": 5}
+    assert 900 < peak_of(disk | load)["throughput_rps"] < 995
