@@ -32,6 +32,10 @@ BURST_BYTES_MIN = 32 * 1024
 RATE_MBIT_S_MIN = 0.1
 RATE_MBIT_S_MAX = 100_000
 
+SINGLE_PACKETS_MBIT_S_MAX = 100
+"""Faster links keep segmentation offload: without it, a core moves only about 700 Mbit/s. With it,
+a veth counts one header for many segments, so a saturated link reads 96%."""
+
 QUEUE_MS = 50
 """How long data may wait for an interface before more of it is dropped."""
 
@@ -111,8 +115,10 @@ class Network:
             rate = f"{limits.rate_mbit_s * 1e6:.0f}bit"
             burst = max(BURST_BYTES_MIN, round(limits.rate_mbit_s * 1e3 / 8 * BURST_MS))
             bucket = f"tbf rate {rate} burst {burst} latency {QUEUE_MS}ms"
-            _call(f"tc -netns {namespace} qdisc add dev eth0 root {bucket}")
-            _call(f"tc -netns {switch} qdisc add dev {host} root {bucket}")
+            for end, device in ((namespace, "eth0"), (switch, host)):
+                _call(f"tc -netns {end} qdisc add dev {device} root {bucket}")
+                if limits.rate_mbit_s <= SINGLE_PACKETS_MBIT_S_MAX:
+                    _call(f"ip -netns {end} link set dev {device} gso_max_segs 1")
         if self._group is not None:
             cgroups.create_cgroup(self._group / host, limits.cores)
 

@@ -117,6 +117,28 @@ def test_traffic_is_limited_in_both_directions(
     assert traffic_bytes(network, receiver)[1] > SENT_BYTES
 
 
+@pytest.mark.parametrize(("sender", "receiver"), ["ab", "ba"])
+def test_a_slow_host_counts_the_headers_of_every_packet(
+    network: Network, sender: str, receiver: str
+) -> None:
+    """Its rate is charged for them: 1,448 bytes of a stream take 1,514 on the link."""
+    serving = _start(network, receiver, SERVE)
+    _wait_for_line(serving, "ready")
+    _run(network, sender, SEND, ADDRESSES[receiver])
+    serving.communicate(timeout=TIMEOUT_S)
+    assert max(traffic_bytes(network, "b")) >= SENT_BYTES * 1514 / 1448
+
+
+@pytest.mark.parametrize("rate_mbit_s", [0, 1000])
+def test_a_fast_host_keeps_segmentation_offload(network: Network, rate_mbit_s: float) -> None:
+    """Without it, a core moves less than 1,000 Mbit/s."""
+    network.add_host("c", "198.18.0.3/24", Limits(rate_mbit_s))
+    for namespace, device in (("c", "eth0"), ("switch", "c")):
+        show = ("-json", "-details", "link", "show", "dev", device)
+        (link,) = json.loads(output("ip", "-netns", f"{network.name}.{namespace}", *show))
+        assert link["gso_max_segs"] > 1
+
+
 def test_a_fast_host_can_reach_its_rate(network: Network) -> None:
     """Linux fills the bucket of an interface by timers, which are up to a millisecond late."""
     network.add_host("c", "198.18.0.3/24", Limits(rate_mbit_s=10_000))
