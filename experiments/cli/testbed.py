@@ -52,5 +52,5 @@ def _describe(bed: Testbed, hosts: int, rate: float, cores: float) -> str:
     rate_text = f"{rate:g} Mbit/s" if rate else "unlimited"
     cores_text = f"{cores:g}" if cores else "unlimited"
     if cores and cgroups.cgroup_root() is None:
-        cores_text = "unlimited, because this machine has no cgroups for CPU quotas"
+        cores_text = "unlimited, because this machine or container has no cgroups for CPU quotas"
     return f"test bed {bed.number}: hosts = {hosts}, rate = {rate_text}, cores = {cores_text}"

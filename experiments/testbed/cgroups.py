@@ -28,7 +28,12 @@ def cgroup_root() -> Path | None:
     """Return the folder below which groups can have a quota, or None if there is none."""
     if (V1 / "cpu.cfs_quota_us").is_file():
         return V1
-    with suppress(OSError):  # Not permitted, such as in a container.
+    with suppress(OSError):  # Most containers mount it read-only.
+        # Only the machine's root has no type. A container's accepts `+cpu` despite its processes,
+        # but then becomes "domain threaded", and no process can enter its children.
+        kind, processes = V2 / "cgroup.type", V2 / "cgroup.procs"
+        if kind.exists() and (kind.read_text().strip() != "domain" or processes.read_text()):
+            return None
         if "cpu" in (V2 / "cgroup.controllers").read_text().split():
             (V2 / "cgroup.subtree_control").write_text("+cpu")
             return V2

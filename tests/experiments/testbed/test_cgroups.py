@@ -60,6 +60,32 @@ def test_version_2_without_delegation_of_the_cpu_is_not_used(v2: Path) -> None:
     assert cgroups.cgroup_root() is None
 
 
+@pytest.mark.parametrize(
+    ("kind", "processes", "is_usable"),
+    [
+        ("domain", "1\n", False),
+        ("domain threaded", "", False),
+        ("domain invalid", "", False),
+        ("domain", "", True),
+    ],
+)
+def test_the_group_of_a_container_is_changed_only_if_its_children_can_have_processes(
+    v2: Path, kind: str, processes: str, is_usable: bool
+) -> None:
+    """Linux accepts `+cpu` in a group with processes, and makes its children "domain invalid"."""
+    files = {"controllers": "cpu", "type": f"{kind}\n", "procs": processes, "subtree_control": ""}
+    for name, text in files.items():
+        (v2 / f"cgroup.{name}").write_text(text)
+    assert cgroups.cgroup_root() == (v2 if is_usable else None)
+    assert _read(v2)["cgroup.subtree_control"] == ("+cpu" if is_usable else "")
+
+
+def test_the_root_of_the_machine_is_used_although_it_has_processes(v2: Path) -> None:
+    (v2 / "cgroup.controllers").write_text("cpu")
+    (v2 / "cgroup.procs").write_text("2\n")
+    assert cgroups.cgroup_root() == v2
+
+
 def test_a_group_is_removed_once_its_processes_have_left_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
