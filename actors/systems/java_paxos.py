@@ -133,7 +133,7 @@ class JavaPaxos(NamedTuple):
 
 
 def _properties(deployment: Deployment) -> Mapping[str, str | int]:
-    """Return the settings of a run by their names in Java. JPaxos ignores those of S-Paxos."""
+    """Return the settings of a run by their names in Java. Only S-Paxos reads the last one."""
     config = deployment.config
     return {
         **{
@@ -146,6 +146,7 @@ def _properties(deployment: Deployment) -> Mapping[str, str | int]:
         "MaxBatchDelay": round(config.batch_delay_ms),
         "FDSendTimeout": max(1, round(config.heartbeat_interval_ms)),
         "FDSuspectTimeout": round(config.suspect_timeout_ms),
+        # In JPaxos, these two batch the requests that a follower forwards to the leader.
         "replica.ForwardMaxBatchSize": config.dissemination_batch_bytes_max,
         "replica.ForwardMaxBatchDelay": round(config.dissemination_batch_delay_ms),
         # With 0, the thread that sends acknowledgements would never sleep.

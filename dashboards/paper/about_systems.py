@@ -35,7 +35,7 @@ def hosts(runs: pd.DataFrame) -> Iterator[str]:
 
 
 def clients(runs: pd.DataFrame) -> Iterator[str]:
-    """Describe how clients treated a real system, where that differs from a protocol."""
+    """Describe how a real system and its clients differ from a protocol."""
     real = runs[is_real(runs)]
     if real["faults"].any() or (real["unknown"] > 0).any():
         yield (
@@ -44,3 +44,9 @@ def clients(runs: pd.DataFrame) -> Iterator[str]:
         )
     if (real["kv_writes"].isin(["update", "read_and_update"]) & (real["service"] == "kv")).any():
         yield f"In {protocol_names(real)}, an update wrote the whole record."
+    java = real[real["protocol"].isin(["jpaxos_java", "spaxos_java"])]
+    if any("main_class" not in options for options in java["protocol_options"]):
+        yield (
+            "The Java replicas ran the echo service of their build. As shipped, it takes a "
+            "snapshot about every 20,000 requests in JPaxos, and every 10 in S-Paxos."
+        )

@@ -92,8 +92,8 @@ def _other_settings(runs: pd.DataFrame) -> Iterator[str]:
     runs = runs.assign(seed=runs["seed"] - runs["repeat"])  # Each repeat takes the next seed.
     # Readers do not know what the name of a profile or a workload implies.
     changed = {key for key, default in defaults().items() if (runs[key] != default).any()}
-    has_protocols = not is_real(runs).all()
-    keys = [*_KEY_SETTINGS * has_protocols, *sorted(changed - _DESCRIBED)]
+    first = [key for key in _KEY_SETTINGS if key in changed or not is_real(runs).all()]
+    keys = [*first, *sorted(changed - _DESCRIBED)]
     if not keys:
         return
     settings = listed(f"{key} = {values(runs[key])}" for key in keys)

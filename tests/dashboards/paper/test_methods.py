@@ -43,6 +43,19 @@ def test_a_protocol_of_the_user_has_no_citation() -> None:
     assert r"We measured my\_paxos with" in methods(runs(protocol="my_paxos"), LATEX)
 
 
+@pytest.mark.parametrize(("options", "is_shipped"), [("", True), ("main_class=my.Service", False)])
+def test_the_echo_services_in_java_are_not_said_to_do_the_same_work(
+    options: str, is_shipped: bool
+) -> None:
+    java = runs(protocol="spaxos_java", system_version="1", protocol_options=options)
+    assert ("20,000" in about("snapshot", java)) == is_shipped
+    assert not about("snapshot", runs())
+
+
+def test_the_window_of_a_real_system_is_stated_if_it_was_changed() -> None:
+    assert "window = 17" in text_of(runs(protocol="jpaxos_java", system_version="1", window=17))
+
+
 # --- Workload -----------------------------------------------------------------------------------
 
 
