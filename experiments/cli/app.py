@@ -383,7 +383,7 @@ def grade(
         list[Path],
         argument(
             "PATH...",
-            "Solutions, or a folder or zip file of them, as Moodle and Canvas hand it out.",
+            "Solutions, or a folder or zip file of them, from Moodle, Canvas or Blackboard.",
         ),
     ],
     exercise: Annotated[

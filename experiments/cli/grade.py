@@ -1,6 +1,7 @@
 """`paxoscope exercises` and `paxoscope grade`: the exercises of students, and their grades."""
 
 import os
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
@@ -48,14 +49,19 @@ def grade(
     Raises InputError and OSError.
     """
     wanted = None if exercise is None else _exercise_named(exercise)
-    hand_ins = collect(files, wanted)
+    hand_ins, skipped = collect(files, wanted)
     for path in filter(None, (json_file, csv_file)):
         make_folder(path.parent)
     console = Terminal()
     verdicts = _judge(hand_ins, limits, wanted, console)
-    console.print(_table(verdicts))
+    paths = [*(each.path for each in hand_ins), *skipped]
+    folder = os.path.commonpath([os.path.dirname(os.path.abspath(path)) for path in paths])
+    for other in skipped:
+        console.print(f"not graded: {os.path.relpath(other, folder)}", soft_wrap=True)
+    console.print(_table(verdicts, folder))
     passed = sum(verdict.passed for verdict in verdicts.values())
-    console.print(f"{passed} of {len(verdicts)} passed")
+    rest = f"; {len(skipped)} not graded, listed above the table" if skipped else ""
+    console.print(f"{passed} of {len(verdicts)} passed{rest}")
     if json_file is not None:
         replace_file(json_file, _as_json(verdicts))
     if csv_file is not None:
@@ -92,7 +98,7 @@ def _judge(
     return {each: found[each] for each in hand_ins}
 
 
-def _table(verdicts: Mapping[HandIn, Verdict]) -> Table:
+def _table(verdicts: Mapping[HandIn, Verdict], folder: str) -> Table:
     """Return the verdicts. The exercises have a column if not all files are named after theirs."""
     has_students = any(each.student for each in verdicts)
     are_named = all(each.stem == verdict.exercise for each, verdict in verdicts.items())
@@ -102,11 +108,13 @@ def _table(verdicts: Mapping[HandIn, Verdict]) -> Table:
         table.add_column("exercise", no_wrap=True)
     table.add_column("result", no_wrap=True)
     table.add_column("reason", overflow="fold")
-    folder = os.path.commonpath([os.path.dirname(os.path.abspath(each.path)) for each in verdicts])
+    rows = Counter((each.student, each.student_id, one.exercise) for each, one in verdicts.items())
     for each, verdict in verdicts.items():
         exercise = [verdict.exercise or "?"] * has_exercises
         result = Text("passed", "green") if verdict.passed else Text("failed", "red")
-        who = each.student or os.path.relpath(each.path, folder)
+        who = f"{each.student} ({each.student_id})" if each.student_id else each.student
+        if not who or rows[each.student, each.student_id, verdict.exercise] > 1:
+            who = f"{who}\n{os.path.relpath(each.path, folder)}".lstrip()
         table.add_row(who, *exercise, result, verdict.reason)
     return table
 

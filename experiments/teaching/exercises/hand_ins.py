@@ -2,7 +2,7 @@
 
 Archives are read in memory and never extracted, so their paths cannot lead anywhere. What is wrong
 with one student's upload fails only that student. Nobody is left out silently: a student without
-a Python file gets a row that says so.
+a Python file gets a row that says so, and every file without a row is returned as skipped.
 """
 
 import io
@@ -11,9 +11,10 @@ import re
 import unicodedata
 import zipfile
 import zlib
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
-from itertools import pairwise
+from itertools import pairwise, product
+from os.path import basename, dirname
 from pathlib import Path, PurePosixPath
 from typing import IO, NamedTuple
 
@@ -25,9 +26,15 @@ FILE_BYTES_MAX = 1 << 20
 UPLOAD_BYTES_MAX = 50 << 20
 """The limit of a student's own zip file, and of all that is unpacked from it."""
 
-# How learning platforms begin the name of a student's folder or file.
-_MOODLE = re.compile(r"(?P<student>.+?)_(?P<id>\d+)_assignsubmission_")
-_CANVAS = re.compile(r"(?P<student>[^\W\d][^_]*)_(?:LATE_|late_)?(?P<id>\d+)_(?:\d{3,}_|text|link)")
+# How learning platforms name a student's folder or file, as a part of its path.
+_MOODLE = re.compile(r"/(?P<student>[^/]+?)_(?P<id>\d+)_assignsubmission_")
+_BLACKBOARD = re.compile(r"/(?P<student>[^/]+?)(?P<id>)_attempt_\d{4}(-\d\d){5}")
+_CANVAS_QUIZ = re.compile(r"/(?P<student>[^/]+?)(?P<id>\d+)_question_\d+_\d+_")
+_CANVAS_ANONYMOUS = re.compile(r"/(LATE_)?(?P<student>anon)_(?P<id>\w{5})_(\d+_|text|link)")
+_CANVAS = re.compile(
+    r"/(?P<student>[^/]+?)_(LATE_|late_)?(?P<id>\d+)_(\d{3,}_|text|link)[^/]*(\.(?i:zip)/|$)"
+)
+_PLATFORMS = (_MOODLE, _BLACKBOARD, _CANVAS_QUIZ, _CANVAS_ANONYMOUS, _CANVAS)
 
 _NO_WORK = {"__MACOSX", "__pycache__", "__init__.py", "site-packages", "venv"}
 _UNREADABLE = (OSError, EOFError, ValueError, RuntimeError, zipfile.BadZipFile, zlib.error)
@@ -60,22 +67,26 @@ class HandIn(NamedTuple):
         return self.content
 
 
-def collect(paths: Sequence[Path], exercise: Exercise | None = None) -> list[HandIn]:
-    """Return the hand-ins in files, folders and zip files; with `exercise`, only those for it.
+def collect(
+    paths: Sequence[Path], exercise: Exercise | None = None
+) -> tuple[list[HandIn], list[str]]:
+    """Return the hand-ins (for `exercise`) in files, folders and zip files, and the skipped paths.
 
     Raises InputError if a path does not exist or cannot be opened, or if there is nothing to judge.
     """
-    found = {each.path: each for path in paths for each in _in_argument(path)}
+    files = dict.fromkeys(each for path in paths for each in _in_argument(path))
+    found = [*_with_students([*files])]
     by_student: dict[tuple[str, str], list[HandIn]] = {}
-    for each in _with_students([*found.values()]):
+    for each in found:
         by_student.setdefault((each.student, each.student_id), []).append(each)
-    hand_ins = [each for files in by_student.values() for each in _to_judge(files, exercise)]
+    hand_ins = [each for own in by_student.values() for each in _to_judge(own, exercise)]
     if not hand_ins:
         wanted = f"file for {exercise.name}" if exercise else "Python file"
         raise InputError(
             f"{paths[0]}: has no {wanted}; give solutions, or their folder or zip file"
         )
-    return hand_ins
+    judged = {each for each in hand_ins if each.problem != _NOT_PYTHON}
+    return hand_ins, [each.path for each in found if each not in judged]
 
 
 # --- Reading ------------------------------------------------------------------------------------
@@ -103,18 +114,20 @@ def _in_argument(path: Path) -> list[HandIn]:
 
 def _in_folder(folder: Path) -> Iterator[HandIn]:
     try:
-        paths = sorted(path for path in folder.iterdir() if _is_work(path.name))
+        paths = sorted(folder.iterdir())
     except OSError as error:
         yield HandIn(str(folder), problem=f"the folder cannot be read: {_reason(error)}")
         return
     if not paths:
         yield HandIn(str(folder / _NOTHING), problem=_NOT_PYTHON)
     for path in paths:
-        if path.is_symlink():  # It may lead to a file of the lecturer, or of another student.
+        if not _is_work(path.name) or not (path.is_symlink() or path.is_dir() or path.is_file()):
+            yield HandIn(str(path), problem=_NOT_PYTHON)
+        elif path.is_symlink():  # It may lead to a file of the lecturer, or of another student.
             yield HandIn(str(path), problem="it is a link, not a file")
         elif path.is_dir():
             yield from _in_folder(path)
-        elif path.is_file():
+        else:
             yield from _in_file(str(path), _opener(path))
 
 
@@ -124,7 +137,7 @@ def _opener(path: Path) -> _Opener:
 
 def _in_file(path: str, opener: _Opener) -> list[HandIn]:
     """Return a file, or the files in it if it is a student's own zip file."""
-    if not path.lower().endswith(".zip"):
+    if not (path.lower().endswith(".zip") and _is_work(basename(path))):
         return [_if_python(path, opener)]
     upload = _read(path, opener, UPLOAD_BYTES_MAX)
     if upload.problem:
@@ -149,7 +162,9 @@ def _entries(path: str, archive: zipfile.ZipFile) -> Iterator[tuple[str, _Opener
     for entry in sorted(archive.infolist(), key=lambda entry: entry.filename):
         name = _name_of(entry).replace("\\", "/")
         parts = tuple(part for part in name.split("/") if part not in ("", ".", ".."))
-        if parts and all(map(_is_work, parts)):
+        if skipped := next((part for part in parts if not _is_work(part)), None):
+            entries.append((parts[: parts.index(skipped) + 1], False, entry))  # For all below it.
+        elif parts:
             entries.append((parts, name.endswith("/"), entry))
     in_order = sorted({parts for parts, _, _ in entries})  # A folder is followed by its content.
     parents = {one for one, following in pairwise(in_order) if following[: len(one)] == one}
@@ -179,7 +194,9 @@ def _open(archive: zipfile.ZipFile, entry: zipfile.ZipInfo) -> IO[bytes]:
 
 def _if_python(path: str, opener: _Opener) -> HandIn:
     is_python = path.lower().endswith((".py", ".py.txt"))  # Windows hides the second suffix.
-    return _read(path, opener, FILE_BYTES_MAX) if is_python else HandIn(path, problem=_NOT_PYTHON)
+    if is_python and _is_work(basename(path)):
+        return _read(path, opener, FILE_BYTES_MAX)
+    return HandIn(path, problem=_NOT_PYTHON)
 
 
 def _read(path: str, opener: _Opener, bytes_max: int) -> HandIn:
@@ -209,28 +226,55 @@ def _reason(error: Exception) -> str:
 
 
 def _with_students(files: Sequence[HandIn]) -> Iterator[HandIn]:
-    """Name each file's student: as a platform does, or else after the first folder that differs.
-
-    An empty folder counts only if a platform has named it, or if it lies beside those of students.
-    """
-    paths = [PurePosixPath(_printable(os.path.abspath(each.path))) for each in files]
-    parents = {str(path.parent) for path in paths if path.name != _NOTHING}
-    course = PurePosixPath(os.path.commonpath(parents or ["/"]))
-    shared = len(course.parts)
+    """Name the students by one layout for all files: that of a platform, or a folder for each."""
+    paths = [_printable(os.path.abspath(each.path)) for each in files]
+    work = [path for path, each in zip(paths, files, strict=True) if each.problem != _NOT_PYTHON]
+    students = _by_platform(paths, work) or _by_folder(paths, work)
     for each, path in zip(files, paths, strict=True):
-        *folders, name = path.parts[shared:] or [path.name]
-        # What all files share is a student's if only one has handed in. But a folder of the course,
-        # such as cs_101_2026_fall, may look like a file of Canvas.
-        archives = [part for part in path.parts[:shared] if part.lower().endswith(".zip")]
-        found = [*map(_MOODLE.match, path.parts), *map(_CANVAS.match, (*folders, name, *archives))]
-        if named := next(filter(None, found), None):
-            student, student_id = named["student"], named["id"]
-        elif name == _NOTHING and not (len(parents) > 1 and course in path.parents):
-            continue
-        else:
-            own = folders[0] if folders else name if name.endswith(".zip") else ""
-            student, student_id = own.removesuffix(".zip"), ""
+        student, student_id = students.get(path, ("", ""))
         yield each._replace(path=_printable(each.path), student=student, student_id=student_id)
+
+
+def _by_platform(paths: Sequence[str], work: Sequence[str]) -> dict[str, tuple[str, str]]:
+    """Return names and ids by path, if a platform names more students than it leaves folders."""
+    # What all paths share belongs to the course, unless only one student has handed in.
+    for platform, start in product(_PLATFORMS, (len(os.path.commonpath(paths or ["/"])), 0)):
+        found = {path: match for path in paths if (match := platform.search(path, start))}
+        students = {path: (match["student"], match["id"]) for path, match in found.items()}
+        fits = len({*students.values()}) > len({*map(dirname, set(work) - set(found))})
+        if not fits or (platform is _CANVAS and not _is_canvas(found)):
+            continue
+        if platform is _BLACKBOARD:  # The assignment's title comes first; both may contain "_".
+            names = [name for name, _ in students.values()]
+            title_end = os.path.commonprefix(names).rfind("_")  # noqa: RUF071 # These are no paths.
+            return {path: (name[title_end + 1 :], "") for path, (name, _) in students.items()}
+        return students
+    return {}
+
+
+def _is_canvas(found: Mapping[str, re.Match[str]]) -> bool:
+    """Tell Canvas from files such as lab_3_20231234_x.py: it puts several students side by side."""
+    folders = {path[: match.start()] for path, match in found.items()}
+    first, *others = {path[: match.end()] for path, match in found.items()}
+    is_only_upload = not others and first.count(".zip/") == 2  # A zip file in the archive.
+    return is_only_upload or len({match["student"] for match in found.values()}) > len(folders)
+
+
+def _by_folder(paths: Sequence[str], work: Sequence[str]) -> dict[str, tuple[str, str]]:
+    """Name students after the folders or zip files at which their Python files branch."""
+    files = [path for path in paths if basename(path) != _NOTHING]
+    branches = _deepest_folders(work if len(_deepest_folders(work)) > 1 else files) or {"/"}
+    course = os.path.commonpath([*branches])
+    if sum(not path.startswith(f"{course}/") for path in work) >= len(branches):  # One student's.
+        course = os.path.commonpath([course, *map(dirname, work)])
+    layout = re.compile(rf"{re.escape(course.rstrip('/'))}/([^/]+?)(\.zip$|(\.zip)?/)")
+    counted = files if branches == {course} else paths  # An empty folder, only beside others.
+    return {path: (match[1], "") for path in counted if (match := layout.match(path))}
+
+
+def _deepest_folders(paths: Sequence[str]) -> set[str]:
+    folders = {*map(dirname, paths)}
+    return folders - {str(above) for each in folders for above in PurePosixPath(each).parents}
 
 
 def _printable(path: str) -> str:

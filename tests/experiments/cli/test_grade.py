@@ -5,6 +5,7 @@ import json
 import re
 import subprocess
 import sys
+from collections.abc import Mapping
 from pathlib import Path
 
 import pytest
@@ -131,6 +132,26 @@ def test_the_zip_file_of_a_course_becomes_a_sheet_of_grades(tmp_path: Path) -> N
         ["'=Bo", "2", exercise.name, "0"],
         ["Zoë", "1", exercise.name, "1"],
     ]
+
+
+def _shown_for(folder: Path, files: Mapping[str, bytes], *options: str) -> str:
+    (folder / "all.zip").write_bytes(zipped(files))
+    arguments = ["grade", str(folder / "all.zip"), *options]
+    return CliRunner().invoke(app, arguments, env={"COLUMNS": "200"}).output
+
+
+def test_every_file_without_a_row_is_named(tmp_path: Path) -> None:
+    others = ["bo.pdf", "kim/[red]notes.pdf", "kim/late_message.py", "kim/.x.py", "lee/x.pdf"]
+    names = ["kim/small_quorum.py", *others, "lee/venv/a.py", "lee/venv/b.py"]
+    shown = _shown_for(tmp_path, dict.fromkeys(names, b""), "--exercise", "small_quorum")
+    assert {shown.count(name) for name in [*others, "lee/venv"]} == {1}
+
+
+def test_rows_of_one_name_differ_by_their_ids_or_their_files(tmp_path: Path) -> None:
+    names = ["Bo_4711_assignsubmission_file/x.pdf", "Bo_4712_assignsubmission_file/x.pdf"]
+    names += [f"Cem_4713_assignsubmission_file/{name}.zip" for name in ("first", "second")]
+    shown = _shown_for(tmp_path, dict.fromkeys(names, b""))
+    assert all(fact in shown for fact in ("4711", "4712", "first.zip", "second.zip"))
 
 
 def test_an_unknown_exercise_is_refused_with_the_known_ones(tmp_path: Path) -> None:

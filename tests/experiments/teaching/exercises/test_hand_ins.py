@@ -27,7 +27,7 @@ def zipped(files: Mapping[str, bytes], method: int = zipfile.ZIP_DEFLATED) -> by
 
 def from_zip(folder: Path, content: bytes, exercise: str = "") -> list[HandIn]:
     (folder / "all.zip").write_bytes(content)
-    return collect([folder / "all.zip"], find_exercise("", exercise))
+    return collect([folder / "all.zip"], find_exercise("", exercise))[0]
 
 
 def who(found: list[HandIn]) -> list[tuple[str, str, bytes]]:
@@ -54,7 +54,7 @@ def test_each_student_of_moodle_has_a_row(tmp_path: Path, is_unpacked: bool) -> 
     if is_unpacked:
         with zipfile.ZipFile(tmp_path / "all.zip") as archive:
             archive.extractall(tmp_path / "all")
-        found = collect([tmp_path / "all"])
+        found, _ = collect([tmp_path / "all"])
     assert who(found) == [
         ("Anna Bērziņa", "101", QUORUM),
         ("Anna Bērziņa", "102", LATE),
@@ -99,6 +99,72 @@ def test_only_an_empty_folder_beside_those_of_students_gets_a_row(
 ) -> None:
     found = from_zip(tmp_path, zipped(dict.fromkeys(names.split(), b"")))
     assert [each.student for each in found] == students
+
+
+ATTEMPT = "attempt_2026-10-05-10-52-33"
+LAYOUTS: Mapping[str, Mapping[str, str]] = {
+    "Canvas, anonymous": {
+        "anon_Ab3xZ_9001_x.py": "anon Ab3xZ",
+        "LATE_anon_77123_9002_x.pdf": "anon 77123",
+        "anon_ab3xz_text.html": "anon ab3xz",
+    },
+    "Canvas, groups": {
+        "team_a_4712_9002_x.py": "team_a 4712",
+        "team_b_LATE_4713_9003_x.pdf": "team_b 4713",
+        "3amigos_4714_link.html": "3amigos 4714",
+    },
+    "Canvas, quiz": {
+        "lee4711_question_551_9001_x.py": "lee 4711",
+        "lee_bo4712_question_551_9002_x.pdf": "lee_bo 4712",
+    },
+    "Canvas, two sections in a folder of the course": {
+        "cs_101_2026_fall/a/kim_1_901_x.py": "kim 1",
+        "cs_101_2026_fall/a/lee_2_902_Bo_7_assignsubmission_file_x.py": "lee 2",
+        "cs_101_2026_fall/b/oz_3_903_x.py": "oz 3",
+    },
+    "Blackboard": {
+        f"Lab_1_20231234_{ATTEMPT}_x.py": "20231234",
+        f"Lab_1_20231235_{ATTEMPT}.txt": "20231235",
+        f"Lab_1_anna_lee_{ATTEMPT}_x.py": "anna_lee",
+        f"Lab_1_bo_lee_{ATTEMPT}_x.py": "bo_lee",
+    },
+    "Blackboard, one student": {f"Lab_1_20231234_{ATTEMPT}_x.py": "20231234"},
+    "Moodle, anonymous": {
+        "Participant_1_assignsubmission_file_lab_3_2026_x.py": "Participant 1",
+        "Participant_2_assignsubmission_file_lab_3_2026_x.py": "Participant 2",
+    },
+    "folders with files like those of Canvas": {
+        "quorum-kim/lab_3_20231234_x.py": "quorum-kim",
+        "quorum-lee/lab_3_20231235_x.py": "quorum-lee",
+        "quorum-oz/hw_4_20231236_x.py": "quorum-oz",
+    },
+    "folders with one file like those of Moodle": {
+        "kim/Bo_7_assignsubmission_file_x.py": "kim",
+        "lee/x.py": "lee",
+        "oz/x.py": "oz",
+    },
+    "folders below a loose file": {"key.py": "", "all/kim/x.py": "kim", "all/lee/x.py": "lee"},
+    "files beside a zip file": {"a.py": "", "b.py": "", "c.zip/d/x.py": "c", "c.zip/e/x.py": "c"},
+    "one file like those of Canvas": {"quorum-kim/lab_3_20231234_x.py": ""},
+    "files like those of Canvas": {"lab_3_20231234_x.py": "", "lab_3_20231235_x.py": ""},
+    "nothing but hidden files": {"kim/x.py": "kim", "lee/.x.py": "lee", "oz/venv/x.py": "oz"},
+}
+"""The files of archives, each with its student and their id."""
+
+
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_each_student_has_their_own_row_in_every_layout(tmp_path: Path, layout: str) -> None:
+    students = LAYOUTS[layout]
+    files = dict.fromkeys([*students, "README.md", "__MACOSX/._x.py"], QUORUM)
+    found = from_zip(tmp_path, zipped(files), "small_quorum")
+    named = [f"{each.student} {each.student_id}".strip() for each in found]
+    assert sorted(named) == sorted(students.values())
+
+
+@pytest.mark.filterwarnings("ignore:Duplicate name")
+def test_two_files_of_an_archive_with_the_same_name_have_two_rows(tmp_path: Path) -> None:
+    content = zipped({"x.py": QUORUM, "y.py": LATE}).replace(b"y.py", b"x.py")
+    assert [each.content for each in from_zip(tmp_path, content)] == [QUORUM, LATE]
 
 
 def test_a_folder_of_the_course_is_not_taken_for_a_student(tmp_path: Path) -> None:
@@ -153,7 +219,7 @@ def test_a_link_in_a_folder_is_not_followed(tmp_path: Path) -> None:
         (tmp_path / name).mkdir()
     (tmp_path / "anna" / "x.py").write_bytes(QUORUM)
     (tmp_path / "bo" / "x.py").symlink_to(tmp_path / "anna" / "x.py")
-    assert who(collect([tmp_path])) == [("anna", "", QUORUM), ("bo", "", b"")]
+    assert who(collect([tmp_path])[0]) == [("anna", "", QUORUM), ("bo", "", b"")]
 
 
 def test_a_bad_upload_fails_only_its_student(
