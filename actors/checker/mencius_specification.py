@@ -18,6 +18,7 @@ from actors.protocols.log.durable_state import (
     LearnRecord,
     PromiseRangeRecord,
     SkipRecord,
+    StartRecord,
     decode,
 )
 from actors.protocols.log.quorums import Quorums, bits
@@ -146,7 +147,8 @@ class MenciusMonitor(Monitor):
         return MenciusSpecification(self._config.replicas, quorums_of(self._config))
 
     def _note(self, host: ReplicaId, record: AnyRecord) -> None:
-        self.steps.append(LogStep(self._clock(), host, record))
+        if not isinstance(record, StartRecord):  # Among steps, it means that votes are forgotten.
+            self.steps.append(LogStep(self._clock(), host, record))
 
     def _observe(self, watched: _Incarnation, _: Sequence[Effect] | None, is_synced: bool) -> None:
         """Record new decisions, unless a crash may undo what they rest on."""
