@@ -222,13 +222,11 @@ def snapshot_cut_short(
     return snapshot
 
 
-@mutant(SnapshotTransfer.on_timer, "snapshots", protocols=BOTH)
-def source_never_given_up(self: SnapshotTransfer, now: float) -> None:
+@mutant(SnapshotTransfer._stop, "snapshots", protocols=BOTH)
+def source_never_given_up(self: SnapshotTransfer) -> None:
     """A replica that has a part of a snapshot waits for its source forever."""
-    if self._parts:
-        for query in self._queries.unanswered.values():
-            query.retransmissions = 0
-    source_never_given_up.original(self, now)
+    if not (self._parts and self._queried):  # A complete transfer has cleared `_queried`.
+        source_never_given_up.original(self)
 
 
 @mutant(ReplicatedLog._install_snapshot, "network", "views", "snapshots")
