@@ -26,9 +26,9 @@ from actors.checker.history import (
     untag_command,
     untagged,
 )
-from actors.checker.violations import Fact, Violation, proof_of
+from actors.checker.violations import Fact, Violation, checker_of, proof_of
 from actors.protocols.execution.service import ReadableService
-from actors.protocols.log.durable_state import PromiseRecord
+from actors.protocols.log.durable_state import PromiseRangeRecord, PromiseRecord
 from actors.protocols.request_batch import ByteStringArray
 from actors.protocols.types import ReplicaId, leader_of
 
@@ -52,8 +52,12 @@ def checker(rule: Callable[P, Iterator[str]]) -> Callable[P, list[str]]:
 
 
 def check_all(history: History) -> list[str]:
-    """Return all violations of safety."""
-    return [violation for rule in SAFETY for violation in rule(history)]
+    """Return all violations of safety. The proof of the first includes any forbidden step."""
+    found = [violation for rule in SAFETY for violation in rule(history)]
+    causes = [proof_of(each) for each in found if checker_of(each) == "specification"]
+    if causes:
+        found[0] = Violation(found[0], [*causes[0], *proof_of(found[0])])
+    return found
 
 
 # --- Agreement ----------------------------------------------------------------------------------
@@ -104,7 +108,7 @@ def specification(history: History) -> Iterator[str]:
         return
     for taken, step in enumerate(history.steps, 1):
         if what := rules.broken_by(step.host, step.record, step.at_s):
-            proof = proofs.wrong_step(history.steps[:taken], what)
+            proof = proofs.wrong_step(history.steps[:taken], what, history.replicas)
             yield Violation(f"at {step.at_s:.6f} s, replica {step.host} {what}", proof)
             return
 
@@ -360,14 +364,15 @@ def liveness(
 
 @checker
 def leadership(history: History, since_s: float, until_s: float) -> Iterator[str]:
-    """No replica starts a view in this interval, in which the leader is connected to a quorum."""
-    for step in history.steps:
-        match step.record:
-            case PromiseRecord(view) if since_s <= step.at_s < until_s:
-                if leader_of(view, history.replicas) == step.host:
-                    yield (
-                        f"replica {step.host} starts view {view} at {step.at_s:.6f} s, "
-                        "although the leader is connected to a quorum"
+    """Nobody replaces a leader or owner in this interval, in which it is connected to a quorum."""
+    for at_s, host, record in history.steps:
+        match record:
+            case PromiseRecord(view) | PromiseRangeRecord(view) if since_s <= at_s < until_s:
+                if leader_of(view, history.replicas) == host:
+                    starts = f"replica {host} starts view {view}"
+                    yield Violation(
+                        f"{starts} at {at_s:.6f} s, although the leader is connected to a quorum",
+                        [Fact(at_s, starts, host)],
                     )
 
 

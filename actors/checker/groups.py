@@ -4,12 +4,12 @@ That is enough, because linearizability is local: a store is linearizable if eac
 """
 
 from collections.abc import Callable, Collection, Iterator, Sequence
+from dataclasses import replace
 
 import numpy as np
 
-from actors.checker.checkers import check_all, checker
+from actors.checker.checkers import checker
 from actors.checker.history import History, RecordedReplica, Recorder, Request
-from actors.checker.violations import Violation, proof_of
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.execution.service import Workload, is_keyed
 from actors.protocols.groups.group import Group, groups_of
@@ -20,7 +20,6 @@ from actors.protocols.node import Effect, Send
 from actors.protocols.registry import ReplicaNode
 from actors.protocols.request_batch import U32
 from actors.protocols.types import NodeId, ReplicaId
-from actors.services.registry import SERVICES
 from actors.simulation.process import DrainObserver, Process
 
 
@@ -77,18 +76,15 @@ class GroupsRecorder(Recorder):
         process.disk.observer = observe_disk
         return observe
 
-    def check(self, settled: Collection[ReplicaId] = (), *, may_lag: bool = False) -> list[str]:
-        """Return all violations of safety. `settled` are hosts, as in `history`."""
-        histories = [
-            recorder.history(
-                [m for m, host in enumerate(group.hosts) if host in settled], may_lag=may_lag
-            )
-            for group, recorder in zip(self._groups, self._recorders, strict=True)
-        ]
-        found = partition(histories, SERVICES.find(self._config.service).workload(self._config))
-        for group, history in zip(self._groups, histories, strict=True):
-            found += (_in_group(group, violation) for violation in check_all(history))
-        return found
+    def histories(
+        self, settled: Collection[ReplicaId] = (), *, may_lag: bool = False
+    ) -> list[History]:
+        """Return the history of each group. `settled` are hosts, as in `history`."""
+        histories = []
+        for group, recorder in zip(self._groups, self._recorders, strict=True):
+            members = [member for member, host in enumerate(group.hosts) if host in settled]
+            histories.append(replace(recorder.history(members, may_lag=may_lag), group=group))
+        return histories
 
 
 @checker
@@ -121,11 +117,3 @@ def _sends_of(group: Group, effects: Sequence[Effect]) -> list[Effect]:
         and type(effect.message) is InGroup
         and effect.message.group == group.number
     ]
-
-
-def _in_group(group: Group, violation: str) -> str:
-    name, _, what = violation.partition(": ")
-    hosts = ", ".join(map(str, group.hosts))
-    line = f"{name}: in group {group.number}, whose replicas are on hosts {hosts}: {what}"
-    # Its replicas are numbered within the group, so they match no events of the trace.
-    return Violation(line, (fact._replace(host=None) for fact in proof_of(violation)))

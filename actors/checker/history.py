@@ -20,6 +20,7 @@ from numpy.typing import NDArray
 
 from actors.checker.monitor import LogStep, Monitor, Proposal, Rules
 from actors.checker.specifications import find_monitor
+from actors.checker.violations import Fact
 from actors.protocols.clients.arrivals import ClosedLoop
 from actors.protocols.clients.client_pool import ClientPool
 from actors.protocols.config import WorkloadConfig
@@ -171,6 +172,10 @@ class History:
     """Requests that were answered without being ordered."""
     rules: Callable[[], Rules | None] = lambda: None
     """Creates the specification that judges `steps`, if the protocol has one."""
+    group: Group | None = None
+    """The group that it describes, if there are several. Replicas are numbered within it."""
+    snapshots: Sequence[Fact] = ()
+    """When replicas restored a snapshot or checkpoint, and when each incarnation took its last."""
 
     @cached_property
     def calls(self) -> dict[Request, ClientOperation]:
@@ -265,8 +270,11 @@ class RecordedReplica:
         """Former `order`, `moments` and `times_s` that an installed snapshot contradicts."""
         self.synced: int | None = None
         """Number of commands that a crash cannot undo, or None for all."""
-        self.has_restored = False
-        """Whether it has installed a snapshot."""
+        self.restored: list[Fact] = []
+        """When it has installed a snapshot or a checkpoint."""
+        self.taken: list[Fact] = []
+        """When it has taken its last snapshot, for a checkpoint or for another replica."""
+        self._started_s = clock()
         self._service = service
         self._moment = moment
         self._clock = clock
@@ -288,6 +296,7 @@ class RecordedReplica:
 
     def snapshot(self) -> bytes:
         """Return the state and the commands that led to it."""
+        self.taken = [Fact(self._clock(), f"takes a snapshot of {len(self.order)} requests")]
         return msgspec.msgpack.encode((self.state(), self.order))
 
     def restore(self, snapshot: bytes) -> None:
@@ -296,7 +305,9 @@ class RecordedReplica:
             state, order = _SNAPSHOT.decode(snapshot)
         except msgspec.MsgspecError as error:
             raise RemoteProtocolError(f"not a snapshot with its order: {error}") from error
-        self.has_restored = True
+        now = self._clock()
+        how = "restarts from a checkpoint" if now == self._started_s else "installs a snapshot"
+        self.restored.append(Fact(now, f"{how} of {len(order)} requests"))
         self._service.restore(state)
         if order[: len(self.order)] != self.order:
             self.replaced.append((self.order, self.moments, self.times_s))
@@ -419,7 +430,7 @@ class Recorder:
             monitor_type = find_monitor(self._protocol.specification_of(node))
             self._monitor = monitor_type(self._config, self._clock)
         recorded = self._replicas[host][-1]
-        monitored = self._monitor.watch(host, node, process, lambda: recorded.has_restored)
+        monitored = self._monitor.watch(host, node, process, lambda: bool(recorded.restored))
 
         def observe(effects: Sequence[Effect] | None, is_synced: bool) -> None:
             # Unless it is synced, a crash may undo an execution, and no message has revealed it.
@@ -449,7 +460,19 @@ class Recorder:
             quorums_of(self._config),
             self.reads,
             monitor.rules,
+            snapshots=[
+                Fact(fact.at_s, f"replica {host} {fact.text}", host)
+                for host, incarnations in enumerate(self._replicas)
+                for recorded in incarnations
+                for fact in sorted(recorded.restored + recorded.taken)
+            ],
         )
+
+    def histories(
+        self, settled: Collection[ReplicaId] = (), *, may_lag: bool = False
+    ) -> list[History]:
+        """Return the history of each group, here of the only one."""
+        return [self.history(settled, may_lag=may_lag)]
 
     def _orders(self, settled: Collection[ReplicaId], may_lag: bool) -> Iterator[ExecutionLog]:
         for host, incarnations in enumerate(self._replicas):

@@ -11,13 +11,15 @@ import random
 from collections.abc import Iterator
 from functools import partial
 from itertools import chain, permutations
+from math import inf
 
+from actors.checker.attacks.owners import OwnerAttacks
 from actors.checker.attacks.reads import ReadAttacks
 from actors.checker.attacks.restarts import RestartAttacks
 from actors.checker.attacks.views import ViewAttacks
 from actors.checker.faults import FAULTS_S, Draw, Fault
 from actors.protocols.log.quorums import bits
-from actors.protocols.types import ReplicaId
+from actors.protocols.types import NodeId, ReplicaId
 from actors.simulation.system import System
 
 LEADERS = 9
@@ -26,15 +28,15 @@ LEADER_S = 4.0
 """How long after the previous one."""
 
 
-class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks):
+class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks, OwnerAttacks):
     """Draws the faults of a case."""
 
     def __init__(self, system: System, scenario: str, rng: random.Random) -> None:
         super().__init__(system, rng)
         self.faults_s = FAULTS_S
         """How long the faults last, unless an attack takes longer."""
-        self.leader_stays_from_s: float | None = None
-        """From when on the leader reaches all hosts that it needs, until the faults end."""
+        self.leader_stays_s = inf, inf
+        """From when and until when the leader reaches all hosts that it needs."""
         self.faults = list(self._draws()[scenario]())
         """The faults of `scenario`, one of `scenarios.SCENARIOS` but not "all"."""
         self._isolated = self._draw_isolated() if scenario == "isolated" else []
@@ -70,6 +72,12 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks):
             "unsynced": lambda: self._long_attack(self._announcement_outlived),
             "promises": lambda: self._long_attack(self._promise_outlived),
             "split-votes": lambda: self._attacks(1, self._voter_between_rivals),
+            "terms": lambda: self._attacks(1, self._minority_in_a_later_term),
+            "checkpoints": self._attacks_on_checkpoints,
+            "skips": lambda: self._attacks(1, self._skip_outlived),
+            "fills": lambda: self._attacks(1, self._revokers_in_turn),
+            "revokers": lambda: self._attacks(1, self._revokers_in_turn),
+            "idle": self._idle_period,
             "groups": lambda: chain(self._crashes(), self._disturbances()),
             "groups-restarts": lambda: chain(self._returns(), self._disturbances()),
         }
@@ -157,6 +165,11 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks):
             if not self._any_may_crash:
                 attacks = [self._ack_outlived, self._forgotten_promise]
             yield from self._attacks(1, *attacks)
+
+    def _attacks_on_checkpoints(self) -> Iterator[Fault]:
+        if not self._has_leader:
+            return self._attacks(1, self._skip_outlived, self._revokers_in_turn)
+        return self._attacks(1, *[self._vote_outlived] * 3, self._voter_between_rivals)
 
     def _squeezes(self) -> Iterator[Fault]:
         """Make hosts lag behind, so that they have to catch up a lot."""
@@ -251,8 +264,9 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks):
         if self.can_split_votes and leader != 0:  # Entries of the first leader would defeat it.
             yield self._division([0], self._others(0), one_way=True)
         yield self._suspicion(leader)
-        self.leader_stays_from_s = LEADER_S
         self.faults_s = 3 * LEADER_S
+        if self._has_leader:  # A broken link may revoke an owner.
+            self.leader_stays_s = LEADER_S, self.faults_s
         for starts_s in (LEADER_S, 2 * LEADER_S):
             yield self._reconnection(starts_s - 0.4 * LEADER_S)
             self._rng.shuffle(others)
@@ -267,6 +281,14 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks):
                 may_cut = may_cut_others or is_leaders
                 if may_cut and not is_needed and self._rng.random() < 0.7:
                     yield self._division([one], [other], one_way=True, after_s=starts_s)
+
+    def _idle_period(self) -> Iterator[Fault]:
+        """Change the leader, and pause the clients. It must stay, also when they return."""
+        yield self._suspicion(self._host(), self._time() / 8)
+        clients, self.faults_s = NodeId("client_actor", 0), 4 * LEADER_S
+        yield Fault(self._time() / 4, "pause the clients", partial(self._system.pause, clients))
+        yield Fault(self.faults_s, "resume the clients", partial(self._system.resume, clients))
+        self.leader_stays_s = 2 * LEADER_S, inf  # Raft may need several elections before.
 
     # --- Links that stay cut ---
 
@@ -304,8 +326,7 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks):
         words = f"cut host {host} from {'all' if other is None else f'host {other}'}"
         words += " one-way" if one_way else ""
         yield Fault(at_s, words, partial(self._system.cut, host, other, one_way=one_way))
-        until_s = at_s + self._rng.uniform(0.01, FAULTS_S / 2)
-        yield Fault(until_s, "heal all cuts", self._system.reconnect)
+        yield self._reconnection(at_s + self._rng.uniform(0.01, FAULTS_S / 2))
 
     def _slow(self) -> Iterator[Fault]:
         yield self._slowness(self._host(), self._rng.choice((0.005, 0.03, 0.1)), self._time())

@@ -12,28 +12,30 @@ fault by fault.
 import random
 import traceback
 from collections import Counter
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Iterator, Sequence
 from functools import partial
-from itertools import chain
+from itertools import chain, product
 from typing import NamedTuple, cast
 
-import numpy as np
 from msgspec.structs import replace
 
 from actors.checker.checkers import check_all, leadership, liveness
 from actors.checker.faults import FAULTS_S, FaultScheduler
-from actors.checker.groups import GroupsRecorder
+from actors.checker.groups import GroupsRecorder, partition
 from actors.checker.history import History, RecordedClients, Recorder
 from actors.checker.memory import memory
 from actors.checker.nemesis import FaultGenerator
-from actors.checker.proofs import stall
+from actors.checker.proofs import completed, explained, snapshots, stall
 from actors.checker.settings import draw_config, draw_network
-from actors.checker.violations import Violation, checker_of, worst_first
+from actors.checker.violations import Fact, Violation, checker_of, proof_of, worst_first
+from actors.protocols.groups.nodes import replicas_by_group
+from actors.protocols.groups.replica import GroupedReplica
 from actors.protocols.node import Node
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.status import status_of
 from actors.protocols.types import NodeId, ReplicaId, describe_error
 from actors.protocols.verdict.safety_check import check_agreement
+from actors.services.registry import SERVICES
 from actors.simulation.process import Process
 from actors.simulation.recording import Recording
 from actors.simulation.simulator import Simulator, gc_disabled
@@ -80,6 +82,12 @@ SCENARIOS = {
     "unsynced": "a replica crashes before it syncs decisions that it has announced (full)",
     "promises": "a replica restarts after a promise that only the candidate knows (epoch)",
     "split-votes": "two candidates compete, and a voter restarts between their requests (full)",
+    "terms": "a candidate crashes, and leaves a bare majority in different terms",
+    "checkpoints": "a replica restarts from a checkpoint that it wrote right after a vote (full)",
+    "skips": "an owner restarts after a skip, and gets requests before any other message (full)",
+    "fills": "replicas restart after voting for a revoker, and then promise the next one (full)",
+    "revokers": "two replicas revoke an owner in turn, whose suggestions do not fit a frame",
+    "idle": "no requests for many timeouts, during which no leader must be replaced",
     "groups": "several groups share the hosts, which crash, pause and lose their links",
     "groups-restarts": "several groups share the hosts and their journals, and hosts restart",
 }
@@ -87,7 +95,13 @@ SCENARIOS = {
 
 GROUP_SCENARIOS = ("groups", "groups-restarts")
 
-EXTRA_SCENARIOS = ("unsynced", "promises", "split-votes", *GROUP_SCENARIOS)
+_OWN_SCENARIOS = {"raft": ("split-votes", "terms"), "mencius": ("skips", "fills", "revokers")}
+"""Scenarios that attack the rules of one specification."""
+
+EXTRA_SCENARIOS = (
+    *("unsynced", "promises", "checkpoints", "idle"),
+    *chain(*_OWN_SCENARIOS.values(), GROUP_SCENARIOS),
+)
 """Scenarios that the last seed of each rotation runs in addition to its own.
 
 A new scenario belongs here. In the rotation, it would change the case of every seed.
@@ -101,6 +115,16 @@ SCENARIOS_IN_TURN = (
 _ADVERSARIAL = ("plots", "plots-epoch", "plots-full")
 _DRAWN = ("network", "views", "crash", "epoch", "full", "slow", "plots")
 """Scenarios that a case of `all` draws from."""
+
+
+def extra_scenarios(protocol: str) -> list[str]:
+    """Return the extra scenarios, except those for a feature that the protocol is known to lack."""
+    found = PROTOCOLS.find(protocol)
+    useless = set() if found.can_form_groups else {*GROUP_SCENARIOS}
+    for specification, scenarios in _OWN_SCENARIOS.items():
+        if (found.specification or "raft") != specification:  # It may use Raft's log undeclared.
+            useless.update(scenarios)
+    return [scenario for scenario in EXTRA_SCENARIOS if scenario not in useless]
 
 
 def sizes_in_turn(seed: int) -> tuple[int, int]:
@@ -125,7 +149,8 @@ class Case(NamedTuple):
     @property
     def has_groups(self) -> bool:
         """Whether its system has several groups."""
-        return self.scenario in GROUP_SCENARIOS and PROTOCOLS.find(self.protocol).can_form_groups
+        draws_groups = self.scenario in ("idle", *GROUP_SCENARIOS)
+        return draws_groups and PROTOCOLS.find(self.protocol).can_form_groups
 
 
 class Outcome(NamedTuple):
@@ -148,22 +173,27 @@ def run_case(case: Case, log: Log | None = None, recording: Recording | None = N
     try:
         problems = run.with_stall(list(run.problems()))
     except Exception as error:
-        problems = [_failure(error, case.protocol), *run.violations()]
+        problems = run.ended_by(error)
     return Outcome(worst_first(problems), run.faults(), run.coverage())
 
 
-def _failure(error: Exception, protocol: str) -> str:
-    """Describe an error, with its node, its instance and its place in the protocol's file."""
-    node = instance = None
+def _failure(error: Exception, protocol: str, at_s: float = 0.0) -> str:
+    """Describe an error, with its node, group, instance and place in the protocol's file."""
+    node = group = instance = None
     for frame, _ in traceback.walk_tb(error.__traceback__):  # The innermost one counts.
         names = frame.f_locals
         for value in map(names.get, ("process", "receiver", "address")):
             address = value.address if isinstance(value, Process) else value
             node = address if isinstance(address, NodeId) else node
+        if frame.f_globals["__name__"] == GroupedReplica.__module__ and "group" in names:
+            group = getattr(names["group"], "number", names["group"])
         instance = names.get("instance", getattr(names.get("message"), "instance", instance))
-    place = [str(node)] * (node is not None) + [f"instance {instance}"] * (instance is not None)
-    described = describe_error(error, f"{protocol}.py")
-    return f"error: {', '.join(place) or 'the simulation'}: {described}"
+    parts = {"": node, "group ": group, "instance ": instance}
+    place = ", ".join(f"{name}{part}" for name, part in parts.items() if part is not None)
+    line = f"error: {place or 'the simulation'}: {describe_error(error, f'{protocol}.py')}"
+    if node is None or node.role != "replica":
+        return line
+    return Violation(line, [Fact(at_s, f"replica {node.number} raises the exception", node.number)])
 
 
 class _Run:
@@ -183,7 +213,7 @@ class _Run:
         if self._config.crash_model not in protocol.crash_models:
             self._config = replace(self._config, crash_model=protocol.strongest_crash_model)
         network = draw_network(self._scenario, self._rng)
-        encoded = case.seed % 16 == 0 or self._scenario == "tight"
+        encoded = case.seed % 16 == 0 or self._scenario in ("tight", "revokers")
         frame_bytes_max = self._config.frame_bytes_max if encoded else None
         self._world = Simulator(
             case.seed,
@@ -236,14 +266,12 @@ class _Run:
             yield from self._excess()
         settled = self._system.replicas.keys() - self._recovering
         # A replica that lags in a stalled system has lost nothing yet, so it violates no safety.
-        history = self._recorder.history(settled, may_lag=not has_settled)
+        histories = self._recorder.histories(settled, may_lag=not has_settled)
+        whole = histories[0] if len(histories) == 1 else self._recorder.history()
         clients = range(self._config.clients)
-        stuck = liveness(history, clients, healed_at_s, RECOVERY_DEADLINE_S, PROGRESS)
+        stuck = liveness(whole, clients, healed_at_s, RECOVERY_DEADLINE_S, PROGRESS)
         yield from (f"{problem}{awaited}" for problem in stuck)
-        since_s = self._fault_generator.leader_stays_from_s
-        if since_s is not None and self._system.has_leader:
-            yield from leadership(history, since_s, healed_at_s)
-        yield from self._unsafe(history, settled, may_lag=not has_settled)
+        yield from self._judge(histories)
         system = self._system
         verdict = system.verdict() if has_settled else check_agreement(system.execution_summaries())
         if verdict != "ok":
@@ -253,23 +281,28 @@ class _Run:
         """Return the problems of the run, those of liveness with the events where it stops."""
         if "liveness" not in map(checker_of, problems):
             return problems
-        proof = stall(self._recorder.history())
+        histories = self._recorder.histories()
+        proof = [fact for history in histories for fact in explained(history, stall(history))]
         return [Violation(p, proof) if checker_of(p) == "liveness" else p for p in problems]
 
-    def violations(self) -> Iterator[str]:
-        """Check the history of a run that an error has ended."""
+    def ended_by(self, error: Exception) -> list[str]:
+        """Return the error that has ended the run, and the violations in its history."""
+        failure = _failure(error, self._case.protocol, self._world.now)
         try:
-            yield from self._unsafe(self._recorder.history())
-        except Exception as error:
-            yield _failure(error, self._case.protocol)
+            histories, proof = self._recorder.histories(), proof_of(failure)
+            earlier = (snapshots(history, proof) for history in histories)
+            return [Violation(failure, chain(*earlier, proof)), *self._judge(histories)]
+        except Exception as another:
+            return [failure, _failure(another, self._case.protocol)]
 
-    def _unsafe(
-        self, history: History, settled: Collection[ReplicaId] = (), *, may_lag: bool = False
-    ) -> list[str]:
-        """Return the violations of safety. With groups, each has a history of its own."""
-        if isinstance(self._recorder, GroupsRecorder):
-            return self._recorder.check(settled, may_lag=may_lag)
-        return check_all(history)
+    def _judge(self, histories: Sequence[History]) -> Iterator[str]:
+        """Yield the violations of safety and of leadership, given the history of each group."""
+        if len(histories) > 1:
+            workload = SERVICES.find(self._config.service).workload(self._config)
+            yield from partition(histories, workload)
+        for history in histories:
+            replaced = leadership(history, *self._fault_generator.leader_stays_s)
+            yield from (completed(history, each) for each in check_all(history) + replaced)
 
     def _have_faults_ended(self) -> bool:
         half = self._case.requests / 2
@@ -307,10 +340,9 @@ class _Run:
         goals = self._system.acknowledged + PROGRESS + 1
         for client_actor in self._system.clients:
             cast(RecordedClients, client_actor).end_after(goals)
-        return self._wait(lambda: bool(np.all(self._system.acknowledged >= goals)))
-
-    def _wait(self, until: Callable[[], bool]) -> bool:
-        return self._world.wait(until, RECOVERY_DEADLINE_S, STEP_S)
+        return self._world.wait(
+            lambda: all(self._system.acknowledged >= goals), RECOVERY_DEADLINE_S, STEP_S
+        )
 
     @property
     def _recovering(self) -> list[ReplicaId]:
@@ -367,11 +399,15 @@ class _Run:
         waiting = [str(request) for request, call in calls.items() if call.replied is None]
         more = f" and {len(waiting) - 1} more" if len(waiting) > 1 else ""
         parts = [f"{waiting[0]}{more} unanswered"] if waiting else []
-        for host, replica in self._system.replicas.items():
-            status, executed = status_of(replica), replica.executor.batches
-            view = "" if status.leader is None else f" in view {status.view}"
-            part = f"replica {host}{view} awaits instance {status.decided} after {executed} batches"
-            parts.append(f"{part}, recovering" if status.is_recovering else part)
+        histories = self._recorder.histories()
+        stalled = [group for group, history in enumerate(histories) if stall(history)]
+        for group, host in product(stalled or range(len(histories)), self._system.replicas):
+            if replica := replicas_by_group(self._system.replicas[host]).get(group):
+                status, executed = status_of(replica), replica.executor.batches
+                name = f"host {host} of group {group}" if len(histories) > 1 else f"replica {host}"
+                view = "" if status.leader is None else f" in view {status.view}"
+                part = f"{name}{view} awaits instance {status.decided} after {executed} batches"
+                parts.append(f"{part}, recovering" if status.is_recovering else part)
         for address, batches in self._system.unstable_batches().items():
             if batches:
                 parts.append(f"{address} has {batches} unstable batches")

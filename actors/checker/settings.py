@@ -1,6 +1,7 @@
 """Draws the settings and the network of a test case."""
 
 import random
+from collections.abc import Sequence
 from typing import Any
 
 from msgspec.structs import replace
@@ -12,9 +13,12 @@ from actors.protocols.registry import PROTOCOLS
 from actors.simulation.network import Network
 
 _CRASH_MODELS: dict[str, CrashModel] = {"epoch": "epoch", "full": "full"}
+_MANY_OPEN = {"window": 5, "clients": 5, "client_timeout_ms": 20, "accept_to": "leader"}
+"""Settings that keep many instances open. Replicas do not learn a decision from each other."""
+_SMALL_FRAMES = ("terms", "checkpoints", "skips", "fills", "revokers")
 
 
-def draw_config(
+def draw_config(  # noqa: PLR0912 - one branch for each scenario.
     seed: int, protocol: str, replicas: int, scenario: str, rng: random.Random
 ) -> WorkloadConfig:
     """Draw a configuration with short timeouts, small batches and small windows."""
@@ -50,6 +54,7 @@ def draw_config(
     )
     # These scenarios override drawn settings, so that the draws of older ones stay the same.
     changes: dict[str, Any] = {}
+    reads_from = PROTOCOLS.find(protocol).reads_from
     match scenario:
         case "snapshots":
             changes = {
@@ -82,7 +87,7 @@ def draw_config(
                 # The log must last until all chunks of a snapshot have arrived.
                 "retained_log_bytes_max": 1 << 20,
             }
-        case "outages" | "links":
+        case "outages" | "links" | "idle":
             changes = {
                 "crash_model": "crash_stop",
                 "clients": 3,
@@ -91,9 +96,10 @@ def draw_config(
                 "suspect_timeout_ms": 1000,
                 "heartbeat_interval_ms": 500,
                 # Less than a message takes, or more.
-                "retransmit_timeout_ms": rng.choice((20, 500)),
+                "retransmit_timeout_ms": rng.choice((50, 500)),
                 "catch_up_delay_ms": 100,
                 "fetch_delay_ms": 100,
+                **(_draw_groups(protocol, replicas, rng) if scenario == "idle" else {}),
             }
         case "plots-restarts":
             changes = {
@@ -108,29 +114,19 @@ def draw_config(
                 "catch_up_delay_ms": 5,
                 "suspect_timeout_ms": 120,
                 "heartbeat_interval_ms": 60,
-                "service": "kv",
-                "kv_keys": 1,
-                "kv_get_fraction": 0.2,
-                "reads_from": rng.choice(_reads_at_replicas(protocol)),
+                # These reads need no leader.
+                **_reads(0.2, [each for each in reads_from if each != "leader"], rng),
             }
         case "rivals":
-            changes = {
-                "accept_to": "leader",  # Otherwise replicas learn a decision from each other.
-                "window": 5,
-                "clients": 5,
+            changes = _MANY_OPEN | {
                 "requests_per_frame_max": 1,  # Otherwise leaders propose the same batches.
-                "client_timeout_ms": 20,
                 "suspect_timeout_ms": 120,
             }
         case "unsynced" | "promises":
-            changes = {
+            changes = _MANY_OPEN | {
                 "crash_model": "full" if scenario == "unsynced" else "epoch",
-                "accept_to": "leader",  # Otherwise replicas learn a decision from each other.
-                "window": 5,
-                "clients": 5,
                 "client_actors": 2,
                 "batch_bytes_max": 65507,
-                "client_timeout_ms": 20,
                 "retained_log_bytes_max": 1 << 20,
                 "journal_bytes_max": 1 << 20,  # A checkpoint would sync the decisions.
                 "retransmit_timeout_ms": 20,
@@ -145,6 +141,16 @@ def draw_config(
                 "suspect_timeout_ms": 120,
                 "retransmit_timeout_ms": 20,
             }
+        case _ if scenario in _SMALL_FRAMES:
+            changes = _MANY_OPEN | {
+                "crash_model": "crash_stop" if scenario in ("terms", "revokers") else "full",
+                "journal_bytes_max": 1 if scenario == "checkpoints" else 1 << 20,
+                "batch_bytes_max": 20,
+                "frame_bytes_max": 600,  # A promise to a revoker then holds three values.
+                "retained_log_bytes_max": 1 << 20,
+                "catch_up_delay_ms": 5,
+                "suspect_timeout_ms": 200,
+            }
         case "groups" | "groups-restarts":
             restarts = scenario == "groups-restarts"
             changes = {
@@ -155,14 +161,11 @@ def draw_config(
                 "journal_bytes_max": rng.choice((500, 2000, 1 << 20)),
             }
             if changes["service"] == "kv":
-                changes["reads_from"] = rng.choice(("log", *PROTOCOLS.find(protocol).reads_from))
+                changes["reads_from"] = rng.choice(("log", *reads_from))
         case "plots-reads":
             changes = {
                 "crash_model": rng.choice(("crash_stop", "epoch", "full")),
-                "service": "kv",
-                "kv_keys": 1,
-                "kv_get_fraction": rng.choice((0.5, 0.95, 0.95)),
-                "reads_from": rng.choice(PROTOCOLS.find(protocol).reads_from[1:] or ("log",)),
+                **_reads(rng.choice((0.5, 0.95, 0.95)), reads_from[1:], rng),
                 "accept_to": rng.choice(("all", "leader", "leader")),
                 "window": 5,
                 "clients": 8,
@@ -174,10 +177,7 @@ def draw_config(
             }
         case "reads":
             changes = {
-                "service": "kv",
-                "kv_keys": 1,
-                "kv_get_fraction": rng.choice((0.5, 0.9, 0.98)),
-                "reads_from": rng.choice(PROTOCOLS.find(protocol).reads_from[1:] or ("log",)),
+                **_reads(rng.choice((0.5, 0.9, 0.98)), reads_from[1:], rng),
                 "crash_model": rng.choice(("crash_stop", "epoch", "full")),
                 "client_actors": 2,
                 "client_timeout_ms": 40,
@@ -202,8 +202,8 @@ def draw_network(scenario: str, rng: random.Random) -> Network:
     """Draw a network. With long delays, messages often overtake each other."""
     if scenario in ("outages", "links"):
         return Network(rng.choice((0.0001, 0.2)), delay_max_s=0.2, back_pressure=False)
-    if scenario in ("plots-reads", "rivals", "unsynced", "promises"):
-        # Their attacks need times that they can rely on.
+    if scenario in ("plots-reads", "rivals", "unsynced", "promises", "idle", *_SMALL_FRAMES):
+        # Their faults need times that they can rely on.
         return Network(delay_max_s=0.006, in_order=0.5, back_pressure=False)
     is_bad = scenario == "network" or (scenario != "none" and rng.random() < 0.3)
     return Network(
@@ -219,6 +219,7 @@ def draw_network(scenario: str, rng: random.Random) -> Network:
     )
 
 
-def _reads_at_replicas(protocol: str) -> tuple[ReadsFrom, ...]:
-    """Return how reads may be answered if no leader is needed."""
-    return tuple(each for each in PROTOCOLS.find(protocol).reads_from if each != "leader")
+def _reads(fraction: float, paths: Sequence[ReadsFrom], rng: random.Random) -> dict[str, Any]:
+    """Draw how the reads of a single key are answered. Without `paths`, they use the log."""
+    reads_from = rng.choice(paths or ("log",))
+    return {"service": "kv", "kv_keys": 1, "kv_get_fraction": fraction, "reads_from": reads_from}

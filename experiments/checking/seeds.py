@@ -6,9 +6,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 
 from actors.checker.scenarios import (
-    EXTRA_SCENARIOS,
     SCENARIOS_IN_TURN,
     Case,
+    extra_scenarios,
     run_case,
     sizes_in_turn,
 )
@@ -81,8 +81,9 @@ def check_seeds(
     """
     protocols = protocols or replicated_protocols()
     check_names(protocols, replicas, scenario)
-    turns = _count(seeds) + _count_extra(seeds, scenario)
-    into.planned = len(protocols) * (len(replicas) or 2) * turns
+    turns = len(protocols) * _count(seeds)
+    turns += _count_last(seeds, scenario) * sum(len(extra_scenarios(each)) for each in protocols)
+    into.planned = (len(replicas) or 2) * turns
     wanted = cases(protocols, replicas, seeds, scenario)
     bundles = iter(lambda: list(itertools.islice(wanted, CASES_PER_TASK)), [])
     with workers.progress_bar(console, "cases") as progress:
@@ -107,12 +108,12 @@ def _count(seeds: Sequence[int]) -> int:
     return seeds.index(seeds[-1]) + 1 if isinstance(seeds, range) else len(seeds)
 
 
-def _count_extra(seeds: Sequence[int], scenario: str) -> int:
-    """Return how many extra scenarios the seeds run."""
+def _count_last(seeds: Sequence[int], scenario: str) -> int:
+    """Return how many seeds run the extra scenarios."""
     # In a range they repeat with the rotation, so a long one needs no long loop.
     period = len(SCENARIOS_IN_TURN) if isinstance(seeds, range) else len(seeds)
     return sum(
-        len(_extra_scenarios(seed, scenario)) * len(seeds[first::period])
+        _is_last(seed, scenario) * len(seeds[first::period])
         for first, seed in enumerate(seeds[:period])
     )
 
@@ -125,16 +126,16 @@ def cases(
     Without `replicas`, each seed has two sizes.
     """
     for seed in seeds:
-        names = scenario_of(seed, scenario), *_extra_scenarios(seed, scenario)
         sizes = replicas or sizes_in_turn(seed)
-        for name, protocol, number in itertools.product(names, protocols, sizes):
-            yield Case(seed, protocol, number, name)
+        for protocol in protocols:
+            extra = extra_scenarios(protocol) if _is_last(seed, scenario) else []
+            for name, number in itertools.product([scenario_of(seed, scenario), *extra], sizes):
+                yield Case(seed, protocol, number, name)
 
 
-def _extra_scenarios(seed: int, scenario: str) -> tuple[str, ...]:
-    """Return the scenarios that the last seed of a rotation runs besides its own."""
-    is_last = scenario == "all" and (seed + 1) % len(SCENARIOS_IN_TURN) == 0
-    return EXTRA_SCENARIOS if is_last else ()
+def _is_last(seed: int, scenario: str) -> bool:
+    """Return whether a seed ends a rotation, and so runs the extra scenarios besides its own."""
+    return scenario == "all" and (seed + 1) % len(SCENARIOS_IN_TURN) == 0
 
 
 def scenario_of(seed: int, scenario: str) -> str:

@@ -308,8 +308,8 @@ def check(
             "Faults to inject: none, network, views, crash, epoch, full, slow, plots, "
             "plots-epoch, plots-full, plots-reads, plots-restarts, outages, links, snapshots, "
             "forgotten, tight, isolated, connections, reads, rivals, unsynced, promises, "
-            "split-votes, groups, groups-restarts, or all in turn. The plots are adversarial "
-            "scenarios.",
+            "split-votes, terms, checkpoints, skips, fills, revokers, idle, groups, "
+            "groups-restarts, or all in turn. The plots are adversarial scenarios.",
         ),
     ] = "all",
     seed: Annotated[

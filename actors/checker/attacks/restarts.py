@@ -5,7 +5,7 @@ from itertools import pairwise
 
 from actors.checker.attacks.steps import AttackSteps
 from actors.checker.faults import FAULTS_S, Condition, Fault, always
-from actors.protocols.messages import PrepareOk, SnapshotChunk, SnapshotQuery
+from actors.protocols.messages import Accept, PrepareOk, SnapshotChunk, SnapshotQuery
 from actors.protocols.status import status_of
 from actors.protocols.types import NodeId, ReplicaId
 
@@ -34,10 +34,21 @@ class RestartAttacks(AttackSteps):
         yield self._suspicion(second)
         yield self._division([first], [voter], one_way=True, when=self._is_sent(PrepareOk))
         yield self._crash(NodeId("replica", voter), self._short_delay(0.01))
-        yield self._reconnection()
-        yield self._division([first], self._others(first))
+        yield from self._split([first])
         yield from self._restart(voter, self._short_delay(0.005))
         yield self._reconnection(self._rng.uniform(0.04, 0.08))
+
+    def _vote_outlived(self) -> Iterator[Fault]:
+        """Restart a replica right after a vote that nobody else in the next quorum knows."""
+        former, leader, voter, *rest = self._shuffled()
+        side = [leader, *rest[: self._majority - 2]]
+        yield self._make_leader(former)
+        yield self._division(side, self._others(*side), when=self._leads(former))
+        yield self._crash(NodeId("replica", voter), self._short_delay(0.01), self._is_sent(Accept))
+        yield from self._split([voter, *side])
+        yield from self._restart(voter, self._short_delay(0.005))
+        yield self._suspicion(voter if self.can_split_votes else leader)  # Raft needs the log.
+        yield self._reconnection(self._rng.uniform(0.02, 0.05))
 
     def _snapshot_breaks_off(self) -> Iterator[Fault]:
         """Crash a lagging host, or the host that it asks, during a snapshot transfer."""
@@ -87,9 +98,8 @@ class RestartAttacks(AttackSteps):
         host = self._host()
         yield self._make_leader(self._host())
         for _ in range(self._rng.randint(2, 4)):
-            yield self._crash(
-                self._rng.choice(self._system.nodes_of(host)), self._short_delay(0.02)
-            )
+            node = self._rng.choice(self._system.nodes_of(host))
+            yield self._crash(node, self._short_delay(0.02))
             yield from self._restart(host, self._short_delay(0.01))
 
     def _disks_fill(self) -> Iterator[Fault]:
@@ -143,8 +153,7 @@ class RestartAttacks(AttackSteps):
         yield from self._without_news(host)
         yield self._division([lagging], self._others(lagging, host))
         yield self._power_cut(host, self._rng.uniform(0.02, 0.03))  # After its next heartbeat.
-        yield self._reconnection()
-        yield self._division([host, lagging], self._others(host, lagging))
+        yield from self._split([host, lagging])
         yield from self._restart(host, self._short_delay(0.01))
         yield self._reconnection(self._rng.uniform(0.05, 0.1))
 
@@ -169,14 +178,12 @@ class RestartAttacks(AttackSteps):
         if self._rng.random() < 0.7:
             yield self._slowness(voter, LATE_PROMISE_S, to=candidate)
         yield self._crash(NodeId("replica", voter), 0.0, self._is_sent(PrepareOk))
-        yield self._reconnection()
-        yield self._division([candidate], self._others(candidate))
+        yield from self._split([candidate])
         yield from self._restart(voter, self._short_delay(0.005))
         for former, partner in pairwise([voter, *partners]):
             yield self._crash(NodeId("replica", partner), 0.0, self._is_back(former))
             yield from self._restart(partner, self._short_delay(0.005))
-        yield self._reconnection(0.0, self._is_back([voter, *partners][-1]))
-        yield self._division([candidate, *partners], self._others(candidate, *partners))
+        yield from self._split([candidate, *partners], self._is_back([voter, *partners][-1]))
         yield self._reconnection(LATE_PROMISE_S)
 
     def _ack_outlived(self) -> Iterator[Fault]:
@@ -230,8 +237,7 @@ class RestartAttacks(AttackSteps):
         yield self._suspicion(leader)
         has_begun = self._rng.choice((self._leads(leader), self._is_ahead(leader, [former])))
         yield self._crash(NodeId("replica", voter), 0.0, has_begun)
-        yield self._reconnection()
-        yield self._division(sides[0], [*sides[1], voter])
+        yield from self._split(sides[0])
         yield from self._restart(voter, self._short_delay(0.01))
         yield self._wait(f"replica {voter} has recovered", self._is_back(voter))
         yield self._reconnection(self._rng.uniform(0.03, 0.1))
@@ -242,19 +248,15 @@ class RestartAttacks(AttackSteps):
         Then it helps a leader that knows neither.
         """
         former, leader, voter, *rest = self._shuffled()
-        partners = rest[: self._majority - 2]
+        side = [leader, *rest[: self._majority - 2]]
         yield self._make_leader(former)
-        yield self._division(
-            [leader, *partners], self._others(leader, *partners), when=self._leads(former)
-        )
+        yield self._division(side, self._others(*side), when=self._leads(former))
         yield self._division([former], [voter], one_way=True)
-        yield self._reconnection(0.0, self._has_opened(former))
-        yield self._division([leader, *partners], self._others(leader, *partners))
+        yield from self._split(side, self._has_opened(former))
         yield self._crash(NodeId("replica", voter), self._short_delay(0.01), self._has_gap(voter))
         yield self._division([former], self._others(former))
         yield from self._restart(voter, self._short_delay(0.01))
-        yield self._reconnection(0.0, self._is_back(voter))
-        yield self._division([former], self._others(former))
+        yield from self._split([former], self._is_back(voter))
         yield self._suspicion(leader)
         yield self._reconnection(self._rng.uniform(0.03, 0.1))
 

@@ -51,7 +51,7 @@ class AttackSteps:
 
     def _make_leader(self, host: ReplicaId) -> Fault:
         """Begin an attack by making a host lead."""
-        can_win = self._is_up_to_date(host) if self.can_split_votes else always
+        can_win = self._knows_most(host, by=0) if self.can_split_votes else always
         return self._suspicion(host, self._rng.uniform(0.0, FAULTS_S / 4), can_win)
 
     def _wait(self, words: str, until: Condition) -> Fault:
@@ -125,6 +125,11 @@ class AttackSteps:
 
     def _reconnection(self, after_s: float = 0.0, when: Condition = always) -> Fault:
         return Fault(after_s, "heal all cuts", self._system.reconnect, when)
+
+    def _split(self, side: Hosts, when: Condition = always) -> Iterator[Fault]:
+        """Replace all cuts by one between these hosts and the others."""
+        yield self._reconnection(0.0, when)
+        yield self._division(side, self._others(*side))
 
     def _crash(self, who: ReplicaId | NodeId, after_s: float, when: Condition = always) -> Fault:
         act = partial(self._take_out, who)
@@ -218,17 +223,10 @@ class AttackSteps:
 
         return self._when(has_gap, host)
 
-    def _knows_most(self, host: ReplicaId) -> Condition:
-        """Wait until a replica knows of an instance that no other one knows."""
+    def _knows_most(self, host: ReplicaId, by: int = 1) -> Condition:
+        """Wait until the log of a replica is at least `by` instances longer than any other."""
         return self._when(
-            lambda one, *others: one.log.end > max(other.log.end for other in others),
-            *(host, *self._others(host)),
-        )
-
-    def _is_up_to_date(self, host: ReplicaId) -> Condition:
-        """Wait until no replica has a longer log than this one."""
-        return self._when(
-            lambda one, *others: all(one.log.end >= other.log.end for other in others),
+            lambda one, *others: all(one.log.end >= other.log.end + by for other in others),
             *(host, *self._others(host)),
         )
 

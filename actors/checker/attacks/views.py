@@ -70,8 +70,7 @@ class ViewAttacks(AttackSteps):
         yield self._division([first, second, *thirds], rest, when=self._leads(first))
         if thirds:
             yield self._division([second], thirds)
-        yield self._reconnection(0.0, self._is_ahead(first, [second, *thirds]))
-        yield self._division([first], self._others(first))
+        yield from self._split([first], self._is_ahead(first, [second, *thirds]))
         yield self._suspicion(second)
         promised = self._follow(others, second, self._majority - 1)
         yield self._division([second], others, one_way=True, when=promised)
@@ -96,10 +95,24 @@ class ViewAttacks(AttackSteps):
         yield self._suspicion(second)
         yield self._division(self._others(second), [second], one_way=True, when=self._leads(second))
         yield self._division([second], rest)
-        yield self._reconnection(0.0, self._disagree(first, voter))
-        yield self._division(quorum, [first, voter, *rest])
+        yield from self._split(quorum, self._disagree(first, voter))
         yield self._suspicion(self._rng.choice((first, voter)))
         yield self._reconnection(self._rng.uniform(0.02, 0.05))
+
+    def _minority_in_a_later_term(self) -> Iterator[Fault]:
+        """Crash a candidate that only a minority has joined, and others until a majority is left.
+
+        These are in different terms, and those in the later one have the older logs.
+        """
+        leader, candidate, *rest = self._shuffled()
+        voters = rest[: self._rng.randint(1, self._down_max)]
+        side = [candidate, *voters]
+        yield self._make_leader(leader)
+        yield self._division(side, self._others(*side), when=self._follow(side, leader, len(side)))
+        yield self._suspicion(candidate, 0.0, self._knows_most(leader))
+        yield self._crash(candidate, 0.0, self._follow(voters, candidate))
+        for host in self._rng.sample(self._others(*side), self._down_max - 1):
+            yield self._crash(host, 0.0)
 
     def _decisions_of_a_later_view(self) -> Iterator[Fault]:
         """Make a leader with one follower learn decisions that were made in a later view.

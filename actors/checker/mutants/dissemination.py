@@ -13,9 +13,7 @@ from actors.checker.mutant import BOTH, MANDATOR, SPAXOS, mutant
 from actors.protocols.config import Config
 from actors.protocols.execution.client_sessions import ClientSessions
 from actors.protocols.execution.executor import Executor
-from actors.protocols.log.durable_state import (
-    DurableState,
-)
+from actors.protocols.log.durable_state import DurableState
 from actors.protocols.log.recovery import IncarnationVector
 from actors.protocols.request_batch import RequestBatch
 from actors.protocols.spaxos.batch_ids import SequenceSet, decode_ids

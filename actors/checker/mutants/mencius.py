@@ -2,14 +2,20 @@
 
 # ruff: noqa: D401 - the docstrings of mutants describe bugs.
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 
 from msgspec.structs import replace
 
 from actors.checker.mutant import MENCIUS, mutant
-from actors.protocols.log.durable_state import DurableState, SkipRecord
+from actors.protocols.log.durable_state import (
+    AcceptNoOpsRecord,
+    AnyRecord,
+    DurableState,
+    SkipRecord,
+)
 from actors.protocols.mencius.mencius import Mencius
-from actors.protocols.mencius.messages import Ballot, RevokeOk, Suggest
+from actors.protocols.mencius.messages import Ballot, Fill, Revoke, RevokeOk, Suggest
+from actors.protocols.mencius.replicated_log import MenciusLog
 from actors.protocols.mencius.revocation import Revocation
 from actors.protocols.messages import Accepted
 from actors.protocols.types import Instance, ReplicaId
@@ -30,6 +36,11 @@ def implicit_skip(self: Mencius, owner: ReplicaId, _first: Instance, below: Inst
 def skip_not_synced(self: DurableState, first: Instance, end: Instance) -> None:
     """A replica announces a skip before it is synced, so it may use the instance after a crash."""
     self._keep(SkipRecord(first, end), lazy=True)
+
+
+@mutant(Mencius.restore_skips, "skips", protocols=MENCIUS)
+def skips_not_replayed(_self: Mencius, _first: Instance, _end: Instance) -> None:
+    """A restarted replica does not read its skips, so it may use these instances."""
 
 
 @mutant(Mencius.on_suggest, protocols=MENCIUS)
@@ -56,7 +67,7 @@ def revoker_ignores_votes(
     return [vote for vote in kept if any(vote.instance == each.instance for each in own.accepted)]
 
 
-@mutant(Revocation._choose, protocols=MENCIUS)
+@mutant(Revocation._choose, "revokers", "fills", protocols=MENCIUS)
 def revoker_ignores_no_ops(
     self: Revocation, promises: Collection[RevokeOk], first: Instance, end: Instance
 ) -> list[Accepted]:
@@ -81,3 +92,24 @@ def revocation_promise_not_stored(self: DurableState, ballot: Ballot, end: Insta
     """A replica does not write its promise to a revoker to the journal."""
     if not self.persists_votes:
         revocation_promise_not_stored.original(self, ballot, end)
+
+
+@mutant(MenciusLog._restore, "fills", protocols=MENCIUS)
+def fill_not_replayed(self: MenciusLog, records: Iterable[AnyRecord]) -> None:
+    """A restarted replica does not read its votes for a revoker's no-ops."""
+    others = [record for record in records if not isinstance(record, AcceptNoOpsRecord)]
+    fill_not_replayed.original(self, others)
+
+
+@mutant(Revocation.on_fill, "revokers", protocols=MENCIUS)
+def late_fill_accepted(self: Revocation, sender: ReplicaId, message: Fill, now: float) -> None:
+    """A replica accepts the Fill of one revoker although it has promised the next one."""
+    late_fill_accepted.original(self, sender, message, now)
+    self._accept(message)
+
+
+@mutant(Revocation._votes, "revokers", protocols=MENCIUS)
+def cut_promise_taken_as_whole(self: Revocation, message: Revoke) -> RevokeOk:
+    """A promise whose votes do not fit a frame still claims to cover the whole range."""
+    promise: RevokeOk = cut_promise_taken_as_whole.original(self, message)
+    return replace(promise, end=message.end)

@@ -8,6 +8,8 @@ from msgspec.structs import replace
 
 from actors.checker.mutant import RAFT, mutant
 from actors.protocols.log.failure_detector import FailureDetector
+from actors.protocols.log.leadership import Leadership
+from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import Alive, PrepareOk, PreVoteOk, RequestVote
 from actors.protocols.raft.elections import Elections
 from actors.protocols.raft.entries import RaftEntries, encode_entry, value_of
@@ -62,12 +64,28 @@ def former_leader_trusted(self: Elections, sender: ReplicaId, message: Alive, no
     former_leader_trusted.original(self, sender, replace(message, has_leader=True), now)
 
 
+@mutant(Elections.on_alive, "idle", protocols=RAFT)
+def idle_leader_replaced(self: Elections, sender: ReplicaId, message: Alive, now: float) -> None:
+    """Only entries postpone an election, but heartbeats do not."""
+    Leadership.on_alive(self, sender, message, now)
+
+
 @mutant(Elections.on_pre_vote_ok, "links", protocols=RAFT)
 def election_without_pre_votes(
     self: Elections, _sender: ReplicaId, _message: PreVoteOk, now: float
 ) -> None:
     """A replica that times out raises its term at once, so one broken link deposes the leader."""
     self.suspect_leader(now)
+
+
+@mutant(ReplicatedLog._on_alive, "terms", protocols=RAFT)
+def term_of_follower_ignored(
+    self: ReplicatedLog, sender: ReplicaId, message: Alive, now: float
+) -> None:
+    """A replica learns no term from one without a leader, so neither gets the other's pre-vote."""
+    if not message.has_leader:
+        message = replace(message, view=min(message.view, self.view))
+    term_of_follower_ignored.original(self, sender, message, now)
 
 
 @mutant(Elections._draw_timeout_s, "outages", protocols=RAFT)

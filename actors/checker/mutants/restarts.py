@@ -8,7 +8,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from actors.checker.mutant import BOTH, SPAXOS, mutant
+from actors.checker.mutant import BOTH, RAFT, SPAXOS, mutant
 from actors.protocols.execution.executor import ExecutionDigests, Executor
 from actors.protocols.log.catch_up import CatchUp
 from actors.protocols.log.consensus import Consensus
@@ -23,16 +23,8 @@ from actors.protocols.log.durable_state import (
 from actors.protocols.log.log import Log
 from actors.protocols.log.recovery import Recovery
 from actors.protocols.log.replicated_log import ReplicatedLog
-from actors.protocols.log.snapshot_transfer import (
-    SnapshotTransfer,
-    StateSnapshot,
-)
-from actors.protocols.messages import (
-    CatchUpQuery,
-    PrepareOk,
-    RecoveryResponse,
-    SnapshotChunk,
-)
+from actors.protocols.log.snapshot_transfer import SnapshotTransfer, StateSnapshot
+from actors.protocols.messages import CatchUpQuery, PrepareOk, RecoveryResponse, SnapshotChunk
 from actors.protocols.node import Effect, Send
 from actors.protocols.paxos.paxos import NO_OP, Paxos
 from actors.protocols.request_batch import RequestBatch
@@ -77,6 +69,13 @@ def checkpoint_ends_at_a_gap(self: DurableState, records: Iterable[AnyRecord]) -
             first_missing = record.instance + 1
         kept.append(record)
     checkpoint_ends_at_a_gap.original(self, kept)
+
+
+@mutant(DurableState.rewrite, "checkpoints", protocols=BOTH + RAFT)
+def checkpoint_without_last_vote(self: DurableState, records: Sequence[AnyRecord]) -> None:
+    """A checkpoint leaves out the vote in the highest instance (full)."""
+    last = [record for record in records if isinstance(record, AcceptRecord)][-1:]
+    checkpoint_without_last_vote.original(self, [each for each in records if each not in last])
 
 
 @mutant(Simulator._perform, "full", "plots-full", protocols=BOTH)

@@ -12,13 +12,7 @@ from actors.protocols.log.log import Entry, Log, VoteSet
 from actors.protocols.log.peers import Peers
 from actors.protocols.log.quorums import Quorums
 from actors.protocols.log.retransmission import Retransmitter, Unanswered
-from actors.protocols.messages import (
-    Accept,
-    Accepted,
-    Prepare,
-    PrepareOk,
-    Propose,
-)
+from actors.protocols.messages import Accept, Accepted, Prepare, PrepareOk, Propose
 from actors.protocols.paxos.paxos import NO_OP, Paxos
 from actors.protocols.types import Instance, ReplicaId, View, leader_of
 
@@ -183,7 +177,7 @@ def last_instance_lost(
     return learned
 
 
-@mutant(Paxos._propose, "views", "plots", replicas=(3,))
+@mutant(Paxos._propose, "checkpoints", "views", "plots", replicas=(3,))
 def gap_left(self: Paxos, instance: Instance, value: bytes, now: float) -> None:
     """A new leader opens instances after a gap without filling it."""
     self._next = instance + 1

@@ -86,8 +86,6 @@ def test_a_mutant_is_found_and_its_cases_pass_without_it(name: str) -> None:
 @pytest.mark.long
 @pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
 def test_every_mutant_is_found(mutant: Mutant) -> None:
-    if mutant.name == "source-never-given-up":
-        pytest.xfail("the scenarios do not find it in three minutes of CPU time")
     assert find_failing_seed(mutant) is not None
 
 
@@ -116,6 +114,7 @@ def test_every_mutant_is_found(mutant: Mutant) -> None:
         ("election-without-pre-votes", "raft"),
         ("timeout-without-randomness", "raft"),
         ("former-holder-counted", "spaxos"),
+        ("source-never-given-up", "spaxos"),
         ("implicit-skip", "mencius"),
         ("skip-not-synced", "mencius"),
         ("revoked-suggestion-accepted", "mencius"),
@@ -143,6 +142,14 @@ def test_the_default_check_finds_a_mutant(name: str, protocol: str) -> None:
         ("query-taken-as-proof", "spaxos"),
         ("incarnations-not-recovered", "jpaxos"),
         ("late-promise-counted", "spaxos"),
+        ("skips-not-replayed", "mencius"),
+        ("fill-not-replayed", "mencius"),
+        ("late-fill-accepted", "mencius"),
+        ("cut-promise-taken-as-whole", "mencius"),
+        ("revoker-ignores-no-ops", "mencius"),
+        ("checkpoint-without-last-vote", "jpaxos"),
+        ("term-of-follower-ignored", "raft"),
+        ("idle-leader-replaced", "raft"),
     ],
 )
 @pytest.mark.parametrize("count", [1, pytest.param(2, marks=pytest.mark.long)])

@@ -3,6 +3,7 @@
 import random
 from collections import Counter
 from collections.abc import Callable
+from itertools import product
 
 import pytest
 
@@ -19,7 +20,9 @@ SEEDS = 20
 ATTACK_SCENARIOS = (
     *("plots", "plots-epoch", "plots-full", "plots-reads", "plots-restarts"),
     *("snapshots", "forgotten", "rivals", "unsynced", "promises", "split-votes"),
+    *("terms", "checkpoints"),
 )
+OWNER_SCENARIOS = ("skips", "fills", "revokers")
 
 
 class FaultLog:
@@ -134,9 +137,9 @@ def test_every_scenario_has_faults_and_only_some_have_attacks(scenario: str, rep
     drawn = [_draw_faults(scenario, seed, "spaxos", replicas) for seed in range(SEEDS)]
     assert all(drawn)
     follow = [any(fault.follows for fault in faults) for faults in drawn]
-    assert all(follow) if scenario in ATTACK_SCENARIOS else not any(follow)
+    assert all(follow) if scenario in ATTACK_SCENARIOS + OWNER_SCENARIOS else not any(follow)
     begin = [fault.at_s for faults in drawn for fault in faults if not fault.follows]
-    last_s = 60.0 if scenario in ("outages", "links") else 2 * FAULTS_S
+    last_s = 60.0 if scenario in ("outages", "links", "idle") else 2 * FAULTS_S
     assert all(0 <= at_s <= last_s for at_s in begin)
     assert not any(faults[0].follows for faults in drawn)
 
@@ -145,8 +148,10 @@ def test_the_scenario_none_has_no_faults() -> None:
     assert _draw_faults("none", 1, "jpaxos", 3) == []
 
 
-@pytest.mark.parametrize("scenario", ATTACK_SCENARIOS)
-@pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
+@pytest.mark.parametrize(
+    ("protocol", "scenario"),
+    [*product(["jpaxos", "spaxos"], ATTACK_SCENARIOS), *product(["mencius"], OWNER_SCENARIOS)],
+)
 @pytest.mark.sampled(every=5, first=2)
 def test_attacks_finish_and_some_go_as_planned(protocol: str, scenario: str) -> None:
     """Otherwise a fault waits for a condition that never holds."""

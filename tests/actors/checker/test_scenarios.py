@@ -7,11 +7,13 @@ from itertools import accumulate, cycle
 import pytest
 
 from actors.checker import scenarios
-from actors.checker.scenarios import SCENARIOS, SCENARIOS_IN_TURN, Case, run_case
+from actors.checker.scenarios import SCENARIOS, SCENARIOS_IN_TURN, Case, extra_scenarios, run_case
+from actors.checker.violations import checker_of
 from actors.protocols.execution.client_sessions import ClientSessions
 from actors.protocols.jpaxos.replica import JPaxosReplica
 from actors.protocols.log.log import Log
 from actors.protocols.log.replicated_log import ReplicatedLog
+from actors.protocols.mencius.replicated_log import MenciusLog
 from actors.protocols.messages import Message, Requests
 from actors.protocols.paxos.paxos import Paxos
 from actors.protocols.spaxos.coordinator import SPaxosCoordinator
@@ -167,3 +169,23 @@ def test_the_scenarios_cover_restarts_snapshots_and_attacks() -> None:
 def test_some_attacks_cause_ids_to_be_ordered_twice() -> None:
     runs = (run_case(Case(seed, "spaxos", 3, "plots")) for seed in range(19, 60))
     assert any(outcome.coverage["ids ordered twice"] for outcome in runs)
+
+
+@pytest.mark.parametrize("protocol", ["raft", "mencius"])
+def test_the_extra_scenarios_of_a_protocol_raise_no_false_alarm(protocol: str) -> None:
+    for seed, scenario in enumerate(extra_scenarios(protocol)):
+        case = Case(seed, protocol, 5, scenario)
+        assert run_case(case).problems == [], case
+
+
+def test_an_owner_that_is_revoked_while_idle_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
+    on_heartbeat = MenciusLog._on_heartbeat
+
+    def revoke_late(self: MenciusLog, now: float) -> None:
+        on_heartbeat(self, now)
+        if self._me == 1 and 12.0 <= now < 12.5:
+            self.suspect_owner(now)
+
+    monkeypatch.setattr(MenciusLog, "_on_heartbeat", revoke_late)
+    problems = run_case(Case(1, "mencius", 3, "idle")).problems
+    assert {*map(checker_of, problems)} == {"leadership"}

@@ -1,8 +1,13 @@
 """The cases of many seeds, and their result."""
 
-from actors.checker.scenarios import EXTRA_SCENARIOS, SCENARIOS, SCENARIOS_IN_TURN, Case
+import pytest
+
+from actors.checker.scenarios import SCENARIOS, SCENARIOS_IN_TURN, Case, extra_scenarios
+from actors.protocols.registry import replicated_protocols
+from experiments.checking import workers
 from experiments.checking.replaying import replay_command
-from experiments.checking.seeds import CheckResult, cases, scenario_of
+from experiments.checking.seeds import CheckResult, cases, check_seeds, scenario_of
+from experiments.terminal import Terminal
 
 
 def test_each_seed_is_checked_with_every_protocol_and_size() -> None:
@@ -21,8 +26,29 @@ def test_all_scenarios_take_turns() -> None:
     """If drawn at random, only a fifth of the cases had crashes and restarts."""
     number = len(SCENARIOS_IN_TURN)
     turns = [case.scenario for case in cases(["spaxos"], [5], range(2 * number), "all")]
-    assert set(turns) == set(SCENARIOS) - {"all", "none"}
-    assert turns == [*SCENARIOS_IN_TURN, *EXTRA_SCENARIOS] * 2
+    assert turns == [*SCENARIOS_IN_TURN, *extra_scenarios("spaxos")] * 2
+    of_all = cases(replicated_protocols(), [5], range(number), "all")
+    assert {case.scenario for case in of_all} == set(SCENARIOS) - {"all", "none"}
+
+
+def test_a_protocol_runs_only_the_extra_scenarios_that_concern_it() -> None:
+    common = set(extra_scenarios("spaxos"))
+    groups = {"groups", "groups-restarts"}
+    assert common == {"unsynced", "promises", "checkpoints", "idle"}
+    assert set(extra_scenarios("jpaxos")) == common | groups
+    assert set(extra_scenarios("raft")) == common | groups | {"split-votes", "terms"}
+    assert set(extra_scenarios("mencius")) == common | {"skips", "fills", "revokers"}
+
+
+def test_the_planned_number_of_cases_is_the_number_that_runs(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(
+        workers, "results_of", lambda _, bundles, __: (CheckResult(len(each)) for each in bundles)
+    )
+    result = CheckResult()
+    check_seeds((), (), range(1, 101), "all", address=None, console=Terminal(), into=result)
+    assert result.cases == result.planned > 0
 
 
 def test_a_seed_keeps_its_scenario() -> None:
@@ -34,7 +60,7 @@ def test_a_seed_keeps_its_scenario() -> None:
 def test_sizes_take_turns_too() -> None:
     """Each seed has two, and each scenario gets seven replicas now and then."""
     found = list(cases(["jpaxos"], [], range(8 * len(SCENARIOS_IN_TURN)), "all"))
-    scenarios = (*SCENARIOS_IN_TURN, *EXTRA_SCENARIOS)
+    scenarios = (*SCENARIOS_IN_TURN, *extra_scenarios("jpaxos"))
     assert len(found) == 16 * len(scenarios)
     assert {case.scenario for case in found if case.replicas == 7} == set(scenarios)
     assert {case.replicas for case in found} == {3, 5, 7}
