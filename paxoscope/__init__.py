@@ -23,6 +23,7 @@ from experiments.errors import (
 
 if TYPE_CHECKING:
     from actors.checker.scenarios import Case
+    from actors.protocols.verdict.history_verdict import HistoryVerdict
     from dashboards.findings import Fact, Findings
     from dashboards.report.results import Results
     from experiments.__main__ import main
@@ -33,7 +34,7 @@ if TYPE_CHECKING:
     from experiments.results.table_files import ResultsError
     from experiments.suite.overrides import Setting
     from paxoscope._calibration import calibrate
-    from paxoscope._checks import check
+    from paxoscope._checks import check, judge
     from paxoscope._suites import compare, load, run
     from paxoscope._tables import measurements, runs
 else:
@@ -50,6 +51,7 @@ __all__ = [
     "Fact",
     "Findings",
     "FolderInUse",
+    "HistoryVerdict",
     "InputError",
     "Interrupted",
     "Results",
@@ -62,6 +64,7 @@ __all__ = [
     "calibrate",
     "check",
     "compare",
+    "judge",
     "load",
     "main",
     "measurements",

@@ -1,10 +1,13 @@
-"""Checks protocols by deterministic simulation testing."""
+"""Checks protocols by deterministic simulation testing, and histories for linearizability."""
 
 from collections.abc import Iterable, Sequence
 from numbers import Integral
 from os import PathLike, fspath
+from pathlib import Path
 
 from actors.protocols.registry import PROTOCOLS
+from actors.protocols.verdict.history_verdict import HistoryVerdict
+from experiments.checking.judging import judge_file
 from experiments.checking.seeds import CheckResult, check_seeds
 from experiments.errors import ArgumentError
 from experiments.runner.signals import signals_as_exceptions, with_hint
@@ -38,6 +41,17 @@ def check(
     if not result:  # Outside of pytest, `assert` does not show its value.
         console.print_progress(repr(result))
     return result
+
+
+def judge(file: str | PathLike[str]) -> HistoryVerdict:
+    """Check a history of registers, as Jepsen stores it. The result is true if it is linearizable.
+
+    Its `decision` is "linearizable", "not linearizable" with a `proof`, or "undecided". Raise
+    InputError for a file that is no such history.
+    """
+    if not isinstance(file, str | PathLike):
+        raise ArgumentError("file", file, "must be the path of a history")
+    return judge_file(Path(file))
 
 
 def _whole_numbers(name: str, given: int | Iterable[int]) -> Sequence[int]:

@@ -27,6 +27,7 @@ from actors.cluster.node_agent import NodeAgents
 from actors.cluster.placement import DEFAULT_PLACEMENT, PlacementConfig
 from actors.cluster.telemetry import POLL_INTERVAL_S, LiveMetrics
 from actors.faults.schedule import FaultSchedule
+from actors.host_limits.timeouts import timeout_conflict
 from actors.protocols.clients.answer_log import Answers
 from actors.protocols.clients.client_pool import client_range
 from actors.protocols.clients.latency_histogram import LatencyTable
@@ -34,8 +35,14 @@ from actors.protocols.clients.loading import LOADING_S_MAX, loading_requests
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.execution.service import Workload
 from actors.protocols.types import NodeId
-from actors.protocols.verdict.run_verdict import check_run
-from actors.protocols.verdict.safety_check import ExecutionSummary, most_advanced
+from actors.protocols.verdict.history_verdict import HistoryVerdict
+from actors.protocols.verdict.run_verdict import histories_of
+from actors.protocols.verdict.safety_check import (
+    ExecutionSummary,
+    check_safety,
+    join_problems,
+    most_advanced,
+)
 from actors.runtime.machine import CpuInterval, background_cpu_share, cpu_used
 from actors.runtime.metrics import EnoughRule, EventRow, MetricsTable, RunMetrics, end_of_bin_s
 from actors.services.registry import SERVICES
@@ -144,14 +151,14 @@ class Cluster:
     async def measurements(self) -> RunMetrics:
         """Return what was measured, and whether the replicas that are up have executed the same."""
         await self._collect(list(self._group.members))
-        safety, checked = await self._verdict()
+        safety, verdict = await self._verdicts()
         found = self._results if self._config.arrival_rate_rps else {}
         return RunMetrics(
             [(actor, metrics) for (actor, _), (metrics, _) in self._measured.items()],
             {client: results.latencies for client, results in self._results.items()},
             {client: results.service_times for client, results in found.items()},
-            safety,
-            checked,
+            join_problems(safety, verdict.safety),
+            verdict.checked,
             sorted(self._events),
             self._lifecycle.placement.node_count,
             background_cpu_share(
@@ -160,20 +167,25 @@ class Cluster:
             [results.operations for results in self._results.values()],
             self._postponed_start_s,
             {client: each.unsent for client, each in self._results.items() if each.unsent},
+            verdict,
         )
 
-    async def _verdict(self) -> tuple[str, float]:
-        """Return "ok" or the problems of the run, and the share of replies that were checked."""
+    async def _verdicts(self) -> tuple[str, HistoryVerdict]:
+        """Return "ok" or the problems of the replicas, and the verdict on the histories."""
         summaries = await self._execution_summaries()
         by_clock: defaultdict[str, list[Answers]] = defaultdict(list)
         for results in self._results.values():
             by_clock[results.clock].append(results.answers)
-        return check_run(
-            summaries,
-            *self._answered_per_client(summaries),
-            self._workload(),
-            list(by_clock.values()),
-        )
+        acknowledged, reads = self._answered_per_client(summaries)
+        histories = histories_of(summaries, reads, self._workload(), [*by_clock.values()])
+        keys = histories.to_read_back()
+        found = [
+            await self._group.call(NodeId("replica", each.host), "read_back", each, keys)
+            for each in most_advanced(summaries).values()
+            if len(keys)
+        ]
+        verdict = histories.judge(np.concatenate([keys[:0], *found]))
+        return check_safety(summaries, acknowledged, reads), verdict
 
     async def _execution_summaries(self) -> list[ExecutionSummary]:
         replicas = self._group.with_role("replica")
@@ -203,7 +215,9 @@ class Cluster:
                 judging.cancel()
         for client, all_answered in answered.items():
             if not all_answered:
-                raise ClusterError(f"{client} still has outstanding requests after the run")
+                reason = f"{client} still has outstanding requests after the run"
+                reasons = "the service never recovered: " + reason, timeout_conflict(self._config)
+                raise ClusterError("; ".join(filter(None, reasons)))
 
     async def _end_load_when(self, is_enough: EnoughRule, loaded_s: float) -> None:
         clients = self._group.with_role("client_actor")

@@ -14,7 +14,7 @@ from itertools import groupby
 
 from actors.cluster.actor_lifecycle import ActorLifecycle
 from actors.cluster.node_actors import Link
-from actors.faults.schedule import LOAD_HAS_ENDED, Action, FaultSchedule, ScheduledFault
+from actors.faults.schedule import LOAD_HAS_ENDED, SKIPPED, Action, FaultSchedule, ScheduledFault
 from actors.protocols.config import Config
 from actors.protocols.types import NodeId
 from actors.runtime.metrics import EventRow
@@ -63,9 +63,9 @@ class FaultInjector:
             with suppress(TimeoutError):  # What is due next may change meanwhile.
                 wait_s = max(0.0, min(due_s * self.config.dilation, self._left_s))
                 await asyncio.wait_for(self._planned.wait(), wait_s)
-            due = []
+            due, leads = [], self._left_s <= 0 or await self._is_led()
             while self.schedule.next_s + self.window_start_s <= self._now_s:
-                due.append(self.schedule.pop_next(self._leader))
+                due.append(self.schedule.pop_next(self._leader, leads=leads))
             for _, alike in groupby(due, key=lambda fault: fault.action.verb):
                 await asyncio.gather(*map(self._inject, alike))
         await self._end()
@@ -106,6 +106,12 @@ class FaultInjector:
                 self._view, self._leader = view, replica.number
                 self._record_event("view", str(replica), self._view_name)
 
+    async def _is_led(self) -> bool:
+        """Return whether the latest leader still leads. One that is paused cannot have noticed."""
+        leader = NodeId("replica", self._leader)
+        answers = await self._group.call_all([leader], "is_leader")
+        return bool(answers.get(leader, leader in self._group.members))
+
     @property
     def _view_name(self) -> str:
         return find_protocol(self.config.protocol).name_view(self.config, self._view)
@@ -114,10 +120,12 @@ class FaultInjector:
 
     async def _inject(self, fault: ScheduledFault) -> None:
         action = fault.action
-        if action.verb == "restart":
+        if fault.is_skipped:
+            self._record_event(SKIPPED, detail=action.verb)
+        elif action.verb == "restart":
             self._restarts.append(self._group.spawn(self._restart, fault))
             return
-        if await self._act(action):
+        elif await self._act(action):
             self._record_event(action.verb, action.target_name, action.detail)
         self._on_applied(fault)
 

@@ -25,7 +25,7 @@ from actors.cluster.errors import ClusterError
 from actors.host_limits.actor_limits import ActorLimits
 from actors.host_limits.limited_runner import LimitedNodeRunner
 from actors.host_limits.resource_budget import BUDGET_SUFFIX, HostResources
-from actors.protocols.clients.answer_log import Answers
+from actors.protocols.clients.answer_log import Answers, Rows
 from actors.protocols.clients.client_pool import ClientPool
 from actors.protocols.clients.latency_histogram import Counts, LatencyTable, LatencyTimeline
 from actors.protocols.clients.loading import loading_failure
@@ -35,6 +35,7 @@ from actors.protocols.config import WorkloadConfig
 from actors.protocols.groups.nodes import (
     create_replica,
     execution_summaries,
+    read_back,
     replicas_by_group,
     routing_type,
 )
@@ -404,6 +405,16 @@ class ReplicaActor(NodeActor):
     async def execution_summaries(self) -> list[ExecutionSummary]:
         """Return what the safety check needs to know of this replica, for each of its groups."""
         return execution_summaries(self._me.number, self._node)
+
+    async def read_back(self, of: ExecutionSummary, requests: Rows) -> Rows:
+        """Return those of these requests that a group has, with what its service replies now."""
+        workload = SERVICES.find(self._config.service).workload(self._config)
+        return read_back(self._node, of, self._config.group_count, workload, requests)
+
+    async def is_leader(self) -> bool:
+        """Return whether this replica leads. In a protocol without a leader, any may stand in."""
+        status = status_of(self._node)
+        return status.is_leader or status.leader is None
 
 
 class CoordinatorActor(NodeActor):

@@ -143,6 +143,13 @@ def parse(text: str) -> tuple[Event, ...]:
     return tuple(events)
 
 
+NOBODY = -1
+"""In place of the leader, while none leads."""
+
+SKIPPED = "skipped"
+"""The event of a fault that had no leader to hit. Its detail is the verb."""
+
+
 class ScheduledFault(NamedTuple):
     """An event that is due. Every target of its action is resolved to a number."""
 
@@ -152,6 +159,11 @@ class ScheduledFault(NamedTuple):
     """The position of the event in the schedule."""
     it: int | None
     """The number that `it` stands for in events that follow."""
+
+    @property
+    def is_skipped(self) -> bool:
+        """Whether it is about the leader, and nobody led when that was resolved."""
+        return any(target.who == NOBODY for target in self.action.targets)
 
 
 class FaultSchedule:
@@ -171,6 +183,7 @@ class FaultSchedule:
         self._order = count()
         self._due: list[tuple[float, int, int, int | None]] = []
         self._hit: dict[int | None, int] = {}  # The number that each event hit last.
+        self._leader_at = math.nan, NOBODY  # When the last event was due, and who led then.
         for index, event in enumerate(events):
             if not event.follows:
                 self._plan(self._draw_s(event), index, None)
@@ -180,8 +193,11 @@ class FaultSchedule:
         """When the next event is due; infinite if none is planned."""
         return self._due[0][0] if self._due else math.inf
 
-    def pop_next(self, leader: ReplicaId) -> ScheduledFault:
-        """Remove and return the event due at `next_s`, resolved for the current leader.
+    def pop_next(self, leader: ReplicaId, *, leads: bool = True) -> ScheduledFault:
+        """Remove and return the event due at `next_s`, resolved for the latest leader.
+
+        If that no longer `leads`, an event about the leader is skipped, unless it is due together
+        with the one that has stopped it.
 
         Raise FaultError if it is about `it`, and the event that it means has not happened yet.
         """
@@ -191,7 +207,13 @@ class FaultSchedule:
             self._plan(time_s + event.every_s, index, it)
         if it is None:
             it = self._hit.get(_find_it(self._events[:index]))
-        numbers = {"leader": leader, "follower": (leader + 1) % self._replicas, "it": it}
+        if leads or time_s != self._leader_at[0]:
+            self._leader_at = time_s, leader if leads else NOBODY
+        numbers = {
+            "leader": self._leader_at[1],
+            "follower": (leader + 1) % self._replicas,
+            "it": it,
+        }
         targets = []
         for target in event.action.targets:
             number = numbers.get(str(target.who), target.who)

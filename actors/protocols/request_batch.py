@@ -225,6 +225,11 @@ class RequestBatch:
             raise RemoteProtocolError(f"a batch of {len(buffer)} bytes has no header")
         return HEADER.unpack_from(buffer)
 
+    @staticmethod
+    def clients_of(buffer: bytes) -> U32s:
+        """Return the clients of a valid buffer, without decoding the rest."""
+        return np.frombuffer(buffer, U32, HEADER.unpack_from(buffer)[0], HEADER_BYTES)
+
     @classmethod
     def validate(cls, buffer: bytes, clients_max: int) -> None:
         """Raise RemoteProtocolError if the buffer is invalid, empty or names an unknown client.

@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 from actors.protocols.clients.latency_histogram import LatencyTable
 from actors.protocols.clients.operation_latency import OperationLatencies
 from actors.protocols.types import NodeId
+from actors.protocols.verdict.history_verdict import HistoryVerdict
 
 BIN_S = 0.1
 """Length of a bin."""
@@ -66,6 +67,12 @@ class RunMetrics(NamedTuple):
     """When loading a store ended, if that was after the warm-up; otherwise nan."""
     unsent: Mapping[NodeId, LatencyTable] = {}
     """By client actor, how long requests had waited for a free client when the load ended."""
+    verdict: HistoryVerdict = HistoryVerdict("undecided")
+    """That on the histories of the clients."""
+    frequent_error: str = ""
+    """The error that the clients of a real system had most often."""
+    logs: Mapping[int, bytes] = {}
+    """The output of each host of a real system that was unsafe."""
 
 
 def end_of_bin_s(time_s: float) -> float:

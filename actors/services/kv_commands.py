@@ -157,10 +157,11 @@ def _accesses_to_repeated_values(commands: Commands, replies: Bytes) -> Accesses
         1 + (draws >> 62),
     )
     is_ok, is_compared = statuses == Status.OK, operations == Operation.COMPARE_AND_SET
+    is_delete = operations == Operation.DELETE
     return Accesses(
         commands.keys,
         np.select(
-            [operations == Operation.DELETE, HAS_VALUE[operations] & (is_ok | ~is_compared)],
+            [is_delete, HAS_VALUE[operations] & (is_ok | ~is_compared)],
             [np.uint64(INITIAL), written],
             np.uint64(NOTHING),
         ),
@@ -174,4 +175,6 @@ def _accesses_to_repeated_values(commands: Commands, replies: Bytes) -> Accesses
             np.uint64(NOTHING),
         ),
         repeats_values=True,
+        excluded=np.where(is_ok & is_delete, np.uint64(INITIAL), np.uint64(NOTHING)),
+        compares=is_compared,
     )

@@ -67,8 +67,21 @@ class DrawnWorkload(ABC):
         outcomes: Bytes = is_later * (np.uint8(1) + is_read + is_missed)
         return outcomes
 
+    def read_back(self) -> "DrawnWorkload":
+        """Return the workload in which each (client, sequence) reads the key that it has here."""
+        return _ReadBack(self)
+
     @abstractmethod
     def _draw(self, clients: U32s, sequences: U32s) -> Commands: ...
+
+
+class _ReadBack(DrawnWorkload):
+    def __init__(self, workload: DrawnWorkload) -> None:
+        self._workload, self._absent = workload, workload._absent
+
+    def _draw(self, clients: U32s, sequences: U32s) -> Commands:
+        drawn = self._workload._draw(clients, sequences)
+        return drawn._replace(operations=np.full(len(clients), Operation.GET, np.uint8))
 
 
 class KvWorkload(DrawnWorkload):
@@ -145,7 +158,9 @@ class LoadedKvWorkload(KvWorkload):
         keys[is_first] = requests[is_first]
         if self._updates:
             is_update = operations == self._operations[-1]
-            value_bytes = np.where(is_update, -(-value_bytes // FIELDS), value_bytes)
+            # An empty update would keep the former value, which the check cannot know.
+            field_bytes = np.maximum(-(-value_bytes // FIELDS), min(1, self._value_bytes))
+            value_bytes = np.where(is_update, field_bytes, value_bytes)
         if self._value_bytes < NUMBER_BYTES:
             return Commands(operations, keys, draws, value_bytes)
         value_bytes = np.maximum(value_bytes, NUMBER_BYTES)

@@ -2,7 +2,14 @@
 
 from collections.abc import Callable, Sequence
 
-from actors.faults.schedule import LOAD_HAS_ENDED, Action, FaultSchedule, ScheduledFault, Target
+from actors.faults.schedule import (
+    LOAD_HAS_ENDED,
+    SKIPPED,
+    Action,
+    FaultSchedule,
+    ScheduledFault,
+    Target,
+)
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import NodeId, ReplicaId, View
 from actors.runtime.metrics import EventRow
@@ -46,11 +53,16 @@ class FaultInjector:
     def _inject_next(self, due_s: float) -> None:
         if self._schedule.next_s != due_s:
             return  # It has already been injected.
-        fault = self._schedule.pop_next(self._system.leader)
+        # A candidate with a higher view has not replaced the leader yet.
+        leaders = [(e.view, host) for host, e in self._system.statuses.items() if e.is_leader]
+        leader = max(leaders)[1] if leaders else self._system.leader
+        fault = self._schedule.pop_next(leader, leads=bool(leaders) or not self._system.has_leader)
         action = fault.action
-        if self._act(action):
+        if fault.is_skipped:
+            self._record_event(SKIPPED, detail=action.verb)
+        elif self._act(action):
             self._record_event(action.verb, action.target_name, action.detail)
-        if action.verb == "restart":
+        if action.verb == "restart" and not fault.is_skipped:
             self._await_recovery(fault)
         else:
             self._on_applied(fault)

@@ -6,11 +6,16 @@ It is the counterpart of `actors.cluster.cluster`.
 import math
 from collections.abc import Callable
 
+import numpy as np
+
 from actors.faults.schedule import FaultSchedule
+from actors.host_limits.timeouts import timeout_conflict
 from actors.protocols.clients.loading import loading_failure
 from actors.protocols.config import WorkloadConfig
+from actors.protocols.groups.nodes import read_back
 from actors.protocols.types import NodeId, describe_error
-from actors.protocols.verdict.run_verdict import check_run
+from actors.protocols.verdict.run_verdict import histories_of
+from actors.protocols.verdict.safety_check import join_problems, most_advanced
 from actors.runtime.metrics import BIN_S, EnoughRule, RunMetrics, end_of_bin_s
 from actors.services.registry import SERVICES
 from actors.simulation.fault_injector import FaultInjector
@@ -83,7 +88,9 @@ def simulate_run(
             raise SimulationError(describe_failure(error)) from error
         if not is_settled:
             reason = f"{_unsettled(system)} {settle_s:g} s after the load"
-            if faults is None and system.statuses[0].view:
+            if conflict := timeout_conflict(config):
+                reason += f"; {conflict}: raise it"
+            elif faults is None and system.statuses[0].view:
                 reason += "; overloaded leaders were falsely suspected: set suspect_timeout_ms=8000"
             raise SimulationError(reason)
     clients = {NodeId("client_actor", number): each for number, each in enumerate(system.clients)}
@@ -92,13 +99,19 @@ def simulate_run(
     answers = [each.answers() for each in system.clients]
     workload = SERVICES.find(config.service).workload(config)
     summaries = system.execution_summaries()
-    safety, checked = check_run(summaries, system.acknowledged, system.reads, workload, [answers])
+    histories = histories_of(summaries, system.reads, workload, [answers])
+    keys, replicas = histories.to_read_back(), system.replicas
+    found = [
+        read_back(replicas[each.host], each, config.group_count, workload, keys)
+        for each in most_advanced(summaries).values()
+    ]
+    verdict = histories.judge(np.concatenate([keys[:0], *found]))
     return RunMetrics(
         world.metrics(),
         latencies,
         service_times if config.arrival_rate_rps else {},
-        safety,
-        checked,
+        join_problems(system.verdict(), verdict.safety),
+        verdict.checked,
         [(loaded_s + row[0], *row[1:]) for row in injector.events] if injector else (),
         operations=[each.operation_latencies() for each in system.clients],
         window_start_s=loaded_s if postponed_s else math.nan,
@@ -107,6 +120,7 @@ def simulate_run(
             for address, each in clients.items()
             if address in world.nodes
         },
+        verdict=verdict,
     )
 
 
@@ -130,7 +144,9 @@ def _load_store(system: System) -> float:
 def _unsettled(system: System) -> str:
     """Return what a system has still to do."""
     waiting = sum(clients.outstanding for clients in system.clients)
-    return f"{waiting} requests are still unanswered" if waiting else "a replica lags behind"
+    if not waiting:
+        return "a replica lags behind"
+    return f"the service never recovered: {waiting} requests are still unanswered"
 
 
 def describe_failure(error: Exception) -> str:

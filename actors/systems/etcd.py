@@ -1,14 +1,26 @@
 """etcd 3.4.10 and later, over gRPC. The numbers of fields are those of its rpc.proto."""
 
 import os
+import re
 import subprocess
 from functools import cache
 from typing import Any
 
 import msgspec
 
+from actors.protocols.config import WorkloadConfig
 from actors.systems.protobuf import decode, encode
 from actors.systems.system import Deployment, Host, Operation, Refused, System
+
+VERSION_MIN = 3, 4, 10
+"""The first with --unsafe-no-fsync."""
+
+ELECTION_HEARTBEATS_MIN, ELECTION_MS_MAX = 5, 50_000
+
+RETENTION_S = 30
+"""How long it keeps old revisions at least. Otherwise they fill the quota in a long run."""
+
+_FOREIGN = re.compile(r"ETCD_(?!.*ARCH).*|(?i:(https?|all)_proxy)")
 
 
 class Options(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -25,16 +37,35 @@ class Options(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 def version(options: Options) -> str:
     """Return the version in the first line that the program prints, "etcd Version: 3.4.23"."""
     output = subprocess.check_output([options.program, "--version"], text=True)  # noqa: S603 - the user's choice.
-    return output.split()[2]
+    found = re.search(r"etcd Version: ((\d+)\.(\d+)\.(\d+)\S*)", output)
+    if not found:
+        raise ValueError(f"{options.program} --version does not print a version of etcd")
+    if tuple(map(int, found.groups()[1:])) < VERSION_MIN:
+        raise ValueError(f"etcd {found[1]} is too old: it must be at least 3.4.10")
+    return found[1]
+
+
+def refusal(config: WorkloadConfig, *_: object) -> str:
+    """Return why etcd would refuse its timeouts, or ""."""
+    least_ms = ELECTION_HEARTBEATS_MIN * _heartbeat_ms(config)
+    if least_ms <= round(config.suspect_timeout_ms) <= ELECTION_MS_MAX:
+        return ""
+    heartbeats = f"{ELECTION_HEARTBEATS_MIN} times heartbeat_interval_ms"
+    return f"etcd needs a suspect_timeout_ms from {least_ms} ({heartbeats}) to {ELECTION_MS_MAX}"
+
+
+def _heartbeat_ms(config: WorkloadConfig) -> int:
+    return max(1, round(config.heartbeat_interval_ms))
 
 
 def command(deployment: Deployment, host: Host) -> list[str]:
     """Return the command that starts a member. It syncs its log only with crash_model = full."""
     config, options = deployment.config, deployment.options
     peers = {each.number: f"http://{each.ip}:{each.peer_port}" for each in deployment.hosts}
-    foreign = [name for name in os.environ if name.startswith("ETCD_") and "_ARCH" not in name]
+    # ETCD_CONFIG_FILE would replace all flags, and a proxy would get the traffic between members.
+    foreign = [name for name in os.environ if _FOREIGN.fullmatch(name)]
     return [
-        *("env", *(f"-u{name}" for name in foreign)),  # ETCD_CONFIG_FILE would replace all flags.
+        *("env", *(f"-u{name}" for name in foreign)),
         options.program,
         f"--name=host-{host.number}",
         "--data-dir=data",
@@ -43,11 +74,13 @@ def command(deployment: Deployment, host: Host) -> list[str]:
         f"--listen-client-urls=http://{host.ip}:{host.client_port}",
         f"--advertise-client-urls=http://{host.ip}:{host.client_port}",
         f"--initial-cluster={','.join(f'host-{number}={url}' for number, url in peers.items())}",
-        f"--heartbeat-interval={config.heartbeat_interval_ms:.0f}",
+        f"--heartbeat-interval={_heartbeat_ms(config)}",
         f"--election-timeout={config.suspect_timeout_ms:.0f}",
         f"--unsafe-no-fsync={config.crash_model != 'full'}",
         "--pre-vote=true",  # The default since 3.5.
-        f"--quota-backend-bytes={8 << 30}",  # Nothing compacts the revisions of a run.
+        f"--quota-backend-bytes={8 << 30}",  # The most that it recommends.
+        "--auto-compaction-mode=periodic",
+        f"--auto-compaction-retention={RETENTION_S}s",
         *filter(None, options.flags.split(",")),
     ]
 
@@ -145,4 +178,5 @@ SYSTEM = System(
     reads_from=("log", "any_replica"),
     label="etcd",
     colour="#C0392B",
+    refusal=refusal,
 )

@@ -43,4 +43,5 @@ SYSTEM = System(
     paper=PROTOCOLS.find("jpaxos").paper,
     resembles="jpaxos",
     refusal=JPAXOS.refusal,
+    restarts=False,
 )

@@ -34,4 +34,5 @@ SYSTEM = System(
     paper=PROTOCOLS.find("spaxos").paper,
     resembles="spaxos",
     refusal=SPAXOS.refusal,
+    restarts=False,
 )

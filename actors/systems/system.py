@@ -14,6 +14,8 @@ from actors.protocols.config import CrashModel, ReadsFrom, WorkloadConfig
 from actors.protocols.presentation import Paper
 from actors.protocols.registry import NoOptions
 
+SPARE_PORTS = 3
+
 
 class Host(NamedTuple):
     """A host of a system. Its address, ports and folder stay the same if it restarts."""
@@ -25,6 +27,11 @@ class Host(NamedTuple):
     client_port: int
     folder: Path
     """The working folder of its process, empty at first. It exists only on its machine."""
+
+    @property
+    def spare_ports(self) -> range:
+        """Three more ports, such as for ZooKeeper's elections."""
+        return range(self.client_port + 1, self.client_port + 1 + SPARE_PORTS)
 
     @property
     def log(self) -> Path:
@@ -130,3 +137,5 @@ class System(NamedTuple):
 
     It gets the settings, its options, and whether all hosts must listen on loopback only.
     """
+    restarts: bool = True
+    """Whether a host may be restarted under any crash model. The verdict shows what it has lost."""

@@ -14,11 +14,13 @@ from dashboards.findings.comparison import Comparison, compare, compare_best_set
 from dashboards.findings.last_suite import accepted_p99_ms, is_of_last_suite
 from dashboards.findings.questions import answer
 from dashboards.findings.study import Findings, Study
-from dashboards.findings.words import conditions_of, hosts_of, settings_of
+from dashboards.findings.words import conditions_of, hosts_of, name_of, settings_of, with_names
 from dashboards.plots.curves import rows_of, split_into_curves
 from dashboards.plots.tuning import has_many_settings, within_bound
 from dashboards.style.phrases import checked_replies
+from experiments.results.health import trouble
 from experiments.results.statistics import POINT, is_valid
+from experiments.results.tables import OK
 from experiments.results.variants import with_variants
 
 
@@ -43,8 +45,8 @@ def find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None = None) -
 
 
 def _find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None) -> Findings:
-    if points.empty:
-        return Findings("No run is valid, so there is nothing to compare.")
+    if points.empty or (runs.loc[is_valid(runs), "outage"] != "").all():
+        return _of_broken(runs)
     p99_ms_max = accepted_p99_ms(folder)
     points = within_bound(points, p99_ms_max)
     if points.empty:
@@ -56,8 +58,35 @@ def _find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None) -> Find
     comparisons.sort(key=_importance, reverse=True)
     found, main = answer(Study(runs, points, folder, comparisons)), next(iter(comparisons), None)
     where = found.conditions or (_conditions(main, points, found.sentence) if main else "")
+    if down := [each for each in with_names(points) if each["outage"]]:
+        others = f" So were runs of {len(down) - 1} more points." if down[2:] else ""
+        told = [
+            f"{each['name']} was down in a run: {each['outage']}."
+            for each in down[: 1 if others else 2]
+        ]
+        found = found._replace(reason=f"{' '.join(told)}{others} {found.reason}".strip())
     return found._replace(
         conditions=(where + _invalid(runs) + _checked(runs)).strip(), comparison=main
+    )
+
+
+def _of_broken(runs: pd.DataFrame) -> Findings:
+    """Say what went wrong in runs none of which has a working service: first in an unsafe one."""
+    if runs.empty:
+        return Findings("No run is valid, so there is nothing to compare.")
+    run = max(
+        runs.to_dict("records"), key=lambda e: (e["safety"] not in ("", OK), bool(e["outage"]))
+    )
+    name, told = name_of({"protocol": run["protocol"]}), trouble(run)
+    others = f"The service worked in none of the {len(runs)} runs." if len(runs) > 1 else ""
+    if run["outcome"] == OK and run["safety"] != OK:
+        violation, _, proof = run["safety"].removeprefix("not linearizable: ").partition(". ")
+        reason = f"{told[:1].upper()}{told[1:]}. " * bool(told) + proof
+        return Findings(f"{name} was unsafe: {violation}.", reason.strip(), conditions=others)
+    if told:
+        return Findings(f"{name} was down: {told}.", conditions=others)
+    return Findings(
+        "No run is valid, so there is nothing to compare.", f"{name}: {run['outcome']}."
     )
 
 

@@ -11,6 +11,8 @@ from typing import Any, Literal, NamedTuple, get_args
 import numpy as np
 import pandas as pd
 
+from actors.host_limits.timeouts import timeout_conflict
+from actors.protocols.verdict.history_verdict import NO_KEYS
 from actors.services.kv_filling import FILLING_SHARE_MAX
 from experiments.analysis import wording
 from experiments.results import limits, offered_load
@@ -90,7 +92,7 @@ RULES: Mapping[str, Rule] = {
         "{runs} violated safety, so {count:its|their} numbers do not count. The {count:|first "
         "}violation was: {safety.first}",
         "Fix the bug in the protocol, system or service, then run the command again with another "
-        "--out folder.",
+        "--out folder. The subfolder unsafe has each history that is not linearizable.",
         lambda lost: lost["outcome"] == "ok",
         severity="error",
     ),
@@ -100,6 +102,29 @@ RULES: Mapping[str, Rule] = {
         "Close other programs and run the same command again, or add --set backend=simulation.",
         _is_late,
         severity="error",
+    ),
+    "outage": Rule(
+        "The service was down in {runs}: {outage.first}",
+        "Read its numbers as those of an outage, not of a working service.",
+        lambda runs: runs["outage"] != "",
+    ),
+    "short-timeout": Rule(
+        "Hosts may suspect each other although none has failed: {timeout_conflict.first}",
+        "Raise the timeout with --set suspect_timeout_ms=NUMBER.",
+        lambda runs: runs["timeout_conflict"] != "",
+    ),
+    "skipped-fault": Rule(
+        "Nobody led when a fault was due to hit the leader, so {skipped_faults:.0f} "
+        "{skipped_faults:event was|events were} skipped",
+        "Inject the fault later, or name a host by its number.",
+        lambda runs: runs["skipped_faults"] > 0,
+    ),
+    "lagging-follower": Rule(
+        "A follower received {follower_lag_share:.0%} less than it needed, so it fell ever "
+        "further behind. This throughput cannot last, and is no peak",
+        "Use fewer clients.",
+        lambda runs: runs["limited_by"] == limits.LAGGING,
+        ("throughput",),
     ),
     "lag": Rule(
         "This machine delivered messages {lag_ms:.2f} ms late on average, which inflates a median "
@@ -226,14 +251,14 @@ RULES: Mapping[str, Rule] = {
     "lost-operations": Rule(
         "Although no fault was injected, {lost_operations:,.0f} "
         "{lost_operations:operation|operations} failed or timed out. The tail latency therefore "
-        "includes timeouts",
-        "Use fewer clients, or longer timeouts with --set client_timeout_ms=NUMBER.",
+        "includes retries. The most frequent error was {frequent_error.first}",
+        "Fix its cause. For timeouts, use fewer clients or --set client_timeout_ms=NUMBER.",
         lambda runs: (runs["faults"] == "") & (runs["lost_operations"] > 0),
         ("throughput", "latency"),
     ),
     "weak-verdict": Rule(
-        "The verdict on the real system is {verdict.first}",
-        "For an exact verdict, use --set service=kv --set kv_writes=put.",
+        "Whether the replies are linearizable is {verdict.first}",
+        "The check needs --set service=kv, and is quickest with --set kv_writes=put.",
         lambda runs: runs["verdict"] != "",
         ("safety",),
         severity="note",
@@ -298,7 +323,11 @@ RULES: Mapping[str, Rule] = {
         "The search ended before it reached the peak, at the limit of {limiting_setting}. The "
         "throughput is only a lower bound",
         "If the suite sets this limit or the duration, add --set NAME=auto. Otherwise raise it.",
-        lambda runs: (runs["peak_role"] == AT) & runs["limited_by"].isin(limits.OF_SETTINGS),
+        lambda runs: (
+            (runs["peak_role"] == AT)
+            & runs["limited_by"].isin(limits.OF_SETTINGS)
+            & ~runs["measures_latency"]
+        ),
         ("throughput",),
     ),
     "unmodelled-disk": Rule(
@@ -429,6 +458,7 @@ def _with_facts(runs: pd.DataFrame) -> pd.DataFrame:
     facts: dict[str, Any] = {
         "code": code,
         "verdict": [*map(_weakness_of_verdict, rows)],
+        "timeout_conflict": [*map(timeout_conflict, configs)],
         "lost_operations": runs["failed"] + runs["unknown"],
         "latest_code": code[runs["started_at"] == runs["started_at"].max()].max(),
         "is_limited": [config.is_limited for config in configs],
@@ -468,13 +498,14 @@ def _is_on_plateau(runs: pd.DataFrame, curves: "pd.Series[int]") -> "pd.Series[b
 
 
 def _weakness_of_verdict(run: limits.Row) -> str:
-    """Return how and why the verdict on a real system may miss a violation; "" if it cannot."""
+    """Return how and why the check of linearizability may have missed a violation, or ""."""
     if limits.is_undecided(run):
-        if run["service"] == "null":
-            return "undecided, because its requests have no keys"
-        return "undecided, because no reply could be checked against a unique value"
-    if limits.is_real(run) and run["kv_writes"] == "mixed" and run["unknown"] > 0:
-        return "incomplete, because values repeat, so unknown writes can excuse stale reads"
+        older = NO_KEYS if run["service"] == "null" else "no reply had a unique value to check"
+        return f"undecided, because {run['undecided'] or older}"
+    # Results from before the complete search do not count the waits of writes.
+    is_older = limits.is_real(run) and math.isnan(run["write_unavailability_s"])
+    if is_older and run["kv_writes"] == "mixed" and run["unknown"] > 0:
+        return "open, because values repeat, so unknown writes can excuse stale reads"
     return ""
 
 

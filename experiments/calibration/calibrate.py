@@ -154,7 +154,10 @@ def fit_runs(runs: pd.DataFrame, system: str | None, like: str | None, hold_out:
     points = statistics.aggregate_repeats(runs)
     model = _Model(_stand_in(str(points["protocol"].iloc[0]), like), measured.hosts_of(runs))
     highest = measured.highest(points)
-    peaks = [each for each in highest if limits.is_peak(each.row)] or highest
+    lasting = [each for each in highest if each.row["limited_by"] != limits.LAGGING]
+    if not lasting:
+        raise InputError("a follower fell behind at every point; measure with fewer clients")
+    peaks = [each for each in highest if limits.is_peak(each.row)] or lasting
     is_held = _held_out(points, hold_out)
     held = {*points.loc[is_held, [*measured.SHAPE]].itertuples(index=False, name=None)}
     # If the batches of a point are known, its usage shows the costs below the peak, too.

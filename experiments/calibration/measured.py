@@ -101,6 +101,11 @@ def runs_of_system(runs: pd.DataFrame, protocol: str | None) -> pd.DataFrame:
     if protocol not in names:
         raise ArgumentError("system", protocol, one_of(protocol, names))
     usable = usable[usable["protocol"] == protocol]
+    # A run that has left a follower behind counts only if its shape has no other.
+    is_lagging = usable["limited_by"] == limits.LAGGING
+    usable = usable[
+        ~is_lagging | is_lagging.groupby([usable[key] for key in SHAPE]).transform("all")
+    ]
     # `--peak` tunes the options of our own protocols, but never those of a real system.
     own = ("protocol_options", "system_version") if any(usable["system_version"]) else ()
     for key in ("crash_model", "reads_from", *own):

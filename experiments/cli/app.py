@@ -15,7 +15,7 @@ from experiments import __version__
 from experiments.cli import options
 from experiments.cli.groups import Group, RootGroup, exit_with_error
 from experiments.cli.options import argument, option
-from experiments.errors import InputError
+from experiments.errors import EXIT_FAILED, EXIT_UNDECIDED, InputError
 from experiments.testbed.cgroups import CORES_MAX
 from experiments.testbed.network import RATE_MBIT_S_MAX
 
@@ -348,6 +348,20 @@ def check(
     scenario, skipped = scenario_of(seed, faults), parse_without(without)
     case = Case(seed, protocol[0], sizes[0], scenario, requests, skipped)
     return command.replay(case, trace=trace)
+
+
+@app.command(rich_help_panel=_CHECK)
+def judge(
+    file: Annotated[Path, argument("FILE", "History of registers: Jepsen's EDN, or its log.")],
+) -> int:
+    """Check a history for linearizability. Exit with 1 for a violation, and 3 if undecided."""
+    from experiments.checking.judging import judge_file
+    from experiments.terminal import visible
+
+    verdict = judge_file(file)
+    for line in repr(verdict).split("\n"):
+        print(visible(line))
+    return {"linearizable": 0, "undecided": EXIT_UNDECIDED}.get(verdict.decision, EXIT_FAILED)
 
 
 @app.command(rich_help_panel=_CHECK)

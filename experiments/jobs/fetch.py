@@ -7,9 +7,10 @@ progress and results can be read while it runs and after it has ended.
 import shlex
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
 import msgspec
 from ray.job_submission import JobDetails
@@ -19,6 +20,9 @@ from experiments.jobs.job_client import POLL_S, RayJobClient, exit_code
 from experiments.results.journal import JOURNAL_FILE
 from experiments.results.progress_file import PROGRESS_FILE, Progress, ProgressFile
 from experiments.results.store import (
+    EVIDENCE_FOLDER,
+    HISTORY_FILE,
+    LOG_FILE,
     RUNS_FILE,
     SUITE_FILE,
     TABLES,
@@ -27,6 +31,7 @@ from experiments.results.store import (
     all_runs,
     checksums,
 )
+from experiments.results.tables import OK
 from experiments.runner.signals import with_hint
 from experiments.runner.sweep import finished_runs
 from experiments.suite import Suite
@@ -95,6 +100,7 @@ def _download(
             }
             # The run may have started again meanwhile.
             if all(files.values()) and row["checksums"] in {"", checksums(files)}:
+                results.save_evidence(row["run_id"], _evidence(job, client, row))
                 results.copy_run({str(key): value for key, value in row.items()}, files)
                 count, size = count + 1, size + sum(map(len, files.values()))
         has_rows = bool(results.outcomes())
@@ -102,6 +108,16 @@ def _download(
     if has_rows and on_results:
         on_results(folder)
     return True
+
+
+def _evidence(job: JobDetails, client: RayJobClient, run: Mapping[Any, Any]) -> dict[str, bytes]:
+    """Return the files that an unsafe run has kept."""
+    names = [HISTORY_FILE, *map(LOG_FILE.format, range(run["replicas"]))]
+    found = {
+        name: client.read_result_file(job, f"{EVIDENCE_FOLDER}/{run['run_id']}/{name}")
+        for name in (names if run["safety"] not in ("", OK) else ())
+    }
+    return {name: content for name, content in found.items() if content is not None}
 
 
 def stop(job_id: str, address: str) -> None:

@@ -4,12 +4,13 @@
 `limited_by` judges a row by these columns. The first of these causes that applies is the limit:
 
 1. Open-loop clients got the rate that they offered.
-2. A resource of a host was saturated. If small batches wasted it, the limit is their maximum size
+2. A saturated real system left a follower ever further behind, so its throughput cannot last.
+3. A resource of a host was saturated. If small batches wasted it, the limit is their maximum size
    or, if they were not full, the delay for which they wait.
-3. A client actor, or the machine that all actors share, was saturated.
-4. Full batches, or between regions any batches, waited for the window, or hosts applied
+4. A client actor, or the machine that all actors share, was saturated.
+5. Full batches, or between regions any batches, waited for the window, or hosts applied
    backpressure.
-5. Nothing was busy and nothing waited, so there were too few clients.
+6. Nothing was busy and nothing waited, so there were too few clients.
 
 Counters do not always show a cause. In virtual time, `experiments.runner.causes` then tries the
 `suspects`.
@@ -28,6 +29,7 @@ from numpy.typing import ArrayLike
 from actors.protocols.config import CPU_COSTS, WRITES_PER_SYNC
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.spaxos.batch_ids import ID_BYTES
+from actors.protocols.verdict.history_verdict import NO_KEYS
 from experiments.results.capacity import (
     BALANCE_TOLERANCE,
     LARGE_BATCH_BYTES,
@@ -60,6 +62,12 @@ OF_SETTINGS = (*WINDOWS, *DELAYS, BATCH_SIZE, BACKPRESSURE, CLIENTS)
 
 HARNESS = CLIENT_ACTOR, MACHINE = "client actor", "machine"
 """The limits that belong to the real cores, and not to the system under test."""
+
+LAGGING = "lagging follower"
+"""A quorum went on without a follower. That is no peak: the follower would have to catch up."""
+
+FOLLOWER_LAG_SHARE_MAX = 0.05
+"""By how much the traffic of followers may differ in a window: some of it is under way."""
 
 LEADER = "the leader"
 """Whose resource it is, as the column `busiest_resource` has it after "of"."""
@@ -141,8 +149,13 @@ def is_real(run: Any) -> Any:
 
 
 def is_undecided(run: Row) -> bool:
-    """Return whether a valid run is of a real system, and none of its replies could be checked."""
-    return is_real(run) and not run["linearizability_checked"] > 0
+    """Return whether the check of linearizability has left the safety of a valid run open.
+
+    For a protocol and a service without keys, it is enough that the replicas agree.
+    """
+    if is_real(run):
+        return bool(run.get("undecided")) or not run["linearizability_checked"] > 0
+    return run.get("undecided", "") not in ("", NO_KEYS)
 
 
 def limited_by(run: Row) -> str:
@@ -158,6 +171,9 @@ def _causes(run: Row, config: RunConfig) -> Iterator[tuple[str, bool]]:
     yield OFFERED_RATE, is_answered and not run["overloaded"] > 0
     least = SATURATED_SHARE if config.is_limited else REAL_SATURATED_SHARE
     is_saturated = run["busiest_share"] >= least
+    # If clients are spread over the hosts, one host may have one more.
+    lag_share_max = FOLLOWER_LAG_SHARE_MAX + 1 / config.clients
+    yield LAGGING, is_saturated and run.get("follower_lag_share", 0.0) > lag_share_max
     is_wasted, names = run["batch_loss_share"] > BATCH_LOSS_SHARE_MAX, batch_settings(config)
     has_room = run.get("batch_bytes_mean", math.nan) < getattr(config, names.size) / 2
     # A search finds the peak with the batches that the user has asked for.
@@ -388,5 +404,6 @@ def limit_in_words(run: Row) -> str:
         OFFERED_RATE: f"the offered rate of {run['arrival_rate_rps']:,.0f} requests/s",
         CLIENT_ACTOR: "the CPU of a client actor",
         MACHINE: "the cores of this machine",
+        LAGGING: "a quorum that left a follower behind",
     }
     return words.get(limit, "")

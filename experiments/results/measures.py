@@ -5,7 +5,7 @@ a `Measure` has a median over repeats and can be on an axis.
 """
 
 from collections.abc import Mapping
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import pandas as pd
 
@@ -80,9 +80,16 @@ _ALL = (
             "Without a leader (s)"),
     Measure("unavailability_s", "longest wait", "s", "of a client for a reply",
             "Longest wait (s)", "wait s"),
+    *(
+        Measure(f"{kind}_unavailability_s", f"longest wait of {kind}s", "s",
+                f"until a {kind} succeeded", f"Longest wait, {kind}s (s)")
+        for kind in ("read", "write")
+    ),
+    Measure("failed", "failed operations", "count", "they surely had no effect", "Failed"),
+    Measure("unknown", "unknown operations", "count", "they may have had an effect", "Unknown"),
     Measure("recovery_s", "recovery", "s", "from a fault until the throughput was back",
             brief="recovery s"),
-    Measure("leader_changes", "leader changes", "count", "how often the leader was replaced"),
+    Measure("leader_changes", "leader changes", "count", "how often a replica became leader"),
     *(
         Measure(f"{column}_{whose}", f"{name} {host}", unit, meaning)
         for column, name, unit, meaning in _USAGE
@@ -98,16 +105,19 @@ THROUGHPUT, MEAN_LATENCY, WAIT = "throughput_rps", "latency_ms_mean", "unavailab
 USUAL = (THROUGHPUT, "latency_ms_p50", "latency_ms_p99")
 """The measures that every summary has."""
 
+WAITS = ("read_unavailability_s", "write_unavailability_s")
+"""The longest wait of each kind of request, if the workload distinguishes them."""
+
 AFTER_FAULTS = ("leaderless_s", WAIT, "recovery_s")
 """The measures that only runs with faults show."""
 
 DIAGNOSTICS = (
-    "completed", "retried", "dropped", "rejected", "failed", "unknown", "unanswered",
+    "completed", "retried", "dropped", "rejected", "unanswered", "unrecovered", "skipped_faults",
     "lower_bound_percentile", "overloaded", "in_flight_first_third", "in_flight_last_third",
     "filling_share", "filling_requests", "burst_share", "throughput_error_share", "p99_error_share",
     "window_full_share", "window_start_s", "window_s", "linearizability_checked", "host_cores",
     "link_mbit_s", "cpu_cores_busiest_client_actor", "cpu_us_per_request_leader_host",
-    "cpu_us_per_request_other_hosts", "batch_bytes_mean",
+    "cpu_us_per_request_other_hosts", "batch_bytes_mean", "follower_lag_share",
 )  # fmt: skip
 """Further numbers of a run, by which it is judged. docs/results.md describes them."""
 
@@ -118,11 +128,19 @@ def has_own_latencies(table: pd.DataFrame) -> bool:
     return bool((difference.abs() > 0.05 * table["write_ms_p50"]).any())
 
 
+def has_own_waits(run: Any) -> Any:
+    """Return whether the longest waits of reads and writes differ clearly; of a table, by row."""
+    reads_s, writes_s = (run[key] for key in WAITS)
+    return abs(reads_s - writes_s) > 0.1 * (reads_s + writes_s) + 0.1
+
+
 def in_tables(table: pd.DataFrame) -> list[Measure]:
     """Return the measures that a table of these runs or points shows."""
     hidden = {
         *(() if table["faults"].any() else AFTER_FAULTS),
         *(() if has_own_latencies(table) else (each.column for each in _BY_OPERATION)),
+        *(() if table["faults"].any() and has_own_waits(table).any() else WAITS),
+        *(key for key in ("failed", "unknown") if not table[key].any()),
     }
     shown = (each for each in _ALL if each.heading and each.column not in hidden)
     return [each for each in shown if table[each.column].notna().any()]

@@ -12,10 +12,11 @@ from typing import Any, NamedTuple
 import numpy as np
 import pandas as pd
 
+from actors.faults.schedule import SKIPPED
 from actors.protocols.clients import latency_histogram
 from actors.protocols.clients.regions import parse
 from actors.services.kv_filling import filling_requests, filling_share
-from experiments.results import measures, precision, window_latency
+from experiments.results import health, measures, precision, window_latency
 from experiments.results.capacity import open_batches
 from experiments.results.offered_load import NOISE_SIGMAS, overloaded
 from experiments.results.precision import Floats
@@ -51,16 +52,13 @@ REAL_LIMITS = ("host_cores", "link_mbit_s")
 LIMIT = ("limited_by", "busiest_resource", "busiest_share")
 """The columns that record what limited a run (`experiments.results.limits`)."""
 
-FAULTS = ("kill", "pause", "suspect", "cut", "slow")
-"""The events that disturb a run; others end a fault, or are consequences."""
-
 ENDS = ("", "_low", "_high")
 """Endings of the columns with a median and its interval."""
 
 RECOVERED_SHARE = 0.9
 """Share of the throughput before the faults at which a run has recovered."""
 
-REPEATS_FOR_CONFIDENCE = precision.REPEATS_FOR_CONFIDENCE
+REPEATS_FOR_CONFIDENCE, FAULTS = precision.REPEATS_FOR_CONFIDENCE, health.FAULTS
 student_t_975, has_own_latencies = precision.student_t_975, measures.has_own_latencies
 
 _BINS_PER_S = round(1 / BIN_S)
@@ -85,6 +83,7 @@ def run_metrics(config: RunConfig, tables: Mapping[str, pd.DataFrame]) -> dict[s
     leader, others = (hosts[leads].mean() for leads in (hosts["leads"], ~hosts["leads"]))
     throughput = {"throughput_rps": completed / config.duration_s}
     before_window = float(in_window(timeline, 0.0, config.warmup_s)["completed"].sum())
+    waits, longest_s = health.columns(config, tables), unavailability_s(config, replies, latency)
     return {
         **throughput,
         "latency_ms_mean": _ratio(float(window["latency_ms_sum"].sum()), completed),
@@ -104,9 +103,12 @@ def run_metrics(config: RunConfig, tables: Mapping[str, pd.DataFrame]) -> dict[s
         **samples.reindex(columns=[*REAL_LIMITS]).astype(float).min().to_dict(),
         "dropped": float(counts.reindex(["frames_dropped", "modelled_messages_dropped"]).sum()),
         "rejected": float(counts.reindex(["handshakes_rejected", "frames_rejected"]).sum()),
-        "unavailability_s": unavailability_s(config, replies, latency),
+        **waits,
+        "unavailability_s": float(np.nanmax([longest_s, *(waits[key] for key in measures.WAITS)])),
         "leaderless_s": leaderless_s(events),
-        "leader_changes": _leader_changes(samples),
+        "leader_changes": _leader_changes(config, counters, events),
+        "skipped_faults": float((events["event"] == SKIPPED).sum()),
+        "follower_lag_share": _follower_lag_share(config, hosts, counts.get("written_bytes", 0)),
         "window_full_share": _window_full_share(config, samples),
         "recovery_s": recovery_s(replies, faults_s[faults_s >= 0], config.arrival_rate_rps),
         "cpu_us_per_request": float(hosts["cpu_cores"].sum(min_count=1)) * us_per_core,
@@ -267,12 +269,27 @@ def unavailability_s(config: RunConfig, replies: Floats, latency: pd.DataFrame) 
     return float(waits_s.max(initial=max(gaps, default=0) / _BINS_PER_S))
 
 
-def _leader_changes(counters: pd.DataFrame) -> float:
-    """Return how often another replica became leader, from the first sample to the last."""
-    if "view" not in counters:
+def _leader_changes(config: RunConfig, counters: pd.DataFrame, events: pd.DataFrame) -> float:
+    """Return in how many new views a replica has led in the window. Lost elections do not count."""
+    if not {"view", "leads"} <= {*counters} or counters["view"].isna().all():
         return math.nan
-    latest = counters.groupby("time_s")["view"].max().cummax().dropna()
-    return float(latest.nunique() - 1) if len(latest) else math.nan  # Views may be skipped.
+    span = config.warmup_s, config.duration_s
+    latest = counters[counters["leads"] > 0].groupby("time_s")["view"].max().cummax()
+    sampled = in_window(latest[latest.diff() > 0].reset_index(), *span)
+    # Samples miss a leader that lasts less than a bin. Only runs with faults have events.
+    return float(max(len(sampled), (in_window(events, *span)["event"] == "view").sum()))
+
+
+def _follower_lag_share(config: RunConfig, hosts: pd.DataFrame, written_bytes: float) -> float:
+    """Return how much less the slowest follower of a real system received than it needed.
+
+    It needs the written values, and as much as the fastest follower. nan if even that one received
+    hardly any: the system may compress values, or not replicate them.
+    """
+    received = hosts.loc[~hosts["leads"], "network_mbit_s_in"]
+    written = written_bytes * 8e-6 / config.duration_s
+    needed = max(received.max(), written)
+    return float(1 - received.min() / needed) if received.max() > 0.1 * written > 0 else math.nan
 
 
 def _window_full_share(config: RunConfig, counters: pd.DataFrame) -> float:
@@ -622,10 +639,11 @@ def _with_caveats(
 ) -> pd.DataFrame:
     """Return points with the `LIMIT` of their repeats, and with their caveats about latencies.
 
-    `lower_bound_percentile` is the lowest of the repeats, and `unanswered` the highest. A point is
-    `overloaded` if half of them are. Then it has no latencies.
+    `lower_bound_percentile` is the lowest of the repeats, and `unanswered` the highest. A point has
+    the `outage` of any repeat. It is `overloaded` if half of them are. Then it has no latencies.
     """
-    for key, how in (("lower_bound_percentile", "min"), ("unanswered", "max")):
+    highest = dict.fromkeys(("unanswered", "unrecovered", "outage"), "max")
+    for key, how in {"lower_bound_percentile": "min", **highest}.items():
         if key in rows:
             points[key] = rows[key].groupby(point).agg(how)
     if {*LIMIT} <= {*rows}:  # The limit is that of the repeat with the median throughput.

@@ -8,6 +8,7 @@
     service/<run_id>.parquet     the same from when requests were sent, of open-loop clients
     counters/<run_id>.parquet    counters by actor and bin
     events/<run_id>.parquet      faults that took effect, and their consequences
+    unsafe/<run_id>/             of an unsafe run: its history, and the logs of real hosts
 
 During a sweep there are also progress.json (`experiments.results.progress_file`) and runs.journal,
 which has the latest rows (`experiments.results.journal`).
@@ -55,6 +56,7 @@ arrow, encode, read_table = table_files.arrow, table_files.encode, table_files.r
 RUNS_FILE = "runs.parquet"
 SUITE_FILE = "suite.toml"
 REPORT_FILE = "report.html"
+EVIDENCE_FOLDER, HISTORY_FILE, LOG_FILE = "unsafe", "history.edn", "host-{}.log"
 
 RESULTS_FORMAT = 2
 """Changes with the names of settings and columns. Other formats are refused."""
@@ -105,6 +107,7 @@ ADDED_COLUMNS = {
     **{key: getattr(RunConfig(), key) for key in ADDED_SETTINGS},
     **{key: math.nan for key in (*MEASURES, *DIAGNOSTICS) if key not in _IN_EVERY_TABLE},
     **dict.fromkeys(("checksums", "own_digests", "system_version"), ""),
+    **dict.fromkeys(("outage", "frequent_error", "undecided"), ""),
     "precision": 0.0,
     "revision": 0,
 }
@@ -466,6 +469,12 @@ class ResultsWriter:
             table.insert(0, "run_id", row["run_id"])
             files[name] = encode(arrow(table))
         self.copy_run(row, files)
+
+    def save_evidence(self, run_id: str, files: Mapping[str, bytes]) -> None:
+        """Write the files that an unsafe run keeps."""
+        for name, content in files.items():
+            make_folder(folder := self.folder / EVIDENCE_FOLDER / run_id)
+            replace_file(folder / name, content)
 
     def copy_run(self, row: Row, files: Mapping[str, bytes]) -> None:
         """Write the file of each of a run's `TABLES`, then its row, as `save_run` does."""

@@ -13,6 +13,9 @@ from actors.protocols.clients.operation_latency import OperationLatencies
 from actors.protocols.execution.service import OUTCOMES
 from actors.protocols.types import NodeId
 from actors.runtime.metrics import BIN_S, RunMetrics
+from experiments.results import store
+from experiments.results.health import trouble
+from experiments.results.history_file import to_edn
 from experiments.results.statistics import measured_window
 from experiments.results.steady_window import SteadyWindow
 from experiments.results.store import COUNTERS_COLUMNS, EVENTS_COLUMNS, LATENCY_COLUMNS, TABLES
@@ -23,7 +26,9 @@ OK = "ok"
 
 def failure_reason(run: Mapping[Any, Any]) -> str:
     """Return why a run is not valid, by its row: how it failed, or what was not safe."""
-    return f"unsafe: {run['safety']}" if run["outcome"] == OK else f"failed: {run['outcome']}"
+    if run["outcome"] != OK:
+        return f"failed: {run['outcome']}"
+    return "unsafe: " + "; ".join(filter(None, (trouble(run), run["safety"])))
 
 
 def is_valid(run: Mapping[Any, Any] | None) -> bool:
@@ -56,6 +61,12 @@ class RunResult(NamedTuple):
     """How long the measured window was; nan for `duration_s`."""
     limited_by: str = ""
     """Its limit, if experiments have decided it. Otherwise that follows from the tables."""
+    undecided: str = ""
+    """Why the check of linearizability could not decide."""
+    frequent_error: str = ""
+    """The error that the clients of a real system had most often."""
+    evidence: Mapping[str, bytes] = {}
+    """The files that an unsafe run keeps, by their names."""
 
     def measured_config(self, config: RunConfig) -> RunConfig:
         """Return the configuration of the run, with the times of its measured window."""
@@ -84,6 +95,10 @@ def to_tables(measurements: RunMetrics, steady: SteadyWindow | None = None) -> R
         "events": pd.DataFrame(list(measurements.events), columns=list(EVENTS_COLUMNS)),
         "operations": _operations(measurements.operations),
     }
+    verdict = measurements.verdict
+    evidence = {store.LOG_FILE.format(host): log for host, log in measurements.logs.items()}
+    if verdict.history:
+        evidence[store.HISTORY_FILE] = to_edn(verdict.history).encode()
     return RunResult(
         OK,
         measurements.safety_violation,
@@ -93,6 +108,9 @@ def to_tables(measurements: RunMetrics, steady: SteadyWindow | None = None) -> R
         background_cpu_share=measurements.background_cpu_share,
         window_start_s=window.start_s if window else measurements.window_start_s,
         window_s=window.length_s if window else math.nan,
+        undecided=verdict.reason if verdict.decision == "undecided" else "",
+        frequent_error=measurements.frequent_error,
+        evidence=evidence,
     )
 
 

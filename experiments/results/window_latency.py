@@ -79,7 +79,7 @@ def lower_bounds(config: RunConfig, tables: Mapping[str, pd.DataFrame]) -> dict[
 def is_lower_bound(row: Mapping[Any, Any], measure: str) -> bool:
     """Return whether a measure of a run or of a point is only a lower bound."""
     if measure == WAIT:
-        return bool(row.get("unanswered", 0) > 0)
+        return bool(row.get("unanswered", 0) > 0 or row.get("unrecovered", 0) > 0)
     return bool(PERCENTILES.get(measure, math.nan) >= row.get("lower_bound_percentile", math.nan))
 
 

@@ -149,8 +149,8 @@ class PeakSettings:
         if trials[-1][1]["safety"] not in (OK, ""):  # A violation must not hide behind a peak.
             return replace(trials[-1][0], peak_role=AT)
         if valid:
-            most_rps = max(row["throughput_rps"] for _, row in valid)
-            near = [each for each in valid if GAIN * each[1]["throughput_rps"] >= most_rps]
+            most_rps = max(_lasting_rps(row) for _, row in valid)
+            near = [each for each in valid if GAIN * _lasting_rps(each[1]) >= most_rps]
             config, row = max(near, key=lambda each: limits.is_peak(each[1]))
             config = replace(config, dilation=row["dilation"])
         config = replace(config, peak_role=AT, run_length=self._asked.run_length)
@@ -294,6 +294,7 @@ class PeakSettings:
             limits.BATCH_SIZE: (load, batches, self._narrower_window, options),
             limits.CLIENT_ACTOR: (self._more_client_actors, load),
             limits.MACHINE: (load, options),
+            limits.LAGGING: (lambda config, _: self._more_clients(config, 0.5),),
             "": (lambda config, _: iter([config]),),  # Nothing was answered: run for longer.
         }
         return steps.get(row["limited_by"], ())
@@ -411,11 +412,16 @@ def _most_promising(trials: Sequence[Trial]) -> int:
     """Return the number of the trial to go on from: the last with a gain, or with a new limit."""
     best, seen = 0, {trials[0][1]["limited_by"]}
     for number, (_, row) in enumerate(trials):
-        rate, best_rps = row["throughput_rps"], trials[best][1]["throughput_rps"]
+        rate, best_rps = _lasting_rps(row), _lasting_rps(trials[best][1])
         if rate >= GAIN * best_rps or (GAIN * rate >= best_rps and row["limited_by"] not in seen):
             best = number
             seen.add(row["limited_by"])
     return best
+
+
+def _lasting_rps(row: Row) -> float:
+    """Return the throughput of a run, or 0 if it has left a follower behind."""
+    return 0.0 if row["limited_by"] == limits.LAGGING else float(row["throughput_rps"])
 
 
 def _is_possible(config: RunConfig) -> bool:

@@ -14,7 +14,7 @@ from rich.text import Text
 from experiments.results import environment
 from experiments.results.estimate import MISSING_VALUE, Estimate
 from experiments.results.limits import BACKPRESSURE, DELAYS, WINDOWS, is_undecided, limit_name
-from experiments.results.measures import MEASURES, USUAL, WAIT
+from experiments.results.measures import MEASURES, USUAL, WAIT, WAITS, has_own_waits
 from experiments.results.peaks import AT
 from experiments.results.statistics import summarise
 from experiments.results.store import Row
@@ -115,7 +115,7 @@ class ProgressDisplay(SweepProgress):
         line = f"[{self.ended}/{self.runs}] {describe_run(self._suite, run)}: {_result(row)}"
         if isinstance(self._plan, PrecisionPlan):
             line += f"; {self._plan.point_of(run).progress}"
-        if is_valid(row):
+        if is_valid(row) and not row["outage"]:
             self._console.print_progress(Text(line))
         else:
             self._print(line, "bold red")
@@ -249,18 +249,20 @@ def _broken(key: str) -> str:
 
 
 def _verdict(ran: Sequence[Row | None], dilation: float) -> Text:
-    # Only "failed" or "unsafe": the reason does not fit a column.
-    faults = [
-        failure_reason(row).partition(":")[0] if row else "not run"
-        for row in ran
-        if not is_valid(row)
-    ]
+    faults = [*filter(None, map(_problem, ran))]
     if not faults:
         slowed = max(row["dilation"] for row in ran if row)
         return Text(f"ok at 1/{slowed:g} speed" if slowed > dilation else "ok", style="green")
     valid = len(ran) - len(faults)
     several = f"{valid} of {len(ran)} ok; " if len(ran) > 1 else ""
     return Text(several + "; ".join(dict.fromkeys(faults)), style="bold red")
+
+
+def _problem(row: Row | None) -> str:
+    """Return in a word what is wrong with a run, if anything. The reason does not fit a column."""
+    if row is None:
+        return "not run"
+    return "down" * bool(row["outage"]) if is_valid(row) else failure_reason(row).partition(":")[0]
 
 
 def _result(row: Row) -> str:
@@ -272,9 +274,14 @@ def _result(row: Row) -> str:
     is_overloaded = Estimate.of(row, "latency_ms_p99").is_overloaded
     latency = "overloaded" if is_overloaded else f"p50 {p50} ms, p99 {p99} ms"
     wait = f", longest wait {brief(row, WAIT)} s" if row["faults"] else ""
+    if wait and has_own_waits(row):
+        wait += " (reads {} s, writes {} s)".format(*(brief(row, each) for each in WAITS))
+    if row["failed"] > 0 or row["unknown"] > 0:
+        wait += f", {row['failed']:,.0f} failed and {row['unknown']:,.0f} unknown operations"
     limit = f", limited by {limit_name(row)}" if row["limited_by"] else ""
     safety = "safety undecided" if is_undecided(row) else "safe"
-    return f"{throughput} req/s, {latency}{wait}, CPU {cpu}{limit}, {safety}"
+    down = f"down: {row['outage']}. " if row["outage"] else ""
+    return f"{down}{throughput} req/s, {latency}{wait}, CPU {cpu}{limit}, {safety}"
 
 
 def brief(point: Row, measure: str) -> str:

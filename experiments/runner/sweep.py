@@ -18,7 +18,7 @@ from actors.protocols.types import describe_error
 from actors.runtime.cores import available_cores
 from actors.systems.registry import known_version
 from experiments.errors import RunFailed
-from experiments.results import environment, limits, statistics, tables
+from experiments.results import environment, health, limits, statistics, tables
 from experiments.results.capacity import capacity
 from experiments.results.store import (
     CONFIGURATION_COLUMNS,
@@ -37,6 +37,9 @@ from experiments.suite.revisions import REVISION
 from experiments.suite.run_config import RunConfig, digest_own_files
 
 is_valid = tables.is_valid
+
+_FILES = ("tables", "evidence")
+"""The fields of a result that are no columns."""
 
 _log = logging.getLogger(__name__)
 
@@ -202,6 +205,7 @@ def _store(
     """Store a result and return its row: one without numbers if its tables are invalid."""
     try:
         row = row_of(suite, run, measured, provenance)
+        results.save_evidence(run.run_id, measured.evidence)
         results.save_run(row, measured.tables)
     except OSError:  # The user has to act first.
         raise
@@ -239,14 +243,20 @@ def limit_of(config: RunConfig, measured: RunResult) -> Row:
 
 
 def _measured_columns(config: RunConfig, measured: RunResult) -> Row:
-    numbers = statistics.run_metrics(measured.measured_config(config), measured.tables)
+    timed, outage = measured.measured_config(config), ""
+    numbers = statistics.run_metrics(timed, measured.tables)
+    if measured.outcome == OK:
+        outage = health.outage(timed, measured.tables, measured.frequent_error)
+    if outage and not config.faults and measured.safety == OK:  # After a fault, it is a result.
+        measured = measured._replace(outcome=outage, safety="")
     if measured.outcome != OK:
         numbers = dict.fromkeys(numbers, math.nan)
     return {
         **msgspec.structs.asdict(config),
         **numbers,
         **_capacity_columns(config),
-        **{key: value for key, value in measured._asdict().items() if key != "tables"},
+        **{key: value for key, value in measured._asdict().items() if key not in _FILES},
+        "outage": outage,
     }
 
 

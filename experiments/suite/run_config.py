@@ -357,7 +357,8 @@ def one_of(wrong: object, known: Iterable[str]) -> str:
 
 def conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
     """Yield each setting that conflicts with others, and what it must be."""
-    if config.replicas % 2 == 0:
+    system = SYSTEMS.find(config.protocol) if is_system(config.protocol) else None
+    if config.replicas % 2 == 0 and not system:
         yield "replicas", "must be odd (1, 3, 5, 7, ...)"
     if config.clients < config.client_actors:
         yield "clients", f"must be at least client_actors = {config.client_actors}"
@@ -401,7 +402,7 @@ def conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
         crashes_tolerated=protocol.quorums(
             min(config.group_size, config.replicas)
         ).crashes_tolerated,
-        crash_model=config.crash_model,
+        crash_model="full" if system and system.restarts else config.crash_model,
         window_s=config.duration_s,
     ):
         yield "faults", problem

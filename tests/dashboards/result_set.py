@@ -12,6 +12,7 @@ import plotly.graph_objects as go
 from actors.protocols.clients import latency_histogram
 from experiments.results import statistics
 from experiments.results.limits import with_limits
+from experiments.results.measures import WAITS
 from experiments.results.store import (
     EVENTS_COLUMNS,
     LATENCY_COLUMNS,
@@ -313,8 +314,10 @@ def _run(protocol: str, replicas: int, clients: int, repeat: int, noise: float) 
         "os": "Linux-6.1",
         "commit": "0123456789abcdef",
         "own_digests": "",
-        "system_version": "",
-        **dict.fromkeys(("host_cores", "link_mbit_s", "failed", "unknown"), np.nan),
+        **dict.fromkeys(("system_version", "outage", "frequent_error", "undecided"), ""),
+        **dict.fromkeys(("host_cores", "link_mbit_s", "failed", "unknown", *WAITS), np.nan),
+        **dict.fromkeys(("unrecovered", "skipped_faults"), 0.0),
+        "follower_lag_share": np.nan,
         "paxoscope_version": "0.1.0",
         "python_version": "3.11.9",
         "ray_version": "2.60.0",

@@ -7,23 +7,26 @@ latency of a request covers a failover, as it does with clients that retransmit.
 
 import asyncio
 import math
+from collections import Counter, deque
 from collections.abc import Coroutine, Iterator
-from typing import Any
+from typing import Any, cast
 
 import numpy as np
 
 from actors.cluster.real_systems.supervisor import NO_ANSWER
+from actors.protocols.clients.answer_log import Rows
 from actors.protocols.clients.arrivals import Floats
 from actors.protocols.clients.client_pool import client_range, make_arrival_process
 from actors.protocols.clients.latency_histogram import LatencyTable, LatencyTimeline
 from actors.protocols.clients.loading import loading_requests
-from actors.protocols.execution.service import Workload
+from actors.protocols.execution.service import REPLY_PREFIX_BYTES, ReadBackWorkload, Workload
 from actors.protocols.request_batch import U32
 from actors.protocols.types import NodeId, ReplicaId, format_error
 from actors.protocols.verdict.history_verdict import HistoryRecorder
 from actors.runtime.metrics import BIN_S
 from actors.runtime.sampled_runner import SampledRunner
-from actors.systems.operations import kv_reply, operations_of
+from actors.services.kv_commands import Status
+from actors.systems.operations import kv_operation, kv_reply, operations_of
 from actors.systems.system import Connection, Deployment, Operation, Redirect, Refused, System
 
 RETRY_DELAY_S = 0.02
@@ -31,6 +34,18 @@ RETRY_DELAY_S = 0.02
 
 PROBE_INTERVAL_S = 0.5
 """How long after its last error one client tries a host again."""
+
+
+READERS_MAX = 32
+"""How many clients read the keys back."""
+
+ERRORS_MAX = 100
+"""How many different errors are counted. Each may have its own text, such as with an id."""
+
+_COUNTS = (
+    "completed", "retried", "failed", "unknown", "written_bytes",
+    "read_replies", "read_errors", "write_replies", "write_errors",
+)  # fmt: skip
 
 
 class Routes:
@@ -90,11 +105,12 @@ class SystemClients(SampledRunner):
         self.recorder = HistoryRecorder(workload, config.client_actors)
         self.outstanding = 0
         self.started_at = 0.0
-        self.last_error = ""
+        self.errors: Counter[str] = Counter()
+        """How often each error occurred under load."""
         self.is_running = False
         self._timeout_s = config.client_timeout_ms / 1e3
         self.routes = Routes(config.replicas, self._timeout_s)
-        self._system, self._deployment = system, deployment
+        self._system, self._deployment, self._workload = system, deployment, workload
         self._loading = loading_requests(workload)
         self._clients = {
             client: _Client(client, operations_of(client, workload, config))
@@ -105,7 +121,7 @@ class SystemClients(SampledRunner):
         self._arrivals = make_arrival_process(config, number)
         self._arrival_timer: asyncio.TimerHandle | None = None
         self._tasks: set[asyncio.Task[None]] = set()
-        self._counts = dict.fromkeys(("completed", "retried", "failed", "unknown"), 0)
+        self._counts = dict.fromkeys(_COUNTS, 0)
         self._abandoned_since: list[float] = []
         # Arrays are slow for single values, so the latencies of a bin are recorded together.
         self._bin = 0
@@ -167,6 +183,34 @@ class SystemClients(SampledRunner):
             self.service_times.record(np.array(self._service_times_s), at_s)
         self._response_times_s, self._service_times_s = [], []
 
+    async def read_back(self, requests: Rows) -> Rows:
+        """Return those of `Histories.to_read_back` that the system answers, with its replies.
+
+        It asks the leader, and gives up if an election and a timeout pass without any reply.
+        """
+        rows, workload = requests.copy(), cast(ReadBackWorkload, self._workload).read_back()
+        waiting = deque(enumerate(workload.commands(rows["client"], rows["sequence"]).values()))
+        wait_s = self._timeout_s + 2 * self._config.suspect_timeout_ms / 1e3
+        until_s = self._clock.now() + wait_s
+
+        async def read(client: _Client) -> None:
+            nonlocal until_s
+            while waiting and self._clock.now() < until_s:
+                row, command = waiting.popleft()
+                operation = kv_operation(command, 0)
+                host = await self._reach_host(client, self.routes.leader, operation)
+                if host is not None:
+                    outcome, reply, rows["host"][row] = await self._attempt(client, host, operation)
+                    if outcome == "ok":
+                        rows["reply"][row] = [*reply.ljust(REPLY_PREFIX_BYTES, b"\0")]
+                        until_s = self._clock.now() + wait_s
+                        continue
+                waiting.append((row, command))
+                await asyncio.sleep(RETRY_DELAY_S)
+
+        await asyncio.gather(*map(read, [*self._clients.values()][:READERS_MAX]))
+        return np.delete(rows, [row for row, _ in waiting])
+
     def _spawn(self, work: Coroutine[Any, Any, None]) -> None:
         task = self._loop.create_task(work)
         self._tasks.add(task)
@@ -220,11 +264,27 @@ class SystemClients(SampledRunner):
 
     async def _operate(self, client: _Client, sequence: int, operation: Operation) -> bool:
         """Perform one operation, and record its outcome; return whether it is ok."""
-        host = await self._reach_host(client, operation.kind in ("get", "scan"))
-        if host is None:
+        kind = _kind(operation)
+        preferred = self._preferred_host(client, is_read=kind == "read")
+        if (host := await self._reach_host(client, preferred, operation)) is None:
             return False
         name = client.number, sequence
         self.recorder.sent(*name, self._clock.now())
+        outcome, reply, host = await self._attempt(client, host, operation)
+        client.sequence = sequence
+        if outcome != "ok":
+            getattr(self.recorder, outcome)(*name)
+            self._counts[outcome] += 1
+            return False
+        self.recorder.ok(*name, reply, self._clock.now(), host)
+        self._counts[f"{kind}_replies"] += 1
+        self._counts["written_bytes"] += len(operation.value) * (reply[0] == Status.OK)
+        return True
+
+    async def _attempt(
+        self, client: _Client, host: ReplicaId, operation: Operation
+    ) -> tuple[str, bytes, ReplicaId]:
+        """Send an operation, and follow redirects. Return its outcome, reply and last host."""
         is_sent = False
         try:
             async with asyncio.timeout(self._timeout_s):
@@ -236,31 +296,27 @@ class SystemClients(SampledRunner):
                         is_sent, host = False, redirect.host
                         await self._follow(client, host)
         except NO_ANSWER as error:
-            outcome = "unknown" if is_sent and not isinstance(error, Refused) else "failed"
-            getattr(self.recorder, outcome)(*name)
-            self._counts[outcome] += 1
-            self._leave(client, host, error)
-            return False
-        finally:
-            client.sequence = sequence
-        self.recorder.ok(*name, kv_reply(operation, found), self._clock.now())
+            self._leave(client, host, operation, error)
+            return "unknown" if is_sent and not isinstance(error, Refused) else "failed", b"", host
         self.routes.record_success(host)
-        return True
+        return "ok", kv_reply(operation, found), host
 
     def _preferred_host(self, client: _Client, is_read: bool) -> ReplicaId:
         is_spread = self._spreads_all or (is_read and self._spreads_reads)
         return client.number % self._config.replicas if is_spread else self.routes.leader
 
-    async def _reach_host(self, client: _Client, is_read: bool) -> ReplicaId | None:
+    async def _reach_host(
+        self, client: _Client, preferred: ReplicaId, operation: Operation
+    ) -> ReplicaId | None:
         """Return a host that the client is connected to, or None if the load ends before that."""
         while True:
-            host = self.routes.choose(self._preferred_host(client, is_read), self._clock.now())
+            host = self.routes.choose(preferred, self._clock.now())
             try:
                 if host not in client.connections:
                     async with asyncio.timeout(self._timeout_s):
                         client.connections[host] = await self._connect(host)
             except NO_ANSWER as error:
-                self._leave(client, host, error)
+                self._leave(client, host, operation, error)
                 if not self.is_running:
                     return None
                 await asyncio.sleep(RETRY_DELAY_S)
@@ -280,8 +336,13 @@ class SystemClients(SampledRunner):
     async def _connect(self, host: ReplicaId) -> Connection:
         return await self._system.connect(self._deployment, self._deployment.hosts[host])
 
-    def _leave(self, client: _Client, host: ReplicaId, error: Exception) -> None:
-        self.last_error = format_error(error)
+    def _leave(
+        self, client: _Client, host: ReplicaId, operation: Operation, error: Exception
+    ) -> None:
+        self._counts[f"{_kind(operation)}_errors"] += 1
+        text = format_error(error)
+        if self.outstanding and (text in self.errors or len(self.errors) < ERRORS_MAX):
+            self.errors[text] += 1
         self.routes.record_error(host, self._clock.now())
         if (connection := client.connections.pop(host, None)) is not None:
             connection.close()
@@ -294,3 +355,7 @@ class SystemClients(SampledRunner):
         self._counts["completed"] += 1
         self._response_times_s.append(now - arrived_at)
         self._service_times_s.append(now - sent_at)
+
+
+def _kind(operation: Operation) -> str:
+    return "read" if operation.kind in ("get", "scan") else "write"

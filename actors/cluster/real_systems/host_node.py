@@ -66,7 +66,7 @@ def block(senders: Collection[str]) -> None:
 
 
 class Interface:
-    """The network interface with an IP address. Its counters include the headers of packets."""
+    """The network interface with an IP address. Offloaded packets count one header each."""
 
     def __init__(self, ip: str) -> None:
         addresses = psutil.net_if_addrs().items()

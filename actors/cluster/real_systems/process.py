@@ -12,12 +12,12 @@ import socket
 import subprocess
 import tempfile
 from collections.abc import Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 import psutil
 
-from actors.systems.system import Host
+from actors.systems.system import SPARE_PORTS, Host
 
 FOLDER_PREFIX = "paxoscope-host-"
 
@@ -27,6 +27,9 @@ PORTS = range(20_000, 32_768)
 LOG_LINES = 3
 LOG_CHARACTERS = 600
 """How much of the end of a log an error shows."""
+
+LOG_BYTES = 1 << 20
+"""How much of the end of each incarnation's log an unsafe run keeps."""
 
 # It runs in the background, so that it is no child of the actor: Ray kills those.
 _GUARDIAN = """exec 3<&0; (
@@ -56,8 +59,9 @@ class HostProcess:
         guardian.wait()
         assert guardian.stdin is not None
         self._guardian = guardian.stdin
-        self._reserved = [_reserve_port(ip) for _ in range(2)]
-        peer_port, client_port = (each.getsockname()[1] for each in self._reserved)
+        self._reserved = _reserve_ports(ip, 2 + SPARE_PORTS)
+        peer_port, client_port = (each.getsockname()[1] for each in self._reserved[:2])
+        self._earlier_logs = b""
         self.host = Host(number, ip, peer_port, client_port, folder)
         self.members: list[psutil.Process] = []
         """The process and its descendants, as of `find_descendants`."""
@@ -73,6 +77,7 @@ class HostProcess:
         """Start the process in a group of its own. Raise OSError if there is no such program."""
         for reserved in self._reserved:
             reserved.close()
+        self._earlier_logs = self.logs()
         with self.host.log.open("wb") as log:
             self._process = subprocess.Popen(  # noqa: S603 - the user's choice.
                 command,
@@ -123,12 +128,19 @@ class HostProcess:
 
     def end_of_log(self) -> str:
         """Return a clause with the last lines of the output."""
+        lines = self._end_of_log(LOG_CHARACTERS).decode(errors="replace").splitlines()
+        last = [*filter(None, map(str.strip, lines))][-LOG_LINES:]
+        return f"its log ends: {' | '.join(last)}" if last else "its log is empty"
+
+    def logs(self) -> bytes:
+        """Return the end of the output of each incarnation."""
+        return self._earlier_logs + self._end_of_log(LOG_BYTES)
+
+    def _end_of_log(self, size: int) -> bytes:
         with suppress(OSError), self.host.log.open("rb") as log:
-            log.seek(max(0, os.fstat(log.fileno()).st_size - LOG_CHARACTERS))
-            lines = [line.strip() for line in log.read().decode(errors="replace").splitlines()]
-            if last := [*filter(None, lines)][-LOG_LINES:]:
-                return f"its log ends: {' | '.join(last)}"
-        return "its log is empty"
+            log.seek(max(0, os.fstat(log.fileno()).st_size - size))
+            return log.read()
+        return b""
 
     def cpu_s(self) -> float:
         """Return the CPU time of all incarnations so far."""
@@ -147,13 +159,19 @@ class HostProcess:
         return size
 
 
-def _reserve_port(ip: str) -> socket.socket:
-    """Return a socket that is bound to a free port. Raise OSError if there is none."""
-    *ports, last = random.SystemRandom().sample(PORTS, 100)
-    reserved = socket.socket()
-    for port in ports:
+def _reserve_ports(ip: str, count: int) -> list[socket.socket]:
+    """Return sockets that are bound to free ports in a row. Raise OSError if there are none."""
+    *firsts, last = random.SystemRandom().sample(PORTS[:-count:count], 100)
+    for first in firsts:
         with suppress(OSError):
-            reserved.bind((ip, port))
-            return reserved
-    reserved.bind((ip, last))
-    return reserved
+            return _bound(ip, range(first, first + count))
+    return _bound(ip, range(last, last + count))
+
+
+def _bound(ip: str, ports: range) -> list[socket.socket]:
+    with ExitStack() as on_error:
+        sockets = [on_error.enter_context(socket.socket()) for _ in ports]
+        for each, port in zip(sockets, ports, strict=True):
+            each.bind((ip, port))
+        on_error.pop_all()
+    return sockets

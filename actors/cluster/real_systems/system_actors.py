@@ -3,6 +3,7 @@
 import asyncio
 import gc
 import signal
+from collections import Counter
 from collections.abc import Sequence
 from typing import NamedTuple
 
@@ -15,7 +16,7 @@ from actors.cluster.real_systems import host_node
 from actors.cluster.real_systems.clients import SystemClients
 from actors.cluster.real_systems.process import HostProcess
 from actors.cluster.real_systems.supervisor import NO_ANSWER, Supervisor
-from actors.protocols.clients.answer_log import NO_ANSWERS
+from actors.protocols.clients.answer_log import NO_ANSWERS, Rows
 from actors.protocols.clients.latency_histogram import LatencyTable
 from actors.protocols.clients.operation_latency import operation_latencies
 from actors.protocols.config import WorkloadConfig
@@ -40,7 +41,7 @@ class ClientHistory(NamedTuple):
 
     clock: str
     history: History
-    last_error: str
+    errors: Counter[str]
 
 
 class HostActor(RunActor):
@@ -93,6 +94,15 @@ class HostActor(RunActor):
         """Return a clause with the last lines of the output of the process."""
         assert self._process is not None
         return self._process.end_of_log()
+
+    async def logs(self) -> bytes:
+        """Return the end of the output of each incarnation of the process."""
+        assert self._process is not None
+        return self._process.logs()
+
+    async def is_leader(self) -> bool:
+        """Return whether the host leads. In a system without a leader, any may stand in."""
+        return self._runner.term is not None or SYSTEMS.find(self._config.protocol).leads is None
 
     async def kill(self) -> None:
         """Kill the process. `start` restarts it in the same folder."""
@@ -184,7 +194,11 @@ class SystemClientActor(LoadActor):
 
     async def history(self) -> ClientHistory:
         """Return all operations, when the load has ended."""
-        return ClientHistory(clock_id(), self._node.recorder.history(), self._node.last_error)
+        return ClientHistory(clock_id(), self._node.recorder.history(), self._node.errors)
+
+    async def read_back(self, requests: Rows) -> Rows:
+        """Return those of `Histories.to_read_back` that the system answers, with its replies."""
+        return await self._node.read_back(requests)
 
 
 def _deploy(config: WorkloadConfig, hosts: Sequence[Host]) -> Deployment:

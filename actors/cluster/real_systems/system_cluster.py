@@ -1,13 +1,15 @@
 """One run of a real system. Its replicas cannot be inspected, so the clients' histories decide."""
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 
 from actors.cluster.cluster import Cluster
 from actors.cluster.errors import ClusterError
 from actors.cluster.real_systems.system_actors import ClientHistory
 from actors.cluster.real_systems.system_lifecycle import SystemLifecycle
 from actors.protocols.types import NodeId
-from actors.protocols.verdict.history_verdict import History, judge_histories
+from actors.protocols.verdict.history_verdict import Histories, History, HistoryVerdict
+from actors.protocols.verdict.safety_check import OK
+from actors.runtime.metrics import RunMetrics
 
 
 class SystemCluster(Cluster):
@@ -17,19 +19,34 @@ class SystemCluster(Cluster):
     """
 
     _lifecycle_class = SystemLifecycle
+    _frequent_error = ""
 
     async def _settle(self) -> None:
         """Do nothing: no replicas are compared."""
 
-    async def _verdict(self) -> tuple[str, float]:
+    async def measurements(self) -> RunMetrics:
+        """Return what was measured, with the most frequent error, and the logs if it is unsafe."""
+        measured = await super().measurements()
+        hosts = self._group.with_role("replica") if measured.safety_violation != OK else []
+        logs = await self._group.call_all(hosts, "logs")
+        return measured._replace(
+            frequent_error=self._frequent_error,
+            logs={address.number: log for address, log in logs.items()},
+        )
+
+    async def _verdicts(self) -> tuple[str, HistoryVerdict]:
         clients = self._group.with_role("client_actor")
         found: dict[NodeId, ClientHistory] = await self._group.call_all(clients, "history")
-        errors = [each.last_error for each in found.values() if each.last_error]
-        if errors and not any(each.history.ok for each in found.values()):
-            raise ClusterError(f"no operation succeeded; the last error was {errors[0]}")
+        errors = sum((each.errors for each in found.values()), Counter[str]())
+        self._frequent_error = error = max(errors, key=errors.__getitem__, default="")
+        if error and not any(each.history.ok for each in found.values()):
+            raise ClusterError(f"no operation succeeded; the most frequent error was {error}")
         by_clock: defaultdict[str, list[History]] = defaultdict(list)
         for each in found.values():
             by_clock[each.clock].append(each.history)
         is_complete = len(found) == self._config.client_actors
-        verdict = judge_histories(self._workload(), [*by_clock.values()], is_complete=is_complete)
-        return verdict.safety, verdict.checked
+        histories = Histories(self._workload(), [*by_clock.values()], is_complete=is_complete)
+        keys = answered = histories.to_read_back()
+        if len(keys):
+            answered = await self._group.call(clients[0], "read_back", keys)
+        return OK, histories.judge(answered, unanswered=len(keys) - len(answered))

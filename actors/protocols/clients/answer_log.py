@@ -16,11 +16,15 @@ ANSWER = np.dtype(
         ("sequence", U32),
         ("sent_s", np.float64),
         ("replied_s", np.float64),
+        ("host", np.int16),
         ("reply", np.uint8, REPLY_PREFIX_BYTES),
     ]
 )
+NO_HOST = -1
+"""In place of the host that answered."""
+
 ANSWERS_MAX = 4_000_000
-"""How many requests all client actors keep, in 130 MB. Beyond that they keep those of some keys."""
+"""How many requests all client actors keep, in 140 MB. Beyond that they keep those of some keys."""
 
 PENDING_ROWS = 4096
 """How many answers wait at most until they are stored together."""
@@ -29,6 +33,7 @@ PENDING_BYTES = 1 << 22
 
 Rows = NDArray[np.void]
 """A row of `ANSWER` for each request."""
+Hosts = NDArray[np.int16]
 
 
 class Answers(NamedTuple):
@@ -76,25 +81,25 @@ class AnswerLog:
         self._halvings = 0
         self._blocks_to_halve = 0  # The first ones.
         # Many small batches are stored at once, which takes a tenth of the time.
-        self._pending: list[tuple[RequestBatch, Floats, float]] = []
+        self._pending: list[tuple[RequestBatch, Floats, float, Hosts]] = []
         self._pending_rows = self._pending_bytes = 0
 
-    def add(self, replies: RequestBatch, sent_s: Floats, now: float) -> None:
-        """Add requests that are answered now. Keeps the arrays."""
-        self._pending.append((replies, sent_s, now))
+    def add(self, replies: RequestBatch, sent_s: Floats, now: float, hosts: Hosts) -> None:
+        """Add requests that these hosts have answered now. Keeps the arrays."""
+        self._pending.append((replies, sent_s, now, hosts))
         self._pending_rows += len(replies)
         self._pending_bytes += len(replies.payloads.buffer)
         if self._pending_rows >= PENDING_ROWS or self._pending_bytes >= PENDING_BYTES:
             self._store()
 
     def _store(self) -> None:
-        batches, sent_s, replied_s = zip(*self._pending, strict=True)
+        batches, sent_s, replied_s, hosts = zip(*self._pending, strict=True)
         self._pending.clear()
         self._pending_rows = self._pending_bytes = 0
         replies = RequestBatch.concatenate(batches)
         rows: Rows = np.empty(len(replies), ANSWER)
         rows["client"], rows["sequence"] = replies.clients, replies.sequences
-        rows["sent_s"] = np.concatenate(sent_s)
+        rows["sent_s"], rows["host"] = np.concatenate(sent_s), np.concatenate(hosts)
         rows["replied_s"] = np.repeat(replied_s, list(map(len, batches)))
         rows["reply"] = replies.payloads.prefixes(REPLY_PREFIX_BYTES)
         self.add_rows(rows)

@@ -93,6 +93,7 @@ class ClientPool:
         self._clients = config.clients
         self._retry_interval_s = config.client_timeout_ms / 1e3 / CHECKS_PER_TIMEOUT
         self._arrived: list[bytes] = []
+        self._answered_by = np.zeros(config.clients, np.int16)
         self._arrival_process = make_arrival_process(config, client_actor)
         self._is_open_loop = config.arrival_rate_rps > 0
         self._has_ready_clients = False  # False = no need to poll.
@@ -169,6 +170,8 @@ class ClientPool:
         self._now = now
         if replies := self._router.on_message(sender, message, now, self._retry_at):
             self._arrived.append(replies)
+            if self._answer_log is not None:
+                self._answered_by[RequestBatch.clients_of(replies)] = sender.number
 
     def _take_replies(self) -> None:
         """Complete the answered requests, of many frames at once."""
@@ -183,7 +186,7 @@ class ClientPool:
         self._router.record_completed(rows, self._now)
         self._completed += len(rows)
         if self._answer_log is not None:
-            self._answer_log.add(replies, self._sent_at[rows], self._now)
+            self._answer_log.add(replies, self._sent_at[rows], self._now, self._answered_by[rows])
         self._response_times_s = self._now - self._arrived_at[found]
         if self._is_open_loop:
             self._service_times_s = self._now - self._sent_at[found]

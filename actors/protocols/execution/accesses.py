@@ -23,3 +23,7 @@ class Accesses(NamedTuple):
     """The value that it returns, `INITIAL` or `NOTHING`."""
     repeats_values: bool = False
     """Whether requests write the same few values, and not a different one each."""
+    excluded: Numbers | None = None
+    """A value that a request has not found, or `NOTHING`. A delete excludes `INITIAL`."""
+    compares: NDArray[np.bool_] | None = None
+    """Whether a request writes only if it finds `read`, which is known before its reply."""

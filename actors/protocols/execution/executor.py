@@ -81,6 +81,10 @@ class Executor:
         replies = cast(ReadableService, self._service).read(requests.payloads)
         return RequestBatch(requests.clients, requests.sequences, replies)
 
+    def inspect(self, commands: ByteStringArray) -> ByteStringArray:
+        """Return the replies to commands that change nothing, and that no client has sent."""
+        return self._service.execute(commands)
+
     def snapshot(self) -> bytes:
         """Return the state of the service and of the deduplication."""
         state = _State(

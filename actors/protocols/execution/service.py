@@ -66,13 +66,21 @@ REPLY_PREFIX_BYTES = 9
 
 @runtime_checkable
 class CheckedWorkload(Workload, Protocol):
-    """A workload that never writes a value twice, so that its replies can be checked."""
+    """A workload that knows what its requests read and write, so that replies can be checked."""
 
     def accesses(self, clients: U32s, sequences: U32s, replies: Bytes) -> Accesses:
         """Return what each (client, sequence) has read and written.
 
         `replies` are the first bytes of the replies, shape (requests, REPLY_PREFIX_BYTES).
         """
+
+
+@runtime_checkable
+class ReadBackWorkload(CheckedWorkload, Protocol):
+    """A checked workload whose keys are read after the load, so that lost writes are found."""
+
+    def read_back(self) -> CheckedWorkload:
+        """Return the workload in which each (client, sequence) reads the key that it has here."""
 
 
 OUTCOMES = ("load", "write", "read", "missed read")

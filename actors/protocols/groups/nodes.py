@@ -3,9 +3,16 @@
 from collections.abc import Callable, Mapping
 from typing import cast
 
+from actors.protocols.clients.answer_log import Rows
+from actors.protocols.clients.keys import partition
 from actors.protocols.clients.router import Router, RoutingType
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.execution.service import Service
+from actors.protocols.execution.service import (
+    REPLY_PREFIX_BYTES,
+    ReadBackWorkload,
+    Service,
+    Workload,
+)
 from actors.protocols.groups.group import Group, groups_on
 from actors.protocols.groups.replica import GroupedReplica
 from actors.protocols.groups.router import GroupRouter
@@ -39,6 +46,21 @@ def execution_summaries(host: ReplicaId, replica: ReplicaNode) -> list[Execution
     """Return what the safety check needs to know of each group on a host."""
     replicas = replicas_by_group(replica).items()
     return [ExecutionSummary.of(host, each.executor, group) for group, each in replicas]
+
+
+def read_back(
+    replica: ReplicaNode, of: ExecutionSummary, groups: int, workload: Workload, requests: Rows
+) -> Rows:
+    """Return those of `Histories.to_read_back` that a group has, with the replies of a replica."""
+    if not isinstance(workload, ReadBackWorkload):
+        return requests
+    rows: Rows = requests[
+        partition(workload, requests["client"], requests["sequence"], groups) == of.group
+    ]
+    commands = workload.read_back().commands(rows["client"], rows["sequence"])
+    replies = replicas_by_group(replica)[of.group].executor.inspect(commands)
+    rows["reply"], rows["host"] = replies.prefixes(REPLY_PREFIX_BYTES), of.host
+    return rows
 
 
 def routing_type(config: WorkloadConfig) -> RoutingType:

@@ -1,12 +1,13 @@
-"""The verdict on a system whose replicas we cannot inspect: it rests on the clients' histories.
+"""The verdict on the histories of clients: one driver for simulated runs, Ray and real systems.
 
-Each client actor has one `HistoryRecorder`, and reports every operation to it:
+A protocol's client actors keep their answered requests. Those of a real system each have a
+`HistoryRecorder`, and report every operation to it:
 
     recorder = HistoryRecorder(workload, config.client_actors)
-    recorder.sent(client, sequence, now)        # Before the first byte leaves.
-    recorder.ok(client, sequence, reply, now)   # Or:
-    recorder.failed(client, sequence)           # It surely had no effect, and never will. Or:
-    recorder.unknown(client, sequence)          # A timeout, a broken connection, any doubt.
+    recorder.sent(client, sequence, now)              # Before the first byte leaves.
+    recorder.ok(client, sequence, reply, now, host)   # Or:
+    recorder.failed(client, sequence)                 # It surely had no effect, and never will. Or:
+    recorder.unknown(client, sequence)                # A timeout, a broken connection, any doubt.
 
 The operation is the command that `workload.commands` returns for (client, sequence), and `reply` is
 what the workload's service would reply: for `kv`, a status byte and the value. A compare-and-set
@@ -14,40 +15,60 @@ that finds another value is *ok*. After an unknown outcome, go on with the next 
 second attempt could take effect twice. Only if the system deduplicates may a client retry, and
 then it reports the last outcome alone.
 
-At the end, the driver collects each `recorder.history()`, grouped by the machines' clocks:
+At the end, the driver collects the histories, grouped by the machines' clocks, and reads the keys
+back:
 
-    verdict = judge_histories(workload, [[first, second], [third]])
-    verdict.safety, verdict.checked  # The columns `safety` and `linearizability_checked`.
+    histories = Histories(workload, [[first, second], [third]])
+    verdict = histories.judge(read(histories.to_read_back()))
 
-An unknown write stays open for ever, a failed one never happened, and reads without a reply are
-dropped. The store must be empty at first. See `linearizability` for what the check can find.
+The store must be empty at first.
 """
 
-import math
 import struct
 from collections.abc import Sequence
-from typing import Literal, NamedTuple
+from typing import Literal, NamedTuple, cast
 
 import numpy as np
 
 from actors.protocols.clients.answer_log import (
     ANSWER,
     NO_ANSWERS,
+    NO_HOST,
     PENDING_ROWS,
     AnswerLog,
     Answers,
     Rows,
     sample,
 )
-from actors.protocols.execution.accesses import INITIAL, NOTHING, Accesses
-from actors.protocols.execution.service import REPLY_PREFIX_BYTES, CheckedWorkload, Workload
-from actors.protocols.verdict.linearizability import Times, Violation, prove_violation
+from actors.protocols.execution.accesses import NOTHING
+from actors.protocols.execution.service import (
+    REPLY_PREFIX_BYTES,
+    CheckedWorkload,
+    ReadBackWorkload,
+    Workload,
+)
+from actors.protocols.verdict.linearizability import decide
+from actors.protocols.verdict.operations import (
+    FAILED_S,
+    READER,
+    UNKNOWN_S,
+    Operations,
+    Violation,
+    Wording,
+)
 from actors.protocols.verdict.safety_check import OK
 
-_ROW = struct.Struct(f"=IIdd{REPLY_PREFIX_BYTES}s")
+NO_KEYS = "the workload has no keys"
+"""Why the verdict on a service such as `null` is undecided."""
+
+READ_BACK_KEYS_MAX = 20_000
+"""Of more keys, an even sample is read back. It takes a real system a few seconds."""
+
+KEPT_OPERATIONS_MAX = 20_000
+"""Of a longer history with a violation, only the operations on its key are kept."""
+
+_ROW = struct.Struct(f"=IIddh{REPLY_PREFIX_BYTES}s")
 """A row of `ANSWER`."""
-_UNKNOWN_S, _FAILED_S = math.inf, math.nan
-"""In place of the time of the reply."""
 
 
 class History(NamedTuple):
@@ -60,15 +81,20 @@ class History(NamedTuple):
 
 
 class HistoryVerdict(NamedTuple):
-    """Whether the histories of a run are linearizable."""
+    """Whether a history is linearizable. It is true only if that is certain."""
 
     decision: Literal["linearizable", "not linearizable", "undecided"]
     checked: float = 0.0
-    """The share of the ok operations that were checked, 0 to 1."""
+    """The share of the ok operations that were checked completely, 0 to 1.
+
+    A write counts only if its key was read later.
+    """
     reason: str = ""
-    """What the violation is, or why the verdict is undecided."""
+    """What the violation is, why the verdict is undecided, or what a file contains."""
     proof: tuple[str, ...] = ()
     """A sentence for each operation that proves the violation, in the order of sending."""
+    history: Operations | None = None
+    """If it is not linearizable: the operations, at least those on the key of the violation."""
 
     @property
     def safety(self) -> str:
@@ -76,6 +102,14 @@ class HistoryVerdict(NamedTuple):
         if self.decision != "not linearizable":
             return OK
         return " ".join((f"{self.decision}: {self.reason}.", *self.proof))
+
+    def __bool__(self) -> bool:
+        return self.decision == "linearizable"
+
+    def __repr__(self) -> str:
+        """Return the decision with its reason, and the proof, a sentence a line."""
+        first = ": ".join(filter(None, (self.decision, self.reason)))
+        return "\n  ".join((first, *self.proof))
 
 
 class HistoryRecorder:
@@ -96,20 +130,20 @@ class HistoryRecorder:
         """Open an operation. A retry keeps the time of the first attempt."""
         self._sent_s.setdefault((client, sequence), now)
 
-    def ok(self, client: int, sequence: int, reply: bytes, now: float) -> None:
+    def ok(self, client: int, sequence: int, reply: bytes, now: float, host: int = NO_HOST) -> None:
         """Close an operation that has taken effect. The first 9 bytes of `reply` are enough."""
         self._ok += 1
-        self._close(client, sequence, reply, now)
+        self._close(client, sequence, now, host, reply)
 
     def failed(self, client: int, sequence: int) -> None:
         """Close an operation that had no effect and never will."""
         self._failed += 1
-        self._close(client, sequence, b"", _FAILED_S)
+        self._close(client, sequence, FAILED_S)
 
     def unknown(self, client: int, sequence: int) -> None:
         """Give up an operation that may have taken effect, or may still do so."""
         self._unknown += 1
-        self._close(client, sequence, b"", _UNKNOWN_S)
+        self._close(client, sequence, UNKNOWN_S)
 
     def history(self) -> History:
         """Return all operations, once the clients have stopped. Open ones become unknown."""
@@ -119,9 +153,11 @@ class HistoryRecorder:
         operations = self._log.answers() if self._log else NO_ANSWERS
         return History(operations, self._ok, self._failed, self._unknown)
 
-    def _close(self, client: int, sequence: int, reply: bytes, replied_s: float) -> None:
+    def _close(
+        self, client: int, sequence: int, replied_s: float, host: int = NO_HOST, reply: bytes = b""
+    ) -> None:
         sent_s = self._sent_s.pop((client, sequence))
-        self._pending.append(_ROW.pack(client, sequence, sent_s, replied_s, reply))
+        self._pending.append(_ROW.pack(client, sequence, sent_s, replied_s, host, reply))
         if len(self._pending) >= PENDING_ROWS:
             self._store()
 
@@ -131,83 +167,149 @@ class HistoryRecorder:
         self._pending.clear()
 
 
+class Histories:
+    """The operations of all client actors of a run.
+
+    `clocks` holds the histories of the client actors that share each clock. Times of different
+    clocks are not compared. Unless `is_complete`, operations are missing, as of a killed client
+    actor.
+    """
+
+    def __init__(
+        self, workload: Workload, clocks: Sequence[Sequence[History]], *, is_complete: bool = True
+    ) -> None:
+        histories = [history for clock in clocks for history in clock]
+        self._workload, self._is_complete = workload, is_complete
+        self._ok = sum(history.ok for history in histories)
+        self._rows = NO_ANSWERS.rows
+        if isinstance(workload, CheckedWorkload) and self._ok:
+            self._halvings = max(history.operations.halvings for history in histories)
+            parts = [sample(each.operations.rows, workload, self._halvings) for each in histories]
+            clock_of_part = [number for number, clock in enumerate(clocks) for _ in clock]
+            self._clock_of_row = np.repeat(clock_of_part, [*map(len, parts)])
+            self._rows = np.concatenate(parts)
+            self._operations, self._repeats_values = _operations(workload, self._rows)
+
+    def to_read_back(self) -> Rows:
+        """Return a request for each written key, to be sent as `workload.read_back()` has it."""
+        if not (len(self._rows) and isinstance(self._workload, ReadBackWorkload)):
+            return NO_ANSWERS.rows
+        writes = np.flatnonzero(self._operations.written != NOTHING)
+        first = writes[np.unique(self._operations.keys[writes], return_index=True)[1]]
+        return self._rows[first[:: 1 + len(first) // (READ_BACK_KEYS_MAX + 1)]]
+
+    def judge(self, read_back: Rows = NO_ANSWERS.rows, *, unanswered: int = 0) -> HistoryVerdict:
+        """Return the verdict, given those of `to_read_back` that have a reply, and how many not."""
+        if not isinstance(self._workload, CheckedWorkload):
+            return HistoryVerdict("undecided", reason=NO_KEYS)
+        if not len(self._rows):
+            reason = (
+                "a single key had too many operations" if self._ok else "no operation succeeded"
+            )
+            return HistoryVerdict("undecided", reason=reason)
+        verdicts = []
+        for clock in np.unique(self._clock_of_row):
+            operations = self._by_clock(clock, read_back)
+            sent_s = operations.sent_s
+            wording = Wording(sent_s.min(where=np.isfinite(sent_s), initial=np.inf))
+            known = {"repeats_values": self._repeats_values, "is_complete": self._is_complete}
+            verdicts.append(judge_operations(operations, wording, ok=self._ok, **known))
+        checked = sum(each.checked for each in verdicts)
+        worst = min(verdicts, key=lambda each: (each.safety == OK, bool(each)))
+        doubts = {
+            f"{unanswered:,} of the written keys could not be read back after the load": unanswered,
+            "no operation returned a value": not checked,
+            "there were too many operations to keep those of all keys": self._halvings,
+        }
+        if worst and (reason := next(filter(doubts.get, doubts), "")):
+            return HistoryVerdict("undecided", checked, reason)
+        return worst._replace(checked=checked)
+
+    def _by_clock(self, clock: int, read_back: Rows) -> Operations:
+        """Return the operations as one clock has timed them, and then the reads after the load."""
+        own, is_timed = self._operations, self._clock_of_row == clock
+        # A reply has taken time. So it precedes a request that is sent when it arrives.
+        sent_s = np.fmin(np.nextafter(own.sent_s, np.inf), own.replied_s)
+        # By this clock, the operations of other machines may have happened at any time.
+        own = own._replace(
+            sent_s=np.where(is_timed, sent_s, -np.inf),
+            replied_s=np.where(is_timed | np.isnan(own.replied_s), own.replied_s, UNKNOWN_S),
+        )
+        if not len(read_back):
+            return own
+        times_s = np.append(own.sent_s, own.replied_s)
+        read_back = read_back.copy()
+        read_back["sent_s"] = read_back["replied_s"] = times_s[np.isfinite(times_s)].max() + 1
+        last, _ = _operations(cast(ReadBackWorkload, self._workload).read_back(), read_back)
+        last.clients[:] = READER
+        return Operations(*map(np.concatenate, zip(own.columns, last.columns, strict=True)))
+
+
 def judge_histories(
     workload: Workload, clocks: Sequence[Sequence[History]], *, is_complete: bool = True
 ) -> HistoryVerdict:
-    """Return whether the histories are linearizable, in the time of one sort for each clock.
-
-    `clocks` holds the histories of the client actors that share each clock. Times of different
-    clocks are not compared. Unless `is_complete`, a history is missing, as of a killed client
-    actor.
-    """
-    histories = [history for clock in clocks for history in clock]
-    ok = sum(history.ok for history in histories)
-    if not isinstance(workload, CheckedWorkload):
-        return HistoryVerdict("undecided", reason="the workload has no keys")
-    if not ok:
-        return HistoryVerdict("undecided", reason="no operation succeeded")
-    halvings = max(history.operations.halvings for history in histories)
-    parts = [sample(history.operations.rows, workload, halvings) for history in histories]
-    clock_of_part = [number for number, clock in enumerate(clocks) for _ in clock]
-    rows, clock_of_row = np.concatenate(parts), np.repeat(clock_of_part, list(map(len, parts)))
-    attempts = workload.accesses(rows["client"], rows["sequence"], rows["reply"])
-    if attempts.repeats_values and not (is_complete and len(set(clock_of_part)) == 1):
-        reason = "the workload repeats values, which needs all histories and a single clock"
-        return HistoryVerdict("undecided", reason=reason)
-    is_ok, is_failed = np.isfinite(rows["replied_s"]), np.isnan(rows["replied_s"])
-    attempts = attempts._replace(read=np.where(is_ok, attempts.read, np.uint64(NOTHING)))
-    effects = attempts._replace(written=np.where(is_failed, np.uint64(NOTHING), attempts.written))
-    is_checked = is_ok & ((effects.written != NOTHING) | (effects.read != NOTHING))
-    checked = int(np.count_nonzero(is_checked)) / ok
-    for clock in np.unique(clock_of_row):
-        # By this clock, the operations of other machines may have happened at any time.
-        is_timed = clock_of_row == clock
-        sent_s = np.where(is_timed, rows["sent_s"], -np.inf)
-        replied_s = np.where(is_timed & is_ok, rows["replied_s"], np.inf)
-        if violation := prove_violation(effects, sent_s, replied_s, is_complete=is_complete):
-            proof = _proof(violation, rows, attempts, sent_s)
-            return HistoryVerdict("not linearizable", checked, violation.reason, proof)
-    return HistoryVerdict("linearizable", checked)
+    """Return the verdict on `Histories` whose keys are not read back."""
+    return Histories(workload, clocks, is_complete=is_complete).judge()
 
 
-def _proof(violation: Violation, rows: Rows, attempts: Accesses, sent_s: Times) -> tuple[str, ...]:
-    """Return the sentences of a violation. Times count from the first operation of the clock."""
-    shown = set(violation.rows.tolist())
-    if len(shown) == 1:  # A read without a write. A failed write may be where its value is from.
-        (read,) = shown
-        is_same = (attempts.keys == attempts.keys[read]) & (attempts.written == attempts.read[read])
-        shown.update(np.flatnonzero(is_same & np.isnan(rows["replied_s"]))[:1].tolist())
-    origin_s = sent_s.min(where=np.isfinite(sent_s), initial=np.inf)
-    return tuple(
-        _sentence(
-            rows[row]["client"],
-            _action(attempts, row),
-            sent_s[row] - origin_s,
-            rows[row]["replied_s"] - origin_s,
-        )
-        for row in sorted(shown, key=lambda row: (sent_s[row], row))
+def _operations(workload: CheckedWorkload, rows: Rows) -> tuple[Operations, bool]:
+    """Return rows as operations, and whether their values repeat."""
+    found = workload.accesses(rows["client"], rows["sequence"], rows["reply"])
+    is_ok, nothing = np.isfinite(rows["replied_s"]), np.uint64(NOTHING)
+    read = np.where(
+        is_ok if found.compares is None else is_ok | found.compares, found.read, nothing
     )
+    excluded = np.where(is_ok, nothing if found.excluded is None else found.excluded, nothing)
+    times_s = rows["sent_s"].copy(), rows["replied_s"].copy()
+    senders = rows["client"].astype(np.int64), rows["host"].astype(np.int64)
+    operations = Operations(found.keys, found.written, read, excluded, *times_s, *senders)
+    return operations, found.repeats_values
 
 
-def _sentence(client: int, action: str, sent_s: float, replied_s: float) -> str:
-    start = f"At {sent_s:.6f} s" if math.isfinite(sent_s) else "On another machine"
-    if math.isnan(replied_s):
-        end = "it failed"
-    elif math.isinf(replied_s):
-        end = "its outcome is unknown"
-    else:
-        end = f"it returned at {replied_s:.6f} s" if math.isfinite(sent_s) else "it returned"
-    return f"{start}, client {client} sent {action}; {end}."
+def judge_operations(
+    attempts: Operations,
+    wording: Wording,
+    *,
+    ok: int,
+    repeats_values: bool,
+    is_complete: bool = True,
+) -> HistoryVerdict:
+    """Return the verdict on operations. The share that was checked is one of `ok` operations."""
+    has_failed = np.isnan(attempts.replied_s)
+    operations = attempts.take(~has_failed) if has_failed.any() else attempts
+    if not len(operations.keys):
+        return HistoryVerdict("linearizable")
+    observes = operations.observes
+    violation, open_rows = decide(
+        operations, repeats_values=repeats_values, is_complete=is_complete
+    )
+    keys, key = np.unique(operations.keys, return_inverse=True)
+    last_read_s = np.full(len(keys), -np.inf)
+    np.maximum.at(last_read_s, key[observes], operations.replied_s[observes])
+    is_seen = (operations.written != NOTHING) & (operations.sent_s <= last_read_s[key])
+    is_checked = (observes | is_seen) & np.isfinite(operations.replied_s)
+    is_checked[open_rows] = False
+    checked = int(np.count_nonzero(is_checked & (operations.clients != READER))) / max(1, ok)
+    if violation:
+        violation = violation._replace(rows=np.flatnonzero(~has_failed)[violation.rows])
+        return _refuted(violation, attempts, wording)._replace(checked=checked)
+    if not len(open_rows):
+        return HistoryVerdict("linearizable", checked)
+    reason = f"the search reached its bound at {wording.key(operations.keys[open_rows[0]])}"
+    if not (is_complete and np.isfinite(operations.sent_s).all()):
+        reason = "its workload needs a search, and that needs all client actors, on one machine"
+    return HistoryVerdict("undecided", checked, reason)
 
 
-def _action(accesses: Accesses, row: int) -> str:
-    key, written, read = accesses.keys[row], accesses.written[row], accesses.read[row]
-    if written == NOTHING:
-        action = f"a read of key {key}"
-    elif written == INITIAL:
-        action = f"a delete of key {key}"
-    else:
-        action = f"a write of value {written} to key {key}"
-    if read == NOTHING:
-        return action
-    return f"{action}, which found {'no value' if read == INITIAL else f'value {read}'}"
+def _refuted(violation: Violation, attempts: Operations, wording: Wording) -> HistoryVerdict:
+    """Return the verdict with a violation. Its proof shows a failed write whose value was read."""
+    last = violation.rows[-1]
+    has_key = attempts.keys == attempts.keys[last]
+    sources = np.flatnonzero(has_key & (attempts.written == attempts.read[last]))
+    is_failed = np.isnan(attempts.replied_s[sources]).all() and attempts.read[last] != NOTHING
+    shown = {*violation.rows.tolist(), *sources[: int(is_failed)].tolist()}
+    rows = sorted(shown, key=lambda row: (attempts.sent_s[row], row))
+    proof = tuple(wording.sentence(attempts, row) for row in rows)
+    reason = wording.reason(violation, attempts)
+    history = attempts.take(has_key) if len(has_key) > KEPT_OPERATIONS_MAX else attempts
+    return HistoryVerdict("not linearizable", 0.0, reason, proof, history)

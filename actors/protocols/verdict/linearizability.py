@@ -1,88 +1,122 @@
 """Checks linearizability: each request must appear to take effect at one instant while it runs.
 
-The check sees requests and replies only, so it trusts no replica. It takes the time of sorting.
+The check sees requests and replies only, so it trusts no replica. It takes each key by itself.
 
-Most workloads write every value once. Then a read identifies which write it has seen, and no search
-is needed. See Gibbons and Korach, "Testing Shared Memories", SIAM Journal on Computing, 1997.
+Most workloads write every value once. Then a read identifies which write it has seen, and sorting
+is enough. See Gibbons and Korach, "Testing Shared Memories", SIAM Journal on Computing, 1997. A
+value must be the current one from the first reply that shows it to the last request that still gets
+it. Two values of a key cannot be current at the same time. And no two requests can replace the same
+value.
 
-A value must be the current one from the first reply that shows it to the last request that still
-gets it. Two values of a key cannot be current at the same time. And no two requests can replace the
-same value. That is all for reads and writes. Of requests that do both, more complex violations may
-pass.
-
-If a workload writes a few values again and again, a read may have seen any write of its value. One
-of them must be late enough: not surely replaced before the read was sent. Other violations pass.
-
-A write without a reply stays open for ever: its time of reply is infinite. It may take effect at
-any later time, or never. This needs no search either.
+That is exact for reads and writes. If values repeat, or a request both reads and writes, `search`
+decides.
 """
 
 from typing import NamedTuple
 
 import numpy as np
-from numpy.typing import NDArray
 
 from actors.protocols.execution.accesses import INITIAL, NOTHING, Accesses, Numbers
+from actors.protocols.verdict import search
+from actors.protocols.verdict.missed_writes import missed_write
+from actors.protocols.verdict.operations import Operations, Places, Times, Violation, Wording
 
-Times = NDArray[np.float64]
-Places = NDArray[np.int64]
+FIRST_STEPS_PER_OPERATION = 50
+"""The bound of the first search of a piece. A few hard pieces must not starve all others."""
+
+STEPS, STEPS_PER_OPERATION = 4 * search.STEPS_MAX, 2
+"""The bound of all searches of a history: a fixed part, and one that grows with the history."""
 
 
-class Violation(NamedTuple):
-    """Why no order of the requests explains their replies."""
+class Decision(NamedTuple):
+    """What the check has found."""
 
-    reason: str
-    rows: Places
-    """The requests that prove it, at most six. Some may be listed twice."""
+    violation: Violation | None = None
+    open_rows: Places = np.empty(0, np.int64)
+    """The operations about which it could not decide."""
+
+
+def decide(operations: Operations, *, repeats_values: bool, is_complete: bool = True) -> Decision:
+    """Check operations, none of which has failed. Unless `is_complete`, some are missing.
+
+    The search needs all operations, and that one clock has timed them.
+    """
+    if not repeats_values:
+        if violation := _by_sorting(operations, is_complete=is_complete):
+            return Decision(missed_write(operations) or violation)
+        if not (operations.observes & (operations.written != NOTHING)).any():
+            return Decision()
+    if not (is_complete and np.isfinite(operations.sent_s).all()):
+        return Decision(open_rows=np.arange(len(operations.keys)))
+    return _by_search(operations)
 
 
 def find_violation(
     accesses: Accesses, sent_s: Times, replied_s: Times, *, is_complete: bool = True
 ) -> str:
-    """Return in one line why no order of the requests explains their replies, or nothing."""
-    violation = prove_violation(accesses, sent_s, replied_s, is_complete=is_complete)
-    return violation.reason if violation else ""
+    """Return why no order explains some replies, or nothing: for programs of 0.1.0."""
+    nobody, nothing = np.zeros(len(sent_s), np.int64), np.full(len(sent_s), NOTHING, np.uint64)
+    operations = Operations(*accesses[:3], nothing, sent_s, replied_s, nobody, nobody)
+    found, _ = decide(operations, repeats_values=accesses.repeats_values, is_complete=is_complete)
+    return Wording().reason(found, operations) if found else ""
 
 
-def prove_violation(
-    accesses: Accesses, sent_s: Times, replied_s: Times, *, is_complete: bool = True
-) -> Violation | None:
-    """Return a violation of linearizability, if the check finds one.
+def _by_search(operations: Operations) -> Decision:
+    pieces = search.doubtful_pieces(operations)
+    left = STEPS + STEPS_PER_OPERATION * len(operations.keys)
+    for steps_per_operation in (FIRST_STEPS_PER_OPERATION, search.STEPS_MAX):
+        hard = []
+        for piece in pieces:
+            steps, has_order = min(left, search.STEPS_MAX), None
+            if steps > 0:
+                attempt = search.Search(search.listed(operations, piece.rows))
+                steps = min(steps, steps_per_operation * len(piece.rows))
+                has_order = attempt.has_order(piece.start, steps)
+                left -= attempt.steps
+            if has_order is False:
+                missed = missed_write(operations)
+                return Decision(missed or search.refutation(operations, piece, attempt.reached))
+            if has_order is None:
+                hard.append(piece)
+        # A search takes longest where it fails, and most failures have a shorter proof.
+        if not hard or (missed := missed_write(operations)):
+            return Decision(missed if hard else None)
+        pieces = hard
+    return Decision(open_rows=np.concatenate([piece.rows for piece in pieces]))
 
-    All times must be of one clock. Unless `is_complete`, some requests are missing. Repeated values
-    can be checked only if the requests are complete.
-    """
-    if accesses.repeats_values:
-        return _replaced_before(accesses, sent_s, replied_s)
-    writes, reads = accesses.written != NOTHING, accesses.read != NOTHING
+
+def _by_sorting(operations: Operations, *, is_complete: bool) -> Violation | None:
+    """Return a violation among operations that write no value twice, if sorting finds one."""
+    sent_s, replied_s = operations.sent_s, operations.replied_s
+    writes, reads = operations.written != NOTHING, operations.read != NOTHING
     if not (writes.any() or reads.any()):
         return None
     rows = np.concatenate((writes.nonzero()[0], reads.nonzero()[0]))
-    values = np.concatenate((accesses.written[writes], accesses.read[reads]))
+    values = np.concatenate((operations.written[writes], operations.read[reads]))
     is_read = np.arange(len(rows)) >= np.count_nonzero(writes)
     # The write of each value comes first.
-    order = np.lexsort((is_read, values, accesses.keys[rows]))
+    order = np.lexsort((is_read, values, operations.keys[rows]))
     rows, values, is_read = rows[order], values[order], is_read[order]
-    keys, sent_s, replied_s = accesses.keys[rows], sent_s[rows], replied_s[rows]
+    keys, sent_s, replied_s = operations.keys[rows], sent_s[rows], replied_s[rows]
     is_first = np.ones(len(keys), np.bool_)
     is_first[1:] = (keys[1:] != keys[:-1]) | (values[1:] != values[:-1])
     first, groups = is_first.nonzero()[0], is_first.cumsum() - 1
 
     def violation(reason: str, places: list[int]) -> Violation:
-        return Violation(reason.format(key=keys[places[0]]), rows[places])
+        return Violation(reason, rows[places])
 
     is_unknown = is_read[first] & (values[first] != INITIAL)
     if is_complete and is_unknown.any():
         read = first[is_unknown][0]
-        return violation("a client read a value of key {key} that nobody wrote", [read])
+        return violation("a client read a value of {key} that nobody wrote", [read])
     replaces = is_read & writes[rows]
     if (is_replaced_twice := np.add.reduceat(replaces, first, dtype=np.int64) > 1).any():
         both = np.flatnonzero(replaces & (groups == is_replaced_twice.argmax()))[:2]
-        return violation("two requests replaced the same value of key {key}", both.tolist())
+        return violation("two requests replaced the same value of {key}", both.tolist())
     written_s = np.where(is_read[first], -np.inf, sent_s[first])[groups]
     if (is_early := replied_s < written_s).any():
         read = is_early.argmax()
-        reason = "a client read a value of key {key} before it was written"
+        reason = "a client read a value of {key} before it was written"
         return violation(reason, [read, first[groups[read]]])
     first_reply_s = np.minimum.reduceat(replied_s, first)
     first_reply_s[values[first] == INITIAL] = -np.inf
@@ -92,7 +126,7 @@ def prove_violation(
         proof.append(same[sent_s[same].argmax()])
         if values[same[0]] != INITIAL:
             proof += [same[0], same[replied_s[same].argmin()]]
-    reason = "clients saw two values of key {key} at the same time"
+    reason = "clients saw two values of {key} at the same time"
     return violation(reason, proof) if proof else None
 
 
@@ -117,51 +151,3 @@ def _two_at_once(keys: Numbers, first_reply_s: Times, last_sent_s: Times) -> lis
         return []
     row = overlap.argmax()
     return [order[before[row]], order[row]]
-
-
-def _replaced_before(accesses: Accesses, sent_s: Times, replied_s: Times) -> Violation | None:
-    """Find a read of a value that was replaced before the read was sent, and not written again.
-
-    All times become whole numbers on one line, on which the histories of the keys follow each
-    other. Each history begins with a write of `INITIAL`.
-    """
-    keys, key = np.unique(accesses.keys, return_inverse=True)
-    times, at = np.unique(np.concatenate((sent_s, replied_s)), return_inverse=True)
-    begins = np.arange(len(keys)) * (len(times) + 1)
-    sent, replied = begins[key] + 1 + at.reshape(2, -1)
-    writes, reads = accesses.written != NOTHING, accesses.read != NOTHING
-    initial = np.full(len(keys), INITIAL, np.uint64)
-    values = np.concatenate((initial, accesses.written[writes], accesses.read[reads]))
-    sent = np.concatenate((begins, sent[writes], sent[reads]))
-    replied = np.concatenate((begins, replied[writes], replied[reads]))
-    is_read = np.arange(len(values)) >= len(values) - np.count_nonzero(reads)
-    for value in np.unique(values):
-        is_same = values == value
-        write, read = is_same & ~is_read, is_same & is_read
-        # From when on the key surely had another value, and until when this one may be written.
-        replaced = _largest_before(sent[read], replied[~is_same], sent[~is_same])
-        written = _largest_before(replied[read] + 1, sent[write], replied[write])
-        if (is_stale := replaced > written).any():
-            row = np.flatnonzero(accesses.read == value)[is_stale.argmax()]
-            return _stale_read(accesses, sent_s, replied_s, int(row))
-    return None
-
-
-def _stale_read(accesses: Accesses, sent_s: Times, replied_s: Times, row: int) -> Violation:
-    """Return a stale read with the last write of its value, and a request that came after that."""
-    keys, written, read, _ = accesses
-    key, value = keys[row], read[row]
-    has_other = ((written != value) & (written != NOTHING)) | ((read != value) & (read != NOTHING))
-    others = np.flatnonzero((keys == key) & has_other & (replied_s < sent_s[row]))
-    writes = np.flatnonzero((keys == key) & (written == value) & (sent_s <= replied_s[row]))
-    last_other = others[np.argsort(sent_s[others])[-1:]]
-    last_write = writes[np.argsort(replied_s[writes])[-1:]]
-    rows = np.concatenate((last_write, last_other, [row]))
-    return Violation(f"a client read a stale value of key {key}", rows)
-
-
-def _largest_before(ends: Places, places: Places, numbers: Places) -> Places:
-    """Return the largest of the `numbers` whose places are below each of `ends`, or -1."""
-    order = np.argsort(places)
-    largest = np.maximum.accumulate(np.concatenate(([-1], numbers[order])))
-    return largest[np.searchsorted(places[order], ends)]

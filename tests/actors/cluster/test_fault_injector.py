@@ -51,7 +51,7 @@ class Lifecycle:
             self._join(address)
 
     def _join(self, address: NodeId) -> None:
-        self.actors[address] = Actor(wait_recovered=True)
+        self.actors[address] = Actor(wait_recovered=True, is_leader=True)
         self._add(address, self.actors[address])
 
     def _add(self, address: NodeId, actor: Actor) -> None:

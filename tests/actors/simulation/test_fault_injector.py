@@ -56,6 +56,24 @@ def test_killing_a_host_removes_all_its_nodes(protocol: str) -> None:
     assert system.verdict() == OK
 
 
+def test_a_fault_of_the_leader_is_skipped_while_nobody_leads() -> None:
+    words = "1 kill host leader; 1.01 pause host leader; +0.1 resume it; 1.02 pause host 2"
+    system, injector = run_with_faults(words, "raft")
+    events = [(event, target or detail) for _, event, target, detail in faults_of(injector)]
+    assert events[:4] == [
+        ("kill", "host-0"),
+        ("skipped", "pause"),
+        ("pause", "host-2"),
+        ("skipped", "resume"),
+    ]
+    assert {*system.replicas} == {1, 2}
+
+
+def test_faults_at_one_instant_have_the_same_leader() -> None:
+    _, injector = run_with_faults("1 kill replica leader; 1 kill coordinator leader")
+    assert [each[2] for each in faults_of(injector)] == ["replica-0", "coordinator-0"]
+
+
 def test_a_restart_takes_effect_when_the_host_has_rejoined() -> None:
     """The next event has a relative time and waits for that."""
     system, injector = run_with_faults(

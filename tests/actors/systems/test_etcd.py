@@ -1,7 +1,7 @@
 """The file of etcd against one real server."""
 
 import asyncio
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from pathlib import Path
 
 import pytest
@@ -10,7 +10,7 @@ from actors.cluster.real_systems.process import HostProcess
 from actors.protocols.config import WorkloadConfig
 from actors.systems import etcd
 from actors.systems.operations import kv_reply
-from actors.systems.system import Deployment, Operation, Refused
+from actors.systems.system import Deployment, Host, Operation, Refused
 from tests.support.on_ray import TIMEOUT_S, in_event_loop
 from tests.support.real_systems import (
     KV_MIXES,
@@ -20,8 +20,40 @@ from tests.support.real_systems import (
 )
 
 
-def test_the_file_has_at_most_150_lines() -> None:
-    assert len(Path(etcd.__file__).read_text().splitlines()) <= 150
+def test_the_file_has_at_most_200_lines() -> None:
+    assert len(Path(etcd.__file__).read_text().splitlines()) <= 200
+
+
+def test_members_get_no_proxy_and_compact_their_revisions(monkeypatch: pytest.MonkeyPatch) -> None:
+    proxies = "http_proxy", "HTTP_PROXY", "https_proxy", "ALL_PROXY"
+    for name in proxies:
+        monkeypatch.setenv(name, "http://127.0.0.1:9")
+    host = Host(0, "127.0.0.1", 1, 2, Path())
+    command = etcd.command(Deployment([host], WorkloadConfig(), etcd.Options()), host)
+    assert {f"-u{name}" for name in proxies} <= {*command[: command.index("etcd")]}
+    assert "--auto-compaction-mode=periodic" in command
+
+
+@pytest.mark.parametrize(
+    ("printed", "is_known"),
+    [("etcd Version: 3.3.25", False), ("etcd Version: 3.4.9", False), ("hello", False),
+     ("etcd Version: 3.4.10", True), ("etcd Version: 3.6.0-rc.1", True)],
+)  # fmt: skip
+def test_a_version_without_our_flags_is_refused(
+    printed: str, is_known: bool, tmp_path: Path
+) -> None:
+    (program := tmp_path / "etcd").write_text(f"#!/bin/sh\necho {printed}\n")
+    program.chmod(0o755)
+    with nullcontext() if is_known else pytest.raises(ValueError, match="etcd"):
+        assert etcd.version(etcd.Options(str(program))) == printed.rsplit(maxsplit=1)[-1]
+
+
+def test_the_election_timeout_must_be_from_five_heartbeats_to_50_s() -> None:
+    configs = (
+        WorkloadConfig(heartbeat_interval_ms=100, suspect_timeout_ms=each)
+        for each in (499, 500, 50_000, 50_001)
+    )
+    assert [bool(etcd.refusal(each)) for each in configs] == [True, False, False, True]
 
 
 @needs_etcd

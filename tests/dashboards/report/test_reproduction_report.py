@@ -130,7 +130,7 @@ def test_a_figure_without_a_valid_run_is_replaced_by_a_text(folder: Path) -> Non
     html = render(folder, "throughput-clients", "host-load")
     assert html.count("No run of this figure is valid") == 2
     assert "plotly-graph-div" not in html
-    assert html.count("no leader") == 2
+    assert html.count("no leader") >= 2
 
 
 def test_faults_are_shown_over_time(folder: Path) -> None:

@@ -2,15 +2,16 @@
 
 from pathlib import Path
 
+import pandas as pd
 import pytest
 
 import paxoscope
 from dashboards.report import folder_report
 from experiments.calibration import measured
-from experiments.calibration.calibrate import _questions
+from experiments.calibration.calibrate import _questions, fit_runs
 from experiments.errors import InputError
 from experiments.results.calibration_file import CalibratedPoint, Calibration
-from experiments.results.limits import RAY_CORES, is_undecided
+from experiments.results.limits import LAGGING, RAY_CORES, is_undecided
 from experiments.results.model_errors import FITTED, HELD_OUT, PREDICTED
 from experiments.suite.overrides import Overrides
 from experiments.suite.profile_file import Profile
@@ -142,10 +143,22 @@ def test_a_faster_kind_of_real_run_does_not_hide_a_slower_one(
         measured.runs_of_system(runs, None)
 
 
+def test_a_throughput_that_leaves_a_follower_behind_is_not_fitted(
+    results: paxoscope.Results,
+) -> None:
+    runs = results.runs
+    lagging = runs.assign(
+        limited_by=LAGGING, throughput_rps=2 * runs["throughput_rps"], clients=999
+    )
+    assert measured.runs_of_system(pd.concat([runs, lagging], ignore_index=True), None).equals(runs)
+    with pytest.raises(InputError, match="fell behind"):
+        fit_runs(lagging, None, None, {})
+
+
 def test_a_real_run_whose_replies_nobody_checked_is_undecided(results: paxoscope.Results) -> None:
     own = results.runs.iloc[0].to_dict()
     real = own | {"host_cores": 1.0}
-    checked = real | {"linearizability_checked": 1.0}
+    checked = real | {"linearizability_checked": 1.0, "undecided": ""}
     assert [*map(is_undecided, (own, real, checked))] == [False, True, False]
 
 

@@ -120,10 +120,10 @@ def test_the_window_excludes_its_start_and_includes_its_end() -> None:
 def test_the_leader_changes_with_the_highest_view_of_all_replicas() -> None:
     """A replica that lags reports earlier views."""
     samples = [(0, 1, 3), (0, 2, 4), (1, 2, 3), (0, 3, 4), (1, 3, 6), (0, 4, 5), (0, 5, 9)]
-    counters = pd.concat([_counters((host, each, 0, 0, 0, 0)) for host, each, _ in samples])
+    counters = pd.concat([_counters((host, each, 0, 1, 0, 0)) for host, each, _ in samples])
     counters["view"] = [float(view) for _, _, view in samples]
     numbers = _measure(CONFIG, _timeline([0] * 6), _latency(), counters, NO_EVENTS)
-    assert numbers["leader_changes"] == 1, "view 5 had no leader"
+    assert numbers["leader_changes"] == 2, "view 5 had no leader"
     numbers = _measure(CONFIG, _timeline([0] * 6), _latency(), NO_COUNTERS, NO_EVENTS)
     assert math.isnan(numbers["leader_changes"])
 

@@ -8,6 +8,7 @@ from rich.table import Table
 
 from experiments.analysis.result_checks import check_results
 from experiments.cli.run import warnings_table
+from experiments.results.measures import WAITS
 from experiments.results.store import Row
 from experiments.results.tables import OK
 from experiments.runner.progress_display import ProgressDisplay, points_table
@@ -27,6 +28,7 @@ RUNS = expand(SUITE)
 def _row(throughput_rps: float = 1000.0, outcome: str = OK, safety: str = OK) -> Row:
     measures = ("latency_ms_p50", "latency_ms_p95", "latency_ms_p99", "cpu_us_per_request")
     verdicts = {"outcome": outcome, "safety": safety, "faults": "", "wall_s": 9.0, "dilation": 1.0}
+    verdicts |= {"outage": "", "failed": 0, "unknown": 0} | dict.fromkeys(WAITS, math.nan)
     limit = {
         "limited_by": "uplink",
         "busiest_resource": "uplink of the leader",

@@ -104,7 +104,8 @@ def test_a_stale_read_makes_a_run_invalid(live: RayBackend) -> None:
         **SHORT,
     )
     measured = live.run(config)
-    assert measured.safety == "not linearizable: clients saw two values of key 0 at the same time"
+    assert measured.safety.startswith("not linearizable: a client read a stale value of key 0")
+    assert measured.evidence.keys() == {"history.edn"}
 
 
 def test_replies_take_as_long_as_the_round_trips_between_regions(live: RayBackend) -> None:

@@ -164,7 +164,7 @@ def test_a_failed_run_is_a_row_without_numbers_and_the_sweep_continues(tmp_path:
 @pytest.mark.parametrize(
     ("table", "columns", "reason"),
     [
-        ("latency", ["bin"], "KeyError: 'client_actor'"),  # No numbers can be computed.
+        ("latency", ["bin"], "KeyError: 'bucket'"),  # No numbers can be computed.
         (
             "events",
             [*reversed(EVENTS_COLUMNS)],
@@ -190,7 +190,7 @@ def test_a_run_with_invalid_tables_fails_and_the_sweep_continues(
     assert runs.loc["spaxos", "outcome"].str.fullmatch(f"internal error: {reason}.*").all()
     assert runs.loc["spaxos", "throughput_rps"].isna().all()
     assert len(store.timeline(tmp_path)["run_id"].unique()) == 4
-    assert caplog.text.count("Traceback") == 4, "with where that happened"
+    assert sum(bool(each.exc_info) for each in caplog.records) == 4, "with where that happened"
 
 
 def test_failed_runs_are_repeated_by_the_next_sweep(tmp_path: Path) -> None:

@@ -11,7 +11,7 @@ import pytest
 from actors.cluster.real_systems.clients import SystemClients
 from actors.protocols.clients.latency_histogram import bucket_value_s
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.verdict.history_verdict import judge_histories
+from actors.protocols.verdict.history_verdict import Histories
 from actors.services.kv import SERVICE
 from actors.systems.system import Deployment, Host, Operation, Redirect, Refused, System
 from actors.transport.clock import Clock
@@ -50,7 +50,10 @@ class Run:
         assert await self.clients.wait_for(lambda: not self.clients.outstanding, 1)
         self.clients.flush()
         self.history = self.clients.recorder.history()
-        self.verdict = judge_histories(workload, [[self.history]]).decision
+        histories = Histories(workload, [[self.history]])
+        keys = histories.to_read_back()
+        found = await self.clients.read_back(keys) if len(keys) else keys
+        self.verdict = histories.judge(found, unanswered=len(keys) - len(found)).decision
         if self.clients.failed.done():
             self.clients.failed.result()
 
@@ -71,7 +74,8 @@ class Run:
         outcome = self._behave(host, asyncio.get_running_loop().time() - self.clients.started_at)
         if isinstance(outcome, Exception):
             raise outcome
-        self.performed.append((host, operation))
+        if self.clients.outstanding:  # It does not read the keys back.
+            self.performed.append((host, operation))
         found = perform_on(self._values, operation)
         if outcome == "hang":
             await asyncio.Event().wait()
@@ -87,6 +91,14 @@ def test_closed_loop_clients_follow_the_leader() -> None:
     assert run.by_host.keys() == {0}
     assert run.clients.latencies.table().completed.sum() == pytest.approx(1200, abs=6)
     assert run.verdict == "linearizable"
+
+
+def test_a_store_that_cannot_be_read_back_is_undecided() -> None:
+    run = Run(lambda host, time_s: OSError("full") if time_s > 1 else None, kv_get_fraction=0)
+    assert run.verdict == "undecided"
+    assert [*run.clients.errors] == ["OSError: full"]
+    counts = run.clients.counts()
+    assert counts["write_replies"] == run.history.ok > 0 == counts["read_replies"]
 
 
 def test_open_loop_clients_send_at_the_offered_rate() -> None:

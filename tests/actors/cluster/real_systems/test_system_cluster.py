@@ -1,11 +1,13 @@
 """Real systems on the local Ray."""
 
+import re
 import tempfile
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+import paxoscope
 from actors.cluster.real_systems.process import FOLDER_PREFIX
 from dashboards.paper.methods import methods
 from dashboards.paper.references import PLAIN
@@ -48,9 +50,38 @@ def test_etcd_is_linearizable_if_its_leaders_are_killed_and_paused(live: RayBack
 
 @needs_etcd
 def test_a_host_that_does_not_start_shows_the_end_of_its_log(live: RayBackend) -> None:
-    with pytest.raises(RunFailed, match="election-timeout"):  # It must be five heartbeats.
-        live.run(etcd_config(replicas=1, suspect_timeout_ms=200))
+    with pytest.raises(RunFailed, match="exited with code 2; its log ends: "):
+        live.run(etcd_config(replicas=1, protocol_options="flags=--max-txn-ops=many"))
     assert_nothing_is_left()
+
+
+FORGETFUL = """
+[base]
+protocol = "tests.support.memory_store:SYSTEM"
+replicas = 2
+service = "kv"
+kv_keys = 200
+clients = 4
+suspect_timeout_ms = 300
+warmup_s = 0.3
+duration_s = 3
+faults = "0.5 kill host leader; +1 restart it"
+"""
+
+
+def test_the_first_lines_say_how_long_writes_failed_and_which_was_lost(tmp_path: Path) -> None:
+    """The only primary keeps its data in memory. It has one backup, and needs a third port."""
+    (tmp_path / "forgetful.toml").write_text(FORGETFUL)
+    ended = command.run("run", "forgetful.toml", "--out", "out", folder=tmp_path)
+    (run,) = store.runs(tmp_path / "out").to_dict("records")
+    assert ended.code == 1, ended
+    assert 1 <= run["write_unavailability_s"] < 2.6
+    first = " ".join(ended.out.splitlines()[:2])
+    assert f"writes for {run['write_unavailability_s']:.1f} s" in first
+    assert re.search(r"write of value \d+ to key \d+ was lost.*host 0 answered", first)
+    kept = tmp_path / "out" / "unsafe" / run["run_id"]
+    assert (kept / "host-0.log").read_text().count("listening") == 2
+    assert "was lost" in paxoscope.judge(kept / "history.edn").reason
 
 
 def test_the_tutorial_leads_to_a_report_and_leaves_nothing_behind(

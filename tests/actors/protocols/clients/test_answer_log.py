@@ -30,11 +30,11 @@ def test_answers_are_stored_in_order_however_many_wait(monkeypatch: pytest.Monke
     monkeypatch.setattr(answer_log, "PENDING_ROWS", 4)
     log = AnswerLog(1, _Workload())
     for now, count in enumerate((3, 3, 1)):
-        log.add(_replies(count), np.arange(count) / 10, now)
+        log.add(_replies(count), np.arange(count) / 10, now, np.full(count, now, np.int16))
     rows, answered, halvings = log.answers()
     assert rows["client"].tolist() == [0, 1, 2, 0, 1, 2, 0]
     assert rows["sent_s"].tolist() == [0, 0.1, 0.2, 0, 0.1, 0.2, 0]
-    assert rows["replied_s"].tolist() == [0, 0, 0, 1, 1, 1, 2]
+    assert rows["replied_s"].tolist() == rows["host"].tolist() == [0, 0, 0, 1, 1, 1, 2]
     assert (answered, halvings) == (7, 0)
 
 
@@ -45,7 +45,7 @@ def test_a_full_log_keeps_the_complete_history_of_fewer_keys(
     monkeypatch.setattr(answer_log, "PENDING_ROWS", 100)
     log = AnswerLog(2, _Workload())  # It may keep half of that.
     for sequence in range(1, 301):
-        log.add(_replies(100, sequence), np.zeros(100), now=1.0)
+        log.add(_replies(100, sequence), np.zeros(100), 1.0, np.zeros(100, np.int16))
         assert log._count < 5_300
     rows, answered, halvings = log.answers()
     clients, counts = np.unique(rows["client"], return_counts=True)

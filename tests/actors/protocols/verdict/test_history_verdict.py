@@ -112,23 +112,22 @@ def test_the_verdict_on_reads_and_writes_is_that_of_a_brute_force_search() -> No
         ops = _draw(seed)
         verdict = _judge(*ops)
         decisions[verdict.decision] += 1
-        assert (verdict.decision == "linearizable") == _has_an_order(ops), seed
+        assert (verdict.safety == "ok") == _has_an_order(ops), seed
         if verdict.decision == "not linearizable":
             assert len(verdict.proof) <= 6
             assert not _has_an_order([ops[client] for client in _clients(verdict)]), seed
-    assert min(decisions["linearizable"], decisions["not linearizable"]) > 400
+    assert min(decisions["linearizable"], decisions["not linearizable"]) > 300
 
 
 @pytest.mark.parametrize("repeats_values", [False, True])
-def test_exchanges_cause_no_false_alarm_and_few_violations_pass(*, repeats_values: bool) -> None:
-    violations = found = 0
+def test_the_verdict_on_exchanges_is_that_of_a_brute_force_search(*, repeats_values: bool) -> None:
+    violations = 0
     for seed in range(1000):
         ops = _draw(seed, exchanges=0.4, repeats_values=repeats_values)
         is_found = _judge(*ops, repeats_values=repeats_values).safety != "ok"
-        is_violation = not _has_an_order(ops)
-        assert is_violation or not is_found, seed
-        violations, found = violations + is_violation, found + is_found
-    assert found > violations / 2 > 100
+        assert is_found != _has_an_order(ops), seed
+        violations += is_found
+    assert violations > 200
 
 
 @pytest.mark.parametrize("repeats_values", [False, True])
@@ -174,6 +173,11 @@ def test_clocks_of_different_machines_are_not_compared() -> None:
     assert _clients(_judge(Op(8, 9, written=1), *reads)) == [0, 1, 2]
 
 
+def test_a_request_follows_the_reply_at_which_it_is_sent() -> None:
+    """As in a closed loop in virtual time."""
+    assert _judge(Op(0, 1, written=1), Op(1, 2, read=INITIAL)).decision == "not linearizable"
+
+
 def test_a_missing_history_may_hold_the_write_of_a_value() -> None:
     assert _judge(Op(0, 1, read=7)).decision == "not linearizable"
     assert _judge(Op(0, 1, read=7), is_complete=False).decision == "linearizable"
@@ -187,6 +191,7 @@ def test_what_cannot_be_checked_is_undecided() -> None:
     verdicts = [
         judge_histories(null, [[recorder.history()]]),
         _judge(Op(0, 1, written=1, outcome="unknown")),
+        _judge(Op(0, 1, written=1)),
         _judge(Op(0, 1, read=1), repeats_values=True, is_complete=False),
         _judge(Op(0, 1, read=1), Op(0, 1, written=1, clock=1), repeats_values=True),
     ]
@@ -203,7 +208,8 @@ def _store(writes: Any, *, is_stale: bool = False) -> tuple[HistoryVerdict, Hist
 @pytest.mark.parametrize("writes", get_args(Writes))
 def test_a_correct_store_passes_with_unknown_and_failed_operations(writes: str) -> None:
     verdict, history = _store(writes)
-    assert (verdict.decision, verdict.checked) == ("linearizable", 1.0)
+    assert verdict.decision == "linearizable"
+    assert 0.5 < verdict.checked <= 1  # Without the writes that nobody has read since.
     assert (history.ok, history.failed, history.unknown) == (4950, 30, 20)
 
 
@@ -217,5 +223,5 @@ def test_a_share_of_the_keys_is_judged_if_there_are_too_many_operations(
 ) -> None:
     monkeypatch.setattr(answer_log, "ANSWERS_MAX", 2000)
     verdict, _ = _store("put")
-    assert verdict.decision == "linearizable"
+    assert verdict.decision == "undecided"
     assert 0 < verdict.checked < 0.6

@@ -57,10 +57,9 @@ def _is_possible(order: tuple[Access, ...]) -> bool:
         max_size=5,
     )
 )
-def test_repeated_values_cause_no_false_alarm(drawn: list[tuple[int, int, int, int]]) -> None:
+def test_the_check_of_repeated_values_is_exact(drawn: list[tuple[int, int, int, int]]) -> None:
     accesses = [Access(*sorted((sent, replied)), *values) for sent, replied, *values in drawn]
-    if _has_an_order(accesses):
-        assert not _violation(*accesses, repeats_values=True)
+    assert (not _violation(*accesses, repeats_values=True)) == _has_an_order(accesses)
 
 
 @st.composite
@@ -112,8 +111,9 @@ def test_a_real_store_is_linearizable(requests: list[tuple[int, int, int]]) -> N
 @pytest.mark.parametrize(
     ("reads", "expected"),
     [
-        ([Access(4, 5, read=1)], "two values of key 0 at the same time"),
-        ([Access(4, 5, read=INITIAL)], "two values of key 0 at the same time"),
+        ([Access(4, 5, read=1)], "value 2 to key 0 was lost"),
+        ([Access(4, 5, read=INITIAL)], "value 2 to key 0 was lost"),
+        ([Access(4, 5, read=1), Access(6, 7, read=2)], "a stale value of key 0"),
         ([Access(4, 5, read=7)], "a client read a value of key 0 that nobody wrote"),
         ([Access(-2, -1, read=2)], "a client read a value of key 0 before it was written"),
         ([Access(4, 5, read=2)], ""),
@@ -136,7 +136,7 @@ def test_a_write_may_be_missing_if_not_all_requests_are_known() -> None:
     assert _violation(*reads)
     assert not _violation(*reads, is_complete=False)
     stale = Access(2, 3, written=8)
-    assert "two values" in _violation(*reads, stale, is_complete=False)
+    assert "key 0" in _violation(*reads, stale, is_complete=False)
 
 
 @pytest.mark.parametrize(

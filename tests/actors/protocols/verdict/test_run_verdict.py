@@ -1,5 +1,6 @@
 """The linearizability check of the replies in a run."""
 
+import random
 from pathlib import Path
 from typing import Any, get_args
 
@@ -43,22 +44,45 @@ def test_values_of_any_size_are_checked(writes: Any, request_bytes: int) -> None
     assert (metrics.safety_violation, metrics.linearizability_checked) == ("ok", 1.0)
 
 
-@pytest.mark.parametrize(
-    ("writes", "violation"),
-    [
-        ("put", "clients saw two values of key "),
-        ("mixed", "a client read a "),
-    ],
-)
+@pytest.mark.parametrize("writes", ["put", "mixed"])
 @pytest.mark.parametrize("answers_max", [answer_log.ANSWERS_MAX, 400])
 @pytest.mark.sampled(every=2)
 def test_stale_reads_are_found_even_if_all_replicas_agree(
-    writes: Any, violation: str, answers_max: int, monkeypatch: pytest.MonkeyPatch
+    writes: Any, answers_max: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(answer_log, "ANSWERS_MAX", answers_max)
     stale = "tests.support.deliberate_bugs:STALE_STORE"
     metrics = simulate_run(replace(STORE, service=stale, kv_writes=writes), 0.1)
-    assert metrics.safety_violation.startswith(f"not linearizable: {violation}")
+    assert metrics.safety_violation.startswith("not linearizable: ")
+    assert "host 0 answered" in metrics.verdict.proof[0]
+
+
+@pytest.mark.parametrize("groups", [1, 3])
+def test_a_store_that_loses_writes_is_caught_although_no_client_reads(groups: int) -> None:
+    writes = replace(STORE, kv_get_fraction=0.0, protocol="raft", groups=groups)
+    assert simulate_run(writes, 0.05).verdict[:2] == ("linearizable", 1.0)
+    stale = replace(writes, service="tests.support.deliberate_bugs:STALE_STORE")
+    assert "was lost" in simulate_run(stale, 0.05).safety_violation
+
+
+@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.sampled(every=4)
+def test_a_correct_store_is_linearizable_under_any_workload(seed: int) -> None:
+    rng = random.Random(seed)
+    drawn = {
+        "protocol": rng.choice(["jpaxos", "spaxos", "raft", "mencius"]),
+        "kv_writes": rng.choice(["mixed", *get_args(Writes)]),
+        "kv_keys": rng.choice([1, 3, 50]),
+        "kv_get_fraction": rng.choice([0.0, 0.3, 0.9]),
+        "kv_value_sizes": rng.choice(["fixed", "exponential"]),
+        "request_bytes": rng.choice([0, 1, 7, 16]),
+        "clients": rng.choice([2, 12, 40]),
+        "jitter_ms": rng.choice([0.0, 1.0]),
+    }
+    if drawn["protocol"] in ("jpaxos", "raft"):
+        drawn["reads_from"] = rng.choice(["log", "leader", "any_replica"])
+    verdict = simulate_run(replace(STORE, seed=seed, **drawn), 0.1).verdict
+    assert verdict[:2] == ("linearizable", 1.0), (drawn, verdict)
 
 
 def test_a_service_without_keys_is_not_checked() -> None:
@@ -105,11 +129,11 @@ def test_a_read_after_a_delete_in_a_trace_may_find_no_key(tmp_path: Path) -> Non
 
 def test_short_values_are_checked_only_if_no_reply_is_missing() -> None:
     """Several requests write the same value, so a read may return that of the missing one."""
-    workload = SERVICES.find("kv").workload(replace(STORE, request_bytes=7))
-    write = np.zeros(1, answer_log.ANSWER)
-    write["sequence"], write["replied_s"] = 1, 1.0
-    assert check_answers(workload, [[Answers(write, 1)]], 1) == ("", 1.0)
-    assert check_answers(workload, [[Answers(write, 1)]], 2) == ("", 0.0)
+    workload = SERVICES.find("kv").workload(replace(STORE, request_bytes=7, kv_get_fraction=1.0))
+    read = np.zeros(1, answer_log.ANSWER)
+    read["sequence"], read["replied_s"], read["reply"][:, 0] = 2, 1.0, 1  # It finds no value.
+    assert check_answers(workload, [[Answers(read, 1)]], 1) == ("", 1.0)
+    assert check_answers(workload, [[Answers(read, 1)]], 2) == ("", 0.0)
 
 
 def test_clocks_of_different_machines_are_not_compared() -> None:

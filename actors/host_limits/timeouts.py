@@ -1,0 +1,23 @@
+"""Finds settings with which hosts suspect each other although none has failed."""
+
+from itertools import combinations
+
+from actors.protocols.clients.regions import parse
+from actors.protocols.config import WorkloadConfig
+
+
+def timeout_conflict(config: WorkloadConfig) -> str:
+    """Return which step of an election takes longer than the timeout, or "" if none does."""
+    regions = parse(config.regions)
+    pairs = combinations(range(min(config.replicas, len(regions.names))), 2)
+    farthest_ms = max((regions.delay_ms(*pair) for pair in pairs), default=0.0)
+    steps_ms = {
+        "a round trip": 2 * (config.network_delay_ms + farthest_ms),
+        "a sync": config.disk_sync_ms * (config.crash_model == "full"),
+    }
+    steps_ms["a round trip with a sync"] = sum(steps_ms.values())
+    for step, time_ms in steps_ms.items():
+        if time_ms >= config.suspect_timeout_ms and config.replicas > 1:
+            timeout = f"suspect_timeout_ms is only {config.suspect_timeout_ms:,g}"
+            return f"{step} takes {time_ms:,g} ms, but {timeout}"
+    return ""

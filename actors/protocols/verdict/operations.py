@@ -1,0 +1,127 @@
+"""The operations of a history as a table, and the sentences that describe them in a proof."""
+
+import math
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from actors.protocols.clients.answer_log import NO_HOST
+from actors.protocols.execution.accesses import INITIAL, NOTHING, Numbers
+
+Times = NDArray[np.float64]
+Places = NDArray[np.int64]
+
+UNKNOWN_S, FAILED_S = math.inf, math.nan
+"""In place of the time of a reply. An unknown operation may take effect at any later time, or
+never. A failed one had no effect, and observed nothing.
+"""
+
+READER = -1
+"""The client that reads the keys back after the load."""
+
+
+class Operations(NamedTuple):
+    """Operations on registers, a row each. The first columns are those of `Accesses`.
+
+    An operation precedes another one if its reply comes before the other was sent. One that
+    another clock has timed lasts from minus infinity to infinity.
+    """
+
+    keys: Numbers
+    written: Numbers
+    read: Numbers
+    """Of an unknown operation: the value without which it has no effect, or `NOTHING`."""
+    excluded: Numbers
+    sent_s: Times
+    replied_s: Times
+    clients: Places
+    hosts: Places
+    """The host that answered, or `NO_HOST`."""
+
+    @property
+    def columns(self) -> Sequence[NDArray[Any]]:
+        """All columns, of whatever type."""
+        return self
+
+    def take(self, rows: NDArray[Any]) -> "Operations":
+        """Return some rows, by their numbers or by a mask."""
+        return Operations(*(column[rows] for column in self.columns))
+
+    @property
+    def observes(self) -> NDArray[np.bool_]:
+        """Whether each operation has returned something about the value of its key."""
+        has_found: NDArray[np.bool_] = (self.read != NOTHING) | (self.excluded != NOTHING)
+        return has_found & (np.isfinite(self.replied_s) | np.isinf(self.sent_s))
+
+
+class Violation(NamedTuple):
+    """Why no order of the operations explains their replies."""
+
+    reason: str
+    """A template, with the `key` and the written `value` of the first of `rows`."""
+    rows: Places
+    """The operations that prove it. Some may be listed twice."""
+
+
+class Wording:
+    """Describes operations. Times count from `origin_s`."""
+
+    def __init__(self, origin_s: float = 0.0) -> None:
+        self._origin_s = origin_s
+
+    def name(self, number: int) -> str:
+        """Return a key or a value as its users know it."""
+        return str(number)
+
+    def key(self, number: int) -> str:
+        """Return the name of a key."""
+        return f"key {self.name(number)}"
+
+    def host(self, number: int) -> str:
+        """Return the name of a host."""
+        return f"host {number}"
+
+    def moment(self, time_s: float) -> str:
+        """Return when something happened, with its preposition."""
+        return f"at {time_s - self._origin_s:.6f} s"
+
+    def reason(self, violation: Violation, operations: Operations) -> str:
+        """Return the reason of a violation."""
+        first = operations.take(violation.rows[:1])
+        key, value = self.key(first.keys.item()), self._value(first.written.item())
+        return violation.reason.format(key=key, value=value)
+
+    def sentence(self, operations: Operations, row: int) -> str:
+        """Return what an operation did, when, and who answered it."""
+        key, written, read, excluded, sent_s, replied_s, client, host = (
+            column.item(row) for column in operations.columns
+        )
+        action = self._action(key, written)
+        if read != NOTHING:
+            verb = "found" if math.isfinite(replied_s) or math.isinf(sent_s) else "expected"
+            action += f", which {verb} {self._value(read)}"
+        elif excluded != NOTHING and written == NOTHING:
+            expected = self._value(excluded)
+            action = f"a compare-and-set of {self.key(key)}, which failed to find {expected}"
+        elif excluded != NOTHING:
+            action += ", which found a value"
+        if math.isinf(sent_s):
+            return f"On another machine, client {client} sent {action}."
+        answer = "it returned" if host == NO_HOST else f"{self.host(host)} answered"
+        if client == READER:
+            return f"After the load, {answer} {action}."
+        if math.isfinite(replied_s):
+            end = f"{answer} {self.moment(replied_s)}"
+        else:
+            end = "it failed" if math.isnan(replied_s) else "its outcome is unknown"
+        return f"{self.moment(sent_s).capitalize()}, client {client} sent {action}; {end}."
+
+    def _action(self, key: int, written: int) -> str:
+        if written in (NOTHING, INITIAL):
+            return f"a {'read' if written == NOTHING else 'delete'} of {self.key(key)}"
+        return f"a write of {self._value(written)} to {self.key(key)}"
+
+    def _value(self, value: int) -> str:
+        return "no value" if value in (INITIAL, NOTHING) else f"value {self.name(value)}"

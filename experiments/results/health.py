@@ -1,0 +1,155 @@
+"""Decides whether the service of a run was up. That comes before any of its numbers.
+
+A gap is a stretch of the measured window in which something did not happen. Silence alone proves
+nothing, since requests may be rare or slow. So each kind of gap needs evidence of trouble: errors,
+a missing leader, or a fault. The service was down if such a gap lasted until the end of the window,
+or if long gaps filled most of it.
+"""
+
+import math
+from collections.abc import Iterator, Mapping
+from itertools import chain
+from typing import Any, NamedTuple
+
+import numpy as np
+import pandas as pd
+from numpy.typing import NDArray
+
+from actors.host_limits.timeouts import timeout_conflict
+from actors.protocols.clients.latency_histogram import bucket_value_s, merge, percentile_s
+from experiments.suite.run_config import BIN_S, RunConfig
+
+Tables = Mapping[str, pd.DataFrame]
+
+FAULTS = ("kill", "pause", "suspect", "cut", "slow")
+"""The events that disturb a run; others end a fault, or are consequences."""
+
+LAST_GAP_S_MIN = 1.0
+"""A shorter gap at the end of the window may be a single retry."""
+
+ELECTIONS_MAX = 3
+"""A gap of up to so many timeouts is a failover, unless it ends the window and fills half of it."""
+
+_KINDS = {"write": ["write", "load"], "read": ["read", "missed read"]}
+"""The kinds of requests, with their names in the table `operations`."""
+
+
+class Gap(NamedTuple):
+    """A stretch of the window, and what did not happen in it."""
+
+    length_s: float
+    proven_s: float
+    """Its length from the first evidence of trouble on."""
+    is_last: bool
+    """Whether it lasted until the window ended."""
+    words: str
+
+
+def columns(config: RunConfig, tables: Tables) -> dict[str, float]:
+    """Return the longest waits of reads and of writes, and whether the run never recovered."""
+    waits_s, operations = {}, tables.get("operations")
+    for kind, names in _KINDS.items():
+        lengths_s = [gap.length_s for gap in _failing(config, tables, kind)]
+        if operations is not None:
+            is_counted = operations["operation"].isin(names)
+            buckets = operations.loc[is_counted & (operations["bin"] >= _bins(config)[0]), "bucket"]
+            lengths_s += bucket_value_s(buckets.drop_duplicates().to_numpy(np.int64)).tolist()
+        waits_s[f"{kind}_unavailability_s"] = max(lengths_s, default=math.nan)
+    gaps = chain(_outages(config, tables), *(_failing(config, tables, kind) for kind in _KINDS))
+    return waits_s | {"unrecovered": float(any(gap.is_last for gap in gaps))}
+
+
+def outage(config: RunConfig, tables: Tables, frequent_error: str = "") -> str:
+    """Return why the service was down, with its cause as far as known; "" if it was up."""
+    # The first of equally long gaps is the most specific.
+    gap = max(_outages(config, tables), key=lambda each: each.length_s, default=None)
+    if gap is None:
+        return ""
+    span = f"{gap.length_s:.1f} s of {config.duration_s:g} s"
+    observed = (
+        f"in the last {span}, so the service never recovered" if gap.is_last else f"for {span}"
+    )
+    error = f"the most frequent error was {frequent_error}" if frequent_error else ""
+    return "; ".join(filter(None, (f"{gap.words} {observed}", timeout_conflict(config), error)))
+
+
+def _outages(config: RunConfig, tables: Tables) -> Iterator[Gap]:
+    """Yield the gaps in which the service was down."""
+    is_silent = _by_bin(config, tables["timeline"], "completed") == 0
+    failover_s, half_s = ELECTIONS_MAX * config.suspect_timeout_ms / 1e3, config.duration_s / 2
+    last_s = max(LAST_GAP_S_MIN, min(failover_s, half_s))
+    for gaps in (
+        *([*_failing(config, tables, kind)] for kind in _KINDS),
+        [*_gaps(is_silent & _is_leaderless(config, tables["counters"]), "nobody led")],
+        [*_stalls(config, tables, is_silent)],
+    ):
+        yield from (gap for gap in gaps if gap.is_last and gap.proven_s >= last_s)
+        long = [gap for gap in gaps if gap.proven_s > failover_s]
+        if (total_s := round(sum(gap.length_s for gap in long), 6)) > half_s:
+            yield long[0]._replace(length_s=total_s, is_last=False)
+
+
+def _failing(config: RunConfig, tables: Tables, kind: str) -> Iterator[Gap]:
+    """Yield the gaps in which at least half of the reads or writes of a real system had errors."""
+    counters = tables["counters"]
+    if f"{kind}_errors" in counters:
+        closed = counters.assign(bin=counters["bin"] - 1)  # A sample closes the bin before it.
+        ok, errors = (_by_bin(config, closed, f"{kind}_{each}") for each in ("replies", "errors"))
+        for gap in _gaps(ok <= errors, f"{kind}s failed", errors > 0):
+            # The first error may have ended a timeout.
+            proven_s = min(gap.length_s, gap.proven_s + config.client_timeout_ms / 1e3)
+            yield gap._replace(proven_s=proven_s)
+
+
+def _stalls(config: RunConfig, tables: Tables, is_silent: NDArray[np.bool_]) -> Iterator[Gap]:
+    """Yield the gaps of a run with faults in which requests waited far longer than usual."""
+    if is_silent.any() and tables["events"]["event"].isin(FAULTS).any():
+        latency = tables["latency"].astype({"bucket": int, "count": int})
+        before = latency[latency["bin"] < _bins(config).stop]
+        usual_s = percentile_s(merge(before["bucket"].to_numpy(), before["count"].to_numpy()), 50)
+        is_busy = _by_bin(config, tables["timeline"], "outstanding") > 0
+        gaps = _gaps(is_silent, "no request was answered", is_busy)
+        yield from (gap for gap in gaps if not gap.proven_s < 2 * usual_s)
+
+
+def _is_leaderless(config: RunConfig, counters: pd.DataFrame) -> NDArray[np.bool_]:
+    """Return for each bin of the window whether the protocol has a leader, but no host led."""
+    bins = _bins(config)
+    if "leads" not in counters or not counters["leads"].any():
+        return np.zeros(len(bins), np.bool_)
+    leads = counters.pivot_table("leads", "bin", "host", "max")
+    # Busy hosts are sampled late. A host that was killed has no further samples.
+    leads = leads.reindex(leads.index.union([*bins])).ffill(limit_area="inside")
+    return ~leads.loc[[*bins]].any(axis=1).to_numpy(np.bool_)
+
+
+def _gaps(
+    is_missing: NDArray[np.bool_], words: str, evidence: NDArray[np.bool_] | None = None
+) -> Iterator[Gap]:
+    """Yield the stretches of bins in which something is missing, if they have evidence."""
+    edges = np.flatnonzero(np.diff(is_missing, prepend=False, append=False)).reshape(-1, 2)
+    for start, end in edges.tolist():
+        if len(proofs := np.flatnonzero((is_missing if evidence is None else evidence)[start:end])):
+            length_s, proven_s = (
+                round((end - start - at) * BIN_S, 6) for at in (0, proofs.item(0))
+            )
+            yield Gap(length_s, proven_s, end == len(is_missing), words)
+
+
+def _by_bin(config: RunConfig, table: pd.DataFrame, column: str) -> NDArray[np.float64]:
+    sums = table.groupby("bin")[column].sum()
+    return sums.reindex(_bins(config), fill_value=0).to_numpy(np.float64)
+
+
+def _bins(config: RunConfig) -> range:
+    end_s = config.warmup_s + config.duration_s
+    return range(round(config.warmup_s / BIN_S), round(end_s / BIN_S))
+
+
+def trouble(run: Mapping[Any, Any]) -> str:
+    """Return why the service of a run was down, or else for how long its operations failed."""
+    if run.get("outage") or not run.get("frequent_error"):
+        return str(run.get("outage", ""))
+    waits_s = {kind: run[f"{kind}_unavailability_s"] for kind in _KINDS}
+    waits = [f"{kind}s for {each:.1f} s" for kind, each in waits_s.items() if each >= BIN_S]
+    return f"the service was unavailable to {' and to '.join(waits)}" if waits else ""
