@@ -33,6 +33,8 @@ if TYPE_CHECKING:
     from experiments.results.store import FolderInUse
     from experiments.results.table_files import ResultsError
     from experiments.suite.overrides import Setting
+    from experiments.advice.answer import Advice
+    from paxoscope._advice import advise
     from paxoscope._calibration import calibrate
     from paxoscope._checks import check, judge
     from paxoscope._suites import compare, load, run
@@ -42,6 +44,7 @@ else:
     from paxoscope._on_demand import __getattr__ as __getattr__
 
 __all__ = [
+    "Advice",
     "ArgumentError",
     "Calibration",
     "Case",
@@ -61,6 +64,7 @@ __all__ = [
     "Terminated",
     "WorkerLost",
     "__version__",
+    "advise",
     "calibrate",
     "check",
     "compare",

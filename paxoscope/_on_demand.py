@@ -8,6 +8,7 @@ import sys
 from importlib import import_module
 
 _MODULES = {
+    "Advice": "experiments.advice.answer",
     "Calibration": "experiments.results.calibration_file",
     "Case": "actors.checker.scenarios",
     "CheckResult": "experiments.checking.seeds",
@@ -19,6 +20,7 @@ _MODULES = {
     "Results": "dashboards.report.results",
     "ResultsError": "experiments.results.table_files",
     "Setting": "experiments.suite.overrides",
+    "advise": "paxoscope._advice",
     "calibrate": "paxoscope._calibration",
     "check": "paxoscope._checks",
     "compare": "paxoscope._suites",

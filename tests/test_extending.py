@@ -54,7 +54,7 @@ def test_a_protocol_in_the_current_folder_works_with_list_and_check() -> None:
     Path("broken.py").write_text("PROTOCOL = int('[/b]')")
     listed = CliRunner().invoke(app, ["list"]).output
     assert re.search(rf"{NAME} +the leader copies all requests", listed)
-    assert re.search(r"Protocols\s+broken +no protocol 'broken': ValueError", listed)
+    assert re.search(r"this folder\s+broken +no protocol 'broken': ValueError", listed)
     assert "'[/b]'" in listed
     options = f"--protocol {NAME} --seeds 1 --replicas 3 --faults none".split()
     assert "no failure" in CliRunner().invoke(app, ["check", *options]).output

@@ -46,8 +46,15 @@ UNITS: Mapping[str, Mapping[str, Decimal]] = {
         unit: {other: size / _SECONDS[unit] for other, size in _SECONDS.items()}
         for unit in ("ns", "us", "ms", "s")
     },
-    "bytes": {"bytes": Decimal(1), "KiB": Decimal(1 << 10), "MiB": Decimal(1 << 20)},
-    "mbit": {"Mbit/s": Decimal(1), "Gbit/s": Decimal(1000)},
+    "bytes": {
+        "bytes": Decimal(1),
+        "kB": _PREFIXES["k"],
+        "MB": _PREFIXES["M"],
+        "KiB": Decimal(1 << 10),
+        "MiB": Decimal(1 << 20),
+    },
+    "mbit": {f"{prefix}bit/s": size / _PREFIXES["M"] for prefix, size in _PREFIXES.items()},
+    "mb": {"MB/s": Decimal(1), "GB/s": Decimal(1000)},
     "rps": {
         "requests/s": Decimal(1),
         **_PREFIXES,
@@ -77,7 +84,9 @@ def parse_number(text: str, unit: str = "") -> int | float:
     number = Decimal(re.sub("[,_ ']", "", digits))
     if written:
         known = {"".join(each.split()).casefold(): size for each, size in UNITS[unit].items()}
-        size = known.get("".join(written.split()).casefold().replace("\u03bc", "u"))
+        # In a rate, a small b means bits.
+        name = re.sub("(bit|b/s|bps)$", "bit/s", "".join(written.split())).casefold()
+        size = known.get(re.sub("^(b|byte)$", "bytes", name.replace("\u03bc", "u")))
         if size is None:
             raise ValueError(f"{written} must be a unit such as {' or '.join(UNITS[unit])}")
         number *= size

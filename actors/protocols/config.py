@@ -508,7 +508,7 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
         str,
         Meta(
             title="Workload",
-            description="named set of workload settings; individual settings override it",
+            description="named set of workload settings, or a file of YCSB; settings override it",
         ),
     ] = "none"
     client_actors: Annotated[

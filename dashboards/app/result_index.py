@@ -87,6 +87,11 @@ class ResultIndex:
         self._known: dict[str, _CachedFolder] = {}
         self._lock = Lock()  # Requests are served by several threads.
 
+    @property
+    def is_empty(self) -> bool:
+        """Whether there is no result folder."""
+        return not any(RUNS_FILE in files for _, files in self._walk())
+
     def folders(self) -> list[Folder]:
         """Return all folders that hold results, the latest first, with their problems."""
         names = self._names(RUNS_FILE)

@@ -19,7 +19,7 @@ from flask import Flask
 
 from dashboards.app import export, layout, reports, security
 from dashboards.app.components import error_alert
-from dashboards.app.pages import findings, paper, playground, run
+from dashboards.app.pages import design, findings, paper, playground, run
 from dashboards.app.pages.runs import current_run
 from dashboards.app.pages.runs import page as runs
 from dashboards.app.result_index import ResultIndex
@@ -37,6 +37,7 @@ class Page(NamedTuple):
 
 PAGES = {
     "/": Page("Findings", findings.layout),
+    design.PATH: Page("Design", design.layout),
     "/playground": Page("Playground", playground.layout),
     "/runs": Page("Runs", runs.layout),
     "/run": Page("Run", run.layout, in_navigation=False),
@@ -84,7 +85,7 @@ def create(results: ResultIndex, hosts: Sequence[str] | None = security.LOOPBACK
     _route(app, results)
     layout.connect(app)
     export.connect(app)
-    for page in (findings, playground, runs, current_run, paper, reports):
+    for page in (findings, design, playground, runs, current_run, paper, reports):
         page.connect(app, results)
     security.protect(app, hosts)
     return app
@@ -191,7 +192,8 @@ def _is_loopback(host: str) -> bool:
 
 def _warn(host: str) -> None:
     print(
-        f"paxoscope: whoever can reach {host} can read all these results: there is no password",
+        f"paxoscope: whoever can reach {host} can read all these results, and start simulations: "
+        "there is no password",
         file=sys.stderr,
     )
 

@@ -12,6 +12,7 @@ import pandas as pd
 from dashboards.plots.curves import varying_settings
 from dashboards.style.setting_labels import defaults
 from experiments.results import store
+from experiments.results.limits import DELAYS
 from experiments.results.peaks import CHOSEN, as_asked
 from experiments.results.statistics import POINT
 from experiments.suite import AUTO, Suite
@@ -59,6 +60,9 @@ def _values(suite: Suite, case: str, *names: str) -> Mapping[str, Sequence[objec
     several = {key: values for key, values in suite.axes.items() if key not in cases[case]}
     unset = {key: [value, *chosen] for key, value in defaults(*names).items()}
     values = unset | {key: [value] for key, value in given.items()} | several
+    values |= {
+        key: [*values[key], *chosen] for key in DELAYS if 0 in values[key]
+    }  # See `as_asked`.
     written = values.get("protocol_options", [])
     meant = [options_today("raft", str(each), suite.revision) for each in written]
     return values | {"protocol_options": [*written, *meant]}

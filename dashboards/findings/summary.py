@@ -5,6 +5,7 @@ conditions under which they were measured.
 """
 
 import math
+from contextlib import suppress
 from pathlib import Path
 
 import numpy as np
@@ -16,10 +17,13 @@ from dashboards.findings.questions import answer
 from dashboards.findings.study import Findings, Study
 from dashboards.findings.words import conditions_of, hosts_of, name_of, settings_of, with_names
 from dashboards.plots.curves import rows_of, split_into_curves
+from dashboards.plots.designs import designs
 from dashboards.plots.tuning import has_many_settings, within_bound
 from dashboards.style.phrases import checked_replies
+from experiments.advice.answer import Advice
 from experiments.results.health import trouble
 from experiments.results.statistics import POINT, is_valid
+from experiments.results.store import ResultsError
 from experiments.results.tables import OK
 from experiments.results.variants import with_variants
 
@@ -30,6 +34,11 @@ def find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None = None) -
     If the result folder is given, they are about the settings that were run last, unless these
     compare nothing. Latencies by region are read from it, if possible.
     """
+    with suppress(ResultsError):
+        if (advice := Advice.stored(folder)) is not None:  # It knows what the user needs.
+            plot = designs if designs.suits(points) else None
+            details = " ".join(advice.details)
+            return Findings(advice.sentence, details, plot=plot, conditions=f"On {advice.hosts}.")
     if folder and len(runs) and accepted_p99_ms(folder) == math.inf:
         last = runs[is_of_last_suite(runs, folder)]
         if 0 < len(last) < len(runs):

@@ -144,6 +144,8 @@ def workload_name(runs: pd.DataFrame) -> str:
     name = str(runs["workload"].iloc[0])
     if name == "none":
         return ""
+    if ":" in name:
+        return f"{name.partition(':')[0]}, a workload of YCSB"
     usual = defaults("none", name)
     is_changed = any((runs[key] != usual[key]).any() for key in (*_MIX, *_POPULARITY))
     return f"{'a variant of ' if is_changed else ''}{name.upper().replace('-', ' ')}"

@@ -104,11 +104,14 @@ def has_designs(points: pd.DataFrame) -> bool:
     found = classified(points)
     is_price = found["panel"].map(lambda panel: panel.is_price)
     places = found[["design", "panel"]].assign(hosts=found["replicas"].mask(is_price, 0))
-    rates = {*found["arrival_rate_rps"]} - {0}
+    loaded = found[is_price & (found["faults"] == "")]  # Timeouts decide a wait, not the load.
+    is_of_designs = {*found["suite"]} == {"designs"}  # Also with one size and one number of hosts.
+    rates = {*loaded["arrival_rate_rps"]} - {0}
     return bool(
-        places[["panel", "hosts"]].drop_duplicates().shape[0] > 1
+        (places[["panel", "hosts"]].drop_duplicates().shape[0] > 1 or is_of_designs)
         and not places.duplicated().any()
-        and (found.loc[is_price, ["replicas", "request_bytes"]].nunique() <= 1).all()
+        and found.loc[is_price, "replicas"].nunique() <= 1
+        and loaded["request_bytes"].nunique() <= 1
         and len(rates) <= 1  # A sweep of the load has figures of its own.
         and (is_price | (found["tuned"] != "")).all()
     )
@@ -116,9 +119,9 @@ def has_designs(points: pd.DataFrame) -> bool:
 
 @theme.plot(
     "Ways to offload a leader, and their price",
-    "Lines show the peak throughput against the number of hosts. Find the size of your requests, "
-    "and the highest line at your number of hosts. A hollow marker is only a lower bound. Bars "
-    f"show what each design gives up. {theme.ERROR_BARS}",
+    "The first panels show the peak throughput for each size of requests, if possible against the "
+    "number of hosts. A hollow marker is only a lower bound. The other panels show what each "
+    f"design gives up. {theme.ERROR_BARS}",
     caption="Peak throughput against the number of hosts (lines), or the effect of one condition "
     "(bars), for each way to offload a leader.",
     suits=has_designs,
@@ -127,13 +130,15 @@ def designs(points: pd.DataFrame) -> go.Figure:
     """Plot a panel of lines for each size of requests, and one of bars for each price."""
     found = classified(points)
     panels: list[Panel] = sorted({*found["panel"]})
-    peaks = [each for each in panels if not each.is_price]
+    # Peaks of a single number of hosts are bars, too.
+    peaks = [each for each in panels if not each.is_price and found["replicas"].nunique() > 1]
     grid = [*peaks, *[None] * (-len(peaks) % _COLUMNS), *panels[len(peaks) :]]
-    rows = math.ceil(len(grid) / _COLUMNS)
+    columns = 2 if len(grid) == 4 and not peaks else min(len(grid), _COLUMNS)
+    rows = math.ceil(len(grid) / columns)
     figure = theme.panels(
         designs.title,
         rows=rows,
-        cols=_COLUMNS,
+        cols=columns,
         subplot_titles=[figure_text(shorten(each.title, 44)) if each else " " for each in grid],
         horizontal_spacing=0.05,
         vertical_spacing=0.42 / rows,
@@ -141,8 +146,8 @@ def designs(points: pd.DataFrame) -> go.Figure:
     for at, panel in enumerate(grid):
         if panel:
             own = found[[each == panel for each in found["panel"]]]
-            place = {"row": at // _COLUMNS + 1, "col": at % _COLUMNS + 1}
-            if panel.is_price:
+            place = {"row": at // columns + 1, "col": at % columns + 1}
+            if panel not in peaks:
                 _add_bars(figure, panel, own, [*found["design"].unique()], place)
             else:
                 _add_lines(figure, panel, own, place)

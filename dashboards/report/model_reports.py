@@ -5,8 +5,9 @@ from pathlib import Path
 from dashboards.report import html
 from dashboards.report.model_figures import peaks_by_hosts, predicted_against_measured
 from dashboards.style import theme
+from experiments.advice.answer import Advice
 from experiments.results import model_errors, presentations
-from experiments.results.calibration_file import CALIBRATION_FILE, Calibration, Cost
+from experiments.results.calibration_file import ADVICE_FOLDER, CALIBRATION_FILE, Calibration, Cost
 from experiments.results.model_errors import CLOSE_SHARE, VALIDATION_FILE, Validation, format_error
 
 
@@ -18,7 +19,8 @@ def has_report(folder: Path) -> bool:
 def render(folder: Path) -> str:
     """Return the report of such a folder. Raise ResultsError."""
     if (folder / CALIBRATION_FILE).is_file():
-        return _calibration(model_errors.read(folder / CALIBRATION_FILE, Calibration))
+        calibration = model_errors.read(folder / CALIBRATION_FILE, Calibration)
+        return _calibration(calibration, Advice.stored(folder / ADVICE_FOLDER))
     validation = model_errors.read(folder / VALIDATION_FILE, Validation)
     return html.render(
         "validation.html",
@@ -30,7 +32,7 @@ def render(folder: Path) -> str:
     )
 
 
-def _calibration(calibration: Calibration) -> str:
+def _calibration(calibration: Calibration, advice: Advice | None) -> str:
     number = theme.format_significant
     usage = [
         [
@@ -43,6 +45,7 @@ def _calibration(calibration: Calibration) -> str:
         "calibration.html",
         title=f"Paxoscope: a model of {calibration.system}",
         calibration=calibration,
+        advice=advice,
         stand_in=presentations.find(calibration.stand_in).label,
         figure=peaks_by_hosts(calibration),
         measured=[each for each in calibration.points if each.measured_rps],

@@ -24,6 +24,7 @@ from dashboards.report.run_table import (
 )
 from dashboards.style import theme
 from dashboards.style.markup import shorten
+from experiments.advice.answer import Advice
 from experiments.analysis.placement import placement
 from experiments.analysis.result_checks import at_percentile, check_results
 from experiments.results import statistics, store
@@ -42,8 +43,9 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
     points = statistics.aggregate_repeats(runs)
     main = summary(folder, runs, points)
     regions = main["found"].regions if main["found"].runs is None else None
-    figures, unread, description = [], [], ""
+    figures, unread, description, advice = [], [], "", None
     try:
+        advice = Advice.stored(folder)
         description = str(store.read_suite(folder).get("description", ""))
     except ResultsError as error:
         unread.append(str(error))
@@ -65,6 +67,7 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
         warnings=summarise_warnings(at_percentile(warnings), runs),
         figures=figures,
         has_intervals=not points.empty and points["repeats"].max() > 1,
+        advice=advice,
         peaks=peak_table(runs, warnings),
         runs=run_table(runs, warnings),
         methods="" if points.empty else methods(runs, PLAIN, folder),

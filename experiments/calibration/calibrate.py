@@ -1,7 +1,7 @@
 """`paxoscope calibrate`: fits a profile to results, and predicts what offloading would gain.
 
 A protocol of ours stands in for the measured system. It is simulated with the fitted profile at
-each measured peak, which gives the model's error, and so are the protocols that offload its leader.
+each measured peak, which gives the model's error. `experiments.advice` then compares the designs.
 """
 
 import math
@@ -16,6 +16,9 @@ from msgspec.structs import replace
 
 from actors.protocols.registry import PROTOCOLS
 from actors.systems.registry import SYSTEMS
+from experiments.advice.advise import advise
+from experiments.advice.answer import Advice
+from experiments.advice.question import Question
 from experiments.calibration import measured
 from experiments.calibration.disk import fit_disk
 from experiments.calibration.fit import (
@@ -33,6 +36,7 @@ from experiments.errors import ArgumentError, InputError
 from experiments.results import limits, presentations, statistics, store
 from experiments.results.atomic_files import replace_file
 from experiments.results.calibration_file import (
+    ADVICE_FOLDER,
     CALIBRATION_FILE,
     PROFILE_FILE,
     CalibratedPoint,
@@ -42,6 +46,7 @@ from experiments.results.calibration_file import (
 )
 from experiments.results.capacity import batch_settings, capacity, request_bytes_in_batch
 from experiments.results.model_errors import FITTED, HELD_OUT, PREDICTED
+from experiments.results.variants import SETTINGS as VARIANT_SETTINGS
 from experiments.suite import SHOWN_CHOICES
 from experiments.suite.overrides import Overrides, as_list
 from experiments.suite.profile_file import Profile
@@ -120,12 +125,13 @@ def calibrate(
     found = simulate_peaks(
         {name: {**base, **each} for name, each in questions.items()}, folder, console
     )
+    points = [_point(model, each, found[name], peaks, fitted) for name, each in questions.items()]
     calibration = Calibration(
         str(folder),
         system,
         model.protocol,
         describe(_named(main.shape, peaks)),
-        [_point(model, each, found[name], peaks, fitted) for name, each in questions.items()],
+        points,
         costs,
         [row for each in peaks for row in _usage_rows(model, costs, each, peaks)],
         notes,
@@ -133,6 +139,10 @@ def calibrate(
     )
     profile = profile._replace(error_percent=calibration.error_percent)
     replace_file(folder / PROFILE_FILE, profile.to_toml().encode())
+    try:
+        points += _variants(advise(_question(main, profile), folder / ADVICE_FOLDER), calibration)
+    except InputError as error:  # The fit is useful without them.
+        notes.append(f"The designs cannot be compared on these hosts: {error}.")
     replace_file(folder / CALIBRATION_FILE, msgspec.json.format(msgspec.json.encode(calibration)))
     return calibration
 
@@ -215,12 +225,12 @@ def _main_point(peaks: Sequence[Measured]) -> Measured:
 def _questions(
     stand_in: str, peaks: Sequence[Measured], main: Measured, asked: Overrides
 ) -> Iterator[Settings]:
-    """Yield the points to simulate: the measured ones, and variants of the main one."""
-    variants = [name for name, each in presentations.shipped().items() if each.baseline == stand_in]
+    """Yield the points to simulate: the measured ones, more hosts, and what the user has asked."""
+    variants = _offloading(stand_in)
     counts = sorted({int(each.shape["replicas"]) for each in peaks} - {1}) or [1]
-    usual: Overrides = {"protocol": [stand_in, *variants], "replicas": [*counts, counts[-1] + 2]}
+    usual: Overrides = {"replicas": [*counts, counts[-1] + 2]}
     yield from ({"protocol": stand_in, **each.shape} for each in peaks)
-    for axes in (usual, {**usual, **asked}):
+    for axes in (usual, {"protocol": [stand_in, *variants], **usual, **asked} if asked else usual):
         values = ([check_setting(key, each) for each in as_list(axes[key])] for key in axes)
         for chosen in product(*values):
             settings = {"protocol": stand_in, **main.shape, **dict(zip(axes, chosen, strict=True))}
@@ -228,6 +238,34 @@ def _questions(
             # A variant that lacks an asked setting must not prevent the other predictions.
             if not is_optional or asked.keys().isdisjoint(dict(conflicts(config_with(settings)))):
                 yield settings
+
+
+def _offloading(protocol: str) -> list[str]:
+    """Return the protocols that offload the leader of another one."""
+    return [name for name, each in presentations.shipped().items() if each.baseline == protocol]
+
+
+def _question(main: Measured, profile: Profile) -> Question:
+    """Return which design suits the hosts and the workload of the main point."""
+    settings = {key: main.shape[key] for key in main.shape.keys() - {"replicas", *VARIANT_SETTINGS}}
+    replicas = max(3, int(main.shape["replicas"]))
+    return Question.of({"replicas": replicas, "profile": profile.as_setting()}, settings)
+
+
+def _variants(advice: Advice, calibration: Calibration) -> list[CalibratedPoint]:
+    """Return the designs that offload a single leader as points, for the finding."""
+    at_main = [each for each in calibration.points if each.name == calibration.main]
+    is_offloaded = not _offloading(calibration.stand_in)
+    if is_offloaded or len(at_main) > 1 or advice.question.replicas != at_main[0].replicas:
+        return []
+    unmeasured = replace(at_main[0], role=PREDICTED, measured_rps=None, measured_limit="")
+    predicted = replace(unmeasured, is_peak=False, error_if_left_out=None)
+    return [
+        replace(predicted, protocol=e.variant, model_rps=e.simulated_rps, limit=e.simulated_limit)
+        for e in advice.designs
+        if e.simulated_rps and not e.is_lower_bound
+        if e.variant in _offloading(advice.designs[0].variant)
+    ]
 
 
 def _named(settings: Settings, peaks: Sequence[Measured]) -> dict[str, Value]:

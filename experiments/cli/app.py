@@ -20,10 +20,11 @@ from experiments.testbed.cgroups import CORES_MAX
 from experiments.testbed.network import RATE_MBIT_S_MAX
 
 # The headings of the commands in the help.
-_RUN = "Run suites"
+_START = "Start here"
+_RUN = "Run more"
 _READ = "Read results"
 _PAPER = "Write a paper"
-_CHECK = "Explore and check protocols"
+_CHECK = "Check more"
 _TEACH = "Teach"
 _REPRODUCE = "Reproduce the S-Paxos paper"
 _CLUSTER = "Use Ray clusters"
@@ -31,7 +32,7 @@ _CLUSTER = "Use Ray clusters"
 app = typer.Typer(
     cls=RootGroup,
     help="Measure and check consensus protocols for state machine replication. "
-    "Start with `paxoscope run demo`.",
+    "Start with `paxoscope run demo` or `paxoscope advise`.",
     pretty_exceptions_enable=False,
     add_completion=False,
 )
@@ -60,18 +61,10 @@ def _options(
     pass
 
 
-# --- Running suites -----------------------------------------------------------------------------
+# --- First steps ----------------------------------------------------------------------------------
 
 
-@app.command("list", rich_help_panel=_RUN)
-def list_all() -> None:
-    """List suites, protocols and services."""
-    from experiments.cli import listing
-
-    listing.show()
-
-
-@app.command(rich_help_panel=_RUN)
+@app.command(rich_help_panel=_START)
 def run(
     suite: options.SuiteName,
     out: options.Out = None,
@@ -97,6 +90,144 @@ def run(
 
     overrides = options.overrides(settings, precision=precision, peak=peak)
     return command.run(suite, overrides, out=out, address=address, parallel=parallel, report=report)
+
+
+@app.command(rich_help_panel=_START)
+def advise(
+    replicas: Annotated[int, option("N", "Number of hosts.")] = 3,
+    link: Annotated[str | None, option("RATE", "Of each host. Default: 1 Gbit/s.")] = None,
+    request: Annotated[str | None, option("SIZE", "Such as 2 kB. Default: 1,000 bytes.")] = None,
+    cpu: Annotated[str | None, option("TIME", "To serve a request. Default: 12.7 µs.")] = None,
+    disk: Annotated[str | None, option("NAME", "ssd or cloud-volume. Default: none.")] = None,
+    regions: Annotated[str | None, option("NAME", "Such as aws-2020, or a file.")] = None,
+    workload: Annotated[str | None, option("NAME", "Such as ycsb-a, or a file of YCSB.")] = None,
+    profile: Annotated[str | None, option("FILE", "Hosts as `calibrate` has fitted them.")] = None,
+    one_order: Annotated[
+        bool | None,
+        typer.Option(help="Whether all requests need one order.", show_default=False),
+    ] = None,
+    crashes: Annotated[int | None, option("N", "Crashes that must be tolerated.", min=0)] = None,
+    load: Annotated[str | None, option("RATE", "Requests/s that must be served.")] = None,
+    settings: Annotated[
+        list[str] | None, option("KEY=VALUE", "Change a setting of all runs. Repeatable.", "--set")
+    ] = None,
+    out: Annotated[Path | None, option("DIR", "Result folder. Default: results/advise-...")] = None,
+) -> int:
+    """Recommend a design for your hosts, and say what it costs."""
+    from experiments.cli import advise as command
+
+    hosts = {"replicas": replicas, "link_mbit_s": link, "cpu_us": cpu, "disk": disk}
+    others = {
+        "request_bytes": request,
+        "regions": regions,
+        "workload": workload,
+        "profile": profile,
+    }
+    needs = {"one_order": one_order, "crashes": crashes, "load_rps": load}
+    return command.run({**hosts, **others, **needs}, options.overrides(settings), out)
+
+
+@app.command(rich_help_panel=_START)
+def dashboard(
+    folder: Annotated[Path, argument("DIR", "Folder that contains the result folders.")] = Path(
+        "results"
+    ),
+    host: Annotated[
+        str, option("IP", "Address to listen on. 0.0.0.0 lets other machines connect.")
+    ] = "127.0.0.1",
+    port: options.Port = 8050,
+) -> None:
+    """Choose a design, and explore results, in a browser."""
+    from dashboards.app import server
+
+    if not folder.is_dir() and (folder.exists() or folder != Path("results")):
+        raise InputError(f"{folder}: no such folder; `paxoscope run demo` creates results")
+    server.serve(folder, host, port)
+
+
+@app.command(rich_help_panel=_START)
+def playground(
+    protocol: Annotated[
+        list[str] | None,
+        options.protocols("Show this protocol, which may be your own. Repeatable."),
+    ] = None,
+    port: options.Port = 8050,
+) -> None:
+    """Step through the protocols message by message, and inject faults."""
+    from experiments.cli import teach
+
+    teach.playground(protocol or [], port)
+
+
+@app.command(rich_help_panel=_START)
+def check(
+    context: typer.Context,
+    protocol: options.Protocols = None,
+    replicas: Annotated[
+        list[int] | None,
+        option("N", "Number of replicas. Default: 3, 5 and 7 in turn. Repeatable."),
+    ] = None,
+    seeds: Annotated[str, option("A..B", "Random seeds to test.")] = "1..500",
+    faults: Annotated[
+        str,
+        option(
+            "SCENARIO",
+            "Faults to inject: none, network, views, crash, epoch, full, slow, plots, "
+            "plots-epoch, plots-full, plots-reads, plots-restarts, outages, links, snapshots, "
+            "forgotten, tight, isolated, connections, reads, rivals, unsynced, promises, "
+            "split-votes, terms, checkpoints, skips, fills, revokers, idle, groups, "
+            "groups-restarts, or all in turn. The plots are adversarial scenarios.",
+        ),
+    ] = "all",
+    seed: Annotated[
+        int | None, option("N", "Replay one seed of one --protocol, and minimize a failure.", min=0)
+    ] = None,
+    trace: Annotated[bool, typer.Option("--trace", help="With --seed: print every event.")] = False,
+    requests: Annotated[int, option("N", "With --seed: number of requests.", min=1, max=1000)] = 50,
+    without: Annotated[str, option("N,N", "With --seed: numbers of the faults to skip.")] = "",
+    mutants: Annotated[
+        bool,
+        typer.Option(
+            "--mutants", help="Test the checker itself: it must find each deliberate bug."
+        ),
+    ] = False,
+    address: options.Address = None,
+) -> int:
+    """Check safety and liveness by deterministic simulation testing."""
+    from actors.checker.scenarios import Case
+    from experiments.checking.case_options import parse_without
+    from experiments.checking.seeds import scenario_of
+    from experiments.cli import check as command
+
+    sources = {name: context.get_parameter_source(name) for name in context.params}
+    given = {name for name, source in sources.items() if source and source.name == "COMMANDLINE"}
+    if mutants:
+        options.refuse(given - {"mutants", "address"}, "cannot be combined with --mutants")
+        return command.test_mutants(address)
+    if seed is None:
+        options.refuse(given & {"trace", "without", "requests"}, "needs --seed")
+        numbers = command.parse_seeds(seeds)
+        return command.run_seeds(protocol or [], replicas or [], numbers, faults, address)
+    options.refuse(given & {"seeds", "address"}, "cannot be combined with --seed")
+    sizes = replicas or [3]
+    if not protocol or len(protocol) != 1 or len(sizes) != 1:
+        raise InputError("--seed replays one case: give one --protocol, and at most one --replicas")
+    scenario, skipped = scenario_of(seed, faults), parse_without(without)
+    case = Case(seed, protocol[0], sizes[0], scenario, requests, skipped)
+    return command.replay(case, trace=trace)
+
+
+# --- Running suites -----------------------------------------------------------------------------
+
+
+@app.command("list", rich_help_panel=_RUN)
+def list_all(
+    everything: Annotated[bool, typer.Option("--all", help="Describe every suite.")] = False,
+) -> None:
+    """List suites, protocols and services."""
+    from experiments.cli import listing
+
+    listing.show(everything=everything)
 
 
 @app.command(rich_help_panel=_RUN)
@@ -214,24 +345,6 @@ def compare(
     return command.run(folder_a, folder_b, threshold)
 
 
-@app.command(rich_help_panel=_READ)
-def dashboard(
-    folder: Annotated[Path, argument("DIR", "Folder that contains the result folders.")] = Path(
-        "results"
-    ),
-    host: Annotated[
-        str, option("IP", "Address to listen on. 0.0.0.0 lets other machines connect.")
-    ] = "127.0.0.1",
-    port: options.Port = 8050,
-) -> None:
-    """Explore results in a browser."""
-    from dashboards.app import server
-
-    if not folder.is_dir():
-        raise InputError(f"{folder}: no such folder; `paxoscope run demo` creates results")
-    server.serve(folder, host, port)
-
-
 # --- Writing a paper ----------------------------------------------------------------------------
 
 
@@ -276,78 +389,6 @@ def bundle(
 
 
 # --- Protocols ----------------------------------------------------------------------------------
-
-
-@app.command(rich_help_panel=_CHECK)
-def playground(
-    protocol: Annotated[
-        list[str] | None,
-        options.protocols("Show this protocol, which may be your own. Repeatable."),
-    ] = None,
-    port: options.Port = 8050,
-) -> None:
-    """Step through the protocols message by message, and inject faults."""
-    from experiments.cli import teach
-
-    teach.playground(protocol or [], port)
-
-
-@app.command(rich_help_panel=_CHECK)
-def check(
-    context: typer.Context,
-    protocol: options.Protocols = None,
-    replicas: Annotated[
-        list[int] | None,
-        option("N", "Number of replicas. Default: 3, 5 and 7 in turn. Repeatable."),
-    ] = None,
-    seeds: Annotated[str, option("A..B", "Random seeds to test.")] = "1..500",
-    faults: Annotated[
-        str,
-        option(
-            "SCENARIO",
-            "Faults to inject: none, network, views, crash, epoch, full, slow, plots, "
-            "plots-epoch, plots-full, plots-reads, plots-restarts, outages, links, snapshots, "
-            "forgotten, tight, isolated, connections, reads, rivals, unsynced, promises, "
-            "split-votes, terms, checkpoints, skips, fills, revokers, idle, groups, "
-            "groups-restarts, or all in turn. The plots are adversarial scenarios.",
-        ),
-    ] = "all",
-    seed: Annotated[
-        int | None, option("N", "Replay one seed of one --protocol, and minimize a failure.", min=0)
-    ] = None,
-    trace: Annotated[bool, typer.Option("--trace", help="With --seed: print every event.")] = False,
-    requests: Annotated[int, option("N", "With --seed: number of requests.", min=1, max=1000)] = 50,
-    without: Annotated[str, option("N,N", "With --seed: numbers of the faults to skip.")] = "",
-    mutants: Annotated[
-        bool,
-        typer.Option(
-            "--mutants", help="Test the checker itself: it must find each deliberate bug."
-        ),
-    ] = False,
-    address: options.Address = None,
-) -> int:
-    """Check safety and liveness by deterministic simulation testing."""
-    from actors.checker.scenarios import Case
-    from experiments.checking.case_options import parse_without
-    from experiments.checking.seeds import scenario_of
-    from experiments.cli import check as command
-
-    sources = {name: context.get_parameter_source(name) for name in context.params}
-    given = {name for name, source in sources.items() if source and source.name == "COMMANDLINE"}
-    if mutants:
-        options.refuse(given - {"mutants", "address"}, "cannot be combined with --mutants")
-        return command.test_mutants(address)
-    if seed is None:
-        options.refuse(given & {"trace", "without", "requests"}, "needs --seed")
-        numbers = command.parse_seeds(seeds)
-        return command.run_seeds(protocol or [], replicas or [], numbers, faults, address)
-    options.refuse(given & {"seeds", "address"}, "cannot be combined with --seed")
-    sizes = replicas or [3]
-    if not protocol or len(protocol) != 1 or len(sizes) != 1:
-        raise InputError("--seed replays one case: give one --protocol, and at most one --replicas")
-    scenario, skipped = scenario_of(seed, faults), parse_without(without)
-    case = Case(seed, protocol[0], sizes[0], scenario, requests, skipped)
-    return command.replay(case, trace=trace)
 
 
 @app.command(rich_help_panel=_CHECK)

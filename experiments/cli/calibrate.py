@@ -5,8 +5,10 @@ from pathlib import Path
 from rich.table import Column, Table
 from rich.text import Text
 
+from experiments.advice.answer import Advice
+from experiments.cli import advise
 from experiments.cli.run import conclude, write_report
-from experiments.results.calibration_file import Calibration
+from experiments.results.calibration_file import ADVICE_FOLDER, Calibration
 from experiments.results.model_errors import Point, Validation, format_error
 from experiments.terminal import Terminal, numbers, titled_table, visible
 
@@ -15,11 +17,16 @@ def show_calibration(calibration: Calibration, console: Terminal) -> None:
     """Print the measured and the predicted points, and the finding; write the report."""
     table = _table("system", "point")
     for point in calibration.points:
+        if point.name == calibration.main and not point.measured_rps:
+            continue  # The table of the designs has it.
         table.add_row(calibration.name_of(point), *_cells(point, has_error=point.is_peak))
     console.print(table)
     for note in calibration.notes:
         console.print(Text(f"note: {note}", "dim"), soft_wrap=True)
     conclude(console, calibration.sentence, calibration.details)
+    if (advice := Advice.stored(Path(calibration.folder) / ADVICE_FOLDER)) is not None:
+        console.print()
+        advise.show(advice, console)
     print(visible(f"profile: {calibration.profile}"))
     write_report(Path(calibration.folder))
 

@@ -14,36 +14,75 @@ from experiments.suite import expand, load_suite, shipped_suites
 from experiments.suite.definition import split_description
 from experiments.terminal import Terminal, titled_table
 
+_FIRST_STEPS = {
+    "run demo": "Compare JPaxos and S-Paxos, in a minute",
+    "advise": "Recommend a design for your hosts",
+    "dashboard": "Choose a design, and explore results, in a browser",
+    "playground": "Step through the protocols message by message",
+    "check": "Test the protocols by deterministic simulation",
+}
 
-def show() -> None:
-    """Print each by name, with a description in one line."""
-    console, suites = Terminal(), {}
-    for name in shipped_suites():
-        runs = expand(suite := load_suite(name))
-        # The time of a search is known only after its first guess, which takes too long here.
-        size = f"{len(runs) // suite.runs_per_point} peaks"
-        if not suite.peak:
-            size = f"{len(runs)} runs, about {format_duration(expected_s(runs))}"
-        suites[name] = f"{split_description(suite.description)[0]} ({size})"
-    for title, descriptions in {
-        "Suites": suites,
-        "Protocols": _descriptions(PROTOCOLS),
-        "Real systems": _descriptions(SYSTEMS),
-        "Services": _descriptions(SERVICES),
-    }.items():
+_SUITES = {
+    "first": ("demo",),
+    "offloading": ("designs", "regions", "ycsb", "reads"),
+    "faults": (
+        "failover", "leader_crash", "follower_crash", "coordinator_crash", "false_suspicion",
+        "partition", "partial_partitions", "rolling_restart", "node_loss",
+    ),
+    "real systems": ("etcd", "etcd_peaks", "java_paxos"),
+    "this machine": ("bench", "throughput", "transport"),
+    "settings": ("tuning", "ethernet_100mbit"),
+}  # fmt: skip
+"""The suites by their purpose. The others are parts of `paxoscope reproduce`, or variants."""
+
+
+def show(*, everything: bool = False) -> None:
+    """Print the first steps, and then the names by purpose, or `everything` with descriptions."""
+    kinds: dict[str, Extensions[Any]] = {"Protocols": PROTOCOLS, "Real systems": SYSTEMS}
+    kinds["Services"] = SERVICES
+    if everything:
+        tables = {"Suites": {name: _describe_suite(name) for name in shipped_suites()}}
+        tables |= {title: _own(each) | _shipped(each) for title, each in kinds.items()}
+    else:
+        tables = {
+            "Start here": {f"paxoscope {step}": text for step, text in _FIRST_STEPS.items()},
+            "Suites, for paxoscope run": {use: ", ".join(each) for use, each in _SUITES.items()},
+            "For --set protocol= and service=": {
+                title.lower(): ", ".join(each.shipped()) for title, each in kinds.items()
+            },
+            "In this folder": {
+                name: text for e in kinds.values() for name, text in _own(e).items()
+            },
+            "More": {"paxoscope list --all": "Describe each of these, and the suites of papers"},
+        }
+    console = Terminal()
+    for title, descriptions in tables.items():
         table = titled_table(title, Column(no_wrap=True), "", show_header=False, box=None)
         for name, description in descriptions.items():
             table.add_row(name, Text(description))
-        console.print(table)
+        if descriptions:
+            console.print(table)
 
 
-def _descriptions(extensions: Extensions[Any]) -> dict[str, str]:
-    """Return descriptions by name. Files in the current folder come first, also invalid ones."""
+def _describe_suite(name: str) -> str:
+    runs = expand(suite := load_suite(name))
+    # The time of a search is known only after its first guess, which takes too long here.
+    size = f"{len(runs) // suite.runs_per_point} peaks"
+    if not suite.peak:
+        size = f"{len(runs)} runs, about {format_duration(expected_s(runs))}"
+    return f"{split_description(suite.description)[0]} ({size})"
+
+
+def _own(extensions: Extensions[Any]) -> dict[str, str]:
+    """Return the descriptions of the files in the current folder, also of invalid ones."""
     own = {}
     for name in extensions.in_current_folder():
         try:
             own[name] = f"{extensions.find(name).description} ({name}.py)"
         except LookupError as error:
             own[name] = str(error)
-    shipped = {name: each.description for name, each in extensions.shipped().items()}
-    return own | shipped
+    return own
+
+
+def _shipped(extensions: Extensions[Any]) -> dict[str, str]:
+    return {name: each.description for name, each in extensions.shipped().items()}

@@ -8,10 +8,12 @@ import msgspec
 
 from actors.plugins.spelling import counted
 from experiments.results import presentations
+from experiments.results.estimate import format_rounded
 from experiments.results.model_errors import HELD_OUT, Point
 
 CALIBRATION_FILE = "calibration.json"
 PROFILE_FILE = "profile.toml"
+ADVICE_FOLDER = "designs"
 
 
 class Cost(msgspec.Struct, frozen=True):
@@ -94,16 +96,19 @@ class Calibration(msgspec.Struct, frozen=True):
         else:
             text = (
                 f"Your {name} reached {measured}, limited by {real.measured_limit} and not by a "
-                f"host. On saturated hosts of its own, it would reach about {_rounded(real)}."
+                "host. On saturated hosts of its own, it would reach about "
+                f"{format_rounded(real.model_rps)}."
             )
             variant = " With {} it would reach about {} there."
-        return text + "".join(variant.format(_offloading(e), _rounded(e)) for e in variants[:1])
+        return text + "".join(
+            variant.format(_offloading(e), format_rounded(e.model_rps)) for e in variants[:1]
+        )
 
     @property
     def details(self) -> list[str]:
         """The conditions of `sentence`, the other variants, and what the error rests on."""
         others = [
-            f"With {_offloading(each)} it would reach {_rounded(each)} requests/s."
+            f"With {_offloading(each)} it would reach {format_rounded(each.model_rps)} requests/s."
             for each in self._at_main[2:]
         ]
         conditions = f"{self.main}, {'with' if self.has_syncs else 'without'} syncs to a disk"
@@ -165,7 +170,3 @@ class Calibration(msgspec.Struct, frozen=True):
 def _offloading(point: CalibratedPoint) -> str:
     found = presentations.find(point.protocol)
     return found.offloading or found.label or point.protocol
-
-
-def _rounded(point: Point) -> str:
-    return f"{float(f'{point.model_rps:.3g}'):,.0f}"

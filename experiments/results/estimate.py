@@ -39,6 +39,11 @@ def format_significant(value: float) -> str:
     return f"{value:,.{decimals}f}"
 
 
+def format_rounded(value: float) -> str:
+    """Return a number rounded to three significant digits, such as 15,500."""
+    return f"{float(f'{value:.3g}'):,.12g}"
+
+
 def format_ratio(times: float) -> str:
     """Return a ratio without an interval. It has two decimals only if it is below 2."""
     return f"{times:.1f}" if 1.995 <= times < 100 else format_significant(times)

@@ -21,6 +21,7 @@ from experiments.results.store import RUNS_FILE, ResultsWriter, Row
 from experiments.results.tables import OK, is_valid
 from experiments.runner import backends
 from experiments.runner.monitor import ProgressWriter
+from experiments.runner.observer import SweepObserver
 from experiments.runner.peak_search import PeakPlan, copy_trials, peak_plan
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.progress_display import ProgressDisplay, warn_of_other_version
@@ -81,6 +82,7 @@ def run_suite(
     address: str | None = None,
     parallel: int | None = None,
     command: str | None = None,
+    observers: Sequence[SweepObserver] = (),
 ) -> Finished:
     """Run the missing runs of a suite into a folder, by default its own, and show the progress.
 
@@ -90,7 +92,7 @@ def run_suite(
     """
     folder = folder or suite.default_folder
     with ResultsWriter(folder, suite) as results:
-        sweep = partial(_sweep, results, console, address, parallel, Corrections())
+        sweep = partial(_sweep, results, console, address, parallel, Corrections(), observers)
         hint = partial(_resume_hint, suite, results, command or this_command())
         trials: list[RunSpec] = []
         is_searching = False
@@ -115,12 +117,13 @@ def run_suite(
     return ended
 
 
-def _sweep(  # noqa: PLR0917 # The first five are the same for all sweeps of a suite.
+def _sweep(  # noqa: PLR0917 # The first six are the same for all sweeps of a suite.
     results: ResultsWriter,
     console: Terminal,
     address: str | None,
     parallel: int | None,
     corrections: Corrections,
+    observers: Sequence[SweepObserver],
     suite: Suite,
     runs: Sequence[RunSpec],
     plan: PeakPlan | PrecisionPlan | None,
@@ -137,7 +140,8 @@ def _sweep(  # noqa: PLR0917 # The first five are the same for all sweeps of a s
             plan.progress = shown
         for backend, own in backends.backends_for(runs, address, monitor.telemetry, parallel):
             with backend:
-                run_planned(suite, own, plan, backend=backend, results=results, observers=shown)
+                told = [*shown, *observers]
+                run_planned(suite, own, plan, backend=backend, results=results, observers=told)
 
 
 def announcement(suite: Suite, runs: Sequence[RunSpec], left_s: float) -> str:

@@ -28,7 +28,7 @@ from actors.services.workloads import WORKLOADS
 from actors.systems.registry import SYSTEMS, find_protocol, is_system, known_version, name_of
 from actors.transport.codec import FrameDecoder
 from experiments.errors import InputError
-from experiments.suite import profile_file, region_file
+from experiments.suite import profile_file, region_file, ycsb_file
 from experiments.suite.group_conflicts import group_conflicts
 from experiments.suite.revisions import (
     ADDED_BY_FIRST_RELEASE,
@@ -183,6 +183,8 @@ def implied(settings: Mapping[str, object]) -> dict[str, Value]:
 
 
 def _named(key: str, name: str) -> Mapping[str, Value]:
+    if key == "workload":
+        return ycsb_file.settings_of(name)
     return profile_file.Profile.of(name).limits if key == "profile" else IMPLIED[key][name]
 
 
@@ -325,6 +327,11 @@ def _normal_name(key: str, value: str) -> str:
     """Return the normal form of a setting that names several others; raise ValueError."""
     if key == "profile" and profile_file.is_own(value):
         return profile_file.expand(value)
+    if key == "workload" and ycsb_file.is_own(value):
+        value = ycsb_file.expand(value)
+        for each in ycsb_file.settings_of(value).items():
+            check_setting(*each)
+        return value
     if (name := find_name(value, IMPLIED[key])) not in IMPLIED[key]:
         raise ValueError(one_of(name, IMPLIED[key]))
     return name

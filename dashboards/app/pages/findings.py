@@ -19,7 +19,7 @@ from dashboards.app.components import (
     warnings_alert,
 )
 from dashboards.app.export import figure_code
-from dashboards.app.pages import paper, playground
+from dashboards.app.pages import paper
 from dashboards.app.pages.runs.url_state import PROTOCOL, RunsState, filter_by
 from dashboards.app.result_index import ResultIndex
 from dashboards.findings import Comparison, Fact, Findings, compared_runs
@@ -41,8 +41,7 @@ def layout(results: ResultIndex, query: str) -> Any:
     """Return the page for the `folder` in the query of a link, or for the latest comparison."""
     names = [folder.name for folder in results.folders() if not folder.problem]
     if not names:
-        alert = no_results("No results yet: watch the protocols instead", results.root)
-        return dmc.Stack([alert, *playground.layout(results, "")])
+        return no_results("No results yet", results.root)
     requested = parse_qs(query).get("folder", [""])[-1]
     name, findings = _latest_comparison(
         results, [requested] if requested in names else names[:_FOLDERS_MAX]

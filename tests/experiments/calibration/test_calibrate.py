@@ -121,7 +121,6 @@ def test_a_variant_that_lacks_an_asked_setting_is_left_out_unless_it_is_named(
 ) -> None:
     peak = measured.Measured({"replicas": 3, "service": "kv"}, {})
     questions = list(_questions("jpaxos", [peak], peak, asked))
-    assert any(each["protocol"] == "mencius" and "reads_from" not in each for each in questions)
     found = {each["protocol"] for each in questions if "reads_from" in each}
     assert found & {"jpaxos", "pigpaxos", "spaxos", "mencius"} == expected
 

@@ -15,7 +15,7 @@ import typer
 from typer.testing import CliRunner, Result
 
 from experiments import __version__
-from experiments.cli import run
+from experiments.cli import listing, run
 from experiments.cli.app import app
 from experiments.errors import ConnectionFailed, RunFailed
 from experiments.results import environment, store
@@ -23,7 +23,7 @@ from experiments.results.statistics import aggregate_repeats
 from experiments.results.store import ResultsWriter
 from experiments.results.tables import RunResult
 from experiments.runner.sweep import RunEvent
-from experiments.suite import RunSpec, Suite
+from experiments.suite import RunSpec, Suite, shipped_suites
 from experiments.suite.run_config import RunConfig
 from tests.support.fake_backend import FakeBackend, measured
 
@@ -453,11 +453,23 @@ def test_errors_are_red_unless_the_user_wants_no_colours(no_color: str, is_red: 
 
 
 def test_the_list_shows_suites_protocols_and_services() -> None:
-    listed = _invoke("list")
-    assert listed.exit_code == 0
+    short, listed = _invoke("list"), _invoke("list", "--all")
+    assert listed.exit_code == short.exit_code == 0
+    assert len(short.stdout.splitlines()) < 30
+    assert {name for names in listing._SUITES.values() for name in names} <= {*shipped_suites()}
+    assert all(f" {name} " in listed.stdout for name in shipped_suites())
     assert "demo" in listed.stdout
     assert re.search(r"\bspaxos +S-Paxos", listed.stdout)
     assert re.search(r"\bkv +key-value store", listed.stdout)
+
+
+@pytest.mark.parametrize("argument", ["list", "--help"])
+def test_the_first_steps_come_first(argument: str) -> None:
+    named = re.findall(
+        r"^\W*(?:paxoscope )?([a-z]+)(?: demo)?  ", _invoke(argument).stdout, re.MULTILINE
+    )
+    first = [name for name in named if name not in ("version", "help")][:5]
+    assert first == ["run", "advise", "dashboard", "playground", "check"]
 
 
 @pytest.mark.parametrize(

@@ -6,12 +6,12 @@ from pathlib import Path
 
 import plotly.graph_objects as go
 import pytest
-from playwright.sync_api import Browser, expect
+from playwright.sync_api import expect
 
 from dashboards.app.pages import findings
 from dashboards.app.result_index import ResultIndex
 from dashboards.plots import headline
-from tests.dashboards.app.browsing import Site, click_a_point, open_site
+from tests.dashboards.app.browsing import Site, click_a_point
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import at_peak, results_with_faults, runs_of
 from tests.support.page_content import drawn_by_code, graphs, links, texts
@@ -30,15 +30,6 @@ def test_the_page_starts_with_the_finding_and_its_points_open_their_runs(site: S
     expect(heading).to_have_text(re.compile("Neither .* reached its peak"))
     expect(page.get_by_text(headline.host_usage.title)).to_be_visible()
     click_a_point(page, page.locator(".ag-row-selected"))
-
-
-def test_without_results_the_page_shows_the_playground_and_a_command(
-    browser: Browser, tmp_path: Path
-) -> None:
-    with open_site(browser, tmp_path) as site:
-        page = site.open("/")
-        expect(page.get_by_text("paxoscope run demo")).to_be_visible()
-        expect(page.locator(".stage")).to_have_count(2)
 
 
 @pytest.mark.long

@@ -1,0 +1,230 @@
+"""Answers which design suits some hosts: a form, the computed peaks, and their simulation."""
+
+import shlex
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from typing import Any, NamedTuple
+from urllib.parse import parse_qsl, urlencode
+
+import dash_mantine_components as dmc
+from dash import ALL, Dash, Input, Output, State, ctx, dcc, html, no_update
+from flask import redirect, request
+from msgspec.structs import replace
+from werkzeug import Response
+
+from dashboards.app.components import error_alert, graph, report_link, sync_url, table
+from dashboards.app.result_index import ResultIndex
+from dashboards.app.simulation import Simulation
+from dashboards.plots.limit_curves import ALONG, limit_curves
+from dashboards.style import theme
+from experiments.advice.answer import Advice, Design
+from experiments.advice.question import DISK_NAMES, REGION_NAMES, Question
+from experiments.errors import InputError
+from experiments.results.store import ResultsError
+from experiments.results.variants import Variant
+
+PATH = "/design"
+
+POLL_MS = 500
+
+
+class Field(NamedTuple):
+    """An input of the form: one of some choices, or a number in a range."""
+
+    label: str
+    default: str | float
+    choices: Mapping[str, str] = {}
+    """Their labels by their values."""
+    least: float = 0
+    most: float = 0
+
+
+def _named(*values: str) -> dict[str, str]:
+    return dict(zip(values, values, strict=True))
+
+
+_ORDER = {"none": "not sure", "yes": "needed", "no": "not needed"}
+
+FIELDS = {
+    "replicas": Field("Hosts", "5", _named("3", "5", "7", "9")),
+    "link_mbit_s": Field("Link (Mbit/s)", 1000, least=10, most=100_000),
+    "request_bytes": Field("Request (bytes)", 1000, least=10, most=65_536),
+    "cpu_us": Field("CPU time (µs)", "", least=1, most=10_000),
+    "disk": Field("Disk", "none", _named(*DISK_NAMES)),
+    "regions": Field("Regions", "none", _named(*REGION_NAMES)),
+    "one_order": Field("One order of all requests", "none", _ORDER),
+    "crashes": Field("Crashes to tolerate", "none", {"none": "not sure"} | _named(*"1234")),
+    "load_rps": Field("Load (requests/s)", "", least=1, most=10_000_000),
+}
+"""The fields of a `Question` that the form has. The address has the same names."""
+
+_FORM = {"design-field": ALL}
+
+
+def layout(_results: ResultIndex, query: str) -> Any:
+    """Return the page, with the form filled in from the query of a link."""
+    given = dict(parse_qsl(query))
+    inputs = [_input(key, given.get(key, each.default)) for key, each in FIELDS.items()]
+    form = [
+        dmc.Title("Your service", order=2, fz="lg"),
+        dmc.SimpleGrid(inputs[:6], cols=2, spacing="xs"),
+        dmc.Title("What it needs", order=2, fz="lg"),
+        *inputs[6:],
+        dmc.Group(
+            [
+                dmc.Button("Simulate", id="design-simulate"),
+                dmc.Button("Cancel", id="design-cancel", variant="default", disabled=True),
+            ]
+        ),
+        dmc.Stack(id="design-status", gap="xs"),
+    ]
+    along = [{"value": key, "label": title.partition(" (")[0]} for key, title in ALONG.items()]
+    symbols = "Circles are limited by a CPU, triangles by a link, and squares by a disk."
+    answer = [
+        dmc.Stack(id="design-answer", gap="sm"),
+        dmc.SegmentedControl(
+            id="design-along", data=along, value=along[0]["value"], w="fit-content"
+        ),
+        graph("where-the-limit-moves"),
+        dmc.Text(f"{symbols} The grey line marks your service.", c="dimmed", size="sm"),
+    ]
+    return html.Div(
+        [
+            dmc.Paper(dmc.Stack(form, gap="xs"), withBorder=True, p="md"),
+            dmc.Stack(answer, gap="sm", miw=0),
+            dcc.Store(id="design-query"),
+            dcc.Interval(id="design-poll", interval=POLL_MS, disabled=True),
+        ],
+        className="design",
+    )
+
+
+def connect(app: Dash, results: ResultIndex) -> None:
+    """Answer whenever the form changes or the simulation advances."""
+    simulation = Simulation(results.root)
+    sync_url(app, "design-query", PATH)
+
+    def open_empty_dashboard() -> Response | None:
+        return redirect(PATH) if request.path == "/" and results.is_empty else None
+
+    app.server.before_request(open_empty_dashboard)
+
+    @app.callback(
+        Output("design-answer", "children"),
+        Output("design-status", "children"),
+        Output("design-query", "data"),
+        Output("design-simulate", "disabled"),
+        Output("design-cancel", "disabled"),
+        Output("design-poll", "disabled"),
+        Input(_FORM, "value"),
+        Input("design-simulate", "n_clicks"),
+        Input("design-cancel", "n_clicks"),
+        Input("design-poll", "n_intervals"),
+    )
+    def answer(values: list[Any], *_: object) -> tuple[Any, ...]:
+        if ctx.triggered_id == "design-cancel":
+            simulation.cancel()
+        try:
+            question = _question(values)
+        except InputError as error:
+            alert = error_alert("This cannot be answered", str(error))
+            return alert, [], no_update, True, *[not simulation.running] * 2
+        if ctx.triggered_id == "design-simulate":
+            simulation.start(question)
+        running, stored = simulation.running, None  # First, so that its last answer is not missed.
+        with suppress(ResultsError):
+            stored = Advice.stored(results.root / question.folder_name)
+        advice = Advice.computed(question) if stored is None else replace(stored, question=question)
+        # With other needs, the stored runs are enough, but the report is out of date.
+        has_report = bool(stored and stored.sentence == advice.sentence)
+        status = [*_status(advice, running, simulation.error(question), has_report=has_report)]
+        is_done = bool(running) or has_report
+        return [*_answer(advice)], status, question.query, is_done, not running, not running
+
+    @app.callback(
+        Output({"graph": "where-the-limit-moves"}, "figure"),
+        Input("design-query", "data"),  # After the bars, which must not wait for it.
+        Input("design-along", "value"),
+        State(_FORM, "value"),
+    )
+    def draw(_query: str, along: str, values: list[Any]) -> Any:
+        try:
+            question = _question(values)
+        except InputError:
+            return no_update
+        return limit_curves(question, along) if along in ALONG else no_update
+
+
+def _input(key: str, value: Any) -> Any:
+    label, _, choices, least, most = FIELDS[key]
+    common: dict[str, Any] = {"id": {"design-field": key}, "label": label, "value": value}
+    if choices:
+        data = [{"value": each, "label": text} for each, text in choices.items()]
+        return dmc.Select(data=data, allowDeselect=False, **common)
+    common["placeholder"] = "not sure"
+    return dmc.NumberInput(min=least, max=most, hideControls=True, thousandSeparator=",", **common)
+
+
+def _question(values: Sequence[Any]) -> Question:
+    """Return the question of a form. Raise InputError: a link or a request may hold anything."""
+    given: dict[str, Any] = {}
+    for value, (key, (label, default, choices, least, most)) in zip(
+        values, FIELDS.items(), strict=True
+    ):
+        text = "" if value is None else str(value)
+        if choices and text not in choices:
+            raise InputError(f"{label}: must be {' or '.join(choices.values())}")
+        if text == "none" or text == default == "":
+            continue
+        is_number = text.replace(".", "", 1).isdecimal()
+        if not (choices or (is_number and least <= float(text) <= most)):
+            raise InputError(f"{label}: must be a number from {least:,} to {most:,}")
+        given[key] = text == "yes" if key == "one_order" else text
+    return Question.of(given, {})
+
+
+def _answer(advice: Advice) -> Iterator[Any]:
+    yield dmc.Title(advice.sentence, order=1, fz={"base": 20, "sm": 24})
+    yield dmc.Text(advice.hosts, c="dimmed", size="sm")
+    most_rps = max(each.peak_rps for each in advice.designs)
+    yield html.Div([_bar(advice, each, most_rps) for each in advice.designs], id="design-bars")
+    yield from (dmc.Text(each) for each in advice.details)
+    # The bars have the peak and its limit.
+    head, *rows = ([row[0], row[2], *row[4:]] for row in (advice.HEADINGS, *advice.rows()))
+    yield table(head, rows)
+    missing = "Simulate to confirm the peaks, and to measure the latencies and the waits."
+    yield dmc.Text(" ".join([*advice.remarks, missing * (not advice)]), c="dimmed", size="sm")
+
+
+def _bar(advice: Advice, design: Design, most_rps: float) -> Any:
+    """Return a bar that is pale while it is computed. Its name links to a lesson."""
+    why, protocol = advice.why_excluded(design), Variant.named(design.variant).protocol
+    colour = theme.MUTED if why else theme.colour(design.variant)
+    look = {"width": f"{design.peak_rps / most_rps:.1%}", "background": colour}
+    source = "simulated" if design.simulated_rps else "computed"
+    lesson = {"lesson": 2, "protocols": ",".join(dict.fromkeys(["raft", protocol]))}
+    link = urlencode({"lesson": "mencius"} if protocol == "mencius" else lesson)
+    note = f"excluded: {why}" if why else design.limit
+    return html.Div(
+        [
+            dcc.Link(design.name, href=f"/playground?{link}", className="link"),
+            html.Div(html.Div(style=look, className=source), className="track"),
+            html.Span([html.B(design.peak), f" requests/s, {source}; {note}"]),
+        ],
+        className="recommended" * (design is advice.recommended),
+    )
+
+
+def _status(advice: Advice, running: str, error: str, *, has_report: bool) -> Iterator[Any]:
+    question = advice.question
+    if running == question.folder_name:
+        yield dmc.Progress(value=100 * advice.simulated_share, **{"aria-label": "Simulated"})
+    elif running:
+        yield dmc.Text("Another question is being simulated.", size="sm")
+    elif has_report:
+        yield report_link(question.folder_name)
+    if error:
+        yield error_alert("The simulation failed", error)
+    command = shlex.join(["paxoscope", "advise", *question.arguments])
+    copy = dcc.Clipboard(content=command, title="Copy the command")
+    yield dmc.Group([dmc.Code(command, id="design-command", flex=1), copy], wrap="nowrap")

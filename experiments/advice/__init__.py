@@ -1,0 +1,1 @@
+"""Answers which way to offload a leader suits some hosts, and what it costs."""

@@ -1,0 +1,71 @@
+"""`paxoscope advise`: print the computed table at once, and then the simulated one."""
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from rich.console import Group
+from rich.live import Live
+from rich.table import Column, Table
+from rich.text import Text
+
+from experiments.advice.advise import advise
+from experiments.advice.answer import Advice
+from experiments.advice.question import Question, option_of
+from experiments.cli.run import conclude, write_report
+from experiments.errors import EXIT_FAILED, ArgumentError
+from experiments.terminal import Terminal
+
+DASHBOARD = "http://127.0.0.1:8050/design"
+
+
+def run(given: Mapping[str, Any], settings: Mapping[str, Any], out: Path | None) -> int:
+    """Answer the question with these fields and settings; return the exit code."""
+    try:
+        question = Question.of(given, settings)
+    except ArgumentError as error:
+        raise ArgumentError(option_of(error.name)[2:], error.value, error.reason) from error
+    console = Terminal()
+    # Other processes are forked meanwhile, so no thread refreshes the table.
+    with Live(console=console, auto_refresh=False, transient=True) as live:
+
+        def update(advice: Advice) -> None:
+            if console.is_terminal:
+                live.update(
+                    _table(advice, f"Simulating: {advice.simulated_share:.0%}"), refresh=True
+                )
+            elif not advice.simulated_share:
+                console.print(_table(advice, "Simulating these designs.\n"))
+
+        advice = advise(question, out, update)
+    show(advice, console)
+    if question.query:
+        console.print(
+            f"link, for `paxoscope dashboard`: {DASHBOARD}{question.query}", soft_wrap=True
+        )
+    write_report(Path(advice.folder))
+    return 0 if advice else EXIT_FAILED
+
+
+def show(advice: Advice, console: Terminal) -> None:
+    """Print the table and the recommendation."""
+    console.print(_table(advice, ""))
+    conclude(console, advice.sentence, advice.details)
+
+
+def _table(advice: Advice, last: str) -> Group:
+    texts = advice.HEADINGS[0], advice.HEADINGS[3]
+    columns = (
+        Column(
+            each if each in texts else "\n".join(each.split()),
+            justify="left" if each in texts else "right",
+            no_wrap=each not in texts,
+        )
+        for each in advice.HEADINGS
+    )
+    table = Table(*columns, box=None, padding=(0, 1, 0, 0), pad_edge=False)
+    for design, row in zip(advice.designs, advice.rows(), strict=True):
+        style = "dim" if advice.why_excluded(design) else "bold" * (design is advice.recommended)
+        table.add_row(*row, style=style or None)
+    remarks = Text("\n".join(["", *advice.remarks, last]), "dim")
+    return Group(Text(f"{advice.hosts}\n"), table, remarks)

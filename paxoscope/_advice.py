@@ -1,0 +1,46 @@
+"""Recommends a design for some hosts."""
+
+from os import PathLike
+from pathlib import Path
+
+from dashboards.report import folder_report
+from experiments.advice import advise as simulation
+from experiments.advice.answer import Advice
+from experiments.advice.question import Question
+from experiments.runner.signals import signals_as_exceptions
+from experiments.suite.overrides import Setting, from_python
+
+
+def advise(
+    *,
+    replicas: int = 3,
+    link_mbit_s: float | str | None = None,
+    request_bytes: int | str | None = None,
+    cpu_us: float | str | None = None,
+    disk: str | None = None,
+    regions: str | None = None,
+    workload: str | PathLike[str] | None = None,
+    profile: str | PathLike[str] | None = None,
+    one_order: bool | None = None,
+    crashes: int | None = None,
+    load_rps: float | None = None,
+    out: str | PathLike[str] | None = None,
+    **settings: Setting,
+) -> Advice:
+    """Simulate the ways to offload a leader on some hosts, and recommend one.
+
+    By default, hosts have 1 Gbit/s and one core, and requests 1,000 bytes. `one_order`, `crashes`
+    and `load_rps` are what you need; a guarantee of one leader that you do not mention is kept.
+    `settings` change all runs. The result has a `table` and a `sentence`, and its runs and report
+    go to `out`. Raise InputError for invalid input.
+    """
+    hosts = {"replicas": replicas, "link_mbit_s": link_mbit_s, "cpu_us": cpu_us, "disk": disk}
+    load = {"request_bytes": request_bytes, "workload": workload, "regions": regions}
+    given = hosts | load | {"profile": profile, "crashes": crashes, "load_rps": load_rps}
+    plain = from_python({key: value for key, value in given.items() if value is not None})
+    question = Question.of({**plain, "one_order": one_order}, from_python(settings))
+    folder = None if out is None else Path(out)
+    with signals_as_exceptions():
+        found = simulation.advise(question, folder, command="the same call")
+    folder_report.write(Path(found.folder))
+    return found

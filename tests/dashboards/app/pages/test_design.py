@@ -1,0 +1,73 @@
+"""The page Design in a browser: its form, its address, and its simulation."""
+
+import re
+from pathlib import Path
+
+import psutil
+import pytest
+from playwright.sync_api import Browser, Page, expect
+
+from tests.dashboards.app.browsing import open_site
+
+SMALL = {"replicas": "3", "link_mbit_s": "100", "request_bytes": "8000"}
+
+
+def _simulations() -> list[psutil.Process]:
+    children = psutil.Process().children(recursive=True)
+    alive = (each for each in children if each.status() != psutil.STATUS_ZOMBIE)
+    return [each for each in alive if "advise" in each.cmdline()]
+
+
+def _first_peak(page: Page):
+    return page.locator("#design-bars b").first
+
+
+@pytest.mark.parametrize("width", [1280, 390])
+def test_a_dashboard_without_results_answers_and_its_address_holds_the_form(
+    browser: Browser, tmp_path: Path, width: int
+) -> None:
+    with open_site(browser, tmp_path / "missing") as site:
+        site.page.set_viewport_size({"width": width, "height": 800})
+        page = site.open("/")
+        page.get_by_label("Request (bytes)").fill("2000")
+        expect(_first_peak(page)).to_contain_text("15,500")  # 1 Gbit/s / (4 * 2,008 bytes)
+        expect(page.locator("#design-bars .computed")).to_have_count(6)
+        expect(page.locator(".scatterlayer .trace")).to_have_count(6)
+        expect(page).to_have_url(re.compile(r"/design\?.*request_bytes=2000"))
+        assert page.evaluate("document.documentElement.scrollWidth") <= width
+        page.reload()
+        expect(_first_peak(page)).to_contain_text("15,500")
+        expect(page.locator("#design-command")).to_contain_text("--request 2000")
+
+
+def test_a_link_has_the_needs_and_nothing_beyond_the_limits(
+    browser: Browser, tmp_path: Path
+) -> None:
+    with open_site(browser, tmp_path) as site:
+        page = site.open("/design", one_order="yes")
+        expect(page.locator("#design-bars > div", has_text="excluded")).to_have_count(2)
+        for wrong in ({"replicas": "201"}, {"regions": "/etc/passwd"}, {"link_mbit_s": "1e9"}):
+            page = site.open("/design", **wrong)
+            expect(page.get_by_role("alert")).to_contain_text("must be")
+            expect(page.get_by_role("button", name="Simulate")).to_be_disabled()
+
+
+@pytest.mark.slow
+def test_one_simulation_runs_at_a_time_can_be_cancelled_and_confirms_the_bars(
+    browser: Browser, tmp_path: Path
+) -> None:
+    with open_site(browser, tmp_path) as site:
+        page = site.open("/design", **SMALL)
+        simulate, cancel = (page.get_by_role("button", name=e) for e in ("Simulate", "Cancel"))
+        simulate.click()
+        expect(cancel).to_be_enabled()
+        page.get_by_label("Request (bytes)").fill("4000")
+        expect(page.locator("#design-status")).to_contain_text("Another")
+        expect(simulate).to_be_disabled()
+        cancel.click()
+        expect(simulate).to_be_enabled()
+        assert not _simulations()
+        simulate.click()
+        expect(page.get_by_role("link", name="Report")).to_be_visible(timeout=300_000)
+        expect(page.locator("#design-bars .simulated")).to_have_count(5)
+        expect(site.open("/").get_by_role("heading", level=1)).to_contain_text("Use shared")

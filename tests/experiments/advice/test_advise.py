@@ -1,0 +1,152 @@
+"""Which design suits some hosts: against arithmetic, and whatever the user did not choose."""
+
+import random
+from pathlib import Path
+from typing import Any
+
+import pytest
+from msgspec.structs import replace
+from typer.testing import CliRunner
+
+import paxoscope
+from experiments.advice.answer import COMPUTED, Advice
+from experiments.advice.question import Question
+from experiments.cli.app import app
+
+FIVE = {"replicas": 5, "link_mbit_s": "1 Gbit/s", "request_bytes": "2 kB"}
+LINK_RPS = 1e9 / 8 / 2008
+"""How many requests with their headers fill a link."""
+
+
+def _computed(settings: dict[str, Any] | None = None, **given: Any) -> Advice:
+    return Advice.computed(Question.of(FIVE | given, settings or {}))
+
+
+def test_the_computed_peaks_are_those_of_the_links() -> None:
+    table = _computed().table.set_index("design")
+    links = table["peak_rps"] / LINK_RPS
+    assert links["one leader"] == pytest.approx(1 / 4, rel=0.01)
+    assert links["rotating owners"] == pytest.approx(1, rel=0.01)
+    assert links["groups of three"] == pytest.approx(5 / 3, rel=0.01)
+    assert table["crashes_tolerated"].tolist() == [2, 2, 2, 2, 2, 1]
+    assert table["total_order"].tolist() == [True] * 4 + [False] * 2
+    assert {*table["peak_source"]} == {"computed"}
+
+
+@pytest.mark.parametrize(
+    ("needs", "recommended", "excluded"),
+    [
+        ({}, "shared dissemination", 0),
+        ({"one_order": False}, "shared dissemination", 0),
+        ({"one_order": False, "crashes": 1}, "groups of three", 0),
+        ({"one_order": False, "crashes": 2}, "shared dissemination", 1),
+        ({"one_order": True, "crashes": 1}, "shared dissemination", 2),
+        ({"crashes": 3}, None, 6),
+        ({"load_rps": "10k"}, "one leader", 0),
+        ({"load_rps": 30_000, "cpu_us": 10}, "relays", 0),
+        ({"load_rps": 55_000, "cpu_us": 12.7, "request_bytes": 2200}, "shared dissemination", 0),
+        ({"regions": "aws-2020"}, "rotating owners", 0),
+        ({"request_bytes": 16_000, "cpu_us": 10}, "relays", 0),
+        ({"request_bytes": "200 kB"}, "shared dissemination", 0),
+    ],
+)
+def test_the_recommendation_gives_up_only_what_the_user_does_not_need(
+    needs: dict[str, Any], recommended: str | None, excluded: int
+) -> None:
+    advice = _computed(**needs)
+    assert (advice.recommended and advice.recommended.name) == recommended
+    assert (advice.table["excluded"] != "").sum() == excluded
+    assert (recommended or "7 hosts") in advice.sentence
+
+
+def test_a_service_has_one_answer_and_one_folder_however_it_is_written() -> None:
+    hosts = {"replicas": 7, "disk": "ssd", "regions": "aws-2020"}
+    assert Question.of({}, hosts) == Question.of(hosts, {})
+    spelt_out = hosts | {"link_mbit_s": "1 Gb/s", "request_bytes": "1 kB", "crashes": 2}
+    assert Question.of(spelt_out, {}).folder_name == Question.of(hosts, {}).folder_name
+    assert Question.of(hosts, {}).query == "?replicas=7&disk=ssd&regions=aws-2020"
+
+
+def test_a_wait_is_shown_although_large_requests_take_as_long() -> None:
+    advice = _computed()
+    advice.designs[1] = replace(advice.designs[1], latency_ms=300.0, follower_wait_s=0.2)
+    assert "0.2" in advice.rows()[1]
+
+
+def test_one_leader_is_kept_if_every_host_must_execute_slow_requests() -> None:
+    assert _computed({"cpu_us_per_executed_request": 500}).recommended.name == "one leader"
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_noise_of_the_simulations_does_not_change_the_recommendation(seed: int) -> None:
+    rng = random.Random(seed)
+    hosts = {"replicas": rng.choice([3, 5, 7]), "request_bytes": round(100 * 160 ** rng.random())}
+    advice = _computed(**hosts)
+    noisy = [
+        replace(e, simulated_rps=e.computed_rps * rng.uniform(0.9, 1.1)) for e in advice.designs
+    ]
+    assert replace(advice, designs=noisy).recommended.name == advice.recommended.name
+
+
+def test_a_simulation_that_refutes_a_peak_changes_the_recommendation() -> None:
+    advice = _computed()
+    advice.designs[2] = replace(advice.designs[2], simulated_rps=20_000.0)
+    assert advice.recommended.name == "rotating owners"
+
+
+def test_a_design_that_lacks_a_setting_is_left_out_with_its_reason() -> None:
+    advice = _computed({"service": "kv", "reads_from": "leader"})
+    assert "rotating owners" not in {*advice.table["design"]}
+    assert any("rotating owners" in each and "reads_from" in each for each in advice.remarks)
+
+
+def test_the_stated_errors_are_those_of_the_scorecard() -> None:
+    readme = (Path(paxoscope.__file__).parents[1] / "README.md").read_text()
+    for hosts, error in (({}, "21%"), ({"request_bytes": 100}, "20%")):
+        assert error in _computed(**hosts).details[-1]
+        assert error in readme
+
+
+@pytest.mark.parametrize(
+    ("options", "named"),
+    [
+        ("--replicas 4", "odd"),
+        ("--replicas 1", "--replicas"),
+        ("--link fast", "--link"),
+        ("--link 0", "--link"),
+        ("--link 1GBps", "Gbit/s"),
+        ("--request 2kg", "kB"),
+        ("--disk floppy", "ssd"),
+        ("--set protocol=raft", "protocol"),
+        ("--set window=[1,2]", "one value"),
+        ("--profile none", "profile"),
+    ],
+)
+def test_bad_input_gets_one_line(options: str, named: str, tmp_path: Path) -> None:
+    result = CliRunner().invoke(app, ["advise", *options.split(), "--out", str(tmp_path / "out")])
+    assert (result.exit_code, result.output.count("\n")) == (2, 1)
+    assert named in result.output
+    assert not (tmp_path / "out").exists()
+
+
+@pytest.mark.slow
+def test_the_command_and_the_function_confirm_the_computed_table(tmp_path: Path) -> None:
+    options = "--link", "100Mbit", "--request", "8 kB", "--one-order", "--out", str(tmp_path)
+    result = CliRunner().invoke(app, ["advise", *options])
+    assert result.exit_code == 0, result.output
+    computed, _, simulated = result.output.rpartition("modelled hosts")
+    assert (COMPUTED in computed, COMPUTED in simulated) == (True, False)
+    runs = len(paxoscope.runs(tmp_path))
+    advice = paxoscope.advise(link_mbit_s=100, request_bytes=8000, one_order=True, out=tmp_path)
+    assert advice
+    assert advice.sentence in simulated
+    table = advice.table.set_index("design")
+    assert table["peak_rps"].tolist() == pytest.approx(table["computed_rps"].tolist(), rel=0.06)
+    assert table["leader_wait_s"].between(0.8, 1.3).all()
+    waits_s = table["follower_wait_s"]
+    assert waits_s["one leader"] < 0.01
+    assert waits_s["rotating owners"] > 0.8
+    results = paxoscope.load(tmp_path)
+    assert (len(results.runs), results.findings.sentence) == (runs, advice.sentence)
+    report = (tmp_path / "report.html").read_text()
+    assert all(f">{each.peak}<" in report for each in advice.designs)
