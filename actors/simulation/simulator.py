@@ -288,7 +288,7 @@ class Simulator:
                 watch(None, False)
             self.log_event("disk full", process.address)
             self.crash(process.address)
-        if disk.holds_up and not disk.is_syncing:
+        if disk.holds_up and not disk.syncing:
             self._sync(process)
 
     def _perform(self, process: Process, effects: Sequence[Effect]) -> None:

@@ -140,7 +140,7 @@ class AttackSteps:
         address = NodeId("replica", host)
 
         def act() -> None:
-            self._world.process(address).disk.lose_unsynced()
+            self._world.process(address).disk.discard()
             self._system.crash(address)
 
         return Fault(after_s, f"crash {address} and lose its unsynced writes", act)

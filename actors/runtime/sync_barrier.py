@@ -1,0 +1,63 @@
+"""Group commit without I/O: a message leaves only after the writes before it are synced.
+
+Only one sync runs at a time. Writes that arrive meanwhile go with the next one, so a slower disk
+makes larger groups. Real journals (`group_commit`) and simulated disks both use this barrier.
+"""
+
+import math
+from collections import deque
+
+from actors.protocols.node import ReplaceRecords, Send, Store
+
+Write = Store | ReplaceRecords
+
+
+class SyncBarrier:
+    """The unsynced writes of a node, and the messages that wait for them."""
+
+    def __init__(self) -> None:
+        self.holds_up = False
+        """Whether new messages must wait for a sync."""
+        self.syncing: list[Write] = []
+        """The writes of the sync that runs, if one does."""
+        self.queued: deque[Write] = deque()
+        """The writes of later syncs."""
+        self._written = 0  # Number of writes so far.
+        self._needed = 0  # New messages wait until this many writes are synced.
+        self._held: deque[tuple[int, Send]] = deque()
+
+    def write(self, effect: Write) -> None:
+        """Append a write."""
+        self.queued.append(effect)
+        self._written += 1
+        if isinstance(effect, ReplaceRecords) or not effect.lazy:
+            self._needed = self._written
+            self.holds_up = True
+
+    def hold(self, effect: Send) -> None:
+        """Delay a message until the writes before it are synced."""
+        self._held.append((self._needed, effect))
+
+    def begin_sync(self, bytes_max: float = math.inf) -> int:
+        """Begin to sync the queued writes, until they exceed `bytes_max`; return their bytes."""
+        assert not self.syncing, "another sync is running"
+        size = 0
+        while self.queued and size <= bytes_max:
+            self.syncing.append(write := self.queued.popleft())
+            size += len(write.record) if isinstance(write, Store) else sum(map(len, write.records))
+        return size
+
+    def end_sync(self) -> list[Send]:
+        """Complete the sync and return the messages that may be sent now, in order."""
+        self.syncing, synced = [], self._written - len(self.queued)
+        self.holds_up = self._needed > synced
+        released: list[Send] = []
+        while self._held and self._held[0][0] <= synced:
+            released.append(self._held.popleft()[1])
+        return released
+
+    def discard(self) -> None:
+        """Drop the unsynced writes, and the messages that wait for them."""
+        self.syncing, self.holds_up, self._needed = [], False, 0
+        self.queued.clear()
+        self._held.clear()
