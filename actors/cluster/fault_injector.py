@@ -14,7 +14,8 @@ from itertools import groupby
 
 from actors.cluster.actor_lifecycle import ActorLifecycle
 from actors.cluster.node_actors import Link
-from actors.faults.schedule import LOAD_HAS_ENDED, SKIPPED, Action, FaultSchedule, ScheduledFault
+from actors.faults.injector import Injector
+from actors.faults.schedule import LOAD_HAS_ENDED, Action, FaultSchedule, ScheduledFault, Target
 from actors.protocols.config import Config
 from actors.protocols.types import NodeId
 from actors.runtime.metrics import EventRow
@@ -23,7 +24,7 @@ from actors.transport.transport import DROP
 
 
 @dataclass
-class FaultInjector:
+class FaultInjector(Injector[Awaitable[bool]]):
     """Injects the faults of a schedule, and appends them and their consequences to `events`.
 
     The measured window begins `window_start_s` seconds after the load. `collect` collects the
@@ -38,9 +39,8 @@ class FaultInjector:
     events: list[EventRow]
 
     def __post_init__(self) -> None:
+        super().__init__(self.config, find_protocol(self.config.protocol), self.events)
         self._group = self.lifecycle.group
-        self._hosts = range(self.config.replicas)
-        self._has_coordinators = find_protocol(self.config.protocol).coordinator is not None
         self._delays_ms: dict[Link, float] = {}
         self._view, self._leader = self.lifecycle.view, self.lifecycle.leader
         self._restarts: list[asyncio.Task[None]] = []
@@ -54,25 +54,25 @@ class FaultInjector:
         self._end_at = self._began_at + load_s * self.config.dilation
         self._planned = asyncio.Event()
         if self._leader != 0:  # Readers of the events assume that host 0 leads at first.
-            self.events.append((0.0, "view", str(NodeId("replica", self._leader)), self._view_name))
+            self.events.append(
+                (0.0, "view", f"replica-{self._leader}", self._name_view(self._view))
+            )
         for replica in self._group.with_role("replica"):
             self._group.spawn(self._track_leader, replica)
         while self._left_s > 0:
-            due_s = self.schedule.next_s + self.window_start_s - self._now_s
+            due_s = self.schedule.next_s + self.window_start_s - self._now_s()
             self._planned.clear()
             with suppress(TimeoutError):  # What is due next may change meanwhile.
                 wait_s = max(0.0, min(due_s * self.config.dilation, self._left_s))
                 await asyncio.wait_for(self._planned.wait(), wait_s)
             due, leads = [], self._left_s <= 0 or await self._is_led()
-            while self.schedule.next_s + self.window_start_s <= self._now_s:
+            while self.schedule.next_s + self.window_start_s <= self._now_s():
                 due.append(self.schedule.pop_next(self._leader, leads=leads))
             for _, alike in groupby(due, key=lambda fault: fault.action.verb):
                 await asyncio.gather(*map(self._inject, alike))
         await self._end()
 
-    @property
     def _now_s(self) -> float:
-        """The time of the run since the load began."""
         return (time.monotonic() - self._began_at) / self.config.dilation
 
     @property
@@ -92,19 +92,15 @@ class FaultInjector:
             self._record_event("heal", detail=LOAD_HAS_ENDED)
 
     def _on_applied(self, fault: ScheduledFault) -> None:
-        self.schedule.on_applied(fault, self._now_s - self.window_start_s)
+        self.schedule.on_applied(fault, self._now_s() - self.window_start_s)
         self._planned.set()
-
-    def _record_event(self, event: str, target: str = "", detail: str = "") -> None:
-        self.events.append((self._now_s, event, target, detail))
 
     async def _track_leader(self, replica: NodeId) -> None:
         """Record the views that a replica leads, and keep track of the leader."""
         while self._left_s > 0:
             view = await self._group.call(replica, "wait_for_leadership", self._view, self._left_s)
-            if view is not None and view > self._view:
-                self._view, self._leader = view, replica.number
-                self._record_event("view", str(replica), self._view_name)
+            if view is not None:
+                self._on_leads(replica.number, view)
 
     async def _is_led(self) -> bool:
         """Return whether the latest leader still leads. One that is paused cannot have noticed."""
@@ -112,46 +108,34 @@ class FaultInjector:
         answers = await self._group.call_all([leader], "is_leader")
         return bool(answers.get(leader, leader in self._group.members))
 
-    @property
-    def _view_name(self) -> str:
-        return find_protocol(self.config.protocol).name_view(self.config, self._view)
-
     # --- Actions ---
 
     async def _inject(self, fault: ScheduledFault) -> None:
-        action = fault.action
-        if fault.is_skipped:
-            self._record_event(SKIPPED, detail=action.verb)
-        elif action.verb == "restart":
+        if fault.action.verb == "restart" and not fault.is_skipped:
             self._restarts.append(self._group.spawn(self._restart, fault))
-            return
-        elif await self._act(action):
-            self._record_event(action.verb, action.target_name, action.detail)
-        self._on_applied(fault)
+        else:
+            self._record_fault(fault, not fault.is_skipped and await self._act(fault.action))
+            self._on_applied(fault)
 
-    async def _act(self, action: Action) -> bool:
-        """Inject a fault that takes effect at once; return whether it hit anything."""
-        if action.verb in ("heal", "cut", "slow"):
-            return await self._set_delays(self._changed_delays(action))
-        (target,) = action.targets
-        nodes = target.nodes(self._has_coordinators)
-        if action.verb == "resume":
-            return await self.lifecycle.set_paused(nodes, False)
-        if action.verb == "suspect":
-            return await self._call_running(nodes, "suspect_leader")
+    async def _suspect(self, target: Target) -> bool:
+        return await self._call_running(self._nodes(target), "suspect_leader")
+
+    async def _kill(self, target: Target) -> bool:
         if target.part == "node":
             await self.collect(self.lifecycle.actors_on_node_of(target.number))
             return await self.lifecycle.kill_node(target.number)
-        await self.collect(nodes)  # Also before a pause: a paused actor may be killed.
-        if action.verb == "pause":
-            return await self.lifecycle.set_paused(nodes, True)
-        return await self.lifecycle.kill(nodes)
+        await self.collect(self._nodes(target))
+        return await self.lifecycle.kill(self._nodes(target))
+
+    async def _set_paused(self, target: Target, is_paused: bool) -> bool:
+        if is_paused:  # A paused actor may be killed.
+            await self.collect(self._nodes(target))
+        return await self.lifecycle.set_paused(self._nodes(target), is_paused)
 
     async def _restart(self, fault: ScheduledFault) -> None:
         """Restart the actors of a target that are down. The next event waits until they rejoin."""
         (target,) = fault.action.targets
-        nodes = target.nodes(self._has_coordinators)
-        killed = [each for each in nodes if self.lifecycle.can_restart(each)]
+        killed = [each for each in self._nodes(target) if self.lifecycle.can_restart(each)]
         if not killed or await self._restart_nodes(killed, fault.action.target_name):
             self._on_applied(fault)
 
@@ -159,7 +143,7 @@ class FaultInjector:
         """Restart actors; return whether they have rejoined before the load ends."""
         await self.lifecycle.create(killed)
         await self._call_running(killed, "set_link_delays", self._delays_ms)
-        await self.lifecycle.join_run(killed, self._now_s)
+        await self.lifecycle.join_run(killed, self._now_s())
         restarted = self._group.running(killed)
         if not restarted:
             return False  # Killed again meanwhile.
@@ -173,17 +157,16 @@ class FaultInjector:
 
     # --- Links ---
 
-    def _changed_delays(self, action: Action) -> dict[Link, float]:
-        """Return the delays of all links after a fault."""
+    async def _change_links(self, action: Action) -> bool:
         if action.verb == "heal":
-            return {}
+            return await self._set_delays({})
         sender, *other = (target.number for target in action.targets)
-        links = [(sender, host) for host in other or self._hosts if host != sender]
+        links = [(sender, host) for host in other or range(self.config.replicas) if host != sender]
         if action.verb == "slow":
             slowed = [link for link in links if self._delays_ms.get(link) != DROP]
-            return self._delays_ms | dict.fromkeys(slowed, action.delay_ms)
+            return await self._set_delays(self._delays_ms | dict.fromkeys(slowed, action.delay_ms))
         links += [] if action.one_way else [(receiver, sender) for sender, receiver in links]
-        return self._delays_ms | dict.fromkeys(links, DROP)
+        return await self._set_delays(self._delays_ms | dict.fromkeys(links, DROP))
 
     async def _set_delays(self, delays_ms: dict[Link, float]) -> bool:
         """Have all hosts delay messages; return whether there are any."""

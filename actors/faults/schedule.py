@@ -34,6 +34,9 @@ Who = Literal["leader", "follower", "it"]
 With several groups, `leader` is the leader of group 0.
 """
 
+EventRow = tuple[float, str, str, str]
+"""Seconds from the start of the load to when it took effect; the event; its target; details."""
+
 FAULTS_MAX = 1000
 DELAY_MS_MAX = 60_000
 LOAD_HAS_ENDED = "the load has ended"

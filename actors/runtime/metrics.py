@@ -13,6 +13,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from actors.faults.schedule import EventRow as EventRow  # noqa: PLC0414 - released here.
 from actors.protocols.clients.latency_histogram import LatencyTable
 from actors.protocols.clients.operation_latency import OperationLatencies
 from actors.protocols.types import NodeId
@@ -32,10 +33,6 @@ class MetricsTable(NamedTuple):
     """`bin` and `time_s` of the sample, then gauges, then counts since the row before."""
     rows: NDArray[np.float64]
     """Shape (samples, columns); nan for a missing gauge, 0 for a missing count."""
-
-
-EventRow = tuple[float, str, str, str]
-"""Seconds from the start of the load to when it took effect; the event; its target; details."""
 
 
 EnoughRule = Callable[[Sequence[LatencyTable], float], bool]

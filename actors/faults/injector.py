@@ -1,0 +1,76 @@
+"""What injecting faults means on every backend: who the leader is, and what each verb does.
+
+The *leader* is the replica that has led the highest view so far. A candidate has not replaced it
+yet. If it is down or no longer leads, a fault about the leader is skipped. In a protocol without a
+leader, replica 0 stands in.
+"""
+
+from abc import ABC, abstractmethod
+from collections.abc import Awaitable
+from functools import partial
+from typing import Generic, TypeVar
+
+from actors.faults.schedule import SKIPPED, Action, EventRow, ScheduledFault, Target
+from actors.protocols.config import Config
+from actors.protocols.registry import Protocol
+from actors.protocols.types import NodeId, ReplicaId, View
+
+Hit = TypeVar("Hit", bound=bool | Awaitable[bool])
+"""Whether a fault has changed anything. The simulator knows at once, and a cluster later."""
+
+
+class Injector(ABC, Generic[Hit]):
+    """Appends faults and their consequences to `events`. Subclasses wait until faults are due."""
+
+    def __init__(self, config: Config, protocol: Protocol, events: list[EventRow]) -> None:
+        self.events = events
+        self._leader: ReplicaId = 0
+        self._view: View = 0
+        self._name_view = partial(protocol.name_view, config)
+        self._has_coordinators = protocol.coordinator is not None
+
+    def _on_leads(self, host: ReplicaId, view: View) -> None:
+        """Record that a replica leads a view."""
+        if view > self._view:
+            self._record_event("view", f"replica-{host}", self._name_view(view))
+        if view >= self._view:
+            self._leader, self._view = host, view
+
+    def _act(self, action: Action) -> Hit:
+        """Inject a fault other than a restart, which takes longer."""
+        if action.verb in ("cut", "slow", "heal"):
+            return self._change_links(action)
+        (target,) = action.targets
+        if action.verb == "suspect":
+            return self._suspect(target)
+        if action.verb == "kill":
+            return self._kill(target)
+        return self._set_paused(target, action.verb == "pause")
+
+    def _nodes(self, target: Target) -> tuple[NodeId, ...]:
+        return target.nodes(self._has_coordinators)
+
+    def _record_fault(self, fault: ScheduledFault, has_hit: bool) -> None:
+        if fault.is_skipped:
+            self._record_event(SKIPPED, detail=fault.action.verb)
+        elif has_hit:
+            self._record_event(fault.action.verb, fault.action.target_name, fault.action.detail)
+
+    def _record_event(self, event: str, target: str = "", detail: str = "") -> None:
+        self.events.append((self._now_s(), event, target, detail))
+
+    @abstractmethod
+    def _now_s(self) -> float:
+        """Return the time of the run since the load began."""
+
+    @abstractmethod
+    def _change_links(self, action: Action) -> Hit: ...
+
+    @abstractmethod
+    def _suspect(self, target: Target) -> Hit: ...
+
+    @abstractmethod
+    def _kill(self, target: Target) -> Hit: ...
+
+    @abstractmethod
+    def _set_paused(self, target: Target, is_paused: bool) -> Hit: ...
