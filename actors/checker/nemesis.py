@@ -4,22 +4,43 @@ An attack (an adversarial scenario) is a sequence of faults. Each fault follows 
 and may wait until the system reaches a certain state. So attacks reach states that independent
 faults rarely produce.
 
-All faults are drawn before the system runs. Skipping some does not change the others.
+All faults are drawn before the system runs. Skipping some does not change the others. A change of
+the draws of a scenario, or of their order, changes all its cases.
 """
 
+# ruff: noqa: D401 - the docstrings of scenarios describe what happens.
+
 import random
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import chain, permutations
 from math import inf
+from typing import Any, NamedTuple
 
 from actors.checker.attacks.owners import OwnerAttacks
-from actors.checker.attacks.reads import ReadAttacks
+from actors.checker.attacks.reads import LEASE_S, ReadAttacks
 from actors.checker.attacks.restarts import RestartAttacks
 from actors.checker.attacks.views import ViewAttacks
 from actors.checker.faults import FAULTS_S, Draw, Fault
+from actors.checker.settings import (
+    CRASH_MODELS,
+    GROUPS,
+    LONG_TIMEOUTS,
+    MANY_KEYS,
+    MANY_OPEN,
+    ONE_KEY,
+    SMALL_FRAMES,
+    STABLE_VIEWS,
+    Settings,
+    any_network,
+    reads_except,
+    timely_network,
+    wide_network,
+)
 from actors.protocols.log.quorums import bits
+from actors.protocols.log.reads import LEASE_HEARTBEATS
 from actors.protocols.types import NodeId, ReplicaId
+from actors.simulation.network import Network
 from actors.simulation.system import System
 
 LEADERS = 9
@@ -28,8 +49,44 @@ LEADER_S = 4.0
 """How long after the previous one."""
 
 
+_Faults = Callable[["FaultGenerator"], Iterator[Fault]]
+
+
+class Scenario(NamedTuple):
+    """A kind of faults, and the systems that suffer them."""
+
+    faults: _Faults
+    settings: Settings
+    """They override the usual ones."""
+    network: Callable[[random.Random], Network] = any_network
+    extra_for: str = ""
+    """Who runs it outside the rotation: "all", protocols with "groups", or with a specification.
+
+    A new scenario needs this. In the rotation, it would change the case of every seed.
+    """
+    is_encoded: bool = False
+    """Whether every case encodes its messages, and checks that they fit into a frame."""
+    awaits_leader: bool = False
+    """Whether a leader must be elected within a few timeouts after the faults."""
+
+
+CATALOGUE: dict[str, Scenario] = {}
+"""The scenarios by name."""
+
+
+def _scenario(**settings: Any) -> Callable[[_Faults], _Faults]:
+    """Return a decorator that adds a scenario with these settings and fields of `Scenario`."""
+    fields = {name: settings.pop(name) for name in Scenario._fields if name in settings}
+
+    def add(faults: _Faults) -> _Faults:
+        CATALOGUE[faults.__name__.replace("_", "-")] = Scenario(faults, settings, **fields)
+        return faults
+
+    return add
+
+
 class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks, OwnerAttacks):
-    """Draws the faults of a case."""
+    """Draws the faults of a case. A scenario has the name and the description of its method."""
 
     def __init__(self, system: System, scenario: str, rng: random.Random) -> None:
         super().__init__(system, rng)
@@ -37,69 +94,40 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks, OwnerAttacks):
         """How long the faults last, unless an attack takes longer."""
         self.leader_stays_s = inf, inf
         """From when and until when the leader reaches all hosts that it needs."""
-        self.faults = list(self._draws()[scenario]())
-        """The faults of `scenario`, one of `scenarios.SCENARIOS` but not "all"."""
-        self._isolated = self._draw_isolated() if scenario == "isolated" else []
+        self._isolated: list[tuple[ReplicaId, ReplicaId]] = []
+        self.faults = list(CATALOGUE[scenario].faults(self))
 
     # --- Scenarios ---
 
-    def _draws(self) -> dict[str, Draw]:
-        # Do not change the draws of the first seven: failed seeds are kept as tests.
-        return {
-            "none": lambda: iter(()),
-            "network": lambda: self._some(2, 6, self._cut, self._cut, self._slow, self._suspect),
-            "views": lambda: self._some(4, 12, self._suspect, self._suspect, self._cut),
-            "crash": self._crashes,
-            "epoch": self._returns,
-            "full": self._returns,
-            "slow": lambda: self._some(2, 6, self._pause, self._busy, self._clock, self._suspect),
-            "plots": self._attacks_on_views,
-            "plots-epoch": self._attacks_on_restarts,
-            "plots-full": self._attacks_on_restarts,
-            "snapshots": self._attacks_on_snapshots,
-            "forgotten": self._attacks_on_lost_state,
-            "tight": self._squeezes,
-            "isolated": lambda: self._some(1, 4, self._suspect, self._cut),
-            "connections": self._broken_connections,
-            "reads": self._attacks_on_reads,
-            "outages": self._outages,
-            "links": self._broken_links,
-            "plots-reads": self._attacks_on_stale_readers,
-            "plots-restarts": lambda: self._attacks(
-                2, self._return_to_a_former_leader, self._gap_in_a_journal, self._lonely_host
-            ),
-            "rivals": lambda: self._attacks(1, self._rival_values),
-            "unsynced": lambda: self._long_attack(self._announcement_outlived),
-            "promises": lambda: self._long_attack(self._promise_outlived),
-            "split-votes": lambda: self._attacks(1, self._voter_between_rivals),
-            "terms": lambda: self._attacks(1, self._minority_in_a_later_term),
-            "checkpoints": self._attacks_on_checkpoints,
-            "skips": lambda: self._attacks(1, self._skip_outlived),
-            "fills": lambda: self._attacks(1, self._revokers_in_turn),
-            "revokers": lambda: self._attacks(1, self._revokers_in_turn),
-            "idle": self._idle_period,
-            "groups": lambda: chain(self._crashes(), self._disturbances()),
-            "groups-restarts": lambda: chain(self._returns(), self._disturbances()),
-        }
+    @_scenario(network=partial(any_network, is_lossy=False))
+    def none(self) -> Iterator[Fault]:
+        """No faults."""
+        return iter(())
 
-    def _some(self, least: int, most: int, *kinds: Draw) -> Iterator[Fault]:
-        for _ in range(self._rng.randint(least, most)):
-            yield from self._rng.choice(kinds)()
+    @_scenario(network=partial(any_network, is_lossy=True))
+    def network(self) -> Iterator[Fault]:
+        """Lost, duplicated and reordered messages; cut and slow links."""
+        return self._some(2, 6, self._cut, self._cut, self._slow, self._suspect)
 
-    def _disturbances(self) -> Iterator[Fault]:
-        return self._some(1, 5, self._suspect, self._cut, self._pause, self._disconnect)
+    @_scenario()
+    def views(self) -> Iterator[Fault]:
+        """Frequent view changes, caused by false suspicions and cut links."""
+        return self._some(4, 12, self._suspect, self._suspect, self._cut)
 
-    def _crashes(self) -> Iterator[Fault]:
-        """Crash up to f hosts for good, with suspicions and cuts."""
+    @_scenario()
+    def crash(self) -> Iterator[Fault]:
+        """Up to f hosts crash and do not restart."""
         yield from self._crashes_for_good()
         yield from self._some(0, 4, self._suspect, self._cut)
 
-    def _crashes_for_good(self) -> Iterator[Fault]:
-        for host in self._rng.sample(self._hosts, self._rng.randint(1, self._down_max)):
-            yield self._crash(host, self._time())
+    @_scenario(crash_model="epoch")
+    def epoch(self) -> Iterator[Fault]:
+        """Hosts crash and restart without their votes (crash_model epoch)."""
+        return self.full()
 
-    def _returns(self) -> Iterator[Fault]:
-        """Crash hosts and restart them. With journals, all may crash at once."""
+    @_scenario(crash_model="full")
+    def full(self) -> Iterator[Fault]:
+        """Hosts crash and restart from their journals, sometimes all at once (crash_model full)."""
         if self._any_may_crash and self._rng.random() < 0.4:
             at_s = self._time()
             yield Fault(at_s, "crash all hosts", partial(self._system.crash, *self._hosts))
@@ -109,7 +137,14 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks, OwnerAttacks):
             yield from self._crash_and_return()
         yield from self._some(0, 5, self._suspect, self._suspect, self._cut)
 
-    def _attacks_on_views(self) -> Iterator[Fault]:
+    @_scenario()
+    def slow(self) -> Iterator[Fault]:
+        """Paused hosts, slow hosts and clock drift."""
+        return self._some(2, 6, self._pause, self._busy, self._clock, self._suspect)
+
+    @_scenario()
+    def plots(self) -> Iterator[Fault]:
+        """Adversarial scenarios: faults that wait for a state, such as a crash after a promise."""
         yield from self._attacks(
             2,
             self._competing_leaders,
@@ -123,7 +158,14 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks, OwnerAttacks):
         if self._rng.random() < 0.2:
             yield from self._crashes_for_good()
 
-    def _attacks_on_restarts(self) -> Iterator[Fault]:
+    @_scenario(crash_model="epoch")
+    def plots_epoch(self) -> Iterator[Fault]:
+        """Adversarial scenarios with restarts that lose all votes (crash_model epoch)."""
+        return self.plots_full()
+
+    @_scenario(crash_model="full")
+    def plots_full(self) -> Iterator[Fault]:
+        """Adversarial scenarios with restarts from the journal (crash_model full)."""
         attacks = [
             self._reordered_batches,
             self._candidate_crashes,
@@ -138,69 +180,91 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks, OwnerAttacks):
         yield from self._attacks(1, *attacks)
         yield from self._some(0, 1, self._suspect, self._crash_and_return)
 
-    def _attacks(self, most: int, *kinds: Draw) -> Iterator[Fault]:
-        """Draw 1 to `most` attacks. Each begins when the previous one has ended."""
-        attacks = (self._rng.choice(kinds)() for _ in range(self._rng.randint(1, most)))
-        for number, fault in enumerate(chain.from_iterable(attacks)):
-            yield fault._replace(follows=number > 0)
-
-    def _long_attack(self, kind: Draw) -> Iterator[Fault]:
-        self.faults_s = 2 * FAULTS_S
-        return self._attacks(1, kind)
-
-    def _attacks_on_snapshots(self) -> Iterator[Fault]:
-        """Attack the transfer of decisions. The attack on a former leader needs five replicas."""
-        if self._down_max > 1 and self._rng.random() < 0.7:
+    @_scenario(
+        accept_to="leader",
+        retained_log_bytes_max=1,
+        frame_bytes_max=(1000, 16 << 20),
+        batch_bytes_max=20,
+        dissemination_batch_bytes_max=50,
+        client_timeout_ms=40,
+        catch_up_delay_ms=5,
+        suspect_timeout_ms=200,
+        heartbeat_interval_ms=100,
+    )
+    def snapshots(self) -> Iterator[Fault]:
+        """A former leader installs a snapshot of later decisions."""
+        if self._down_max > 1 and self._rng.random() < 0.7:  # This attack needs five replicas.
             yield from self._attacks(1, self._decisions_of_a_later_view)
             return  # A suspicion would spoil it.
         yield from self._attacks(1, self._snapshot_breaks_off, self._source_crashes)
         yield from self._some(0, 1, self._suspect)
 
-    def _attacks_on_lost_state(self) -> Iterator[Fault]:
-        """Attack replicas that restart without their latest state."""
+    @_scenario(
+        crash_model=("epoch", "full"),
+        retained_log_bytes_max=1 << 20,
+        catch_up_delay_ms=5,
+        suspect_timeout_ms=120,
+        heartbeat_interval_ms=15,
+    )
+    def forgotten(self) -> Iterator[Fault]:
+        """A replica restarts without state that others expect it to have."""
         if self._down_max == 1:
-            yield from self._attacks_on_restarts()
+            yield from self.plots_full()
         else:
             attacks = [self._decision_forgotten]
             if not self._any_may_crash:
                 attacks = [self._ack_outlived, self._forgotten_promise]
             yield from self._attacks(1, *attacks)
 
-    def _attacks_on_checkpoints(self) -> Iterator[Fault]:
-        if not self._has_leader:
-            return self._attacks(1, self._skip_outlived, self._revokers_in_turn)
-        return self._attacks(1, *[self._vote_outlived] * 3, self._voter_between_rivals)
-
-    def _squeezes(self) -> Iterator[Fault]:
-        """Make hosts lag behind, so that they have to catch up a lot."""
+    @_scenario(
+        crash_model=CRASH_MODELS,
+        pending_requests_max=(1, 4, 65536),
+        window=(2, 5),
+        batch_bytes_max=(20, 90),
+        dissemination_batch_bytes_max=(50, 200),
+        frame_bytes_max=(600, 600, 1000),
+        # The log must last until all chunks of a snapshot have arrived.
+        retained_log_bytes_max=1 << 20,
+        network=partial(any_network, back_pressure=True),
+        is_encoded=True,
+    )
+    def tight(self) -> Iterator[Fault]:
+        """Small limits on frames, logs and queues."""
         crash_model = self._system.config.crash_model
         crashes = () if crash_model == "crash_stop" else (self._crash_and_return,) * 2
         faults = [*self._some(2, 8, self._suspect, self._cut, self._cut, self._slow, *crashes)]
         yield from self._long_gap() if self._down_max > 1 and self._rng.random() < 0.5 else faults
 
-    def _long_gap(self) -> Iterator[Fault]:
-        """Let a host miss some values and accept many more, which it must then put in a promise."""
-        host, candidate = self._rng.sample(self._hosts[1:], 2)
-        at_s, cut = self._time() / 8, partial(self._system.cut, host)
-        yield Fault(at_s, f"cut host {host} from all", cut)
-        yield Fault(at_s + 0.01, "heal all cuts", self._system.reconnect)
-        yield Fault(at_s + 0.01, f"cut host {host} from all one-way", partial(cut, one_way=True))
-        lag = partial(self._system.cut, candidate)  # A promise covers what the candidate lacks.
-        yield Fault(at_s + 0.01, f"cut host {candidate} from all", lag)
-        self.faults_s = 2 * FAULTS_S
-        yield Fault(self.faults_s, "heal all cuts", self._system.reconnect)
-        yield self._suspicion(candidate, self.faults_s)
+    @_scenario()
+    def isolated(self) -> Iterator[Fault]:
+        """A minority stays partitioned, and the majority must make progress."""
+        yield from self._some(1, 4, self._suspect, self._cut)
+        self._isolated = self._draw_isolated()
 
-    def _broken_connections(self) -> Iterator[Fault]:
-        """Break connections of hosts that are up, and of some that crash."""
+    @_scenario()
+    def connections(self) -> Iterator[Fault]:
+        """Connections break, with or without a crash of their host."""
         yield from self._some(3, 10, self._disconnect, self._disconnect, self._suspect, self._cut)
         for host in self._rng.sample(self._hosts, self._rng.randint(0, self._down_max)):
             at_s = self._time()
             yield self._crash(host, at_s)
             yield self._disconnection(host, at_s)
 
-    def _attacks_on_reads(self) -> Iterator[Fault]:
-        """Depose leaders that still read, and change the speed of clocks."""
+    @_scenario(
+        **ONE_KEY,
+        kv_get_fraction=(0.5, 0.9, 0.98),
+        reads_from=reads_except("log"),
+        crash_model=CRASH_MODELS,
+        client_actors=2,
+        client_timeout_ms=40,
+        suspect_timeout_ms=200,
+        heartbeat_interval_ms=(50, 100),
+        # An instance that its leader has given up stays in the log until the next write.
+        retained_log_bytes_max=(2000, 1 << 20),
+        journal_bytes_max=(1, 500, 1 << 20),
+    )
+    def reads(self) -> Iterator[Fault]:
+        """Lease reads and quorum reads, under leader changes and clock drift."""
         for host in self._hosts:
             yield self._clock_speed(host, self._rng.uniform(0.9, 1.1))
         may_restart = self._system.can_restart(0)
@@ -215,24 +279,9 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks, OwnerAttacks):
                 kinds.append(self._crash_and_return)
             yield from self._some(3, 10, *kinds)
 
-    def _attacks_on_stale_readers(self) -> Iterator[Fault]:
-        if self._system.config.reads_from != "leader":
-            yield from self._attacks(
-                2, self._cut_off_readers, self._late_read_index, self._instances_given_up
-            )
-            return
-        kinds: list[Draw] = [self._late_grants] * 2  # It needs more cases than others.
-        kinds += [self._distant_hosts, self._early_candidate, self._ignored_candidate]
-        if self._down_max > 1:  # Among three, whoever accepts a value knows that it is decided.
-            kinds += [self._new_reader] * 3
-        if self._system.can_restart(0):
-            kinds += [self._forgotten_lease] * 2  # Only some cases may restart hosts.
-        yield from self._attacks(1, *kinds)
-
-    # --- Long faults ---
-
-    def _outages(self) -> Iterator[Fault]:
-        """Separate all hosts for up to a minute, or cut off one leader after the other."""
+    @_scenario(**LONG_TIMEOUTS, network=wide_network, awaits_leader=True)
+    def outages(self) -> Iterator[Fault]:
+        """No quorum for up to a minute, or one leader after another is partitioned."""
         if self._rng.random() < 0.5:
             yield from self._separation()
             self.faults_s = self._rng.uniform(20.0, 60.0)
@@ -242,23 +291,11 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks, OwnerAttacks):
             yield self._reconnection(turn * LEADER_S + 0.8 * LEADER_S)
         self.faults_s = LEADERS * LEADER_S
 
-    def _separation(self) -> Iterator[Fault]:
-        """Separate all hosts. One lags and receives from the others, but gets no answers."""
-        lagging, at_s = self._host(), self._rng.uniform(0.5, 1.5)
-        yield self._division([lagging], self._others(lagging), after_s=at_s)
-        yield self._reconnection(2 * at_s)
-        for host in self._hosts:
-            unreached = self._others(host, lagging)
-            yield self._division([host], unreached, one_way=True, after_s=2 * at_s)
-        yield self._suspicion(self._host(), 3 * at_s)
+    @_scenario(**LONG_TIMEOUTS, network=wide_network)
+    def links(self) -> Iterator[Fault]:
+        """Partial partitions that leave the leader a quorum, so it must not be replaced.
 
-    def _cut_off_leader(self) -> None:
-        self._system.cut(self._system.leader)
-
-    def _broken_links(self) -> Iterator[Fault]:
-        """Cut links twice, but none between the leader and the hosts that it needs at the time.
-
-        Connections break, too, and are restored at once.
+        Links are cut twice. Connections break, too, and are restored at once.
         """
         leader, *others = self._shuffled()
         if self.can_split_votes and leader != 0:  # Entries of the first leader would defeat it.
@@ -282,13 +319,183 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks, OwnerAttacks):
                 if may_cut and not is_needed and self._rng.random() < 0.7:
                     yield self._division([one], [other], one_way=True, after_s=starts_s)
 
-    def _idle_period(self) -> Iterator[Fault]:
-        """Change the leader, and pause the clients. It must stay, also when they return."""
+    @_scenario(
+        crash_model=CRASH_MODELS,
+        **ONE_KEY,
+        kv_get_fraction=(0.5, 0.95, 0.95),
+        reads_from=reads_except("log"),
+        accept_to=("all", "leader", "leader"),
+        window=5,
+        clients=8,
+        client_actors=2,
+        client_timeout_ms=20,
+        catch_up_delay_ms=5,
+        suspect_timeout_ms=150,
+        heartbeat_interval_ms=LEASE_S * 1e3 / LEASE_HEARTBEATS,
+        network=timely_network,
+    )
+    def plots_reads(self) -> Iterator[Fault]:
+        """Adversarial scenarios in which stale replicas serve local reads."""
+        if self._system.config.reads_from != "leader":
+            yield from self._attacks(
+                2, self._cut_off_readers, self._late_read_index, self._instances_given_up
+            )
+            return
+        kinds: list[Draw] = [self._late_grants] * 2  # It needs more cases than others.
+        kinds += [self._distant_hosts, self._early_candidate, self._ignored_candidate]
+        if self._down_max > 1:  # Among three, whoever accepts a value knows that it is decided.
+            kinds += [self._new_reader] * 3
+        if self._system.can_restart(0):
+            kinds += [self._forgotten_lease] * 2  # Only some cases may restart hosts.
+        yield from self._attacks(1, *kinds)
+
+    @_scenario(
+        crash_model=("epoch", "full", "full"),
+        window=5,
+        clients=5,
+        batch_bytes_max=20,
+        dissemination_batch_bytes_max=50,
+        dissemination_window=1,
+        journal_bytes_max=(1, 1, 500),
+        retransmit_timeout_ms=50,
+        catch_up_delay_ms=5,
+        suspect_timeout_ms=120,
+        heartbeat_interval_ms=60,
+        **ONE_KEY,
+        kv_get_fraction=0.2,
+        reads_from=reads_except("leader"),
+    )
+    def plots_restarts(self) -> Iterator[Fault]:
+        """Adversarial scenarios in which restarted hosts reach only some others."""
+        kinds = self._return_to_a_former_leader, self._gap_in_a_journal, self._lonely_host
+        return self._attacks(2, *kinds)
+
+    @_scenario(
+        **MANY_OPEN,
+        requests_per_frame_max=1,  # Otherwise leaders propose the same batches.
+        suspect_timeout_ms=120,
+        network=timely_network,
+    )
+    def rivals(self) -> Iterator[Fault]:
+        """Leaders propose different values in an instance, and the next must pick one."""
+        return self._attacks(1, self._rival_values)
+
+    @_scenario(**STABLE_VIEWS, crash_model="full", network=timely_network, extra_for="all")
+    def unsynced(self) -> Iterator[Fault]:
+        """A replica crashes before it syncs decisions that it has announced (full)."""
+        return self._long_attack(self._announcement_outlived)
+
+    @_scenario(**STABLE_VIEWS, crash_model="epoch", network=timely_network, extra_for="all")
+    def promises(self) -> Iterator[Fault]:
+        """A replica restarts after a promise that only the candidate knows (epoch)."""
+        return self._long_attack(self._promise_outlived)
+
+    @_scenario(
+        **SMALL_FRAMES | {"journal_bytes_max": 1},
+        crash_model="full",
+        network=timely_network,
+        extra_for="all",
+    )
+    def checkpoints(self) -> Iterator[Fault]:
+        """A replica restarts from a checkpoint that it wrote right after a vote (full)."""
+        if not self._has_leader:
+            return self._attacks(1, self._skip_outlived, self._revokers_in_turn)
+        return self._attacks(1, *[self._vote_outlived] * 3, self._voter_between_rivals)
+
+    @_scenario(**LONG_TIMEOUTS, **GROUPS, network=timely_network, extra_for="all")
+    def idle(self) -> Iterator[Fault]:
+        """No requests for many timeouts, during which no leader must be replaced."""
         yield self._suspicion(self._host(), self._time() / 8)
         clients, self.faults_s = NodeId("client_actor", 0), 4 * LEADER_S
         yield Fault(self._time() / 4, "pause the clients", partial(self._system.pause, clients))
         yield Fault(self.faults_s, "resume the clients", partial(self._system.resume, clients))
         self.leader_stays_s = 2 * LEADER_S, inf  # Raft may need several elections before.
+
+    @_scenario(
+        crash_model="full", suspect_timeout_ms=120, retransmit_timeout_ms=20, extra_for="raft"
+    )
+    def split_votes(self) -> Iterator[Fault]:
+        """Two candidates compete, and a voter restarts between their requests (full)."""
+        return self._attacks(1, self._voter_between_rivals)
+
+    @_scenario(**SMALL_FRAMES, network=timely_network, extra_for="raft")
+    def terms(self) -> Iterator[Fault]:
+        """A candidate crashes, and leaves a bare majority in different terms."""
+        return self._attacks(1, self._minority_in_a_later_term)
+
+    @_scenario(**SMALL_FRAMES, crash_model="full", network=timely_network, extra_for="mencius")
+    def skips(self) -> Iterator[Fault]:
+        """An owner restarts after a skip, and gets requests before any other message (full)."""
+        return self._attacks(1, self._skip_outlived)
+
+    @_scenario(**SMALL_FRAMES, crash_model="full", network=timely_network, extra_for="mencius")
+    def fills(self) -> Iterator[Fault]:
+        """Replicas restart after voting for a revoker, and then promise the next one (full)."""
+        return self._attacks(1, self._revokers_in_turn)
+
+    @_scenario(**SMALL_FRAMES, network=timely_network, extra_for="mencius", is_encoded=True)
+    def revokers(self) -> Iterator[Fault]:
+        """Two replicas revoke an owner in turn, whose suggestions do not fit a frame."""
+        return self._attacks(1, self._revokers_in_turn)
+
+    @_scenario(**GROUPS, **MANY_KEYS, extra_for="groups")
+    def groups(self) -> Iterator[Fault]:
+        """Several groups share the hosts, which crash, pause and lose their links."""
+        return chain(self.crash(), self._disturbances())
+
+    @_scenario(**GROUPS, crash_model=("epoch", "full", "full"), **MANY_KEYS, extra_for="groups")
+    def groups_restarts(self) -> Iterator[Fault]:
+        """Several groups share the hosts and their journals, and hosts restart."""
+        return chain(self.full(), self._disturbances())
+
+    # --- Parts of scenarios ---
+
+    def _some(self, least: int, most: int, *kinds: Draw) -> Iterator[Fault]:
+        for _ in range(self._rng.randint(least, most)):
+            yield from self._rng.choice(kinds)()
+
+    def _disturbances(self) -> Iterator[Fault]:
+        return self._some(1, 5, self._suspect, self._cut, self._pause, self._disconnect)
+
+    def _crashes_for_good(self) -> Iterator[Fault]:
+        for host in self._rng.sample(self._hosts, self._rng.randint(1, self._down_max)):
+            yield self._crash(host, self._time())
+
+    def _attacks(self, most: int, *kinds: Draw) -> Iterator[Fault]:
+        """Draw 1 to `most` attacks. Each begins when the previous one has ended."""
+        attacks = (self._rng.choice(kinds)() for _ in range(self._rng.randint(1, most)))
+        for number, fault in enumerate(chain.from_iterable(attacks)):
+            yield fault._replace(follows=number > 0)
+
+    def _long_attack(self, kind: Draw) -> Iterator[Fault]:
+        self.faults_s = 2 * FAULTS_S
+        return self._attacks(1, kind)
+
+    def _long_gap(self) -> Iterator[Fault]:
+        """Let a host miss some values and accept many more, which it must then put in a promise."""
+        host, candidate = self._rng.sample(self._hosts[1:], 2)
+        at_s, cut = self._time() / 8, partial(self._system.cut, host)
+        yield Fault(at_s, f"cut host {host} from all", cut)
+        yield Fault(at_s + 0.01, "heal all cuts", self._system.reconnect)
+        yield Fault(at_s + 0.01, f"cut host {host} from all one-way", partial(cut, one_way=True))
+        lag = partial(self._system.cut, candidate)  # A promise covers what the candidate lacks.
+        yield Fault(at_s + 0.01, f"cut host {candidate} from all", lag)
+        self.faults_s = 2 * FAULTS_S
+        yield Fault(self.faults_s, "heal all cuts", self._system.reconnect)
+        yield self._suspicion(candidate, self.faults_s)
+
+    def _separation(self) -> Iterator[Fault]:
+        """Separate all hosts. One lags and receives from the others, but gets no answers."""
+        lagging, at_s = self._host(), self._rng.uniform(0.5, 1.5)
+        yield self._division([lagging], self._others(lagging), after_s=at_s)
+        yield self._reconnection(2 * at_s)
+        for host in self._hosts:
+            unreached = self._others(host, lagging)
+            yield self._division([host], unreached, one_way=True, after_s=2 * at_s)
+        yield self._suspicion(self._host(), 3 * at_s)
+
+    def _cut_off_leader(self) -> None:
+        self._system.cut(self._system.leader)
 
     # --- Links that stay cut ---
 

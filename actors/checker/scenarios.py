@@ -17,16 +17,14 @@ from functools import partial
 from itertools import chain, product
 from typing import NamedTuple, cast
 
-from msgspec.structs import replace
-
 from actors.checker.checkers import check_all, leadership, liveness
 from actors.checker.faults import FAULTS_S, FaultScheduler
 from actors.checker.groups import GroupsRecorder, partition
 from actors.checker.history import History, RecordedClients, Recorder
 from actors.checker.memory import memory
-from actors.checker.nemesis import FaultGenerator
+from actors.checker.nemesis import CATALOGUE, FaultGenerator
 from actors.checker.proofs import completed, explained, snapshots, stall
-from actors.checker.settings import draw_config, draw_network
+from actors.checker.settings import draw_config
 from actors.checker.violations import Fact, Violation, checker_of, proof_of, worst_first
 from actors.protocols.groups.nodes import replicas_by_group
 from actors.protocols.groups.replica import GroupedReplica
@@ -57,58 +55,16 @@ SOUND_DELAY_S = 0.001
 REQUESTS = 50
 
 SCENARIOS = {
-    "all": "all scenarios below except none, in turn",
-    "none": "no faults",
-    "network": "lost, duplicated and reordered messages; cut and slow links",
-    "views": "frequent view changes, caused by false suspicions and cut links",
-    "crash": "up to f hosts crash and do not restart",
-    "epoch": "hosts crash and restart without their votes (crash_model epoch)",
-    "full": "hosts crash and restart from their journals, sometimes all at once (crash_model full)",
-    "slow": "paused hosts, slow hosts and clock drift",
-    "plots": "adversarial scenarios: faults that wait for a state, such as a crash after a promise",
-    "plots-epoch": "adversarial scenarios with restarts that lose all votes (crash_model epoch)",
-    "plots-full": "adversarial scenarios with restarts from the journal (crash_model full)",
-    "snapshots": "a former leader installs a snapshot of later decisions",
-    "forgotten": "a replica restarts without state that others expect it to have",
-    "tight": "small limits on frames, logs and queues",
-    "isolated": "a minority stays partitioned, and the majority must make progress",
-    "connections": "connections break, with or without a crash of their host",
-    "reads": "lease reads and quorum reads, under leader changes and clock drift",
-    "outages": "no quorum for up to a minute, or one leader after another is partitioned",
-    "links": "partial partitions that leave the leader a quorum, so it must not be replaced",
-    "plots-reads": "adversarial scenarios in which stale replicas serve local reads",
-    "plots-restarts": "adversarial scenarios in which restarted hosts reach only some others",
-    "rivals": "leaders propose different values in an instance, and the next must pick one",
-    "unsynced": "a replica crashes before it syncs decisions that it has announced (full)",
-    "promises": "a replica restarts after a promise that only the candidate knows (epoch)",
-    "split-votes": "two candidates compete, and a voter restarts between their requests (full)",
-    "terms": "a candidate crashes, and leaves a bare majority in different terms",
-    "checkpoints": "a replica restarts from a checkpoint that it wrote right after a vote (full)",
-    "skips": "an owner restarts after a skip, and gets requests before any other message (full)",
-    "fills": "replicas restart after voting for a revoker, and then promise the next one (full)",
-    "revokers": "two replicas revoke an owner in turn, whose suggestions do not fit a frame",
-    "idle": "no requests for many timeouts, during which no leader must be replaced",
-    "groups": "several groups share the hosts, which crash, pause and lose their links",
-    "groups-restarts": "several groups share the hosts and their journals, and hosts restart",
+    "all": "All scenarios below except none, in turn.",
+    **{
+        name: (scenario.faults.__doc__ or "").partition("\n")[0]
+        for name, scenario in CATALOGUE.items()
+    },
 }
-"""Kinds of faults, by name."""
-
-GROUP_SCENARIOS = ("groups", "groups-restarts")
-
-_OWN_SCENARIOS = {"raft": ("split-votes", "terms"), "mencius": ("skips", "fills", "revokers")}
-"""Scenarios that attack the rules of one specification."""
-
-EXTRA_SCENARIOS = (
-    *("unsynced", "promises", "checkpoints", "idle"),
-    *chain(*_OWN_SCENARIOS.values(), GROUP_SCENARIOS),
-)
-"""Scenarios that the last seed of each rotation runs in addition to its own.
-
-A new scenario belongs here. In the rotation, it would change the case of every seed.
-"""
+"""The description of each kind of faults, by name."""
 
 SCENARIOS_IN_TURN = (
-    *(scenario for scenario in SCENARIOS if scenario not in ("all", "none", *EXTRA_SCENARIOS)),
+    *(name for name, scenario in CATALOGUE.items() if name != "none" and not scenario.extra_for),
     "plots-epoch",  # It needs more cases than others to find a bug.
 )
 
@@ -118,13 +74,11 @@ _DRAWN = ("network", "views", "crash", "epoch", "full", "slow", "plots")
 
 
 def extra_scenarios(protocol: str) -> list[str]:
-    """Return the extra scenarios, except those for a feature that the protocol is known to lack."""
+    """Return the scenarios that the last seed of each rotation runs in addition to its own."""
     found = PROTOCOLS.find(protocol)
-    useless = set() if found.can_form_groups else {*GROUP_SCENARIOS}
-    for specification, scenarios in _OWN_SCENARIOS.items():
-        if (found.specification or "raft") != specification:  # It may use Raft's log undeclared.
-            useless.update(scenarios)
-    return [scenario for scenario in EXTRA_SCENARIOS if scenario not in useless]
+    kinds = ["all", found.specification or "raft"]  # It may use Raft's log undeclared.
+    kinds += ["groups"] if found.can_form_groups else []
+    return [name for name, scenario in CATALOGUE.items() if scenario.extra_for in kinds]
 
 
 def sizes_in_turn(seed: int) -> tuple[int, int]:
@@ -149,7 +103,7 @@ class Case(NamedTuple):
     @property
     def has_groups(self) -> bool:
         """Whether its system has several groups."""
-        draws_groups = self.scenario in ("idle", *GROUP_SCENARIOS)
+        draws_groups = self.scenario in CATALOGUE and "groups" in CATALOGUE[self.scenario].settings
         return draws_groups and PROTOCOLS.find(self.protocol).can_form_groups
 
 
@@ -200,35 +154,28 @@ class _Run:
     def __init__(self, case: Case, log: Log | None, recording: Recording | None) -> None:
         self._case = case
         # Seed 7 is a different case for each protocol and number of replicas.
-        self._rng = random.Random(f"{case.seed} {case.protocol} {case.replicas} {case.scenario}")  # noqa: S311 - reproducible by design.
-        self._scenario = self._rng.choice(_DRAWN) if case.scenario == "all" else case.scenario
-        if case.scenario == "all" and self._scenario == "plots":
-            self._scenario = self._rng.choice(_ADVERSARIAL)
-        self._config = draw_config(
-            case.seed, case.protocol, case.replicas, self._scenario, self._rng
-        )
-        protocol = PROTOCOLS.find(case.protocol)
-        options = protocol.checked_options[case.seed % len(protocol.checked_options)]
-        self._config = replace(self._config, protocol_options=options)
-        if self._config.crash_model not in protocol.crash_models:
-            self._config = replace(self._config, crash_model=protocol.strongest_crash_model)
-        network = draw_network(self._scenario, self._rng)
-        encoded = case.seed % 16 == 0 or self._scenario in ("tight", "revokers")
+        rng = random.Random(f"{case.seed} {case.protocol} {case.replicas} {case.scenario}")  # noqa: S311 - reproducible by design.
+        name = rng.choice(_DRAWN) if case.scenario == "all" else case.scenario
+        if case.scenario == "all" and name == "plots":
+            name = rng.choice(_ADVERSARIAL)
+        self._scenario = scenario = CATALOGUE[name]
+        self._config = draw_config(case.seed, case.protocol, case.replicas, scenario.settings, rng)
+        encoded = case.seed % 16 == 0 or scenario.is_encoded
         frame_bytes_max = self._config.frame_bytes_max if encoded else None
         self._world = Simulator(
             case.seed,
-            network,
+            scenario.network(rng),
             log,
             frame_bytes_max,
             recording=recording,
-            messages=protocol.messages,
+            messages=PROTOCOLS.find(case.protocol).messages,
         )
         recorder_type = Recorder if self._config.group_count == 1 else GroupsRecorder
         self._recorder = recorder_type(self._config, lambda: self._world.now)
         self._system = System(self._config, world=self._world, recorder=self._recorder)
         self._hosts = range(case.replicas)
-        self._fault_generator = FaultGenerator(self._system, self._scenario, self._rng)
-        self._fault_scheduler = FaultScheduler(self._world, self._fault_generator.faults)
+        self._nemesis = FaultGenerator(self._system, name, rng)
+        self._fault_scheduler = FaultScheduler(self._world, self._nemesis.faults)
         self._fault_scheduler.begin(case.skipped_faults)
 
     # --- Running ---
@@ -237,20 +184,20 @@ class _Run:
         return [fault.description for fault in self._fault_scheduler.faults]
 
     def problems(self) -> Iterator[str]:
-        self._world.run(self._fault_generator.faults_s)
+        self._world.run(self._nemesis.faults_s)
         self._world.wait(self._have_faults_ended, FAULTS_S, STEP_S)
         self._heal()
         healed_at_s = self._world.now
-        if self._scenario == "outages":
+        if self._scenario.awaits_leader:
             yield from self._late_leader()
-            if self._fault_generator.can_split_votes:
+            if self._nemesis.can_split_votes:
                 healed_at_s = self._world.now
-        self._fault_generator.isolate()
+        self._nemesis.isolate()
         # Ignore replies that were sent before the network recovered.
         expect_answers = partial(self._recorder.silent.update, self._hosts)
         self._world.schedule(healed_at_s + STEP_S, expect_answers)
         awaited = "" if self._wait_for_progress() else f": {self._unsettled()}"
-        if self._scenario == "outages" and not awaited:
+        if self._scenario.awaits_leader and not awaited:
             self._system.cut(leader := self._system.leader)
             yield from self._late_leader(instead_of=leader)
         self._system.reconnect()
@@ -301,7 +248,7 @@ class _Run:
             workload = SERVICES.find(self._config.service).workload(self._config)
             yield from partition(histories, workload)
         for history in histories:
-            replaced = leadership(history, *self._fault_generator.leader_stays_s)
+            replaced = leadership(history, *self._nemesis.leader_stays_s)
             yield from (completed(history, each) for each in check_all(history) + replaced)
 
     def _have_faults_ended(self) -> bool:
@@ -328,7 +275,7 @@ class _Run:
             leader = self._system.leader
             return leader != instead_of and self._system.statuses[leader].is_leader
 
-        can_split = self._fault_generator.can_split_votes
+        can_split = self._nemesis.can_split_votes
         timeouts = RANDOM_LEADER_TIMEOUTS if can_split else LEADER_TIMEOUTS
         bound_s = timeouts * self._config.suspect_timeout_ms / 1e3
         if not self._world.wait(is_led, bound_s, STEP_S):
@@ -354,7 +301,7 @@ class _Run:
 
     @property
     def _crashes(self) -> int:
-        return self._fault_generator.restarts + len(self._hosts) - len(self._recovered)
+        return self._nemesis.restarts + len(self._hosts) - len(self._recovered)
 
     def _silent_hosts(self) -> list[ReplicaId]:
         """Send a request to each host that has not served a client. Return those without reply."""
@@ -423,7 +370,7 @@ class _Run:
             found["ids ordered twice"] += int(counts.get("ids_repeated", 0))
         found["local reads"] = int(self._system.reads.sum())
         found["cases with groups"] = int(self._case.has_groups)
-        found["restarts"] = self._fault_generator.restarts
+        found["restarts"] = self._nemesis.restarts
         found["crashes"] = self._crashes
         finished = self._fault_scheduler.attacks_finished
         found["adversarial scenarios finished"] = int(finished)
