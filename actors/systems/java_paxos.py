@@ -18,12 +18,13 @@ import struct
 import subprocess
 from collections.abc import Mapping
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import msgspec
 
 from actors.protocols.config import WorkloadConfig
-from actors.systems.system import Deployment, Host, Operation
+from actors.protocols.registry import PROTOCOLS
+from actors.systems.system import Deployment, Host, Operation, System
 
 _CLIENT = struct.Struct(">q")
 _INT = struct.Struct(">i")
@@ -60,12 +61,24 @@ class JavaPaxos(NamedTuple):
     prefixes_size: bool
     """Whether the size of a request precedes it."""
 
-    @property
-    def installation(self) -> str:
-        """What to do if the build is missing."""
-        return (
-            f"install Java, compile a clone of github.com/{self.repository} into its folder bin, "
-            f"and set {self.variable} to the clone"
+    def system(self, resembles: str, name: str, **fields: Any) -> System:
+        """Return it as a system, given our protocol of the same paper and its `name` there."""
+        return System(
+            f"{resembles}_java",
+            f"the authors' {name}, in your build",
+            self.version,
+            self.command,
+            self.connect,
+            self.leads,
+            installation=f"install Java, compile a clone of github.com/{self.repository} into its "
+            f"folder bin, and set {self.variable} to the clone",
+            options=Options,
+            label=f"{name} (Java)",
+            paper=PROTOCOLS.find(resembles).paper,
+            resembles=resembles,
+            refusal=self.refusal,
+            restarts=False,
+            **fields,
         )
 
     def version(self, options: Options) -> str:

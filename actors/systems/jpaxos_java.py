@@ -1,8 +1,6 @@
 """The authors' JPaxos, in the user's build. Tested with commit cad0038."""
 
-from actors.protocols.registry import PROTOCOLS
-from actors.systems.java_paxos import JavaPaxos, Options
-from actors.systems.system import System
+from actors.systems.java_paxos import JavaPaxos
 
 # "View prepared" has the first marker. Periodic statistics have the second.
 _LOGGING = """<configuration>
@@ -29,19 +27,4 @@ JPAXOS = JavaPaxos(
     prefixes_size=False,
 )
 
-SYSTEM = System(
-    "jpaxos_java",
-    "the authors' JPaxos, in your build",
-    JPAXOS.version,
-    JPAXOS.command,
-    JPAXOS.connect,
-    JPAXOS.leads,
-    installation=JPAXOS.installation,
-    options=Options,
-    label="JPaxos (Java)",
-    colour="#003F66",
-    paper=PROTOCOLS.find("jpaxos").paper,
-    resembles="jpaxos",
-    refusal=JPAXOS.refusal,
-    restarts=False,
-)
+SYSTEM = JPAXOS.system("jpaxos", "JPaxos", colour="#003F66")

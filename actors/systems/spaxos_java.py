@@ -1,8 +1,6 @@
 """The authors' S-Paxos, in the user's build. Tested with commit 915a994."""
 
-from actors.protocols.registry import PROTOCOLS
-from actors.systems.java_paxos import JavaPaxos, Options
-from actors.systems.system import System
+from actors.systems.java_paxos import JavaPaxos
 
 _LOGGING = """handlers = java.util.logging.ConsoleHandler
 java.util.logging.SimpleFormatter.format = %4$s %5$s%6$s%n
@@ -19,20 +17,4 @@ SPAXOS = JavaPaxos(
     prefixes_size=True,
 )
 
-SYSTEM = System(
-    "spaxos_java",
-    "the authors' S-Paxos, in your build",
-    SPAXOS.version,
-    SPAXOS.command,
-    SPAXOS.connect,
-    SPAXOS.leads,
-    installation=SPAXOS.installation,
-    options=Options,
-    spreads_clients=True,
-    label="S-Paxos (Java)",
-    colour="#8A3C00",
-    paper=PROTOCOLS.find("spaxos").paper,
-    resembles="spaxos",
-    refusal=SPAXOS.refusal,
-    restarts=False,
-)
+SYSTEM = SPAXOS.system("spaxos", "S-Paxos", colour="#8A3C00", spreads_clients=True)
