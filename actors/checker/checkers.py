@@ -34,7 +34,6 @@ from actors.protocols.types import ReplicaId, leader_of
 
 SHOWN_BYTES = 24
 
-
 P = ParamSpec("P")
 
 

@@ -342,7 +342,6 @@ class RecordedClients(ClientPool):
         role, go_to = protocol.client_facing_role, protocol.clients_go_to
         super().__init__(client_actor, config, workload, role, go_to, routing=routing_type(config))
         self._recorder = recorder
-        self._config = config
 
     def hosts_of_last_requests(self) -> set[ReplicaId]:
         """Return the hosts that `ask_again` reaches: those of the groups that were used last."""

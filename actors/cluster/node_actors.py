@@ -14,7 +14,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import AsyncExitStack, suppress
 from functools import cache, partial
 from pathlib import Path
-from typing import Any, NamedTuple, Protocol
+from typing import Any, NamedTuple
 
 import numpy.ma  # noqa: F401 - np.unique imports it when first called, which delayed a failover.
 import ray
@@ -26,8 +26,8 @@ from actors.host_limits.actor_limits import ActorLimits
 from actors.host_limits.limited_runner import LimitedNodeRunner
 from actors.host_limits.resource_budget import BUDGET_SUFFIX, HostResources
 from actors.protocols.clients.answer_log import Answers, Rows
-from actors.protocols.clients.client_pool import ClientPool
-from actors.protocols.clients.latency_histogram import Counts, LatencyTable, LatencyTimeline
+from actors.protocols.clients.client_pool import ClientPool, Load
+from actors.protocols.clients.latency_histogram import Counts, LatencyTable
 from actors.protocols.clients.loading import loading_failure
 from actors.protocols.clients.operation_latency import OperationLatencies
 from actors.protocols.clients.regions import parse
@@ -184,26 +184,6 @@ class RunActor:
             self._undo.callback(operating_system.pin_thread, cores)
             if not operating_system.pin_thread(own):  # This thread does all the work.
                 raise ClusterError("only Linux can pin hosts to cores; set cores_per_host=0")
-
-
-class Load(Protocol):
-    """The clients of a client actor."""
-
-    latencies: LatencyTimeline
-
-    @property
-    def outstanding(self) -> int:
-        """Requests sent and not answered."""
-
-    @property
-    def loaded_share(self) -> float:
-        """The answered share of the requests that load a store."""
-
-    def stop(self) -> None:
-        """Send no new requests."""
-
-    def unsent(self, load_s: float) -> LatencyTable:
-        """Return how long requests had waited for a free client when the load ended."""
 
 
 class LoadActor(RunActor):

@@ -12,7 +12,9 @@ from importlib.util import find_spec
 from types import ModuleType
 
 MOVED = {
+    "actors.cluster.real_systems.socket_traffic": "actors.cluster.real_systems.host_node",
     "actors.extensions": "actors.plugins.extensions",
+    "actors.protocols.clients.last_requests": "actors.protocols.clients.router",
     "actors.protocols.clients.run_verdict": "actors.protocols.verdict.run_verdict",
     "actors.protocols.execution.linearizability": "actors.protocols.verdict.linearizability",
     "actors.protocols.execution.safety_check": "actors.protocols.verdict.safety_check",

@@ -15,12 +15,9 @@ import numpy as np
 
 from actors.cluster.real_systems.supervisor import NO_ANSWER
 from actors.protocols.clients.answer_log import Rows
-from actors.protocols.clients.arrivals import Floats
-from actors.protocols.clients.client_pool import client_range, make_arrival_process
-from actors.protocols.clients.latency_histogram import LatencyTable, LatencyTimeline
-from actors.protocols.clients.loading import loading_requests
+from actors.protocols.clients.client_pool import Load
 from actors.protocols.execution.service import REPLY_PREFIX_BYTES, ReadBackWorkload, Workload
-from actors.protocols.request_batch import U32
+from actors.protocols.request_batch import U32, U32s
 from actors.protocols.types import NodeId, ReplicaId, format_error
 from actors.protocols.verdict.history_verdict import HistoryRecorder
 from actors.runtime.metrics import BIN_S
@@ -34,7 +31,6 @@ RETRY_DELAY_S = 0.02
 
 PROBE_INTERVAL_S = 0.5
 """How long after its last error one client tries a host again."""
-
 
 READERS_MAX = 32
 """How many clients read the keys back."""
@@ -93,36 +89,31 @@ class _Client:
         self.connections: dict[ReplicaId, Connection] = {}
 
 
-class SystemClients(SampledRunner):
+class SystemClients(Load, SampledRunner):
     """The clients of one client actor. Call `connect` before `start`."""
 
     def __init__(
         self, number: int, system: System, deployment: Deployment, workload: Workload
     ) -> None:
-        super().__init__(NodeId("client_actor", number))
-        self._config = config = deployment.config
-        self.latencies, self.service_times = LatencyTimeline(), LatencyTimeline()
+        config = deployment.config
+        Load.__init__(self, number, config, workload)
+        SampledRunner.__init__(self, NodeId("client_actor", number))
         self.recorder = HistoryRecorder(workload, config.client_actors)
-        self.outstanding = 0
-        self.started_at = 0.0
         self.errors: Counter[str] = Counter()
         """How often each error occurred under load."""
-        self.is_running = False
+        self._outstanding = 0
         self._timeout_s = config.client_timeout_ms / 1e3
         self.routes = Routes(config.replicas, self._timeout_s)
-        self._system, self._deployment, self._workload = system, deployment, workload
-        self._loading = loading_requests(workload)
+        self._system, self._deployment = system, deployment
         self._clients = {
             client: _Client(client, operations_of(client, workload, config))
-            for client in client_range(config, number)
+            for client in self._ids.tolist()
         }
         self._spreads_all = system.spreads_clients or system.leads is None
         self._spreads_reads = config.reads_from == "any_replica"
-        self._arrivals = make_arrival_process(config, number)
         self._arrival_timer: asyncio.TimerHandle | None = None
         self._tasks: set[asyncio.Task[None]] = set()
         self._counts = dict.fromkeys(_COUNTS, 0)
-        self._abandoned_since: list[float] = []
         # Arrays are slow for single values, so the latencies of a bin are recorded together.
         self._bin = 0
         self._response_times_s: list[float] = []
@@ -140,36 +131,20 @@ class SystemClients(SampledRunner):
         """Start to send requests."""
         self.started_at, self.is_running = self._clock.now(), True
         if self._config.arrival_rate_rps:
-            self._arrivals.start(np.array([*self._clients], U32), self.started_at)
+            self._arrival_process.start(self._ids, self.started_at)
             self._dispatch()
         else:
             for client in self._clients.values():
                 self._spawn(self._closed_loop(client))
 
-    def stop(self) -> None:
-        """Begin no further operation."""
-        self.is_running = False
-
     @property
-    def loaded_share(self) -> float:
-        """The share of the operations that load a store that have ended; 1 if there are none."""
-        needed = done = 0
-        for client in self._clients.values():
-            own = max(0, -((client.number - self._loading) // self._config.clients))
-            needed, done = needed + own, done + min(own, client.sequence)
-        return done / needed if needed else 1.0
+    def outstanding(self) -> int:
+        """Requests that have begun and not ended."""
+        return self._outstanding
 
-    def unsent(self, load_s: float) -> LatencyTable:
-        """Return how long the requests that will never be answered had waited at `load_s`."""
-        since: Floats = np.concatenate([self._arrivals.queued_since, self._abandoned_since])
-        waits = LatencyTimeline()
-        # At the boundary of two bins, rounding must not choose the earlier one.
-        waits.record(self.started_at + load_s - since, load_s + 1e-9)
-        return waits.table()
-
-    def gauges(self) -> dict[str, float]:
-        """Return the numbers of outstanding and of queued requests."""
-        return {"outstanding": self.outstanding, "waiting": self._arrivals.queued_requests}
+    def completed_per_client(self) -> U32s:
+        """Return how many operations of each client have ended, with any outcome."""
+        return np.array([client.sequence for client in self._clients.values()], U32)
 
     def counts(self) -> dict[str, float]:
         """Return the numbers of operations by outcome, and of further attempts."""
@@ -230,17 +205,18 @@ class SystemClients(SampledRunner):
         """Give the requests that have arrived to free clients."""
         if not self.is_running:
             return
-        clients, since = self._arrivals.take_ready(self._clock.now())
+        clients, since = self._arrival_process.take_ready(self._clock.now())
         for client, arrived_at in zip(clients.tolist(), np.asarray(since).tolist(), strict=True):
             self._spawn(self._open_request(self._clients[client], arrived_at))
         if self._arrival_timer is not None:
             self._arrival_timer.cancel()
-        self._arrival_timer = self._clock.call_at(self._arrivals.next_arrival_at, self._dispatch)
+        next_at = self._arrival_process.next_arrival_at
+        self._arrival_timer = self._clock.call_at(next_at, self._dispatch)
 
     async def _open_request(self, client: _Client, arrived_at: float) -> None:
         await self._request(client, next(client.operations), arrived_at)
-        self._arrivals.release(np.array([client.number], U32))
-        if self._arrivals.queued_requests:
+        self._arrival_process.release(np.array([client.number], U32))
+        if self._arrival_process.queued_requests:
             self._dispatch()
 
     # --- One request ---
@@ -249,7 +225,7 @@ class SystemClients(SampledRunner):
         self, client: _Client, numbered: tuple[int, Operation], arrived_at: float
     ) -> None:
         """Perform operations until one succeeds or the load ends."""
-        self.outstanding += 1
+        self._outstanding += 1
         sent_at = self._clock.now()
         while not await self._operate(client, *numbered):
             if not self.is_running:
@@ -260,7 +236,7 @@ class SystemClients(SampledRunner):
             numbered = next(client.operations)
         else:
             self._record_latency(arrived_at, sent_at)
-        self.outstanding -= 1
+        self._outstanding -= 1
 
     async def _operate(self, client: _Client, sequence: int, operation: Operation) -> bool:
         """Perform one operation, and record its outcome; return whether it is ok."""

@@ -1,4 +1,4 @@
-"""What a host of a real system has of its node: cores, an interface, and a firewall for cuts."""
+"""What a host of a real system has of its node: cores, traffic, and a firewall for cuts."""
 
 import math
 import os
@@ -9,7 +9,9 @@ from collections.abc import Collection
 import psutil
 
 from actors.cluster.errors import ClusterError
-from actors.operating_system import allowed_cores
+from actors.cluster.real_systems.process import HostProcess
+from actors.host_limits.profiles import TCP_HEADER_BYTES
+from actors.operating_system import TcpCounts, allowed_cores, socket_ids, tcp_connections
 from actors.runtime.cores import cpu_quota
 from actors.runtime.machine import declared_link_mbit_s
 
@@ -89,3 +91,36 @@ class Interface:
             "network_bytes_out": found.bytes_sent,
             "network_bytes_in": found.bytes_recv,
         }
+
+
+class SocketTraffic:
+    """Counts the TCP traffic of a process, with the headers that Ethernet would add.
+
+    It serves a host that shares its interface with others. It misses what a connection carries
+    between the last sample and its end. Only Linux counts.
+    """
+
+    def __init__(self, process: HostProcess) -> None:
+        self._process = process
+        self._known: set[int] = set()
+        self._own: dict[int, TcpCounts] = {}
+        self._totals = {"network_bytes_out": 0.0, "network_bytes_in": 0.0}
+
+    def counts(self) -> dict[str, float]:
+        """Return the bytes in each direction since the first call."""
+        connections = tcp_connections()
+        if not connections.keys() <= self._known:  # The search takes long with many sockets.
+            members = (socket_ids(each.pid) for each in self._process.members)
+            own = connections.keys() & set().union(*members)
+            start = {each: TcpCounts() for each in own} if self._known else connections
+            self._own = {each: self._own.get(each, start[each]) for each in own}
+            self._known = {*connections}
+        for each in self._own.keys() & connections.keys():
+            now, before = connections[each], self._own[each]
+            sent, received, packets_out, packets_in = (
+                max(0, new - old) for new, old in zip(now, before, strict=True)
+            )
+            self._totals["network_bytes_out"] += sent + TCP_HEADER_BYTES * packets_out
+            self._totals["network_bytes_in"] += received + TCP_HEADER_BYTES * packets_in
+            self._own[each] = now
+        return dict(self._totals) if self._known else {}

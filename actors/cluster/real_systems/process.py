@@ -68,11 +68,6 @@ class HostProcess:
         self._process: subprocess.Popen[bytes] | None = None
         self._cpu_s: dict[psutil.Process, float] = {}
 
-    @property
-    def is_started(self) -> bool:
-        """Whether the process was started and has not been killed since."""
-        return self._process is not None
-
     def start(self, command: Sequence[str]) -> None:
         """Start the process in a group of its own. Raise OSError if there is no such program."""
         for reserved in self._reserved:

@@ -5,9 +5,8 @@ import math
 from contextlib import suppress
 
 from actors.cluster.errors import ClusterError
-from actors.cluster.real_systems.host_node import Interface, host_cores
+from actors.cluster.real_systems.host_node import Interface, SocketTraffic, host_cores
 from actors.cluster.real_systems.process import HostProcess
-from actors.cluster.real_systems.socket_traffic import SocketTraffic
 from actors.protocols.types import NodeId, View
 from actors.runtime.metrics import BIN_S, ActorMetrics
 from actors.runtime.sampled_runner import SampledRunner

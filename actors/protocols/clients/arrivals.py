@@ -6,7 +6,7 @@ latency starts when it arrives, so that it includes this wait.
 """
 
 from collections import deque
-from typing import NamedTuple, Protocol
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -26,31 +26,6 @@ class ReadyClients(NamedTuple):
 
     clients: U32s
     since: Floats | float
-
-
-class ArrivalProcess(Protocol):
-    """Decides which clients send, and when. Times are in seconds."""
-
-    def start(self, clients: U32s, now: float) -> None:
-        """Start with all clients free."""
-
-    def release(self, clients: U32s) -> None:
-        """Mark clients as free that have received their replies."""
-
-    def take_ready(self, now: float) -> ReadyClients:
-        """Return the clients that send now."""
-
-    @property
-    def next_arrival_at(self) -> float:
-        """When to call `take_ready` again if no client is released before; inf = never."""
-
-    @property
-    def queued_requests(self) -> int:
-        """Requests that have arrived and wait for a free client."""
-
-    @property
-    def queued_since(self) -> Floats:
-        """When each of `queued_requests` arrived."""
 
 
 class ClosedLoop:
@@ -143,3 +118,7 @@ class OpenLoop:
                 self._free.appendleft(part[count:])
             count -= len(parts[-1])
         return np.concatenate(parts) if parts else np.empty(0, U32)
+
+
+ArrivalProcess = ClosedLoop | OpenLoop
+"""Call `take_ready` after each `release`, and at `next_arrival_at`. Times are in seconds."""

@@ -5,6 +5,7 @@ this is when it is first sent. State is kept in arrays indexed by client id.
 A `Router` sends their requests to hosts, and retransmits them.
 """
 
+from abc import ABC, abstractmethod
 from collections.abc import Iterable, Sequence
 from typing import cast
 
@@ -13,12 +14,11 @@ from numpy.typing import NDArray
 
 from actors.protocols.clients.answer_log import NO_ANSWERS, AnswerLog, Answers
 from actors.protocols.clients.arrivals import ArrivalProcess, ClosedLoop, Floats, OpenLoop
-from actors.protocols.clients.last_requests import LastRequests, index_of
 from actors.protocols.clients.latency_histogram import LatencyTable, LatencyTimeline
 from actors.protocols.clients.loading import loading_requests
 from actors.protocols.clients.operation_latency import OperationLatencies, operation_latencies
 from actors.protocols.clients.retry_timeouts import CHECKS_PER_TIMEOUT
-from actors.protocols.clients.router import Router, RoutingType
+from actors.protocols.clients.router import LastRequests, Router, RoutingType, index_of
 from actors.protocols.config import Clients, WorkloadConfig
 from actors.protocols.execution.service import CheckedWorkload, ReadableWorkload, Workload
 from actors.protocols.messages import Message
@@ -53,8 +53,60 @@ def make_arrival_process(config: WorkloadConfig, client_actor: int) -> ArrivalPr
     return OpenLoop(config.arrival_rate_rps * share, rng)
 
 
-class ClientPool:
-    """The clients of one client actor."""
+class Load(ABC):
+    """The clients of one client actor, of a protocol or of a real system, and their latencies."""
+
+    def __init__(self, client_actor: int, config: WorkloadConfig, workload: Workload) -> None:
+        self.latencies = LatencyTimeline()
+        """Latencies from the arrival of a request to its reply, by time since `started_at`."""
+        self.service_times = LatencyTimeline()
+        """Open loop only: times from sending a request to its reply."""
+        self.started_at = 0.0
+        self.is_running = False
+        self._config = config
+        self._workload = workload
+        share = client_range(config, client_actor)
+        self._share = slice(share.start, share.stop)
+        self._ids: U32s = np.arange(share.start, share.stop, dtype=U32)
+        self._arrival_process = make_arrival_process(config, client_actor)
+        self._abandoned_since: list[float] = []  # When the requests arrived that were given up.
+
+    @property
+    @abstractmethod
+    def outstanding(self) -> int:
+        """Requests sent and not answered."""
+
+    @abstractmethod
+    def completed_per_client(self) -> U32s:
+        """Return how many requests of each of these clients have ended."""
+
+    def stop(self) -> None:
+        """Send no new requests. Outstanding ones continue."""
+        self.is_running = False
+
+    @property
+    def loaded_share(self) -> float:
+        """The share of these clients' requests to load a store that have ended; 1 without any."""
+        from_first = loading_requests(self._workload) - self._ids.astype(np.int64)
+        needed = np.maximum(0, -(-from_first // self._config.clients))
+        answered = np.minimum(self.completed_per_client(), needed)
+        return float(answered.sum() / needed.sum()) if needed.any() else 1.0
+
+    def unsent(self, load_s: float) -> LatencyTable:
+        """Return how long the requests that will never be answered had waited at `load_s`."""
+        since = np.append(self._arrival_process.queued_since, self._abandoned_since)
+        waits = LatencyTimeline()
+        # At the boundary of two bins, rounding must not choose the earlier one.
+        waits.record(self.started_at + load_s - since, load_s + 1e-9)
+        return waits.table()
+
+    def gauges(self) -> dict[str, float]:
+        """Return the numbers of outstanding and of queued requests."""
+        return {"outstanding": self.outstanding, "waiting": self._arrival_process.queued_requests}
+
+
+class ClientPool(Load):
+    """The clients of a protocol in one client actor."""
 
     def __init__(
         self,
@@ -66,21 +118,16 @@ class ClientPool:
         *,
         routing: RoutingType = Router,
     ) -> None:
-        share = client_range(config, client_actor)
-        self.latencies = LatencyTimeline()
-        """Latencies from the arrival of a request to its reply, by time since `start`."""
-        self.service_times = LatencyTimeline()
-        """Open loop only: times from sending a request to its reply."""
+        super().__init__(client_actor, config, workload)
         self._answer_log = (
             AnswerLog(config.client_actors, workload)
             if isinstance(workload, CheckedWorkload)
             else None
         )
-        self._share = slice(share.start, share.stop)
-        self._ids: U32s = np.arange(share.start, share.stop, dtype=U32)
-        self._workload = workload
         self._out = EffectBuffer()
-        self._requests = requests = LastRequests(client_actor, share, config.clients, workload)
+        requests = self._requests = LastRequests(
+            client_actor, self._share, config.clients, workload
+        )
         self._router = routing(config, requests, client_facing_role, clients_go_to, self._out.send)
         self._sequences, self._outstanding = requests.sequences, requests.is_outstanding
         self._sent_at, self._is_read = requests.sent_at, requests.is_read
@@ -90,11 +137,9 @@ class ClientPool:
         self._arrived_at = np.zeros(config.clients)
         self._splits_reads = config.reads_from != "log"
         self._reads_completed: U32s = np.zeros(config.clients, U32)
-        self._clients = config.clients
         self._retry_interval_s = config.client_timeout_ms / 1e3 / CHECKS_PER_TIMEOUT
         self._arrived: list[bytes] = []
         self._answered_by = np.zeros(config.clients, np.int16)
-        self._arrival_process = make_arrival_process(config, client_actor)
         self._is_open_loop = config.arrival_rate_rps > 0
         self._has_ready_clients = False  # False = no need to poll.
         # Of the last replies, until they are recorded.
@@ -102,22 +147,17 @@ class ClientPool:
         self._service_times_s: Floats | None = None
         self._last_rows = LastOccurrence(config.clients)
         self._completed = 0
-        self._running = False
-        self._now = self._started_at = self._retry_at = 0.0
+        self._now = self._retry_at = 0.0
 
     # --- Load ---
 
     def start(self, now: float) -> None:
         """Start to send requests."""
-        self._now = self._started_at = now
-        self._running = True
+        self._now = self.started_at = now
+        self.is_running = True
         self._arrival_process.start(self._ids, now)
         self._has_ready_clients = True
         self._set_timer()
-
-    def stop(self) -> None:
-        """Send no new requests. Outstanding ones are still retransmitted."""
-        self._running = False
 
     @property
     def outstanding(self) -> int:
@@ -128,24 +168,6 @@ class ClientPool:
     def retried(self) -> int:
         """Requests that were retransmitted."""
         return self._router.retried
-
-    @property
-    def loaded_share(self) -> float:
-        """The answered share of this pool's requests that load a store; 1 if it has none."""
-        from_first = loading_requests(self._workload) - self._ids.astype(np.int64)
-        needed = np.maximum(0, -(-from_first // self._clients))
-        answered = np.minimum(self.completed_per_client(), needed)
-        return float(answered.sum() / needed.sum()) if needed.any() else 1.0
-
-    def unsent(self, load_s: float) -> LatencyTable:
-        """Return how long requests had waited for a free client when `stop` ended the load.
-
-        That was `load_s` seconds after `start`.
-        """
-        waits = LatencyTimeline()
-        # At the boundary of two bins, rounding must not choose the earlier one.
-        waits.record(self._started_at + load_s - self._arrival_process.queued_since, load_s + 1e-9)
-        return waits.table()
 
     def completed_per_client(self) -> U32s:
         """Return the number of answered requests of each client in this pool."""
@@ -161,7 +183,7 @@ class ClientPool:
 
     def operation_latencies(self) -> OperationLatencies:
         """Return the latencies of reads and of writes; none if their replies cannot be checked."""
-        return operation_latencies(self._workload, self.answers(), self._started_at)
+        return operation_latencies(self._workload, self.answers(), self.started_at)
 
     # --- Events ---
 
@@ -190,7 +212,7 @@ class ClientPool:
         self._response_times_s = self._now - self._arrived_at[found]
         if self._is_open_loop:
             self._service_times_s = self._now - self._sent_at[found]
-        if self._running:
+        if self.is_running:
             self._arrival_process.release(rows)
             self._has_ready_clients = True
 
@@ -232,7 +254,7 @@ class ClientPool:
         """Send new requests. Record latencies when there is nothing to send."""
         if self._arrived:
             self._take_replies()
-        if self._has_ready_clients and self._running:
+        if self._has_ready_clients and self.is_running:
             self._send_due()
         if self._response_times_s is not None and not self._out:
             self._record_latencies(self._response_times_s)
@@ -257,15 +279,11 @@ class ClientPool:
         self._out.wake_by(ARRIVAL, self._arrival_process.next_arrival_at)
 
     def _record_latencies(self, responses_s: Floats) -> None:
-        time_s = self._now - self._started_at
+        time_s = self._now - self.started_at
         self.latencies.record(responses_s, time_s)
         if self._service_times_s is not None:
             self.service_times.record(self._service_times_s, time_s)
         self._response_times_s = self._service_times_s = None
-
-    def gauges(self) -> dict[str, float]:
-        """Return the numbers of outstanding and of queued requests."""
-        return {"outstanding": self.outstanding, "waiting": self._arrival_process.queued_requests}
 
     def counts(self) -> dict[str, float]:
         """Return the numbers of completed and of retransmitted requests."""

@@ -18,15 +18,39 @@ from numpy.typing import NDArray
 
 from actors.protocols.clients.host_choice import HostChoice
 from actors.protocols.clients.keys import partition
-from actors.protocols.clients.last_requests import LastRequests, index_of
 from actors.protocols.clients.leader_choice import LeaderChoice
 from actors.protocols.clients.retry_timeouts import RETRIES_MIN, RetryTimeouts
 from actors.protocols.config import Clients, WorkloadConfig
+from actors.protocols.execution.service import Workload
 from actors.protocols.messages import Message, Reads, Redirect, Replies, Requests
 from actors.protocols.request_batch import U32, RequestBatch, U32s
 from actors.protocols.types import NodeId, RemoteProtocolError, ReplicaId, Role
 
 SendMessage = Callable[[NodeId, Message], None]
+
+
+class LastRequests:
+    """The last request of each client, by its id. The pool numbers it, and a router sends it."""
+
+    def __init__(self, client_actor: int, share: slice, clients: int, workload: Workload) -> None:
+        self.client_actor = client_actor
+        self.workload = workload
+        """Returns the command of a request."""
+        self.share = share
+        """The clients of this client actor."""
+        self.sequences: U32s = np.zeros(clients, U32)
+        self.is_outstanding = np.zeros(clients, np.bool_)
+        self.sent_at = np.zeros(clients)
+        """When the request was first sent."""
+        self.is_read = np.zeros(clients, np.bool_)
+        """Whether the request needs no order."""
+        self.groups = np.zeros(clients, np.int16)
+        """The group that orders the request."""
+
+
+def index_of(clients: U32s) -> U32s | slice:
+    """Return an index for the rows of `clients`. For one client it is a slice, which is faster."""
+    return slice(client := clients.item(), client + 1) if len(clients) == 1 else clients
 
 
 class Routing(Protocol):

@@ -10,8 +10,7 @@ from functools import partial
 import numpy as np
 
 from actors.protocols.clients.keys import partition
-from actors.protocols.clients.last_requests import LastRequests
-from actors.protocols.clients.router import Router, SendMessage
+from actors.protocols.clients.router import LastRequests, Router, SendMessage
 from actors.protocols.config import Clients, WorkloadConfig
 from actors.protocols.groups.group import Group, groups_of
 from actors.protocols.messages import InGroup, Message

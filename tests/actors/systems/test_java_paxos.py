@@ -180,7 +180,7 @@ def test_a_real_build_serves_requests_before_and_after_its_leader_crashes(java: 
     async def find_leader() -> Host | None:
         views = {host: await java.leads(deployment, host) or 0 for host in hosts}
         leader = max(views, key=views.__getitem__)
-        return leader if views[leader] and processes[leader.number].is_started else None
+        return leader if views[leader] and processes[leader.number].members else None
 
     async def serve_and_crash() -> None:
         leader = await _until(find_leader)

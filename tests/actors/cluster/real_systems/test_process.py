@@ -12,8 +12,8 @@ import psutil
 import pytest
 
 from actors import operating_system
+from actors.cluster.real_systems.host_node import SocketTraffic
 from actors.cluster.real_systems.process import HostProcess
-from actors.cluster.real_systems.socket_traffic import SocketTraffic
 from tests.support.on_ray import TIMEOUT_S
 
 OWNER = """
