@@ -8,6 +8,9 @@ They ignore redirects to a host that they left since the last retry timer, or th
 twice `client_timeout_ms` ago. In that case one client retransmits its request at each retry timer,
 and after `client_timeout_ms` all switch to the next host. A reply takes its host off the list of
 ignored hosts, and all others, too, if all clients use it.
+
+If redirects still name a host that has been silent for `suspect_timeout_ms`, it may have restarted
+and lead again. So that one client also sends its request there, while the others keep away.
 """
 
 import numpy as np
@@ -34,14 +37,15 @@ class LeaderChoice:
         """When the clients last switched hosts."""
         self._timeout_s = config.client_timeout_ms / 1e3
         self._blocked_until: dict[ReplicaId, float] = {}  # Redirects to these hosts are ignored.
-        self._ignored_redirect = False
+        self._ignored_redirect: ReplicaId | None = None  # The host that it has named.
+        self._suspect_s = config.suspect_timeout_ms / 1e3
 
     def switch_to(self, host: ReplicaId, now: float) -> None:
         """Use this host from now on."""
         self.leader = host
         self.has_all = False
         self.switched_at = now
-        self._ignored_redirect = False
+        self._ignored_redirect = None
 
     def on_redirect(
         self, sender: ReplicaId, leader: ReplicaId, now: float, retry_at: float
@@ -52,7 +56,7 @@ class LeaderChoice:
             return False
         if leader != self.leader:
             if self._blocked_until.get(leader, now) > now:
-                self._ignored_redirect = True
+                self._ignored_redirect = leader
                 return False
             self._blocked_until[self.leader] = retry_at
         return True
@@ -66,12 +70,12 @@ class LeaderChoice:
             return False
         if self.leader in hosts:
             self._blocked_until.clear()
-            self._ignored_redirect = False
+            self._ignored_redirect = None
             return False
         is_news = not self._blocked_until.keys().isdisjoint(hosts)
         for host in hosts:
             self._blocked_until.pop(host, None)
-        return is_news and self._ignored_redirect
+        return is_news and self._ignored_redirect is not None
 
     def on_disconnect(self, host: ReplicaId, now: float) -> bool:
         """Return whether the leader has failed, because the connection to `host` has broken."""
@@ -91,11 +95,18 @@ class LeaderChoice:
 
     def is_probing(self, now: float) -> bool:
         """Return whether one client asks whether the leader knows a better one by now."""
-        return self._ignored_redirect and now - self.switched_at < self._timeout_s
+        return self._ignored_redirect is not None and now - self.switched_at < self._timeout_s
+
+    def returned_host(self, now: float, replied_at: NDArray[np.float64]) -> ReplicaId | None:
+        """Return a blocked host that redirects name although it would be suspected by now."""
+        host = self._ignored_redirect
+        if host is None or self._blocked_until.get(host, now) <= now:
+            return None
+        return host if now - replied_at[host] >= self._suspect_s else None
 
     def has_failed(self, now: float, *, is_silent: bool) -> bool:
         """Return whether to use the next host. Block this one if it is silent."""
-        if self._ignored_redirect:
+        if self._ignored_redirect is not None:
             return True
         if is_silent:
             self._block_leader(now)

@@ -226,18 +226,24 @@ class Router:
         sent_at = self._timeouts.sent_at[candidates]
         if self._reads_elsewhere:  # Only the leader replies to other requests.
             sent_at *= requests.is_read[candidates]
-        client = candidates[np.argmax(sent_at)]
         for host in hosts:
-            is_read = requests.is_read[client]
-            receiver = NodeId("replica" if is_read else self._client_facing_role, host)
-            kind = Reads if is_read else Requests
-            self._send_to(receiver, kind, np.array([client], U32), are_copies=True)
+            self._repeat(candidates[np.argmax(sent_at)], host)
+
+    def _repeat(self, client: int, host: int) -> None:
+        is_read = self._requests.is_read[client]
+        receiver = NodeId("replica" if is_read else self._client_facing_role, host)
+        kind = Reads if is_read else Requests
+        self._send_to(receiver, kind, np.array([client], U32), are_copies=True)
 
     def _find_leader(self, *, is_late: bool) -> None:
         choice = self._leader_choice
         has_had_time = self._now - choice.switched_at >= self._timeouts.timeout_s
+        probe = _clients(self._waits_for_leader)[:1]
+        returned = choice.returned_host(self._now, self._own_hosts.replied_at)
+        if returned is not None and len(probe):
+            self._repeat(probe.item(), returned)
         if choice.is_probing(self._now):
-            self._resend(_clients(self._waits_for_leader)[:1])
+            self._resend(probe)
         elif choice.has_failed(self._now, is_silent=is_late and has_had_time):
             self._switch_to((choice.leader + 1) % self._hosts)
 

@@ -489,7 +489,7 @@ def test_redirects_to_a_host_that_has_just_timed_out_are_ignored() -> None:
     client_actor.start()
     client_actor.pass_time(TIMEOUT_S)
     assert client_actor.give(replica(1), Redirect(0)) == {}
-    assert client_actor.pass_time(TIMEOUT_S / 4) == {replica(1): [(0, 1)]}, (
+    assert client_actor.pass_time(TIMEOUT_S / 4) == {replica(0): [(0, 1)], replica(1): [(0, 1)]}, (
         "only one client resends"
     )
     assert client_actor.give(replica(1), Redirect(2)) == {replica(2): [(0, 1), (1, 1)]}
@@ -559,8 +559,8 @@ def test_clients_leave_a_host_without_a_leader_but_may_return() -> None:
     client_actor.pass_time(TIMEOUT_S)
     for _ in range(3):
         assert client_actor.give(replica(1), Redirect(0)) == {}
-        assert list(client_actor.pass_time(TIMEOUT_S / 4)) == [replica(1)]
-    assert list(client_actor.pass_time(TIMEOUT_S / 4)) == [replica(2)]
+        assert list(client_actor.pass_time(TIMEOUT_S / 4)) == [replica(0), replica(1)]
+    assert list(client_actor.pass_time(TIMEOUT_S / 4)) == [replica(0), replica(2)]
     assert client_actor.give(replica(2), Redirect(1)) == {replica(1): [(0, 1)]}
 
 
@@ -628,6 +628,41 @@ def test_after_a_leader_crash_clients_resume_within_the_timeout(
     system.world.run(0.01)  # Deliver the messages in flight.
     detection_s, retry_s = 0.75, client_timeout_ms / 4e3
     assert system.run_until(system.completed + 1, detection_s + retry_s)
+
+
+def test_one_client_probes_a_failed_host_that_others_take_for_the_leader_for_too_long() -> None:
+    client_actor = ClientActor("replica", clients=2)
+    client_actor.start()
+    client_actor.reply(replica(0), (0, 1))
+    client_actor.clients.on_disconnect(replica(0), client_actor.now)
+    client_actor.give(replica(1), Redirect(0))
+    assert client_actor.pass_time(TIMEOUT_S / 4) == {replica(1): [(0, 2)]}, "none suspects it yet"
+    client_actor.give(replica(1), Redirect(0))
+    assert client_actor.pass_time(TIMEOUT_S / 4) == {replica(0): [(0, 2)], replica(1): [(0, 2)]}
+    client_actor.reply(replica(0), (0, 2))
+    assert client_actor.give(replica(1), Redirect(0)) == {replica(0): [(0, 3), (1, 1)]}
+
+
+@pytest.mark.parametrize("protocol", ["jpaxos", "raft", "compartmentalized"])
+@pytest.mark.parametrize("winner", [0, 1, 2])
+def test_after_all_hosts_restart_clients_find_any_leader_soon(protocol: str, winner: int) -> None:
+    config = WorkloadConfig(protocol=protocol, clients=1, crash_model="full")
+    system = System(config, Network(delay_min_s=0.01, delay_max_s=0.01))
+    system.world.run(0.1)
+    system.clients[0].stop()  # So the logs are equal, and any replica can win.
+    system.world.run(0.3)
+    for host in range(3):
+        system.crash(host)
+        system.disconnect(host)
+    system.clients[0].start(system.world.now)
+    system.world.perform(NodeId("client_actor", 0))
+    system.world.run(1.0)
+    for host in range(3):
+        system.restart(host)
+    system.world.run(0.1)
+    system.suspect(winner)
+    assert system.run_until(system.completed + 5, TIMEOUT_S + 0.2)
+    assert system.leader == winner
 
 
 def test_clients_of_coordinators_ignore_redirects() -> None:
