@@ -3,7 +3,7 @@
 A node collects effects while it handles events. The runtime performs them after each `drain()`.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
 from math import inf
 from typing import Protocol, runtime_checkable
 
@@ -47,6 +47,19 @@ class ReplaceRecords(msgspec.Struct, frozen=True, gc=False):
     """Replace the whole journal by `records`. Later messages wait until they are synced."""
 
     records: tuple[bytes, ...]
+    compact: Callable[[Iterable[bytes]], list[bytes]] | None = None
+    """With this, `records` are appended, and the journal keeps what it returns of all records."""
+    kept_bytes: int = 0
+    """The size of the earlier records that `compact` keeps."""
+
+    @property
+    def size(self) -> int:
+        """The size of the new journal, in bytes."""
+        return self.kept_bytes + sum(map(len, self.records))
+
+    def applied_to(self, earlier: Iterable[bytes]) -> list[bytes]:
+        """Return the records of the new journal. Only `compact` reads the `earlier` ones."""
+        return self.compact([*earlier, *self.records]) if self.compact else list(self.records)
 
 
 Effect = Send | SetTimer | Throttle | Store | ReplaceRecords

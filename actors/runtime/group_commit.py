@@ -5,11 +5,12 @@ import math
 from collections.abc import Awaitable, Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
+from itertools import chain
 from typing import Any, NamedTuple, cast
 
 from actors.protocols.node import Effect, ReplaceRecords, Send, Store
 from actors.runtime.journal import RecordFile
-from actors.runtime.sync_barrier import SyncBarrier, Write
+from actors.runtime.sync_barrier import SyncBarrier, Write, size_of
 
 
 class DiskModel(NamedTuple):
@@ -67,22 +68,31 @@ class GroupCommit:
         barrier, model = self._barrier, self._model
         if barrier.syncing or not barrier.holds_up:
             return
-        replace = ReplaceRecords in map(type, barrier.queued)
-        barrier.begin_sync(math.inf if model is None or replace else model.bytes_max)
-        records: list[bytes] = []
-        for each in barrier.syncing:
-            if isinstance(each, Store):
-                records.append(each.record)
-            else:
-                records = list(each.records)
-        write = partial(self._journal.write, records, replace=replace)
+        replaces = ReplaceRecords in map(type, barrier.queued)
+        barrier.begin_sync(math.inf if model is None or replaces else model.bytes_max)
+        write = partial(self._write, barrier.syncing)
         sync: asyncio.Future[Any]
         if model is None:
             sync = self._loop.run_in_executor(self._thread, write)
         else:
+            size = 0
+            for each in barrier.syncing:  # What a later write replaces is never written.
+                size = size_of(each) + (size if isinstance(each, Store) else 0)
             written = self._loop.run_in_executor(self._thread, partial(write, sync=False))
-            sync = asyncio.gather(written, model.sync(sum(map(len, records))))
+            sync = asyncio.gather(written, model.sync(size))
         sync.add_done_callback(self._on_synced)
+
+    def _write(self, writes: Sequence[Write], *, sync: bool = True) -> None:
+        """Write to the journal at once, in the thread."""
+        records: list[bytes] = []
+        replace = False
+        for write in writes:
+            if isinstance(write, Store):
+                records.append(write.record)
+            else:
+                earlier = records if replace else chain(self._journal.read(), records)
+                records, replace = write.applied_to(earlier), True
+        self._journal.write(records, replace=replace, sync=sync)
 
     def _on_synced(self, sync: asyncio.Future[Any]) -> None:
         if error := sync.exception():

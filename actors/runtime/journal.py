@@ -5,7 +5,7 @@ may cut the last entry short. It is dropped, because no message depends on it.
 """
 
 import struct
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import msgspec
@@ -55,6 +55,10 @@ class RecordFile:
         self._counts["syncs"] += 1
         self._counts["stored_bytes"] += _LENGTH.size + len(body)
         self._counts["stored_records"] += len(records)
+
+    def read(self) -> Iterator[bytes]:
+        """Yield all records. The file is read only when the first one is needed."""
+        yield from _decode(self._path.read_bytes())[0]
 
     def close(self) -> None:
         """Close the file."""

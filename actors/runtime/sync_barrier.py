@@ -12,6 +12,11 @@ from actors.protocols.node import ReplaceRecords, Send, Store
 Write = Store | ReplaceRecords
 
 
+def size_of(write: Write) -> int:
+    """Return how many bytes a disk has to write."""
+    return len(write.record) if isinstance(write, Store) else write.size
+
+
 class SyncBarrier:
     """The unsynced writes of a node, and the messages that wait for them."""
 
@@ -44,7 +49,7 @@ class SyncBarrier:
         size = 0
         while self.queued and size <= bytes_max:
             self.syncing.append(write := self.queued.popleft())
-            size += len(write.record) if isinstance(write, Store) else sum(map(len, write.records))
+            size += size_of(write)
         return size
 
     def end_sync(self) -> list[Send]:

@@ -49,7 +49,7 @@ class Disk(SyncBarrier):
     def _store(self, writes: Iterable[Write]) -> None:
         for write in writes if self.keeps_records else ():
             if isinstance(write, ReplaceRecords):
-                self.records = list(write.records)
+                self.records = write.applied_to(self.records)
             else:
                 self.records.append(write.record)
                 if self.observer is not None:

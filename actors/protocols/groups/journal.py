@@ -2,11 +2,12 @@
 
 A replica that writes a checkpoint replaces its journal. Here it must replace only its own records.
 So the checkpoint is appended as one entry that cancels the earlier ones of its group, and the file
-is rewritten once most of it is cancelled. For that, the entries that count stay in memory.
+is rewritten once most of it is cancelled. The host only counts bytes: it is the runtime that reads
+the file back for that.
 """
 
-from collections import defaultdict
-from collections.abc import Iterable
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Sequence
 from itertools import chain
 
 import msgspec
@@ -38,15 +39,16 @@ def decode_entry(encoded: bytes) -> Entry:
 class SharedJournal:
     """Turns the writes of groups into those of their host, which has stored `entries` before."""
 
-    def __init__(self, entries: Iterable[bytes]) -> None:
-        self._entries: defaultdict[int, list[bytes]] = defaultdict(list)
-        self._cancelled_bytes = 0
-        for encoded in entries:
-            self._keep(decode_entry(encoded), encoded)
+    def __init__(self, entries: Sequence[bytes]) -> None:
+        self._recovered = _valid_by_group(entries)
+        self._valid_bytes = Counter(
+            {group: sum(map(len, own)) for group, own in self._recovered.items()}
+        )
+        self._cancelled_bytes = sum(map(len, entries)) - self._valid_bytes.total()
 
     def records_of(self, group: int) -> list[bytes]:
-        """Return the records of a group, as if it had a journal of its own."""
-        return [record for each in self._entries[group] for record in decode_entry(each).records]
+        """Return the former records of a group. They are released at the first write."""
+        return [record for each in self._recovered[group] for record in decode_entry(each).records]
 
     def store(self, group: int, effect: Store) -> Store:
         """Return the write that appends a record of a group."""
@@ -54,19 +56,31 @@ class SharedJournal:
 
     def replace(self, group: int, effect: ReplaceRecords) -> Store | ReplaceRecords:
         """Return the write that replaces the records of a group."""
-        write = Store(self._add(Entry(group, effect.records, replace=True)))
-        valid = tuple(chain.from_iterable(self._entries.values()))
-        if self._cancelled_bytes <= sum(map(len, valid)):
-            return write
+        self._cancelled_bytes += self._valid_bytes.pop(group, 0)
+        kept_bytes = self._valid_bytes.total()
+        encoded = self._add(Entry(group, effect.records, replace=True))
+        if self._cancelled_bytes <= self._valid_bytes.total():
+            return Store(encoded)
         self._cancelled_bytes = 0
-        return ReplaceRecords(valid)
+        return ReplaceRecords((encoded,), _compact, kept_bytes)
 
     def _add(self, entry: Entry) -> bytes:
+        self._recovered.clear()
         encoded = _encoder.encode(entry)
-        self._keep(entry, encoded)
+        self._valid_bytes[entry.group] += len(encoded)
         return encoded
 
-    def _keep(self, entry: Entry, encoded: bytes) -> None:
+
+def _compact(entries: Iterable[bytes]) -> list[bytes]:
+    return [*chain.from_iterable(_valid_by_group(entries).values())]
+
+
+def _valid_by_group(entries: Iterable[bytes]) -> defaultdict[int, list[bytes]]:
+    """Return the entries that no later one cancels."""
+    valid: defaultdict[int, list[bytes]] = defaultdict(list)
+    for encoded in entries:
+        entry = decode_entry(encoded)
         if entry.replace:
-            self._cancelled_bytes += sum(map(len, self._entries.pop(entry.group, ())))
-        self._entries[entry.group].append(encoded)
+            valid[entry.group].clear()
+        valid[entry.group].append(encoded)
+    return valid

@@ -39,7 +39,11 @@ class Journal:
         self.writes: list[tuple[list[bytes], bool]] = []
         self.is_broken = False
 
-    def write(self, records: Sequence[bytes], *, replace: bool) -> None:
+    def read(self) -> list[bytes]:
+        return []
+
+    def write(self, records: Sequence[bytes], *, replace: bool, sync: bool) -> None:
+        assert sync
         if self.is_broken:
             raise OSError("broken")
         self.writes.append((list(records), replace))

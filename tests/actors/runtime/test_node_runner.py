@@ -134,7 +134,7 @@ class SlowJournal:
         self.may_end = threading.Semaphore(0)
         self.is_broken = False
 
-    def write(self, records: Sequence[bytes], *, replace: bool) -> None:
+    def write(self, records: Sequence[bytes], *, replace: bool, sync: bool = True) -> None:
         assert self.may_end.acquire(timeout=TIMEOUT_S)
         if self.is_broken:
             raise OSError("cannot store: the disk is full")
