@@ -36,7 +36,7 @@ from actors.protocols.groups.nodes import routing_type
 from actors.protocols.log.quorums import Majority, Quorums
 from actors.protocols.messages import Message, Reads, Redirect, Replies, Requests
 from actors.protocols.node import Effect, Send
-from actors.protocols.registry import PROTOCOLS, ReplicaNode, quorums_of
+from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.request_batch import (
     HEADER_BYTES,
     REQUEST_HEADER_BYTES,
@@ -456,7 +456,7 @@ class Recorder:
             list(monitor.proposals),
             monitor.all_steps(),
             self._config.replicas,
-            quorums_of(self._config),
+            monitor.quorums,
             self.reads,
             monitor.rules,
             snapshots=[

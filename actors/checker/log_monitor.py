@@ -41,7 +41,7 @@ from actors.protocols.messages import (
 )
 from actors.protocols.node import Effect, Send
 from actors.protocols.raft.entries import value_of
-from actors.protocols.registry import PROTOCOLS, ReplicaNode, quorums_of
+from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.spaxos.batch_ids import decode_ids
 from actors.protocols.spaxos.replica import SPaxosReplica
 from actors.protocols.status import log_of
@@ -126,7 +126,7 @@ class LogMonitor(Monitor):
         """Return the specification in its initial state."""
         config = self._config
         lease_s = lease_length_s(config)
-        return self._rules_type(config.replicas, quorums_of(config), lease_s, self._views_per_term)
+        return self._rules_type(config.replicas, self.quorums, lease_s, self._views_per_term)
 
     # --- Steps ---
 

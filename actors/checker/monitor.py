@@ -8,7 +8,8 @@ from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple, Protocol
 
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.registry import ReplicaNode
+from actors.protocols.log.quorums import Quorums
+from actors.protocols.registry import ReplicaNode, quorums_of
 from actors.protocols.types import BatchId, Instance, ReplicaId
 from actors.simulation.process import DrainObserver, Process
 
@@ -51,6 +52,10 @@ class Monitor:
         """What the replicas have done, in order. Steps that a crash undoes are left out."""
         self.proposals: list[Proposal] = []
         """Only if the log orders the ids of batches."""
+        quorums = quorums_of(config)
+        in_regions = getattr(quorums, "in_regions", None)
+        self.quorums: Quorums = in_regions(config) if config.regions and in_regions else quorums
+        """Those that the protocol declares."""
         self._config = config
         self._clock = clock
 

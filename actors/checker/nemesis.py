@@ -34,6 +34,7 @@ from actors.checker.settings import (
     Settings,
     any_network,
     reads_except,
+    regions_in_turn,
     timely_network,
     wide_network,
 )
@@ -235,13 +236,13 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks, OwnerAttacks):
         faults = [*self._some(2, 8, self._suspect, self._cut, self._cut, self._slow, *crashes)]
         yield from self._long_gap() if self._down_max > 1 and self._rng.random() < 0.5 else faults
 
-    @_scenario()
+    @_scenario(regions=regions_in_turn)
     def isolated(self) -> Iterator[Fault]:
         """A minority stays partitioned, and the majority must make progress."""
         yield from self._some(1, 4, self._suspect, self._cut)
         self._isolated = self._draw_isolated()
 
-    @_scenario()
+    @_scenario(regions=regions_in_turn)
     def connections(self) -> Iterator[Fault]:
         """Connections break, with or without a crash of their host."""
         yield from self._some(3, 10, self._disconnect, self._disconnect, self._suspect, self._cut)

@@ -135,6 +135,11 @@ def timely_network(_: random.Random) -> Network:
     return Network(delay_max_s=0.006, in_order=0.5, back_pressure=False)
 
 
+def regions_in_turn(config: WorkloadConfig) -> str:
+    """Return regions for every other seed. They change routes and grids, but delay no message."""
+    return "aws-2021" if config.seed % 2 else ""
+
+
 def any_network(
     rng: random.Random, *, is_lossy: bool | None = None, back_pressure: bool = False
 ) -> Network:

@@ -64,8 +64,14 @@ class RegionalGrid(Grid):
         ]
 
 
+class ProxyGrid(Grid):
+    """The quorums that the protocol declares. With `regions`, those of `in_regions` apply."""
+
+    in_regions = RegionalGrid
+
+
 def _grid(config: Config) -> Grid:
-    return RegionalGrid(config) if config.regions else Grid(config.replicas)
+    return ProxyGrid.in_regions(config) if config.regions else ProxyGrid(config.replicas)
 
 
 class ProxyRoutes(RelayRoutes):
@@ -235,7 +241,7 @@ PROTOCOL = Protocol(
     messages=(Relay, RelayedPropose, Decision),
     crash_models=("crash_stop", "full"),
     reads_from=("log", "any_replica"),
-    quorums=Grid,
+    quorums=ProxyGrid,
     cost=_cost,
     clients="leader",
     specification="paxos",

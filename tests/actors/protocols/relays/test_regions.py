@@ -7,11 +7,14 @@ from itertools import combinations
 
 import pytest
 
+from actors.checker.history import Recorder
+from actors.checker.scenarios import Case, run_case
 from actors.protocols.clients.regions import parse
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.relays.compartmentalized import RegionalGrid
 from actors.protocols.relays.pigpaxos import split
 from actors.simulation.run import simulate_run
+from actors.simulation.system import System
 
 
 def groups(leader: int = 0, count: int = 2, **settings: object) -> list[list[int]]:
@@ -65,6 +68,19 @@ def test_the_farthest_host_is_left_out_of_the_grid() -> None:
     grid = RegionalGrid(WorkloadConfig(replicas=5, regions="aws-2021"))
     names = {parse("aws-2021").name(host) for column in grid.columns for host in column}
     assert names == {"ireland", "canada", "california", "singapore"}
+
+
+def test_the_checker_holds_replicas_in_regions_to_the_grid_that_they_use() -> None:
+    config = WorkloadConfig(protocol="compartmentalized", replicas=5, regions="aws-2021", clients=1)
+    recorder = Recorder(config, lambda: 0.0)
+    used = System(config, recorder=recorder).replicas[0].ordering.quorums
+    assert recorder.history().quorums.columns == used.columns
+
+
+@pytest.mark.parametrize("protocol", ["compartmentalized", "pigpaxos", "spaxos"])
+@pytest.mark.parametrize("scenario", ["isolated", "connections"])
+def test_cases_in_regions_raise_no_false_alarm(protocol: str, scenario: str) -> None:
+    assert run_case(Case(1, protocol, 5, scenario)).problems == []
 
 
 def measure(protocol: str, places: Mapping[str, tuple[float, float]]) -> tuple[float, float]:
