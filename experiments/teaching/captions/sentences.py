@@ -21,6 +21,8 @@ _SHARED = {
     "slow": "Messages from host {host} are delayed by {delay} ms.",
     "slow_link": "Messages from host {host} to host {other} are delayed by {delay} ms.",
     "forced": "Host {host} is forced to time out.",
+    "disagreement": "Host {host} learns {value} in instance {instance}, but host {other} has "
+    "learned {old}. The replicas disagree: safety is violated.",
     # Clients
     "clients_elsewhere": "But the clients still send to host {other}, so they get no reply until a "
     "timeout or a redirect takes them to host {host}.",
@@ -63,6 +65,10 @@ PAXOS = _SHARED | {
     "unelected": "Host {host} leads with ballot {view}, without a promise from any other host.",
     "found": "A promise reports {value} in instance {instance} with ballot {other_view}. That "
     "value may be chosen, so the leader must propose it again.",
+    "found_highest": "Promises report {old} with ballot {other_view} and {value} with ballot "
+    "{view} in instance {instance}. The highest ballot wins: only {value} may be chosen already.",
+    "found_ignored": "A promise reports {old} with the highest ballot {other_view} in instance "
+    "{instance}, but the leader proposes {value}.",
     "found_nothing": "No promise reports an open value, so it is free to propose new ones.",
     "old_leader": "Host {other} still acts as the leader of ballot {other_view}.",
     "deposed": "Host {host} learns of the higher ballot {view} and steps down.",
@@ -71,6 +77,7 @@ PAXOS = _SHARED | {
     "stale_campaign": "{hosts} [rejects|reject] host {other}'s Prepare with ballot {other_view}, "
     "because [it has|they have] promised the higher ballot {view}.",
     "proposed": "Phase 2: host {host} proposes {value} in instance {instance} with ballot {view}.",
+    "conflict": "Host {other} has proposed {old} in the same instance, with ballot {other_view}.",
     "chosen": "A quorum has accepted {value} in instance {instance} with ballot {view}, so it is "
     "chosen.",
     "unlearned": "No running host has learned that yet.",
@@ -112,7 +119,8 @@ RAFT = _SHARED | {
     "older_term": "{hosts} [refuses|refuse] host {other}, whose log is less up to date: its last "
     "entry is of term {other_view}, but [the voter's last entry is|theirs are] of term {view}.",
     "shorter_log": "{hosts} [refuses|refuse] host {other}, whose log is less up to date: both end "
-    "in term {view}, but its log at index {other_instance} and [the voter's|theirs] at {instance}.",
+    "in term {view}, but its log at index {other_instance} and [the voter's|theirs] at index "
+    "{instance}.",
     "lost": "So host {host} gets no majority in term {view}.",
     "split": "The vote is split: term {view} has no leader. The timeouts are random, so one host "
     "will probably be first in the next term.",
@@ -136,14 +144,14 @@ def write(template: str, fields: Mapping[str, object]) -> str:
     for name, field in fields.items():
         if isinstance(field, list | set):
             is_plural |= name == "hosts" and len(field) > 1
-            words[name] = _named(field)
+            words[name] = named(field)
         elif field == NO_OP_NAME:
             words[name] = "a no-op"
     text = re.sub(r"\[(.*?)\|(.*?)\]", lambda forms: forms[1 + is_plural], template).format(**words)
     return text[0].upper() + text[1:]
 
 
-def _named(hosts: Collection[int]) -> str:
+def named(hosts: Collection[int], noun: str = "host") -> str:
     """Return hosts in words, such as "hosts 1, 2 and 4"."""
     *some, last = map(str, sorted(hosts))
-    return f"hosts {', '.join(some)} and {last}" if some else f"host {last}"
+    return f"{noun}s {', '.join(some)} and {last}" if some else f"{noun} {last}"

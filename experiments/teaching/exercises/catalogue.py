@@ -38,6 +38,11 @@ class Exercise(NamedTuple):
         return "\n\n".join(" ".join(each.split()) for each in self._text[1:])
 
     @property
+    def imports(self) -> set[str]:
+        """The modules that the file imports. That of a later one may solve an earlier one."""
+        return set(re.findall(r"^from (\S+) import", self.source, re.MULTILINE))
+
+    @property
     def _text(self) -> list[str]:
         return (ast.get_docstring(ast.parse(self.source)) or "").split("\n\n")
 
@@ -67,7 +72,7 @@ EXERCISES = (
         (
             "The leader knows which backups have not acknowledged a batch.",
             "`on_timer` is called every 50 ms. `self.batches` holds the unacknowledged batches.",
-            "In `on_timer`, broadcast each `Copy(number, batch)` to `self.missing[number]`.",
+            "In `on_timer`, broadcast each `Copy(number, batch)` to `self.silent[number]`.",
         ),
         ("network",),
     ),

@@ -6,8 +6,7 @@ from typing import NamedTuple
 
 from actors.protocols.messages import Accept, PrepareOk, Propose
 from actors.protocols.types import Instance, ReplicaId, View
-from experiments.teaching.exercises.findings import Finding
-from experiments.teaching.exercises.replay import Change, Delivery, Replay
+from experiments.teaching.exercises.replay import Change, Delivery, Finding, Replay
 
 
 class Quorum(NamedTuple):

@@ -9,8 +9,7 @@ from actors.checker.violations import Severity, proof_of, severity
 from experiments.checking.minimizing import minimize
 from experiments.teaching.exercises.catalogue import Exercise
 from experiments.teaching.exercises.disjoint_quorums import find_disjoint_quorums
-from experiments.teaching.exercises.findings import Finding
-from experiments.teaching.exercises.replay import Replay
+from experiments.teaching.exercises.replay import Finding, Replay
 from experiments.teaching.exercises.stalls import stalled_batch, stalled_view
 
 _WORDS = (

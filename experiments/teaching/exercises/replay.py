@@ -10,6 +10,13 @@ from actors.simulation.recording import Recording, ReplicaState
 from actors.simulation.trace import Event
 
 
+class Finding(NamedTuple):
+    """What goes wrong, in sentences, and the moment at which the replay shows it."""
+
+    text: str
+    at_s: float | None
+
+
 class Delivery(NamedTuple):
     """A message between two replicas, when it arrives or is lost."""
 

@@ -11,8 +11,8 @@ from typing import NamedTuple
 
 from actors.protocols.messages import Accept, Prepare, PrepareOk, Propose
 from actors.protocols.types import NodeId, ReplicaId, View, leader_of
-from experiments.teaching.exercises.findings import Finding, replicas
-from experiments.teaching.exercises.replay import Change, Delivery, Replay
+from experiments.teaching.captions.sentences import named
+from experiments.teaching.exercises.replay import Change, Delivery, Finding, Replay
 
 _LEADER = 0
 """That of the exercises without elections."""
@@ -156,7 +156,7 @@ def _attempt(
     at_s = _moment_s(gaps, begun_s)
     answered = set(range(replay.hosts)) - {gap.host for gap in gaps}
     if is_majority := 2 * len(answered) > replay.hosts:
-        text += f" Yet it has the {answers} of {replicas(answered)}, which are a majority."
+        text += f" Yet it has the {answers} of {named(answered, 'replica')}, which are a majority."
         gaps = [gap for gap in gaps if gap.host not in replay.final]
         at_s = _last_answer_s(host, exchange)
     cause = leads, is_majority, frozenset(gap.text for gap in gaps)
@@ -204,7 +204,7 @@ def _in_words(gaps: Sequence[_Gap]) -> str:
     for gap in sorted(gaps, key=lambda gap: (gap.at_s is None, gap.at_s)):
         hosts[gap.text].append(gap.host)
     sentences = [
-        text.format(who=replicas(some), has="have" if len(some) > 1 else "has")
+        text.format(who=named(some, "replica"), has="have" if len(some) > 1 else "has")
         for text, some in hosts.items()
     ]
     return " ".join(f"{each[0].upper()}{each[1:]}." for each in sentences[:2])

@@ -10,7 +10,7 @@ import sys
 from collections.abc import Collection, Iterator, MutableMapping, MutableSequence, MutableSet
 from importlib.util import decode_source
 from types import ModuleType
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from actors.plugins.old_imports import new_name
 from actors.protocols.registry import PROTOCOLS
@@ -82,8 +82,9 @@ def load(exercise: Exercise, source: str) -> Submission:
     except (SyntaxError, ValueError, RecursionError, MemoryError) as error:
         line = getattr(error, "lineno", None)
         raise Mistake(f"syntax error: {getattr(error, 'msg', error)}", line) from error
+    modules = _LIBRARY | _PROTOCOLS | exercise.imports
     for node in ast.walk(tree):
-        if refused := next(_refused(node), None):
+        if refused := next(_refused(node, modules), None):
             raise Mistake(f"a replica may not use {refused}", getattr(node, "lineno", None))
     if exercise.methods:
         _check_methods(tree, exercise.methods)
@@ -95,13 +96,13 @@ def load(exercise: Exercise, source: str) -> Submission:
     return Submission(module, _shared(module))
 
 
-def _refused(node: ast.AST) -> Iterator[str]:
+def _refused(node: ast.AST, modules: Collection[str]) -> Iterator[str]:
     """Yield what a file may not have."""
     match node:
         case ast.Import(names):
             yield from (each.name for each in names if each.name not in _LIBRARY)
         case ast.ImportFrom(module, names):
-            if (new_name(module or "") or module) not in _LIBRARY | _PROTOCOLS:
+            if (new_name(module or "") or module) not in modules:
                 yield module or "relative imports"
             yield from (each.name for each in names if each.name in _REFUSED or each.name == "*")
         case ast.Name(name) if name in _REFUSED:
@@ -137,20 +138,14 @@ def line_of(error: BaseException, exercise: Exercise | None) -> int | None:
 
 def _shared(module: ModuleType) -> dict[str, str]:
     """Return the collections of a module and of its classes, by name, as texts."""
-    classes = [
-        value
-        for value in vars(module).values()
-        if isinstance(value, type) and value.__module__ == module.__name__
-    ]
-    found = dict(_collections(module, ""))
-    for each in classes:
-        found |= _collections(each, f"{each.__name__}.")
-    return found
-
-
-def _collections(owner: Any, prefix: str) -> Collection[tuple[str, str]]:
-    return [
-        (prefix + name, repr(value))
-        for name, value in vars(owner).items()
+    owners = {"": vars(module)} | {
+        f"{each.__name__}.": vars(each)
+        for each in vars(module).values()
+        if isinstance(each, type) and each.__module__ == module.__name__
+    }
+    return {
+        prefix + name: repr(value)
+        for prefix, variables in owners.items()
+        for name, value in variables.items()
         if isinstance(value, _SHARED) and not name.startswith("__")
-    ]
+    }

@@ -80,7 +80,7 @@ def test_a_vote_for_a_late_proposal_is_not_told_as_a_refusal() -> None:
 
 
 WRITTEN = [
-    ("on_message", "self.out.send(sender, Copied(number))", "return x"),
+    ("on_message", "super().on_message(sender, message, now)", "return x"),
     ("__init__", "super().__init__(*arguments)", "x"),
     ("start", 'self.out.set_timer("repeat", now + 0.05)', "x"),
 ]
@@ -92,7 +92,7 @@ def test_an_error_in_edited_code_is_one_line_with_its_place(
     method: str, line: str, wrong: str
 ) -> None:
     source = FILES["lost_message"].source.replace(line, wrong, 1)
-    at = source.split("\n").index(f"{' ' * (16 if method == 'on_message' else 8)}{wrong}") + 1
+    at = source.split("\n").index(f"{' ' * 8}{wrong}") + 1
     answer = json.loads(answer_edited("protocols=lost_message", "lost_message", source))
     name_error = "NameError: name 'x' is not defined"
     assert (
@@ -104,7 +104,7 @@ def test_an_error_in_edited_code_is_one_line_with_its_place(
 
 
 def test_an_error_that_quotes_a_batch_is_short() -> None:
-    source = FILES["lost_message"].source.replace("self.batches[number] = batch", "{}[batch]")
+    source = FILES["lost_message"].source.replace("super().replicate(number, batch)", "{}[batch]")
     answer = json.loads(answer_edited("protocols=lost_message", "lost_message", source))
     assert len(answer["error"]) < 400
     assert "in replicate" in answer["error"]

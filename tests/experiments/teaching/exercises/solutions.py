@@ -15,7 +15,7 @@ _GAPS = {
             'every 50 milliseconds."""',
             '''every 50 milliseconds."""
         for number, batch in self.batches.items():
-            self.out.broadcast(tuple(self.missing[number]), Copy(number, batch))''',
+            self.out.broadcast(tuple(self.silent[number]), Copy(number, batch))''',
         )
     ],
     "small_quorum": [("replicas >= len(self.others) / 2", "replicas > (len(self.others) + 1) / 2")],
@@ -60,10 +60,10 @@ _GAPS = {
             'self.out.send(NodeId("replica", 1), Copy(number, batch))',
         ),
         (
-            "self.execute(number, batch)",
-            """self.execute(number, batch)
-                if self.me < len(self.others):
-                    self.out.send(NodeId("replica", self.me + 1), Copy(number, batch))""",
+            "if isinstance(message, Copy):",
+            """if isinstance(message, Copy):
+            if self.me < len(self.others):
+                self.out.send(NodeId("replica", self.me + 1), message)""",
         ),
     ],
 }

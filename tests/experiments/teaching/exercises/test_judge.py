@@ -3,6 +3,7 @@
 import re
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -40,6 +41,41 @@ def test_a_file_with_a_gap_fails_as_its_text_says(exercise: Exercise) -> None:
 @pytest.mark.sampled(every=5, first=3)
 def test_its_solution_passes_all_cases(exercise: Exercise) -> None:
     assert judge(solution(exercise)) == Verdict(exercise=exercise.name, passed=True, cases=CASES)
+
+
+def test_no_other_exercise_shows_how_a_backup_executes_a_batch() -> None:
+    assert [each.name for each in EXERCISES if "execute(" in each.source] == ["forgetful_backup"]
+
+
+def test_the_first_exercise_cannot_import_its_solution_as_later_ones_do() -> None:
+    verdict = judge(find("lost_message").source, "forgetful_backup")
+    assert (verdict.passed, "primary_backup" in verdict.reason) == (False, True)
+
+
+RELEASED = Path(__file__).parents[3] / "released" / "exercises-f0a051a2"
+RELEASED_SOLUTIONS = {
+    "lost_message": {
+        '50 milliseconds."""': '''50 milliseconds."""
+        for number, batch in self.batches.items():
+            self.out.broadcast(tuple(self.missing[number]), Copy(number, batch))'''
+    },
+    "busy_leader": {
+        "broadcast(self.others,": 'send(NodeId("replica", 1),',
+        "self.execute(number, batch)": """self.execute(number, batch)
+                if self.me < len(self.others):
+                    self.out.send(NodeId("replica", self.me + 1), message)""",
+    },
+}
+"""What students have replaced in the files of the exercises that have changed since."""
+
+
+@pytest.mark.parametrize("name", RELEASED_SOLUTIONS)
+def test_a_released_file_fails_with_its_gap_and_passes_with_its_solution(name: str) -> None:
+    text = (RELEASED / f"{name}.py").read_text()
+    assert re.search(PROMISED[name], judge(text).reason)
+    for gap, filling in RELEASED_SOLUTIONS[name].items():
+        text = text.replace(gap, filling)
+    assert judge(text) == Verdict(exercise=name, passed=True, cases=CASES)
 
 
 def test_the_play_of_a_verdict_shows_the_failure_at_its_moment() -> None:

@@ -3,7 +3,6 @@
 from experiments.teaching.exercises.catalogue import find_exercise
 from tests.experiments.teaching.exercises.solutions import solution
 
-_ACKNOWLEDGE = "self.out.send(sender, Copied(number))"
 _MAJORITY = "replicas > (len(self.others) + 1) / 2"
 _REPEAT = """Copy(number, batch))
         self.out.set_timer("repeat", now + 0.05)"""
@@ -19,11 +18,12 @@ MISTAKES = {
     "timer fires once": ("lost_message", _REPEAT, "Copy(number, batch))"),
     "ignores repeats": (
         "lost_message",
-        f"self.execute(number, batch)\n                {_ACKNOWLEDGE}",
-        f"""if number not in self.batches and number not in self.missing:
-                    self.missing[number] = set()
-                    self.execute(number, batch)
-                    {_ACKNOWLEDGE}""",
+        "if isinstance(message, Copied):",
+        """if isinstance(message, Copy):
+            if message.number in self.silent:
+                return
+            self.silent[message.number] = set()
+        if isinstance(message, Copied):""",
     ),
     "quorum of all": ("small_quorum", _MAJORITY, "replicas == len(self.others) + 1"),
     "no return": ("small_quorum", f"return {_MAJORITY}", _MAJORITY),
