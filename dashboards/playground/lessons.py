@@ -26,10 +26,18 @@ class Lesson(NamedTuple):
     """The heading under which it is listed."""
     for_hosts: Mapping[str, Mapping[str, Any]] = {}
     """What changes in its script if a reader chooses that many hosts."""
+    added: tuple[str, ...] = ()
+    """The settings of its script that released links lack, and must not get."""
 
 
-_BASICS = {"protocols": "jpaxos", "accept_to": "leader", "clients": 1}
+_JPAXOS = {"protocols": "jpaxos"}
+
+_BASICS = {**_JPAXOS, "accept_to": "leader", "clients": 1}
 """One protocol, and as few messages as possible."""
+
+_FIVE = {**_BASICS, "hosts": 5}
+
+_ONE_REQUEST = {"hosts": 5, "leader": 1, "one_request": True}
 
 _RAFT = {"protocols": "raft", "clients": 1}
 
@@ -43,6 +51,15 @@ def _lose_majority(hosts: int) -> dict[str, str]:
     kills = [f"{0.01 * turn:g} kill host {host}" for turn, host in enumerate(crashed, 1)]
     return {"faults": "; ".join([*kills, f"0.07 restart host {crashed[-1]}"])}
 
+
+_THREE_BALLOTS = (
+    # Host 0 and its value A reach only host 4.
+    *(f"0.5ms cut host 0 from host {host}" for host in (1, 2, 3)),
+    # Host 1 leads hosts 2 and 3. Only it learns that B is chosen.
+    "3ms cut host 0; 3ms cut host 1 from host 4; 4ms suspect replica 1; 10.5ms cut host 1",
+    # Host 2 leads hosts 3 and 4.
+    "14ms suspect replica 2",
+)
 
 _FIGURE_8 = (
     # (a) Host 0 leads term 2, and its entry reaches only host 1.
@@ -58,19 +75,12 @@ _FIGURE_8 = (
 
 _PAXOS_LESSONS = (
     Lesson(
-        "1",
-        "One request",
-        "Who sends a request to the other hosts?",
-        "In JPaxos, the leader proposes the request to all others. In S-Paxos, any host "
-        "disseminates it, and the leader proposes only its id. Click a message to look inside.",
-        {
-            "accept_to": "leader",
-            "hosts": 5,
-            "clients": 1,
-            "leader": 1,
-            "duration_ms": 7,
-            "one_request": True,
-        },
+        "one-value",
+        "One value",
+        "How does Paxos choose one value?",
+        "This is single-decree Paxos: one instance. In phase 1, a host gets a quorum to promise "
+        "its ballot. In phase 2, it gets a quorum to accept its value. Click a message to open it.",
+        {**_FIVE, "duration_ms": 12, "faults": "1ms suspect replica 1", "requests": "5ms host 1"},
     ),
     Lesson(
         "majority",
@@ -78,7 +88,7 @@ _PAXOS_LESSONS = (
         "How many crashes can Paxos tolerate?",
         "A value is chosen once a quorum has accepted it. Any two majorities share a host, so a "
         "majority is a quorum. Hosts crash one after the other, until too few remain.",
-        {**_BASICS, "hosts": 5, "duration_ms": 100, **_lose_majority(5)},
+        {**_FIVE, "duration_ms": 100, **_lose_majority(5)},
         for_hosts={str(hosts): _lose_majority(hosts) for hosts in (3, 7)},
     ),
     Lesson(
@@ -87,7 +97,8 @@ _PAXOS_LESSONS = (
         "What happens when the leader crashes?",
         "A ballot is a number that belongs to one host. To lead, a host picks a higher one, and "
         "asks the others to promise that they will reject all lower ones: phase 1.",
-        {"duration_ms": 90, "faults": "0.012 kill host 0; 0.06 restart host 0"},
+        {**_JPAXOS, "duration_ms": 90, "faults": "0.012 kill host 0; 0.06 restart host 0"},
+        added=("protocols",),
     ),
     Lesson(
         "survivor",
@@ -95,20 +106,36 @@ _PAXOS_LESSONS = (
         "Can a crash lose a value that was chosen?",
         "All hosts have accepted the value, so it is chosen. But the leader crashes before their "
         "votes arrive, so no host has learned that.",
-        {**_BASICS, "hosts": 5, "duration_ms": 60, "faults": "0.0055 kill host 0"},
+        {**_FIVE, "duration_ms": 60, "faults": "0.0055 kill host 0"},
     ),
     Lesson(
         "two-leaders",
         "Two leaders, one truth",
         "Can two leaders choose different values?",
-        "A partition isolates the leader. It keeps proposing, while the majority elects another "
-        "leader with a higher ballot. Compare the ballots in their logs.",
+        "A partition isolates the leader, which proposes A. The majority elects another leader, "
+        "which proposes B in the same instance. Which of them can get a quorum?",
         {
-            **_BASICS,
-            "hosts": 5,
-            "clients": 3,
-            "duration_ms": 150,
-            "faults": "0.01 cut host 0; 0.12 heal",
+            **_FIVE,
+            "clients": 2,
+            "duration_ms": 75,
+            "faults": "0.5ms cut host 0; 55ms heal",
+            "requests": "0ms host 0, 47ms host 1",
+        },
+        added=("requests",),
+    ),
+    Lesson(
+        "highest-ballot",
+        "The highest ballot",
+        "What if the promises report different values?",
+        "Two hosts accept A. Then B is chosen with a higher ballot. Which must the next leader "
+        "propose? Careless Paxos ignores ballots.",
+        {
+            **_FIVE,
+            "clients": 2,
+            "protocols": "jpaxos,careless_paxos",
+            "duration_ms": 28,
+            "faults": "; ".join(_THREE_BALLOTS),
+            "requests": "0ms host 0, 8ms host 1",
         },
     ),
     Lesson(
@@ -132,11 +159,7 @@ _PAXOS_LESSONS = (
         "Each preempts the other with a higher ballot. This is safe, but it can go on forever: no "
         "deterministic protocol guarantees a decision in an asynchronous system in which one host "
         "may crash (Fischer, Lynch and Paterson, 1985).",
-        {
-            **_BASICS,
-            "duration_ms": 40,
-            "faults": "; ".join(("0.005 kill host 0", *_DUEL)),
-        },
+        {**_BASICS, "duration_ms": 40, "faults": "; ".join(("0.005 kill host 0", *_DUEL))},
     ),
 )
 
@@ -184,9 +207,7 @@ _RAFT_LESSONS = (
         "terms and indexes; S1 to S5 are hosts 0 to 4. Watch index 2.",
         {
             **_RAFT,
-            "hosts": 5,
-            "leader": 1,
-            "one_request": True,
+            **_ONE_REQUEST,
             "duration_ms": 50,
             "faults": "; ".join(_FIGURE_8),
             "lose": "raft 325, raft 327, raft 328, raft 329",
@@ -195,6 +216,22 @@ _RAFT_LESSONS = (
 )
 
 _OFFLOADING_LESSONS = (
+    Lesson(
+        "load",
+        "The leader's load",
+        "Which host limits the throughput?",
+        "The leader sends each request to all other hosts, which send back only votes. Watch the "
+        "queue of its uplink grow, while theirs are idle.",
+        {**_FIVE, "clients": 24, "network_mbit_s": 16, "duration_ms": 120},
+    ),
+    Lesson(
+        "1",
+        "One request",
+        "Who sends a request to the other hosts?",
+        "In JPaxos, the leader proposes the request to all others. In S-Paxos, any host "
+        "disseminates it, and the leader proposes only its id. Click a message to look inside.",
+        {**_ONE_REQUEST, "accept_to": "leader", "clients": 1, "duration_ms": 7},
+    ),
     Lesson(
         "2",
         "Many clients",

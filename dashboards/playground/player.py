@@ -6,9 +6,10 @@ from functools import cache
 from importlib import resources
 from typing import Any
 
-from dashboards.playground.lessons import Lesson
+from dashboards.playground.lessons import LESSONS, Lesson
 from dashboards.style import theme
-from experiments.teaching.playground import play, read_script
+from experiments.results import presentations
+from experiments.teaching.playground import offered, play, read_script
 
 SCRIPTS = resources.files("dashboards.playground") / "scripts"
 """The folder of the modules and style sheets."""
@@ -51,6 +52,15 @@ def looks(protocols: Iterable[str]) -> list[dict[str, str]]:
         {"name": name, "label": theme.protocol_name(name), "colour": theme.colour(name)}
         for name in protocols
     ]
+
+
+def setup() -> dict[str, Any]:
+    """Return what every page offers: lessons, protocols, and which of them to compare."""
+    return {
+        "lessons": [lesson._asdict() for lesson in LESSONS],
+        "protocols": looks(offered()),
+        "comparisons": presentations.comparisons(),
+    }
 
 
 def record(lesson: Lesson, protocols: Iterable[str]) -> dict[str, Any]:

@@ -178,7 +178,8 @@ def _figure(folder: Path, figure: Figure) -> Mapping[str, Any]:
     """Return the values with which the template shows a figure."""
     if not figure.suites:
         counts = read_table(folder / COUNTS, folder).to_pandas().to_dict("records")
-        played = player.record(LESSONS[0], ["jpaxos", "spaxos"])
+        (one_request,) = [each for each in LESSONS if each.key == "1"]
+        played = player.record(one_request, ["jpaxos", "spaxos"])
         return {**figure._asdict(), "counts": counts, "played": played, "description": ""}
     runs, drawn = _runs(folder, figure.suites), draw(folder, figure)
     repeats = sorted({*runs.groupby("suite")["repeat"].nunique()}) or [0]

@@ -182,7 +182,7 @@ class _Narrator(Topic):
             yield from self._elections.on_state(host, before)
             if self._in_detail and state.is_leader and before.is_leader:
                 yield from self._values.proposed(host, opened)
-            yield from self._values.skipped(host)
+            yield from self._values.learned(host)
             for instance, old in opened.items():
                 new = scene.logs[host].get(instance, old)
                 if (new.view != old.view) if scene.is_raft else (new.value != old.value):
@@ -227,7 +227,7 @@ class _Narrator(Topic):
         """Describe the end of an outage."""
         scene = self.scene
         waited_ms, self._replied_at = scene.now - self._replied_at, scene.now
-        if scene.has_faults and waited_ms > WAIT_MS:
+        if scene.has_faults and waited_ms > WAIT_MS and not self._in_detail:
             outage = f"{waited_ms:.0f}"
             yield self.claim(
                 "replies", lambda: scene.now - self._replied_at < WAIT_MS, outage=outage

@@ -18,8 +18,10 @@ from msgspec import Meta
 from actors.checker.scenarios import Case, run_case
 from actors.faults.schedule import FaultError, FaultSchedule, parse
 from actors.faults.validation import check
+from actors.protocols.clients.latency_histogram import LatencyTimeline
 from actors.protocols.config import AcceptTo, WorkloadConfig
 from actors.protocols.log.quorums import Quorums
+from actors.protocols.messages import Redirect
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import NodeId, describe_error
 from actors.simulation.fault_injector import FaultInjector
@@ -29,6 +31,7 @@ from actors.simulation.system import System
 from actors.simulation.trace import Event
 from experiments.checking.case_options import check_playable, playable
 from experiments.errors import InputError, brief
+from experiments.teaching import careless_paxos
 from experiments.teaching.narrator import narrate
 from experiments.teaching.recorded_play import Position, cut_out
 
@@ -40,9 +43,6 @@ DELAY_MS = 1.0
 
 _ELECTION_S = 0.105
 """Time before the load in which the first leader is elected; the load begins between heartbeats."""
-
-_CLIENTS = NodeId("client_actor", 0)
-"""The only client actor."""
 
 _SETTLE_S = 1.0
 """Time after the play in which all replicas must execute the same."""
@@ -69,6 +69,8 @@ class Script(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     """Bandwidth of a host in each direction; 0 = no limit."""
     one_request: bool = False
     """Whether each client sends only one request, instead of one after the other."""
+    requests: Annotated[str, Meta(max_length=200)] = ""
+    """In place of `clients`: when each sends its only request, and where, such as `9ms host 1`."""
     leader: Annotated[int, Meta(ge=0)] = 0
     """The host that leads at first."""
     accept_to: AcceptTo = "all"
@@ -96,6 +98,13 @@ def read_script(settings: Mapping[str, str]) -> Script:
     return script
 
 
+def offered() -> list[str]:
+    """Return the protocols that a script may name. The flawed one of a lesson is among them."""
+    if (name := careless_paxos.PROTOCOL.name) not in playable():
+        PROTOCOLS.load(name, f"from {careless_paxos.__name__} import PROTOCOL")
+    return playable()
+
+
 def play(protocol: str, script: Script) -> dict[str, Any]:
     """Play a script with a protocol. Raises InputError.
 
@@ -119,11 +128,7 @@ def play(protocol: str, script: Script) -> dict[str, Any]:
     except Exception as error:
         raise InputError(f"{protocol} fails: {_describe(error, protocol)}") from error
     start = Position.of(recording, world.now)
-    system.resume(_CLIENTS)
-    world.run(0.0)  # All clients send a request at the same time.
-    if script.one_request:
-        for clients in system.clients:
-            clients.stop()
+    _start_clients(system, script)
     schedule = _schedule(config, script)
     # The injector ends all faults after the load, which is no part of the play.
     injector = FaultInjector(system, schedule, 0.0, duration_s + _SETTLE_S / 100)
@@ -138,9 +143,9 @@ def play(protocol: str, script: Script) -> dict[str, Any]:
             problem or _attempt(protocol, lambda: _recover(system, script)) or _verdict(system)
         )
     # The numbers of a user's protocol stay, because its code may print them.
-    renumbers = recording.quorums is not None and protocol in PROTOCOLS.shipped()
+    is_ours = protocol in (*PROTOCOLS.shipped(), careless_paxos.PROTOCOL.name)
     played = {
-        **cut_out(recording, start, end, renumbers=renumbers),
+        **cut_out(recording, start, end, renumbers=is_ours and recording.quorums is not None),
         "faults": [(round(1e3 * time_s, 3), *event) for time_s, *event in faults],
         "safety": problem,
     }
@@ -150,15 +155,51 @@ def play(protocol: str, script: Script) -> dict[str, Any]:
 def _elect(config: WorkloadConfig, world: HostSimulator, script: Script) -> System:
     """Start the hosts, and let the first leader be elected. The clients wait."""
     system = System(config, world=world)
-    system.pause(_CLIENTS)  # Their first requests are answered before the load.
+    _for_clients(system, system.pause)  # Their first requests are answered before the load.
     if system.has_leader and script.leader != system.leader:
         system.suspect(script.leader)
         world.run(_ELECTION_S / 2)
-        system.resume(_CLIENTS)
+        _for_clients(system, system.resume)
         world.run(0.0)  # They turn to the new leader.
-        system.pause(_CLIENTS)
+        _for_clients(system, system.pause)
     world.run(_ELECTION_S - world.now)
     return system
+
+
+def _for_clients(system: System, action: Callable[[NodeId], None]) -> None:
+    for number in range(len(system.clients)):
+        action(NodeId("client_actor", number))
+
+
+def _start_clients(system: System, script: Script) -> None:
+    """Let all clients send a request now, or each at its time in `script.requests`."""
+    world = system.world
+
+    def send(number: int, host: int) -> None:
+        client = system.clients[number]
+        client.on_message(NodeId("replica", script.leader), Redirect(host), world.now)
+        client.latencies = LatencyTimeline()  # Its times count from the start.
+        client.start(world.now)
+        world.perform(NodeId("client_actor", number))
+        client.stop()
+
+    _for_clients(system, system.resume)
+    for number, (at_ms, host) in enumerate(_requests(script)):
+        system.clients[number].stop()
+        world.schedule(world.now + at_ms / 1e3, partial(send, number, host))
+    world.run(0.0)
+    if script.one_request:
+        system.clients[0].stop()
+
+
+def _requests(script: Script) -> Iterator[tuple[float, int]]:
+    """Yield the time in ms and the host of each of `script.requests`."""
+    for words in filter(None, map(str.strip, script.requests.split(","))):
+        found = re.fullmatch(r"(\d+(?:\.\d+)?)ms host (\d)", words)
+        if not found or int(found[2]) >= script.hosts or float(found[1]) > script.duration_ms:
+            right = "a time of the play and one of its hosts, such as 9ms host 1"
+            raise InputError(f"requests {words}: must be {right}")
+        yield float(found[1]), int(found[2])
 
 
 def _narrated(
@@ -171,14 +212,15 @@ def _narrated(
     has_votes = played["has_ballots"] or any(
         each.votes for *_, state in played["states"] if state for each in state.accepted
     )
+    is_scripted = script is not None and bool(script.requests)
     whole = {
         **played,
         "protocol": name,
         "hosts": hosts,
         "votes_needed": _votes_needed(quorums, hosts) if has_votes else None,
-        "clients_follow_leader": protocol.clients_go_to == "leader",
+        "clients_follow_leader": protocol.clients_go_to == "leader" and not is_scripted,
     }
-    in_detail = script is not None and script.one_request
+    in_detail = is_scripted or (script is not None and script.one_request)
     return whole | narrate(whole, quorums, counts_votes=script is not None, in_detail=in_detail)
 
 
@@ -232,7 +274,7 @@ def _describe(error: Exception, protocol: str) -> str:
 
 def _verdict(system: System) -> str:
     """Return "ok" if all replicas agree and every request is answered, or what is wrong."""
-    verdict = system.verdict()
+    verdict, *_ = system.verdict().split("; ")  # The first violation causes the others.
     if verdict != "ok" or system.settle(0.0):
         return verdict
     unanswered = sum(clients.outstanding for clients in system.clients)
@@ -260,14 +302,17 @@ def _round_ms(script: Script) -> float:
 
 
 def _config(protocol: str, script: Script) -> WorkloadConfig:
-    check_playable(protocol)
+    if protocol not in offered():
+        check_playable(protocol)
+    senders = len([*_requests(script)])
     settings = {
         # Heartbeats wait behind requests. That must not look like a crash.
         **{name: ms + 2 * _round_ms(script) for name, ms in _TIMEOUTS.items()},
         "heartbeat_interval_ms": 10.0,
         "protocol": protocol,
         "replicas": script.hosts,
-        "clients": script.clients,
+        "clients": senders or script.clients,
+        "client_actors": senders or 1,  # The clients of one actor all use the same host.
         "client_groups": 1,  # A picture has one arrow for all requests of a moment.
         "accept_to": script.accept_to,
         "request_bytes": script.request_bytes,

@@ -268,6 +268,16 @@ def _has_found(p: _Picture, c: Any) -> bool:
     )
 
 
+def _is_highest(p: _Picture, c: Any, value: str, view: int) -> bool:
+    """Return whether the leader has a promise with this value, and none with a higher ballot."""
+    leader = max((state.view, host) for host, state in p.up.items() if state.is_leader)[1]
+    promises = [each.accepted for each in p.sent("PrepareOk", receiver=leader)]
+    reported = re.findall(rf"in instance {c.instance} with ballot (\d+)", " ".join(promises))
+    is_accepted = (c.instance, view, value) in p.accepted
+    proposes = p.logs[leader][c.instance][1] == c.value != c.old
+    return is_accepted and proposes and all(int(each) <= view for each in reported)
+
+
 def _was_replaced(p: _Picture, c: Any) -> bool:
     place, old, new = (
         (0, {"view": c.other_view}, c.view) if p.play["is_raft"] else (1, {"value": c.old}, c.value)
@@ -358,6 +368,16 @@ _TRUTHS: dict[str, Callable[[_Picture, Any], object]] = {
     "elected": lambda p, c: p.leads(c.host, c.view) and p.promisers(c.host, c.view) >= p.needed,
     "unelected": lambda p, c: p.leads(c.host, c.view) and p.promisers(c.host, c.view) == 1,
     "found": _has_found,
+    "found_highest": lambda p, c: (
+        _is_highest(p, c, c.value, c.view) and (c.instance, c.other_view, c.old) in p.accepted
+    ),
+    "found_ignored": lambda p, c: _is_highest(p, c, c.old, c.other_view),
+    "conflict": lambda p, c: (c.other_view, c.old) in p.logs[c.other].values(),
+    "disagreement": lambda p, c: (
+        c.value != c.old
+        and {c.value, c.old} <= p.learned[c.instance]
+        and [p.logs[host][c.instance][1] for host in (c.host, c.other)] == [c.value, c.old]
+    ),
     "found_nothing": lambda p, _: any(
         p.leads(host)
         and all(

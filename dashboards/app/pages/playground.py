@@ -13,11 +13,8 @@ from flask import Response, request, send_from_directory
 from dashboards.app.components import error_alert
 from dashboards.app.result_index import ResultIndex
 from dashboards.playground import player
-from dashboards.playground.lessons import LESSONS
 from dashboards.style import theme
-from experiments.checking.case_options import playable
 from experiments.errors import InputError
-from experiments.results import presentations
 from experiments.teaching.play_requests import answer_plays, read_recorded_case
 
 PLAYS = "/playground/plays"
@@ -42,9 +39,8 @@ def layout(_results: ResultIndex, query: str) -> Any:
     except InputError as error:
         return error_alert("Nothing to play", str(error))
     setup = {
-        "lessons": [lesson._asdict() for lesson in LESSONS],
-        "protocols": player.looks([protocol] if protocol else playable()),
-        "comparisons": presentations.comparisons(),
+        **player.setup(),
+        **({"protocols": player.looks([protocol])} if protocol else {}),
         "plays": PLAYS,
         "player": PLAYER,
         "scripts": SCRIPTS,

@@ -11,20 +11,26 @@ const SLOTS = 5; // Instances that are shown. They are the same for all hosts.
 const LEARNED_SLOTS = 3; // Those of them that some host has learned.
 const WAITING_BYTES = 1000; // Less than this is sent at once.
 const LATE_MS = 4; // A round of consensus is faster.
+const NAMED = /\b(?:instance|instances from|entry|entries up to|index) (\d+)/gi;
 const LEFT = 9; // The margin inside a host.
 const INNER = WIDTH - 2 * LEFT;
 
-// Return the instances that all hosts show: the latest ones, and first an older one that a host has
-// still open, or that a late proposal is for. In that one, logs may disagree.
-export function shownInstances(play, { states, time }) {
+// Return the instances that all hosts show: those that `captions` name, an older one that a host has
+// still open or that a late proposal is for, because there logs may disagree, and the latest ones.
+export function shownInstances(play, { states, time }, captions) {
     const up = [...states.values()].filter(Boolean);
     const undecided = Math.max(0, ...up.map((each) => each.undecided));
-    // If hosts take turns, later instances are decided before earlier ones.
-    const first = Math.max(play.first_instance, undecided - (play.owners.length ? 1 : LEARNED_SLOTS));
+    const proposed = up.flatMap(({ open }) => open.filter(({ value }) => value !== "no-op").map(({ instance }) => instance));
+    const ahead = Math.min(undecided - 1, Math.max(0, ...proposed) - (SLOTS - 1));
+    const first = Math.max(play.first_instance, undecided - LEARNED_SLOTS, ahead);
     const late = play.moving(time).filter((each) => "value" in each.fields && each.arrived - each.left > LATE_MS);
     const older = [...up.map(({ open }) => open[0]?.instance), ...late.map((each) => each.instance)];
-    const oldest = Math.min(first, ...older.filter((each) => Number.isInteger(each) && each >= play.first_instance));
-    return Array.from({ length: SLOTS }, (_, at) => (at ? first + at : oldest));
+    const isInPlay = (instance) => Number.isInteger(instance) && instance >= play.first_instance;
+    const oldest = Math.min(first, ...older.filter(isInPlay));
+    const named = [...captions.matchAll(NAMED)].map(([, number]) => Number(number)).filter(isInPlay);
+    const latest = Array.from({ length: SLOTS - 1 }, (_, at) => first + at + 1);
+    const byPriority = oldest < first ? [...named, oldest, ...latest] : [...named, ...latest, first];
+    return [...new Set(byPriority)].slice(0, SLOTS).sort((one, other) => one - other);
 }
 
 // Fill a text with a value and, below the line, its ballot or term.
@@ -77,7 +83,7 @@ export class Host {
         }
         this.ballot.textContent = state?.note || this.promise(disk, time);
         this.slots.forEach((slot, at) => {
-            const isApart = at === 0 && instances[0] + 1 < instances[1];
+            const isApart = instances[at] + 1 < instances[at + 1];
             slot.draw(instances[at], this.number, disk, time, isApart);
         });
         this.drawTimer(state ? this.play.timeLeft(this.number, time) : null);

@@ -12,7 +12,7 @@ import { Path } from "./path.js";
 import { Play, START_MS } from "./play.js";
 import { copyLink, savePage, savePicture } from "./saving.js";
 import { Screen } from "./screen.js";
-import { interventions, scriptOf, withSettings } from "./script.js";
+import { interventions, linkedScript, withSettings } from "./script.js";
 import { Stage } from "./stage.js";
 import { Timeline } from "./timeline.js";
 
@@ -121,10 +121,8 @@ export class Playground {
         const query = new URLSearchParams(location.search);
         const { lesson: key, t: time = null, ...settings } = Object.fromEntries(query);
         const lesson = this.setup.lessons.find((each) => each.key === key);
-        // Numbers of messages depend on all settings, and a link with numbers has them all.
-        const others = settings.lose || settings.delay ? {} : lesson && scriptOf(lesson, settings.hosts);
         await (lesson
-            ? this.choose(lesson, { ...others, ...settings }, time)
+            ? this.choose(lesson, linkedScript(lesson, settings), time)
             : this.choose(this.setup.lessons[0]));
     }
 

@@ -12,8 +12,6 @@ export class Screen {
         this.tabs = root.querySelector(".tabs");
         this.stages = root.querySelector(".stages");
         this.stages.onscroll = () => this.markTabs();
-        const question = root.querySelector(".question");
-        question.onclick = () => question.classList.toggle("whole"); // Phones show its beginning.
         const observer = new ResizeObserver(() =>
             root.isConnected ? requestAnimationFrame(() => this.measure()) : observer.disconnect(),
         );

@@ -12,9 +12,9 @@ const RETRANSMITTED_MS = 60; // By then a lost message is retransmitted.
 const EVENT = /^(\+?) ?(\d+(?:\.\d+)?)( ?ms)?(?: ?\.\.\S+)?\s+(.*)$/; // Time and words of a fault.
 
 // Change the settings of a lesson's script. With another number of hosts, the lesson may have other
-// faults. Those of hosts that no longer exist are dropped.
+// faults. Those of hosts that no longer exist are dropped. Other clients replace its single requests.
 export function withSettings(script, settings, lesson) {
-    const changed = { ...script, ...settings, lose: "", delay: "" };
+    const changed = { ...script, ...settings, lose: "", delay: "", ...(settings.clients && { requests: "" }) };
     if (!settings.hosts || !script.faults) {
         return changed;
     }
@@ -24,8 +24,19 @@ export function withSettings(script, settings, lesson) {
 }
 
 // Return the script of a lesson for a number of hosts, apart from that number.
-export function scriptOf(lesson, hosts) {
+function scriptOf(lesson, hosts) {
     return { ...lesson.script, ...lesson.for_hosts?.[hosts] };
+}
+
+// Return the script of a link to a lesson. The lesson supplies the settings that the link omits.
+export function linkedScript(lesson, settings) {
+    if (settings.lose || settings.delay) {
+        return settings; // Numbers of messages depend on all settings, so the link has them all.
+    }
+    // A link with a duration repeats the script of its lesson, as that was at the time.
+    const added = settings.duration_ms ? lesson.added : [];
+    const others = Object.entries(scriptOf(lesson, settings.hosts)).filter(([key]) => !added.includes(key));
+    return { ...Object.fromEntries(others), ...settings };
 }
 
 // Add faults at a time, such as "kill host 0".

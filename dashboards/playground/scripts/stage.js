@@ -7,6 +7,8 @@ import { bytes, describeLatest } from "./words.js";
 
 const CLIENTS_Y = 15;
 const LANES = 2;
+const LETTERS = 180; // Of the sentences about messages in transit.
+const NARROW_LETTERS = 110;
 const NOTE = 17; // Height of a note below a host.
 
 // The places of the hosts in the right half, from host 0 down, by the number of hosts.
@@ -116,12 +118,13 @@ export class Stage {
         const now = play.situation(time);
         const waiting = play.waitingBytes(time);
         this.find(".answered b").textContent = play.answered(time).toLocaleString("en");
-        this.find(".story").textContent = play.moment(time)[1];
-        this.find(".says").textContent = describeLatest(play, time);
+        const [story, says] = [play.moment(time)[1], describeLatest(play, time, this.isNarrow ? NARROW_LETTERS : LETTERS)];
+        this.find(".story").textContent = story;
+        this.find(".says").textContent = says;
         this.showSafety([...now.states.values()].filter(Boolean).length);
         const target = play.clientsHost(time);
         this.clientsText.textContent = this.clients + (target === undefined ? "" : `, sending to host ${target}`);
-        const instances = shownInstances(play, now);
+        const instances = shownInstances(play, now, `${story} ${says}`);
         this.boxes.forEach((box, host) => box.draw(now, instances, waiting.get(host) ?? 0));
         this.bars.forEach((row, host) => {
             const [, bar, number] = row.children;

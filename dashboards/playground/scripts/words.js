@@ -73,11 +73,20 @@ const SHARED = new Set([
 ]);
 
 // Describe the messages in transit that left their hosts last. Messages of the same kind share a sentence.
-export function describeLatest(play, time) {
+// Those whose sentences go beyond so many `letters` are only counted.
+export function describeLatest(play, time, letters) {
     const alike = ({ kind, instance, view, size, sender, fields }) =>
         [kind, instance, view, fields.accepted, SHARED.has(kind) || sender.host, kind === "BatchPayload" && bytes(size)].join();
-    const groups = Map.groupBy(play.latest(time), alike);
-    return [...groups.values()].map((each) => describe(each, play)).join(" ");
+    let [text, untold] = ["", 0];
+    for (const messages of Map.groupBy(play.latest(time), alike).values()) {
+        const longer = `${text} ${describe(messages, play)}`.trim();
+        if (text && (untold || longer.length > letters)) {
+            untold += messages.length;
+        } else {
+            text = longer;
+        }
+    }
+    return untold ? `${text} And ${untold} more message${untold > 1 ? "s" : ""}.` : text;
 }
 
 // Describe messages of the same kind, sent at the same time.

@@ -15,9 +15,7 @@ from dashboards.playground import player
 from dashboards.playground.lessons import LESSONS
 from dashboards.playground.site import downloads, modules
 from dashboards.report import folder_report
-from experiments.checking.case_options import playable
 from experiments.errors import InputError
-from experiments.results import presentations
 from experiments.results.atomic_files import make_folder, replace_files
 from experiments.teaching.exercises.catalogue import TUTORIAL, Exercise
 from experiments.teaching.play_requests import FILES, answer_plays
@@ -58,9 +56,7 @@ def write(folder: Path, *, results: Iterable[Path] = (), offline: bool = False) 
         "bytes": sum(map(len, pyodide.values())) or downloads.PYODIDE_BYTES,
     }
     setup = {
-        "lessons": [lesson._asdict() for lesson in LESSONS],
-        "protocols": player.looks(playable()),
-        "comparisons": presentations.comparisons(),
+        **player.setup(),
         "player": "player.js",
         "python": python,
         "files": [_editable(file) for file in FILES.values()],

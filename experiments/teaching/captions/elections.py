@@ -10,7 +10,7 @@ from actors.protocols.log.peers import EARLY_S
 from actors.protocols.log.quorums import bits
 from actors.protocols.types import ReplicaId, View, leader_of
 from actors.simulation.recording import ReplicaState
-from experiments.teaching.captions.scene import Cell, Scene
+from experiments.teaching.captions.scene import Scene
 from experiments.teaching.captions.topic import WAIT_MS, Claim, Sent, Topic
 from experiments.teaching.captions.values import Values
 
@@ -103,10 +103,10 @@ class Elections(Topic):
         yield self.claim(key, lambda: scene.leads(host, view), host=host, view=view)
         if not is_alone:
             yield from self._found(host, before)
-        for other, its in scene.states.items():
-            if its.is_leader and its.view < view:
-                holds = partial(scene.leads, other, its.view)
-                yield self.claim("old_leader", holds, other=other, other_view=its.view)
+        leaders = sorted((its.view, each) for each, its in scene.states.items() if its.is_leader)
+        for other_view, other in [each for each in leaders if each[0] < view][-1:]:
+            holds = partial(scene.leads, other, other_view)
+            yield self.claim("old_leader", holds, other=other, other_view=other_view)
 
     def _found(self, host: ReplicaId, before: ReplicaState) -> Iterator[Claim]:
         """Describe which value a new leader must preserve."""
@@ -125,14 +125,22 @@ class Elections(Topic):
             yield self.claim("found_nothing", holds)
             return
         instance, view, _, value = min(older, key=lambda each: (each.instance, -(each.view or 0)))
-        if scene.logs[host].get(instance, Cell(None, "")).value == value:  # Unless it is flawed.
+        lower = [each for each in older if each.instance == instance and each.value != value]
+        if (proposed := scene.logs[host].get(instance)) is None:
+            return
+        key, fields = "found", {"value": value, "other_view": view}
+        if proposed.value != value:  # The protocol is flawed.
+            key, fields = "found_ignored", {**fields, "old": value, "value": proposed.value}
+        elif lower:
+            key = "found_highest"
+            fields |= {"view": view, "old": lower[0].value, "other_view": lower[0].view}
+        if key in self.templates:
             self._values.followed.add(state.accepted[-1].instance if scene.is_raft else instance)
             yield self.claim(
-                "found",
+                key,
                 lambda: scene.leads(host, state.view) and not scene.has_learned(host, instance),
-                value=value,
                 instance=instance,
-                other_view=view,
+                **fields,
             )
 
     def _stepped_down(self, host: ReplicaId, before: ReplicaState) -> Iterator[Claim]:

@@ -167,6 +167,11 @@ class Scene:
         """Return whether any host that is up knows the decision of an instance."""
         return any(self.has_learned(host, instance) for host in self.hosts)
 
+    def rivals(self, instance: Instance, value: str) -> dict[ReplicaId, Cell]:
+        """Return the hosts, crashed or not, that have another value in an instance."""
+        cells = {host: log[instance] for host, log in self.logs.items() if instance in log}
+        return {host: cell for host, cell in cells.items() if cell.value != value}
+
     def holders(self, instance: Instance, cell: Cell) -> list[ReplicaId]:
         """Return the hosts, crashed or not, that have this value with this view in an instance."""
         return [host for host, log in self.logs.items() if log.get(instance, ())[:2] == cell[:2]]

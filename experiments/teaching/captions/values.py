@@ -26,6 +26,11 @@ class Values(Topic):
                 self.followed.add(instance)
                 fields = {"host": host, "value": value, "instance": instance, "view": view}
                 yield self.claim("proposed", partial(self._is_open, host, instance), **fields)
+                for other, old in scene.rivals(instance, str(value)).items():
+                    if "conflict" in self.templates and scene.leads(other, old.view or 0):
+                        holds = partial(self._is_open, other, instance)
+                        fields = {"other": other, "old": old.value, "other_view": old.view}
+                        yield self.claim("conflict", holds, **fields)
                 return
 
     def _is_open(self, host: ReplicaId, instance: Instance) -> bool:
@@ -42,14 +47,11 @@ class Values(Topic):
         scene, leader = self.scene, self.scene.leader
         for instance in sorted(self.followed & scene.chosen.keys()):
             at, cell = scene.chosen[instance]
-            if scene.is_learned(instance):
+            if leader is not None and scene.has_learned(leader, instance):
                 self.followed.remove(instance)
-                if leader is not None and scene.has_learned(leader, instance):
-                    value = scene.logs[leader].get(instance, cell).value
-                    fields = {"host": leader, "value": value, "instance": instance}
-                    yield self.claim(
-                        "learned", partial(scene.has_learned, leader, instance), **fields
-                    )
+                value = scene.logs[leader].get(instance, cell).value
+                fields = {"host": leader, "value": value, "instance": instance}
+                yield self.claim("learned", partial(scene.has_learned, leader, instance), **fields)
             elif at == scene.now and cell.view == scene.view(leader or 0):
                 yield self.chosen(instance)
         if scene.is_raft and scene.counts_votes and leader is not None:
@@ -93,15 +95,20 @@ class Values(Topic):
                 view=new.view,
             )
 
-    def skipped(self, host: ReplicaId) -> Iterator[Claim]:
-        """Describe the first instance in which its owner has decided the no-op by itself."""
+    def learned(self, host: ReplicaId) -> Iterator[Claim]:
+        """Describe the first disagreement, and the first no-op that an owner decides by itself."""
         scene = self.scene
         for instance, view, value in scene.states[host].learned:
+            holds = partial(scene.has_learned, host, instance)
+            for other, old in scene.rivals(instance, str(value)).items():
+                if old.is_learned and self.once("disagreement"):
+                    self.followed.discard(instance)
+                    fields = {"instance": instance, "value": value, "old": old.value}
+                    yield self.claim("disagreement", holds, host=host, other=other, **fields)
             is_own = value == NO_OP_NAME and view is None and self._owner(instance) == host
             others = [each for each in scene.hosts if each != host]
             is_alone = is_own and not any(instance in scene.logs[each] for each in others)
             if is_alone and self.once("skipped"):
-                holds = partial(scene.has_learned, host, instance)
                 yield self.claim("skipped", holds, host=host, instance=instance)
 
     def gap(self) -> str:

@@ -54,6 +54,12 @@ def replies(a_play: Play, from_ms: float, to_ms: float) -> int:
     return sum(from_ms < at <= to_ms for at, _ in a_play["completed"])
 
 
+def proposals(a_play: Play) -> set[tuple[int, int, str]]:
+    """Return the instance, the ballot and the value of each proposal."""
+    rows = (a_play["contents"][each[-1]] for each in a_play["messages"] if each[2] == "Propose")
+    return {(instance, view, value) for view, instance, value, _ in rows}
+
+
 def fault_ms(a_play: Play, verb: str) -> list[float]:
     return [at for at, event, *_ in a_play["faults"] if event == verb]
 
@@ -71,7 +77,16 @@ def elected_ms(a_play: Play, host: int) -> float:
 @pytest.mark.sampled(every=3)
 def test_every_lesson_ends_with_replicas_that_agree(each: Lesson) -> None:
     for protocol in protocols(each):
-        assert lesson(each.key, protocol)["safety"] == "ok"
+        assert (lesson(each.key, protocol)["safety"] == "ok") == (protocol != "careless_paxos")
+
+
+def test_the_path_begins_with_paxos_and_reaches_spaxos_after_the_load_of_the_leader() -> None:
+    shown = [protocols(each) for each in LESSONS]
+    load = [each.key for each in LESSONS].index("load")
+    assert shown[0] == shown[load] == ["jpaxos"]
+    assert min(at for at, names in enumerate(shown) if "spaxos" in names) == load + 1
+    ((_, sent),) = told(lesson("load"), "sent_most")
+    assert (sent.host, sent.share > 90) == (0, True)
 
 
 @pytest.mark.parametrize("each", LESSONS, ids=lambda each: each.name)
@@ -128,20 +143,42 @@ def test_one_crash_too_many_stalls_any_number_of_hosts(hosts: int) -> None:
     assert [*false_claims(a_play)] == []
 
 
-def test_a_leader_that_is_cut_off_proposes_in_vain_while_another_decides() -> None:
+@pytest.mark.parametrize("key", ["one-value", "highest-ballot"])
+def test_single_decree_paxos_runs_both_phases_in_one_instance(key: str) -> None:
+    a_play = lesson(key)
+    assert {instance for instance, _, _ in proposals(a_play)} == {1}
+    steps = [told(a_play, step)[-1][0] for step in ("campaign", "elected", "learned")]
+    assert steps == sorted(set(steps))
+
+
+def test_two_leaders_propose_different_values_in_one_instance_and_only_one_is_chosen() -> None:
     a_play = lesson("two-leaders")
-    (cut,), (heal,) = fault_ms(a_play, "cut"), fault_ms(a_play, "heal")
-    before, after = states(a_play, cut + 2), states(a_play, heal)
-    assert leaders(a_play, heal) == {0, 1}
-    assert after[0].first_undecided == before[0].first_undecided
-    assert [each.votes for each in after[0].accepted] == [0b1] * len(after[0].accepted) != []
-    assert after[1].first_undecided > after[0].first_undecided + 3
+    ((at, _),), (heal,) = told(a_play, "conflict"), fault_ms(a_play, "heal")
+    assert leaders(a_play, at) == leaders(a_play, heal) == {0, 1}
+    (old,), (new,) = (states(a_play, at)[host].accepted for host in (0, 1))
+    assert (old.instance, old.value, new.instance, new.value) == (1, "A", 1, "B")
+    assert [each[1:] for each in a_play["chosen"] if each[0] > 0] == [(1, 1, "B"), (2, 1, "A")]
+    assert [each.votes for each in states(a_play, heal)[0].accepted] == [0b1]
+    ((_, replaced),) = told(a_play, "replaced")
+    assert (replaced.hosts, replaced.old, replaced.value) == ({0}, "A", "B")
     assert leaders(a_play, heal + 10) == {1}
-    both = mentions(story(a_play, elected_ms(a_play, 1)))
-    assert both >= {"host 0", "ballot 0", "host 1", "ballot 1"}
-    stepped_down, _ = a_play["story"][-1]
-    assert heal < stepped_down
-    assert mentions(story(a_play, stepped_down)) == {"host 0", "ballot 1"}
+
+
+@pytest.mark.parametrize(("protocol", "value"), [("jpaxos", "B"), ("careless_paxos", "A")])
+def test_only_the_value_of_the_highest_ballot_keeps_replicas_in_agreement(
+    protocol: str, value: str
+) -> None:
+    a_play = lesson("highest-ballot", protocol)
+    promises = [m for m in a_play["messages"] if m[1:3] == ("r2", "PrepareOk") and m[6]]
+    assert [a_play["contents"][each[-1]][2] for each in promises] == [
+        "B in instance 1 with ballot 1",
+        "A in instance 1 with ballot 0",
+    ]
+    assert proposals(a_play) == {(1, 0, "A"), (1, 1, "B"), (1, 2, value)}
+    learned = {each.value for at, _, state in a_play["states"] if at > 0 for each in state.learned}
+    assert learned == {"B", value}
+    said = {key for _, text in a_play["story"] for key in claims(text)}
+    assert ("found_highest" in said) == (value == "B") != ("disagreement" in said)
 
 
 def test_late_proposals_of_the_old_leader_are_refused_after_the_election() -> None:
@@ -162,8 +199,7 @@ def test_late_proposals_of_the_old_leader_are_refused_after_the_election() -> No
         }
         known = states(a_play, arrived)[int(receiver[-1])]
         assert instance < known.first_undecided
-        proposals = (a_play["contents"][m[-1]] for m in a_play["messages"] if m[2] == "Propose")
-        (decided,) = {each[2] for each in proposals if each[:2] == (1, instance)}
+        (decided,) = {each[2] for each in proposals(a_play) if each[:2] == (instance, 1)}
         assert decided != value, "accepting it would do no harm"
 
 

@@ -1,4 +1,4 @@
-"""Links of release 68e0449e open the same plays."""
+"""Links of all releases open the same lessons, and those of 68e0449e the same plays."""
 
 import json
 import re
@@ -55,6 +55,42 @@ def test_a_released_link_opens_the_same_plays_at_the_same_time(page: Page, name:
         # The release elected Raft's leaders as Paxos does, and noticed a loss a little later.
         if old["protocol"] != "raft":
             assert new["completed"][-1][1] == pytest.approx(old["answered"], abs=1)
+
+
+NAMES = {
+    "1": "One request",
+    "2": "Many clients",
+    "3": "The leader crashes",
+    "4": "Break it yourself",
+    "majority": "Why a majority?",
+    "survivor": "The request that survives",
+    "two-leaders": "Two leaders, one truth",
+    "late": "The late message",
+    "candidates": "Two candidates",
+    "split-vote": "A split vote",
+    "old-log": "An old log",
+    "raft": "Raft and Paxos",
+    "figure-8": "Figure 8",
+    "mencius": "Taking turns",
+}
+"""The lessons of f0a051a2. The numbers are the places that they had in 25bb1a1."""
+
+
+@pytest.mark.parametrize("released", NAMES)
+def test_a_released_key_or_number_opens_its_lesson_wherever_that_is_on_the_path(
+    page: Page, released: str
+) -> None:
+    key, *_ = page.evaluate(OPEN, [f"lesson={released}", [each._asdict() for each in LESSONS]])
+    assert [each.name for each in LESSONS if each.key == key] == [NAMES[released]]
+
+
+@pytest.mark.parametrize("name", TO_LESSONS)
+def test_a_setting_that_a_lesson_has_gained_is_not_added_to_its_released_link(
+    page: Page, name: str
+) -> None:
+    link = TO_LESSONS[name]["link"]
+    *_, query = page.evaluate(OPEN, [link, [each._asdict() for each in LESSONS]])
+    assert dict(parse_qsl(query)).keys() == dict(parse_qsl(link)).keys() - {"lesson", "t"}
 
 
 def injected(play: dict[str, Any]) -> list[Any]:

@@ -1,16 +1,22 @@
 """Picture, caption and timeline are visible together, in the dashboard and on the site."""
 
+import gzip
+import json
+import re
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from playwright.sync_api import Browser, Page, ViewportSize, expect
 
-from dashboards.playground.lessons import LESSONS
+from dashboards.playground.lessons import LESSONS, Lesson
 from tests.dashboards.app.browsing import Site
+from tests.support.captions import claims
+from tests.support.mentions import numbers
 from tests.support.static_site import served
 
 OUT_OF_SIGHT = Path(__file__).with_name("out_of_sight.js").read_text()
+EVERY_CAPTION = Path(__file__).with_name("every_caption.js").read_text()
 
 LAPTOP: ViewportSize = {"width": 1280, "height": 800}
 PHONE: ViewportSize = {"width": 390, "height": 844}
@@ -66,6 +72,44 @@ def test_next_leads_through_all_lessons_and_each_fits_every_screen(page: Page) -
     expect(onward).to_have_count(0)
 
 
+@pytest.mark.parametrize("size", [PHONE, LAPTOP], ids=["phone", "laptop"])
+def test_every_caption_of_every_lesson_is_whole_and_names_only_instances_that_are_drawn(
+    page: Page, offline_site: Path, size: ViewportSize
+) -> None:
+    page.set_viewport_size(size)
+    problems = []
+    for lesson in LESSONS:
+        page.get_by_label("Lesson", exact=True).select_option(lesson.key)
+        wait_for(page, lesson.title)
+        seen = page.evaluate(EVERY_CAPTION, moments_ms(offline_site, lesson))
+        assert len(seen["captions"]) > 5
+        problems += [f"{lesson.key}: cut off: {each}" for each in seen["cutOff"]]
+        problems += [
+            f"{lesson.key}: only {drawn} are drawn: {story} {says}"
+            for story, says, drawn in seen["captions"]
+            if not instances_in(story, says) <= {*numbers(drawn)}
+        ]
+    assert problems == []
+
+
+def moments_ms(site: Path, lesson: Lesson) -> list[float]:
+    """Return a time after each caption begins, and after each millisecond of the first 60."""
+    plays = json.loads(gzip.decompress((site / "plays" / f"{lesson.key}.json.gz").read_bytes()))
+    begun = {at for each in plays for at, _ in (*each["story"], *each["updates"])}
+    return sorted(at + 0.2 for at in {*begun, *range(min(60, plays[0]["duration_ms"]))})
+
+
+def instances_in(story: str, says: str) -> set[int]:
+    """Return the instances that captions speak of. The end of a range is none."""
+    try:
+        said = claims(story)
+    except AssertionError:
+        said = claims(story, is_raft=True)
+    fields = (field for each in said.values() for field in vars(each).items())
+    in_words = re.findall(r"(?:instance|entry|from) (\d+)", f"{story} {says}")
+    return {*map(int, in_words), *(value for name, value in fields if name.endswith("instance"))}
+
+
 @pytest.mark.long
 def test_the_longest_lesson_fits_every_screen_in_the_dashboard(site: Site) -> None:
     side_by_side = [each for each in LESSONS if "," in each.script.get("protocols", ",")]
@@ -77,6 +121,7 @@ def test_the_longest_lesson_fits_every_screen_in_the_dashboard(site: Site) -> No
 
 def test_a_phone_shows_one_protocol_at_a_time(page: Page) -> None:
     page.set_viewport_size(PHONE)
+    page.get_by_label("Lesson", exact=True).select_option("1")
     first, second = (page.locator(".story").nth(at) for at in range(2))
     expect(first).to_be_in_viewport(ratio=1)
     page.get_by_role("button", name="S-Paxos", exact=True).click()

@@ -163,6 +163,9 @@ def test_a_play_with_too_many_messages_is_cut_off() -> None:
         ({"nonsense": "1"}, "unknown field `nonsense`"),
         ({"faults": "1 explode host 0"}, "explode must be"),
         ({"faults": "0.01 kill host 9"}, "host 9 must be from 0 to 2"),
+        ({"requests": "soon"}, "such as 9ms host 1"),
+        ({"requests": "1ms host 3"}, "one of its hosts"),
+        ({"requests": "61ms host 0"}, "a time of the play"),
         ({"lose": "jpaxos"}, "such as jpaxos 17"),
         ({"delay": "jpaxos 17"}, "such as jpaxos 17 20"),
     ],
@@ -171,6 +174,13 @@ def test_an_invalid_script_is_refused_in_one_line(settings: dict[str, str], reas
     with pytest.raises(InputError, match=reason) as refused:
         play("jpaxos", read_script(settings))
     assert "\n" not in str(refused.value)
+
+
+@pytest.mark.parametrize("protocol", replicated_protocols())
+def test_each_single_request_is_sent_at_its_time_and_answered(protocol: str) -> None:
+    a_play = play(protocol, Script(requests="3ms host 0, 12ms host 0", duration_ms=30))
+    assert [each[6] for each in a_play["messages"] if each[2] == "Requests"] == [3, 12]
+    assert (answered(a_play), a_play["safety"]) == (2, "ok")
 
 
 def test_the_leader_of_the_script_leads_from_the_start() -> None:

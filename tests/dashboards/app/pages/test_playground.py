@@ -28,7 +28,7 @@ def expect_playing(page: Page) -> None:
 
 
 def test_a_lesson_plays_both_protocols_to_the_end(site: Site) -> None:
-    page = open_page(site)
+    page = open_page(site, lesson="1")
     expect_playing(page)
     page.get_by_role("slider").press("End")
     expect(page.locator(".clock")).to_have_text("7.0 of 7 ms")
