@@ -112,8 +112,8 @@ _PAXOS_LESSONS = (
         "two-leaders",
         "Two leaders, one truth",
         "Can two leaders choose different values?",
-        "A partition isolates the leader, which proposes A. The majority elects another leader, "
-        "which proposes B in the same instance. Which of them can get a quorum?",
+        "A partition isolates the leader, which keeps proposing. The majority elects another "
+        "leader. Compare their values in the same instance: which one can get a quorum?",
         {
             **_FIVE,
             "clients": 2,
@@ -192,9 +192,8 @@ _RAFT_LESSONS = (
         "The last request reaches all hosts but host 1. Then the leader crashes, and host 1 wants "
         "to lead. In Paxos, the promises report the missing value. Raft elects another host.",
         {
-            **_BASICS,
+            **_FIVE,
             "protocols": "raft,jpaxos",
-            "hosts": 5,
             "duration_ms": 75,
             "faults": "0.0045 cut host 0 from host 1; 0.0055 kill host 0; 0.03 suspect replica 1",
         },
@@ -220,9 +219,9 @@ _OFFLOADING_LESSONS = (
         "load",
         "The leader's load",
         "Which host limits the throughput?",
-        "The leader sends each request to all other hosts, which send back only votes. Watch the "
-        "queue of its uplink grow, while theirs are idle.",
-        {**_FIVE, "clients": 24, "network_mbit_s": 16, "duration_ms": 120},
+        "The leader sends each request to all other hosts, which send back only votes. Requests "
+        "queue at its uplink, while theirs are idle.",
+        {**_FIVE, "clients": 3, "network_mbit_s": 16, "duration_ms": 50},
     ),
     Lesson(
         "1",

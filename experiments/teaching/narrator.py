@@ -102,8 +102,8 @@ class _Narrator(Topic):
         self._values = Values(scene)
         self._elections = Elections(scene, self._values)
         self._handlers: dict[str, Callable[[Any], Iterable[Claim]]] = {
-            "faults": Faults(scene, self._values).on_faults,
-            "arrivals": self._on_arrivals,
+            "faults": Faults(scene).on_faults,
+            "arrivals": self._elections.on_arrivals,
             "states": self._on_states,
             "timers": self._on_timers,
             "sends": self._on_sends,
@@ -200,12 +200,6 @@ class _Narrator(Topic):
                 self.scene.votes[message.sender, message.view] = message.receiver
             elif self.scene.is_raft:
                 yield from self._elections.on_pre_vote(message)
-
-    def _on_arrivals(self, messages: Sequence[Sent]) -> Iterable[Claim]:
-        for message in messages:
-            if message.kind == "PrepareOk":
-                self._elections.on_promise(message)
-        return ()
 
     def _own_message(self, message: Sent) -> Claim:
         """Describe the first message of a type that has a `caption`."""

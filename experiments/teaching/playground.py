@@ -7,7 +7,7 @@ run with `backend = "simulation"`. A test case is one seed of `paxoscope check`.
 import io
 import math
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import redirect_stdout, suppress
 from functools import cache, partial
 from typing import Annotated, Any
@@ -232,13 +232,8 @@ class _Quorums:
 
     def __init__(self, quorums: Quorums) -> None:
         self.crashes_tolerated = quorums.crashes_tolerated
-        self._ask = cache(partial(self._answer, quorums))
-
-    def can_promise(self, replicas: int) -> bool:
-        return self._ask("can_promise", replicas)
-
-    def can_decide(self, replicas: int) -> bool:
-        return self._ask("can_decide", replicas)
+        self.can_promise = cache(partial(self._answer, quorums, "can_promise"))
+        self.can_decide = cache(partial(self._answer, quorums, "can_decide"))
 
     @staticmethod
     def _answer(quorums: Quorums, question: str, replicas: int) -> bool:
@@ -368,9 +363,12 @@ def _schedule(config: WorkloadConfig, script: Script) -> FaultSchedule:
 def play_case(case: Case) -> dict[str, Any]:
     """Play a test case from its start. Return the same as `play`."""
     recording = Recording(messages_max=MESSAGES_MAX)
-    faults: dict[Fault, None] = {}  # The nodes of a host crash together.
+    faults: dict[tuple[float, str, str, str], None] = {}  # The nodes of a host crash together.
 
     def note(event: Event) -> None:
+        of_links = (verb for _, verb, *_ in reversed(faults) if verb in ("cut", "heal"))
+        if event.verb == "heal" and next(of_links, "") != "cut":
+            return  # Each case ends with a repair, even if no link is cut.
         if event.verb in _FAULTS and (event.verb != "start" or event.time_s > 0):
             host = f"host-{event.address.number}" if event.address else ""
             # The subject of a cut names both ends: "host-0 host-2" or "host-0 all".
@@ -379,20 +377,19 @@ def play_case(case: Case) -> dict[str, Any]:
             faults[round(1e3 * event.time_s, 3), _FAULTS[event.verb], who, detail] = None
 
     problems = run_case(case, note, recording).problems
-    injected = [*_without_idle_repairs(faults)]
     # If clients wait forever, nothing new happens after the last of these.
     last_s = max(
         [
             *(state.time_s for state in recording.states[-1:]),
             *(time_s for time_s, _ in recording.completed[-1:]),
-            *(time_ms / 1e3 for time_ms, *_ in injected[-1:]),
+            *(time_ms / 1e3 for time_ms, *_ in [*faults][-1:]),
         ],
         default=0.0,
     )
     ended_s = min([last_s + _WAITING_S, *(each.sent_s for each in recording.messages[-1:])])
     played = {
         **cut_out(recording, Position(0.0, 0, 0), Position.until(recording, ended_s)),
-        "faults": [fault for fault in injected if fault[0] <= 1e3 * ended_s],
+        "faults": [fault for fault in faults if fault[0] <= 1e3 * ended_s],
         "safety": problems[0] if problems else "ok",
     }
     return _narrated(case.protocol, case.replicas, played, recording, script=None)
@@ -401,27 +398,6 @@ def play_case(case: Case) -> dict[str, Any]:
 _WAITING_S = 0.2
 """How much of an endless wait is shown."""
 
-Fault = tuple[float, str, str, str]
-"""Time in ms, event, target, detail."""
-
-
-def _without_idle_repairs(faults: Iterable[Fault]) -> Iterator[Fault]:
-    """Yield faults without the repairs of links that are not cut: each test ends with one."""
-    is_cut = False
-    for fault in faults:
-        event = fault[1]
-        if event != "heal" or is_cut:
-            yield fault
-        is_cut = event == "cut" or (is_cut and event != "heal")
-
-
-_FAULTS = {
-    "crash": "kill",
-    "start": "restart",
-    "pause": "pause",
-    "resume": "resume",
-    "suspect": "suspect",
-    "cut": "cut",
-    "heal": "heal",
-}
+_FAULTS = {verb: verb for verb in ("pause", "resume", "suspect", "cut", "heal")}
+_FAULTS |= {"crash": "kill", "start": "restart"}
 """The names in plays of the faults of test cases."""

@@ -72,11 +72,12 @@ def write(folder: Path, *, results: Iterable[Path] = (), offline: bool = False) 
         sheets=[name for name in scripts if name.endswith(".css")],
         reports=reports,
     )
+    plays = {each.key: answer_plays(urlencode(each.script)).encode() for each in LESSONS}
     files = {
         _PAGE: page.encode(),
         "paxoscope.tar.xz": code,
         **scripts,
-        **{f"plays/{each.key}.json.gz": _play(each.script) for each in LESSONS},
+        **{f"plays/{key}.json.gz": gzip.compress(each, mtime=0) for key, each in plays.items()},
         **{f"pyodide/{name}": content for name, content in pyodide.items()},
         **code_mirror,
         **{
@@ -119,10 +120,6 @@ def _scripts() -> Mapping[str, bytes]:
     }
     script = player.script().encode()
     return {"player.js": script} | {name: file.read_bytes() for name, file in files.items()}
-
-
-def _play(script: Mapping[str, Any]) -> bytes:
-    return gzip.compress(answer_plays(urlencode(script)).encode(), mtime=0)
 
 
 def _digest(*contents: bytes) -> str:

@@ -6,6 +6,7 @@ import pkgutil
 import tarfile
 from collections.abc import Iterator
 from contextlib import suppress
+from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
 
@@ -37,7 +38,10 @@ def archive() -> bytes:
 def needed() -> dict[str, Path]:
     """Return the files of the modules by name, with their packages."""
     found: dict[str, Path] = {}
-    waiting = [*_ENTRIES, *(name for package in _FOUND_BY_NAME for name in _modules(package))]
+    waiting = [*_ENTRIES]
+    for package in map(import_module, _FOUND_BY_NAME):
+        prefix = f"{package.__name__}."
+        waiting += [each.name for each in pkgutil.walk_packages(package.__path__, prefix)]
     while waiting:
         name = waiting.pop()
         path = None if name in found else _path(name)
@@ -48,14 +52,6 @@ def needed() -> dict[str, Path]:
     former = _path("experiments.analysis")
     assert former is not None
     return found | {"experiments.analysis": former}
-
-
-def _modules(package: str) -> Iterator[str]:
-    yield package
-    spec = find_spec(package)
-    assert spec is not None
-    for module in pkgutil.walk_packages(spec.submodule_search_locations, f"{package}."):
-        yield module.name
 
 
 def _path(name: str) -> Path | None:

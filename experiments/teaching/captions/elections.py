@@ -55,9 +55,12 @@ class Elections(Topic):
         if self.once("pre_vote", host, scene.now):
             yield self.claim("pre_vote", holds, host=host, view=view)
 
-    def on_promise(self, message: Sent) -> None:
-        """Record that a promise or a vote has reached its candidate."""
-        self._promised[message.receiver, message.view].append(message)
+    def on_arrivals(self, messages: Sequence[Sent]) -> Sequence[Claim]:
+        """Record the promises and votes that have reached their candidates."""
+        for message in messages:
+            if message.kind == "PrepareOk":
+                self._promised[message.receiver, message.view].append(message)
+        return ()
 
     def _campaign(self, host: ReplicaId, before: ReplicaState) -> Iterator[Claim]:
         """Describe why a host campaigns, and against whom."""

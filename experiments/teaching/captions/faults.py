@@ -5,17 +5,11 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 
 from actors.protocols.types import ReplicaId
-from experiments.teaching.captions.scene import Scene
 from experiments.teaching.captions.topic import Claim, Topic, host_of
-from experiments.teaching.captions.values import Values
 
 
 class Faults(Topic):
     """Crashes, pauses, and links that are cut or slow."""
-
-    def __init__(self, scene: Scene, values: Values) -> None:
-        super().__init__(scene)
-        self._values = values
 
     def on_faults(self, faults: Sequence[Sequence[str]]) -> Iterator[Claim]:
         """Describe the faults of one time."""
@@ -45,9 +39,7 @@ class Faults(Topic):
             )
             if is_leader and scene.counts_votes:
                 opened = [each.instance for each in scene.states[min(hosts)].accepted]
-                yield from (
-                    self._values.chosen(each) for each in opened[:1] if each in scene.chosen
-                )
+                yield from (self.chosen(each) for each in opened[:1] if each in scene.chosen)
         elif event == "restart":
             yield self.claim(event, lambda: hosts <= scene.states.keys(), hosts=hosts)
         elif event == "pause":

@@ -5,6 +5,7 @@
 
 import re
 from collections.abc import Collection, Mapping
+from typing import Any
 
 from experiments.teaching.message_contents import NO_OP_NAME
 
@@ -137,16 +138,11 @@ RAFT = _SHARED | {
 }
 
 
-def write(template: str, fields: Mapping[str, object]) -> str:
+def write(template: str, fields: Mapping[str, Any]) -> str:
     """Return a sentence. The fields `hosts` and `others` are collections of hosts."""
-    words = dict(fields)
-    is_plural = False
-    for name, field in fields.items():
-        if isinstance(field, list | set):
-            is_plural |= name == "hosts" and len(field) > 1
-            words[name] = named(field)
-        elif field == NO_OP_NAME:
-            words[name] = "a no-op"
+    words = {name: "a no-op" if field == NO_OP_NAME else field for name, field in fields.items()}
+    words |= {name: named(fields[name]) for name in fields.keys() & {"hosts", "others"}}
+    is_plural = len(fields.get("hosts", ())) > 1
     text = re.sub(r"\[(.*?)\|(.*?)\]", lambda forms: forms[1 + is_plural], template).format(**words)
     return text[0].upper() + text[1:]
 

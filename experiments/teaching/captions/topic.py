@@ -4,7 +4,7 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
-from actors.protocols.types import ReplicaId, View
+from actors.protocols.types import Instance, ReplicaId, View
 from experiments.teaching.captions import sentences
 from experiments.teaching.captions.scene import Scene
 
@@ -47,6 +47,12 @@ class Topic:
     def claim(self, key: str, holds: Callable[[], object], **fields: object) -> Claim:
         """Return one of `sentences`, to be shown while it holds."""
         return Claim(self.say(key, **fields), holds)
+
+    def chosen(self, instance: Instance) -> Claim:
+        """Return that a quorum has accepted a value, and that no host knows."""
+        scene, (view, value, _) = self.scene, self.scene.chosen[instance][1]
+        chosen = self.say("chosen", value=value, instance=instance, view=view)
+        return Claim(f"{chosen} {self.say('unlearned')}", lambda: not scene.is_learned(instance))
 
     def once(self, *what: object) -> bool:
         """Return whether something is told for the first time."""

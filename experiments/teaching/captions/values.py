@@ -36,12 +36,6 @@ class Values(Topic):
     def _is_open(self, host: ReplicaId, instance: Instance) -> bool:
         return host in self.scene.states and not self.scene.has_learned(host, instance)
 
-    def chosen(self, instance: Instance) -> Claim:
-        """Return that a quorum has accepted a value, and that no host knows."""
-        scene, (view, value, _) = self.scene, self.scene.chosen[instance][1]
-        chosen = self.say("chosen", value=value, instance=instance, view=view)
-        return Claim(f"{chosen} {self.say('unlearned')}", lambda: not scene.is_learned(instance))
-
     def progress(self) -> Iterator[Claim]:
         """Describe how far the followed values have come."""
         scene, leader = self.scene, self.scene.leader
@@ -124,13 +118,8 @@ class Values(Topic):
         if any(scene.has_learned(host, instance) for host in side):
             return ""
         self._gap = instance
-        fault = (
-            "paused"
-            if owner in scene.paused
-            else "partitioned"
-            if owner in scene.states
-            else "down"
-        )
+        cut_off = "paused" if owner in scene.paused else "partitioned"
+        fault = cut_off if owner in scene.states else "down"
         return self.say("gap", instance=instance, host=owner, fault=fault)
 
     def _owner(self, instance: Instance) -> ReplicaId | None:

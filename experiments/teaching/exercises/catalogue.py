@@ -38,11 +38,6 @@ class Exercise(NamedTuple):
         return "\n\n".join(" ".join(each.split()) for each in self._text[1:])
 
     @property
-    def imports(self) -> set[str]:
-        """The modules that the file imports. That of a later one may solve an earlier one."""
-        return set(re.findall(r"^from (\S+) import", self.source, re.MULTILINE))
-
-    @property
     def _text(self) -> list[str]:
         return (ast.get_docstring(ast.parse(self.source)) or "").split("\n\n")
 

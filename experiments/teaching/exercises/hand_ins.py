@@ -62,10 +62,6 @@ class HandIn(NamedTuple):
         """The exercise that the file names."""
         return find_exercise(self.content.decode(errors="replace"), self.stem)
 
-    def read_bytes(self) -> bytes:
-        """Return the content, as a `Path` does."""
-        return self.content
-
 
 def collect(
     paths: Sequence[Path], exercise: Exercise | None = None

@@ -79,11 +79,6 @@ def failure(
     return Verdict(exercise=name, reason=sentence, line=line, cases=cases, **play)
 
 
-def judge_as_json(source: str, name: str = "") -> str:
-    """Return the verdict as JSON."""
-    return msgspec.json.encode(judge(source, name)).decode()
-
-
 def _run_cases(exercise: Exercise) -> Verdict:
     """Run test cases until one fails."""
     cases = _cases(exercise)

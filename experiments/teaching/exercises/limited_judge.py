@@ -14,13 +14,14 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
-from typing import Any, NamedTuple, NoReturn, Protocol, TypeVar
+from typing import Any, NamedTuple, NoReturn
 
 import msgspec
 
 from actors import operating_system
 from actors.runtime.cores import available_cores
-from experiments.teaching.exercises.catalogue import Exercise, find_exercise
+from experiments.teaching.exercises.catalogue import Exercise
+from experiments.teaching.exercises.hand_ins import HandIn
 from experiments.teaching.exercises.judge import Verdict, failure, judge
 from experiments.teaching.exercises.submission import Mistake, decode, line_of
 
@@ -43,27 +44,13 @@ class Limits(NamedTuple):
     """Memory beside that of Paxoscope itself."""
 
 
-class Readable(Protocol):
-    """A `Path`, or a file from an archive."""
-
-    @property
-    def stem(self) -> str:
-        """The name of the file without its suffix."""
-
-    def read_bytes(self) -> bytes:
-        """Return the content of the file."""
-
-
-File = TypeVar("File", bound=Readable)
-
-
 class _TimeIsUp(BaseException):
     """The CPU time of a file is up. Code that catches Exception does not catch it."""
 
 
 def judge_files(
-    files: Sequence[File], limits: Limits, exercise: Exercise | None = None
-) -> Iterator[tuple[File, Verdict]]:
+    files: Sequence[HandIn], limits: Limits, exercise: Exercise | None = None
+) -> Iterator[tuple[HandIn, Verdict]]:
     """Yield the verdict on each file, in order of completion.
 
     Without `exercise`, each file is judged for the one that it names.
@@ -72,14 +59,15 @@ def judge_files(
     context = multiprocessing.get_context("forkserver")
     context.set_forkserver_preload([__name__])
     os.environ["PYTHONHASHSEED"] = "0"  # Otherwise, sets have another order each time.
+    lost = f"the code crashed Python, or ran for more than {limits.seconds} s"
     waiting = list(files)[::-1]
-    running: dict[Any, tuple[File, BaseProcess, float]] = {}
+    running: dict[Any, tuple[HandIn, BaseProcess, float]] = {}
     try:
         while waiting or running:
             while waiting and len(running) < available_cores():
                 file = waiting.pop()
                 ours, theirs = context.Pipe(duplex=False)
-                arguments = theirs, file, _name(file, exercise), limits
+                arguments = theirs, file, exercise or file.exercise, limits
                 process = context.Process(target=_serve, args=arguments, daemon=True)
                 process.start()
                 theirs.close()
@@ -91,20 +79,10 @@ def judge_files(
                 verdict = _receive(connection) if connection in ended else None
                 child.kill()
                 child.join()
-                yield file, verdict or _lost(file, _name(file, exercise), limits)
+                yield file, verdict or failure(exercise or file.exercise, lost)
     finally:
         for _, child, _ in running.values():
             child.kill()
-
-
-def _name(file: Readable, exercise: Exercise | None) -> str:
-    return exercise.name if exercise else file.stem
-
-
-def _lost(file: Readable, name: str, limits: Limits) -> Verdict:
-    """Return the verdict on a file whose process has died, or was too slow."""
-    exercise = find_exercise(file.read_bytes().decode(errors="replace"), name)
-    return failure(exercise, f"the code crashed Python, or ran for more than {limits.seconds} s")
 
 
 def _receive(connection: Connection) -> Verdict | None:
@@ -114,28 +92,23 @@ def _receive(connection: Connection) -> Verdict | None:
     return None
 
 
-def _serve(connection: Connection, file: Readable, name: str, limits: Limits) -> None:
+def _serve(connection: Connection, file: HandIn, exercise: Exercise | None, limits: Limits) -> None:
     """Judge a file in a process with limits."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # The parent process ends this one.
     nowhere = os.open(os.devnull, os.O_RDWR)
     for stream in range(3):  # The file may print, and read answers.
         os.dup2(nowhere, stream)
-    connection.send_bytes(msgspec.json.encode(_judge_within(file, name, limits)))
+    connection.send_bytes(msgspec.json.encode(_judge_within(file, exercise, limits)))
 
 
-def _judge_within(file: Readable, name: str, limits: Limits) -> Verdict:
-    try:
-        content = file.read_bytes()
-    except OSError as error:
-        return failure(None, f"the file cannot be read: {error.strerror}")
+def _judge_within(file: HandIn, exercise: Exercise | None, limits: Limits) -> Verdict:
     signal.signal(signal.SIGXCPU, _end)
     soft_s = int(time.process_time()) + limits.seconds
     resource.setrlimit(resource.RLIMIT_CPU, (soft_s, soft_s + GRACE_S))
     reserve = mmap.mmap(-1, RESERVE_BYTES)
     operating_system.limit_memory(limits.memory_mb << 20)
-    exercise = find_exercise(content.decode(errors="replace"), name)
     try:
-        return judge(decode(content), name)
+        return judge(decode(file.content), exercise.name if exercise else file.stem)
     except Mistake as mistake:
         return failure(exercise, str(mistake), line=mistake.line)
     except _TimeIsUp as error:

@@ -6,6 +6,7 @@ files or change the judge. This is no protection from an attacker.
 
 import ast
 import codecs
+import re
 import sys
 from collections.abc import Collection, Iterator, MutableMapping, MutableSequence, MutableSet
 from importlib.util import decode_source
@@ -82,7 +83,8 @@ def load(exercise: Exercise, source: str) -> Submission:
     except (SyntaxError, ValueError, RecursionError, MemoryError) as error:
         line = getattr(error, "lineno", None)
         raise Mistake(f"syntax error: {getattr(error, 'msg', error)}", line) from error
-    modules = _LIBRARY | _PROTOCOLS | exercise.imports
+    # What only later exercises import may solve this one.
+    modules = {*_LIBRARY, *_PROTOCOLS, *re.findall(r"\nfrom (\S+) import", exercise.source)}
     for node in ast.walk(tree):
         if refused := next(_refused(node, modules), None):
             raise Mistake(f"a replica may not use {refused}", getattr(node, "lineno", None))

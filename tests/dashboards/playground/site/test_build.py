@@ -50,7 +50,10 @@ def test_a_site_has_the_play_of_each_lesson(tmp_path: Path) -> None:
         for path in (tmp_path / "plays").iterdir()
     }
     assert plays.keys() == {lesson.key for lesson in LESSONS}
-    assert {play["safety"] for each in plays.values() for play in each} == {"ok"}
+    unsafe = [
+        play["protocol"] for each in plays.values() for play in each if play["safety"] != "ok"
+    ]
+    assert unsafe == ["careless_paxos"]
 
 
 @pytest.mark.usefixtures("pyodide")

@@ -112,7 +112,7 @@ def write(page: Page, source: str) -> None:
 @pytest.mark.slow
 def test_python_in_the_browser_plays_what_a_reader_changes(ready: Page) -> None:
     choose_three_hosts(ready)
-    expect(ready.locator(".host")).to_have_count(6)  # Of two protocols.
+    expect(ready.locator(".host")).to_have_count(3)
 
 
 @pytest.mark.slow
@@ -299,7 +299,7 @@ def test_python_starts_when_its_files_can_be_loaded_again(browser: Browser, addr
     page.get_by_role("button", name="Try again").click()
     wait_for_python(page)
     choose_three_hosts(page)
-    expect(page.locator(".host")).to_have_count(6)
+    expect(page.locator(".host")).to_have_count(3)
     expect(page.locator("#status")).to_have_text("")
     page.close()
 
@@ -311,7 +311,7 @@ def test_a_play_does_not_replace_the_lesson_to_which_the_reader_has_returned(pag
     page.click("#lessons")
     wait_for_python(page)
     choose_three_hosts(page)  # Its answer comes after that of the editor.
-    expect(page.locator(".host")).to_have_count(6)
+    expect(page.locator(".host")).to_have_count(3)
     expect(page.locator("#playground h1")).to_have_text(LESSONS[0].title)
 
 

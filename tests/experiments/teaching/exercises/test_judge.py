@@ -100,8 +100,8 @@ def test_the_judge_needs_only_packages_that_browsers_have() -> None:
         "import sys\n"
         "for name in ('pandas', 'psutil', 'pyarrow', 'ray', 'rich', 'multiprocessing'):\n"
         "    sys.modules[name] = None\n"
-        "from experiments.teaching.exercises.judge import judge_as_json\n"
-        "print(judge_as_json('', 'small_quorum'))"
+        "from experiments.teaching.exercises.judge import judge\n"
+        "print(judge('', 'small_quorum'))"
     )
     shown = subprocess.run([sys.executable, "-c", code], capture_output=True, check=True, text=True)
     assert "is_quorum" in shown.stdout
