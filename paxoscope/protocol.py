@@ -18,11 +18,11 @@ from actors.protocols.execution.service import (
 from actors.protocols.jpaxos.replica import JPaxosReplica
 from actors.protocols.jpaxos.routes import PassedPropose, RoutedPropose
 from actors.protocols.log.consensus import NO_OP
-from actors.protocols.log.quorums import Grid, Majority, Quorums, bits
 from actors.protocols.log.replica import BasicReplica, FixedLeaderReplica, LogReplica
 from actors.protocols.messages import Accept, Message, Propose, Requests
 from actors.protocols.node import EffectBuffer, Node
 from actors.protocols.presentation import Paper
+from actors.protocols.quorums import Grid, Majority, Quorums, bits
 from actors.protocols.registry import Formula, Protocol, Records, Round, parse_options, quorums_of
 from actors.protocols.request_batch import ByteStringArray
 from actors.protocols.spaxos.replica import SPaxosReplica

@@ -28,7 +28,7 @@ from actors.checker.history import (
 )
 from actors.checker.violations import Fact, Violation, checker_of, proof_of
 from actors.protocols.execution.service import ReadableService
-from actors.protocols.log.durable_state import PromiseRangeRecord, PromiseRecord
+from actors.protocols.log.durable_state import PromiseRangeRecord, PromiseRecord, TermRecord
 from actors.protocols.request_batch import ByteStringArray
 from actors.protocols.types import ReplicaId, leader_of
 
@@ -367,7 +367,8 @@ def leadership(history: History, since_s: float, until_s: float) -> Iterator[str
     for at_s, host, record in history.steps:
         match record:
             case PromiseRecord(view) | PromiseRangeRecord(view) if since_s <= at_s < until_s:
-                if leader_of(view, history.replicas) == host:
+                owner = leader_of(view, history.replicas)
+                if host == (record.voted_for if isinstance(record, TermRecord) else owner):
                     starts = f"replica {host} starts view {view}"
                     yield Violation(
                         f"{starts} at {at_s:.6f} s, although the leader is connected to a quorum",

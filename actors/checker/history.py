@@ -33,9 +33,9 @@ from actors.protocols.execution.service import (
 )
 from actors.protocols.groups.group import Group
 from actors.protocols.groups.nodes import routing_type
-from actors.protocols.log.quorums import Majority, Quorums
 from actors.protocols.messages import Message, Reads, Redirect, Replies, Requests
 from actors.protocols.node import Effect, Send
+from actors.protocols.quorums import Majority, Quorums
 from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.request_batch import (
     HEADER_BYTES,

@@ -25,11 +25,11 @@ from actors.protocols.log.durable_state import (
     StartRecord,
     decode,
 )
+from actors.protocols.log.leader_log import LeaderLog
 from actors.protocols.log.log import Entry
 from actors.protocols.log.reads import lease_length_s
-from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import (
-    Append,
+    AppendEntries,
     Lease,
     Message,
     Prepare,
@@ -38,9 +38,11 @@ from actors.protocols.messages import (
     ReadIndex,
     Replies,
     RequestVote,
+    VoteGranted,
+    VoteWithEntries,
 )
 from actors.protocols.node import Effect, Send
-from actors.protocols.raft.entries import value_of
+from actors.protocols.raft.entries import term_of, value_of
 from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.spaxos.batch_ids import decode_ids
 from actors.protocols.spaxos.replica import SPaxosReplica
@@ -48,7 +50,7 @@ from actors.protocols.status import log_of
 from actors.protocols.types import BatchId, Instance, ReplicaId, View
 from actors.simulation.process import DrainObserver, Process
 
-_SENT_IN_PHASE_1 = (Prepare, RequestVote, PrepareOk)
+_SENT_IN_PHASE_1 = (Prepare, PrepareOk, RequestVote, VoteGranted, VoteWithEntries)
 _SENT_FOR_READS: dict[ReadsFrom, tuple[type[Message], ...]] = {
     "log": (),
     "any_replica": (ReadIndex,),
@@ -63,7 +65,7 @@ class _Incarnation:
 
     host: ReplicaId
     replica: ReplicaNode
-    ordering: ReplicatedLog
+    ordering: LeaderLog
     has_restored: Callable[[], bool]
     """Whether it has installed a snapshot, and so lacks payloads that it needs no more."""
     has_joined: bool = False
@@ -85,10 +87,9 @@ class LogMonitor(Monitor):
         self._incarnations: list[list[_Incarnation]] = [[] for _ in range(config.replicas)]
         self._noted_messages = {*_SENT_IN_PHASE_1, *_SENT_FOR_READS[config.reads_from]}
         if PROTOCOLS.find(config.protocol).orders_ids:
-            self._noted_messages |= {Propose, Append}
+            self._noted_messages |= {Propose, AppendEntries}
         self._proposed: set[tuple[View, Instance]] = set()
         self._synced_payloads: list[set[BatchId]] = [set() for _ in range(config.replicas)]
-        self._views_per_term = 1
 
     def watch(
         self,
@@ -104,9 +105,6 @@ class LogMonitor(Monitor):
             raise TypeError(f'{name} has no replicated log, so its specification must be "none"')
         watched = _Incarnation(host, replica, ordering, has_restored)
         self._incarnations[host].append(watched)
-        self._views_per_term = ordering.views_per_term
-        if self._views_per_term > 1:
-            self._forget_unsent_votes(host, ordering.term)
         journal = ordering.journal
         if journal.persists_votes:
             process.disk.observer = lambda record: self._note_step(watched, *decode([record]))
@@ -126,19 +124,9 @@ class LogMonitor(Monitor):
         """Return the specification in its initial state."""
         config = self._config
         lease_s = lease_length_s(config)
-        return self._rules_type(config.replicas, self.quorums, lease_s, self._views_per_term)
+        return self._rules_type(config.replicas, self.quorums, lease_s)
 
     # --- Steps ---
-
-    def _forget_unsent_votes(self, host: ReplicaId, stored_term: int) -> None:
-        """Forget the votes that were waiting for the sync of their term when a replica crashed."""
-        self.steps = [
-            step
-            for step in self.steps
-            if step.host != host
-            or not isinstance(step.record, Prepare | PrepareOk)
-            or step.record.view // self._views_per_term <= stored_term
-        ]
 
     def _note_step(self, watched: _Incarnation, record: AnyRecord) -> None:
         if isinstance(record, PayloadRecord):
@@ -185,7 +173,7 @@ class LogMonitor(Monitor):
                             yield self._decision(watched.host, instance, entry)
 
     def _note_message(self, watched: _Incarnation, message: Message) -> None:
-        if isinstance(message, Propose):
+        if isinstance(message, Propose | AppendEntries):
             self._note_proposal(watched.host, message)
         elif not (watched.steps_noted and isinstance(message, Lease | ReadIndex)):
             # Otherwise it may have promised or voted after it wrote this message.
@@ -193,12 +181,14 @@ class LogMonitor(Monitor):
 
     # --- Proposals of ids ---
 
-    def _note_proposal(self, leader: ReplicaId, message: Propose) -> None:
+    def _note_proposal(self, leader: ReplicaId, message: Propose | AppendEntries) -> None:
         proposed = message.view, message.instance
-        if proposed in self._proposed:
+        if proposed in self._proposed or (
+            isinstance(message, AppendEntries) and not _is_new(message)
+        ):
             return  # A retransmission.
         self._proposed.add(proposed)
-        is_entry = isinstance(message, Append)
+        is_entry = isinstance(message, AppendEntries)
         for batch in decode_ids(value_of(message.value) if is_entry else message.value):
             replicas = range(self._config.replicas)
             holders = (host for host in replicas if self._holds(host, batch, leader))
@@ -217,6 +207,11 @@ class LogMonitor(Monitor):
             if watched.has_joined:
                 break
         return False
+
+
+def _is_new(message: AppendEntries) -> bool:
+    """Return whether the last entry is of the sender's term, and may not be committed yet."""
+    return message.instance > message.leader_commit and term_of(message.value) == message.term
 
 
 class PaxosMonitor(LogMonitor):

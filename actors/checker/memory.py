@@ -19,8 +19,8 @@ from actors.protocols.types import NodeId
 COLLECTION_MAX = 20
 """The most entries that a collection of a node needs in a test case without crashes."""
 
-_LIMITED = {"_entries", "_executed_payloads", "_undigested"}
-"""The collections with limits of their own: log, payloads and what is not in a digest yet."""
+_LIMITED = {"_entries", "_executed_payloads", "_undigested", "_handlers"}
+"""Collections with limits of their own: log, payloads, what is in no digest yet, and handlers."""
 
 
 @checker

@@ -21,11 +21,11 @@ from actors.protocols.log.durable_state import (
     StartRecord,
     decode,
 )
-from actors.protocols.log.quorums import Quorums, bits
 from actors.protocols.mencius.messages import Ballot
 from actors.protocols.mencius.replica import MenciusReplica
 from actors.protocols.mencius.turns import TurnLog
 from actors.protocols.node import Effect
+from actors.protocols.quorums import Quorums, bits
 from actors.protocols.registry import ReplicaNode, quorums_of
 from actors.protocols.types import Instance, ReplicaId
 from actors.simulation.process import DrainObserver, Process

@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple, Protocol
 
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.log.quorums import Quorums
+from actors.protocols.quorums import Quorums
 from actors.protocols.registry import ReplicaNode, quorums_of
 from actors.protocols.types import BatchId, Instance, ReplicaId
 from actors.simulation.process import DrainObserver, Process

@@ -153,20 +153,18 @@ def _drop_undecided(self: RaftEntries, instance: Instance) -> None:
 def _append_anywhere(self: RaftEntries, instance: Instance, view: View, value: bytes) -> None:
     entry = self.find(instance)
     if entry is not None and entry.accepted_view != view:
-        self._drop_from(instance)
+        self.delete_from(instance)
     Log.accept(self, instance, view, value)
 
 
-def _follows_any_decision(self: RaftEntries, instance: Instance, previous_view: View) -> bool:
-    previous = self.find(instance - 1)
-    matches = previous is not None and previous.accepted_view == previous_view
-    return matches or instance <= self.first_undecided
+def _contains_any_decision(self: RaftEntries, index: Instance, term: View) -> bool:
+    return index < self.first_undecided or (index < self.end and self.term_at(index) == term)
 
 
 _UNASSERTED = (
     (Entry.accept, _accept_anything),
     (Log.decide, _decide_anything),
     (RaftEntries.accept, _append_anywhere),
-    (RaftEntries.follows, _follows_any_decision),
-    (RaftEntries._drop_from, _drop_undecided),
+    (RaftEntries.contains, _contains_any_decision),
+    (RaftEntries.delete_from, _drop_undecided),
 )

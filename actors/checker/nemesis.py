@@ -38,8 +38,8 @@ from actors.checker.settings import (
     timely_network,
     wide_network,
 )
-from actors.protocols.log.quorums import bits
 from actors.protocols.log.reads import LEASE_HEARTBEATS
+from actors.protocols.quorums import bits
 from actors.protocols.types import NodeId, ReplicaId
 from actors.simulation.network import Network
 from actors.simulation.system import System

@@ -17,6 +17,7 @@ from actors.protocols.log.durable_state import (
     PromiseRecord,
     SkipRecord,
     StartRecord,
+    TermRecord,
 )
 from actors.protocols.messages import Message
 from actors.protocols.types import ReplicaId
@@ -134,6 +135,10 @@ def _with_hosts(text: str, group: Group) -> str:
 def _in_words(steps: Sequence[LogStep]) -> Iterator[Fact]:
     for step in steps:
         match step.record:
+            case TermRecord(term, None):
+                text = f"enters term {term}"
+            case TermRecord(term, candidate):
+                text = f"votes for replica {candidate} in term {term}"
             case PromiseRecord(view):
                 text = f"promises view {view}"
             case AcceptRecord(instance, view, value):

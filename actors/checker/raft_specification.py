@@ -1,19 +1,18 @@
 """The specification of the replicated log under Raft's rules.
 
 It knows the log of each replica, entry by entry. Names and messages are those of the specification
-of Paxos, which this one refines. A term has a view for each candidate, or only one view if replicas
-take turns.
+of Paxos, which this one refines: a view is a term.
 """
 
 from collections import defaultdict
 from collections.abc import Iterator
-from typing import Any
 
 from actors.checker.specification import ReplicatedLogSpecification
-from actors.protocols.log.durable_state import AnyRecord, LearnRecord
-from actors.protocols.messages import Message, Prepare, PrepareOk
-from actors.protocols.raft.entries import view_of
-from actors.protocols.types import Instance, ReplicaId, View, leader_of
+from actors.protocols.log.durable_state import AnyRecord, LearnRecord, TermRecord
+from actors.protocols.messages import Message, RequestVote, VoteGranted, VoteWithEntries
+from actors.protocols.quorums import Quorums, bits
+from actors.protocols.raft.entries import term_of
+from actors.protocols.types import Instance, ReplicaId, Term, View
 
 EntryId = tuple[Instance, View]
 """Names an entry: its leader creates one for each instance."""
@@ -22,30 +21,41 @@ EntryId = tuple[Instance, View]
 class RaftSpecification(ReplicatedLogSpecification):
     """The entries of all replicas, and what a quorum of them has decided."""
 
-    def __init__(self, *arguments: Any, **options: Any) -> None:
-        super().__init__(*arguments, **options)
+    def __init__(self, replicas: int, quorums: Quorums, lease_s: float = 0.0) -> None:
+        super().__init__(replicas, quorums, lease_s)
         self._logs: defaultdict[ReplicaId, dict[Instance, View]] = defaultdict(dict)
         """The view of each entry that a replica has appended, except those in a snapshot."""
         self._values: dict[EntryId, bytes] = {}
         self._previous: dict[EntryId, View | None] = {}
         """The view of the entry before each one, if that is known."""
         self._first_of_view: dict[View, Instance] = {0: 0}
-        self._votes: dict[tuple[ReplicaId, int], View] = {}
-        """The view for which each replica has voted, by term."""
+        self._voted_for: defaultdict[Term, dict[ReplicaId, ReplicaId]] = defaultdict(dict)
+        """The candidate for which each replica has stored its vote."""
+        self._elected: dict[Term, ReplicaId] = {0: 0}
 
     def _take(self, replica: ReplicaId, record: AnyRecord) -> Iterator[str]:
         yield from super()._take(replica, record)
-        if isinstance(record, LearnRecord):
-            yield from self._append(
-                replica, record.instance, view_of(record.value), is_decided=True
-            )
+        match record:
+            case TermRecord(term, candidate) if candidate is not None:
+                yield from self._vote(replica, term, candidate)
+            case LearnRecord(instance, entry):
+                yield from self._append(replica, instance, term_of(entry), is_decided=True)
+
+    def _vote(self, replica: ReplicaId, term: Term, candidate: ReplicaId) -> Iterator[str]:
+        """Vote once in a term. So at most one candidate is elected."""
+        votes = self._voted_for[term]
+        if votes.setdefault(replica, candidate) != candidate:
+            yield f"votes for two candidates in term {term}"
+        if self._quorums.can_promise(bits(r for r, each in votes.items() if each == candidate)):
+            self._elected.setdefault(term, candidate)
+
+    def _leader_of(self, view: View) -> ReplicaId | None:
+        return self._elected.get(view)
 
     def _send(self, replica: ReplicaId, message: Message, at_s: float) -> Iterator[str]:
         """Send a message. A candidate votes for itself."""
-        if isinstance(message, Prepare | PrepareOk):
-            term = message.view // self._views_per_term
-            if self._votes.setdefault((replica, term), message.view) != message.view:
-                yield f"votes for two candidates in term {term}"
+        if isinstance(message, RequestVote | VoteGranted | VoteWithEntries):
+            yield from self._help(replica, message.term, at_s)
         yield from super()._send(replica, message, at_s)
 
     def _end_of_votes(self, replica: ReplicaId) -> Instance:
@@ -55,17 +65,13 @@ class RaftSpecification(ReplicatedLogSpecification):
         )
         return max(decided, default=-1) + 1
 
-    def _send_promise(self, replica: ReplicaId, promise: PrepareOk) -> Iterator[str]:  # noqa: ARG002 - as in Paxos.
-        """Send a promise. It contains only entries that the candidate lacks."""
-        yield from ()
-
     def _accept(
         self, replica: ReplicaId, instance: Instance, view: View, value: bytes
     ) -> Iterator[str]:
         joined = self._promised[replica]
         entry = instance, view
         if entry not in self._values:
-            if replica != leader_of(view, len(self._promised)) or joined != view:
+            if replica != self._leader_of(view) or joined != view:
                 yield f"appends an entry of view {view} that its leader has not created"
             yield from self._create(replica, instance, view)
             self._values[entry] = value
@@ -86,11 +92,8 @@ class RaftSpecification(ReplicatedLogSpecification):
         """Create an entry. Before the first one of a view, the leader's log must be complete."""
         if view in self._first_of_view:
             return
-        term = view // self._views_per_term
-        if any(other // self._views_per_term == term for other in self._first_of_view):
-            yield f"is the second leader of term {term}"
         self._first_of_view[view] = instance
-        if self._quorums.can_decide(self._able_to_vote(view - self._views_per_term)):
+        if self._quorums.can_decide(self._able_to_vote(view - 1)):
             yield f"leads view {view}, although a quorum can still commit in a lower one"
         for (other, lower), voters in self._voters.items():
             if lower < view and self._quorums.can_decide(voters | self._able_to_vote(lower)):
@@ -131,14 +134,13 @@ class RaftSpecification(ReplicatedLogSpecification):
 
         In a lower view than that of the decision, the replica may still follow another leader.
         """
-        return self._is_decided(instance, self._logs[replica][instance]) and not self._is_later(
-            self._decided_in[instance], self._promised[replica]
-        )
+        is_decided = self._is_decided(instance, self._logs[replica][instance])
+        return is_decided and self._decided_in[instance] <= self._promised[replica]
 
     def _is_decided(self, instance: Instance, view: View) -> bool:
         """Return whether the entry of an instance that was created in `view` is decided."""
         decided = self.decided.get(instance)
-        return decided is not None and view_of(decided) == view
+        return decided is not None and term_of(decided) == view
 
     def _decide(self, entry: EntryId) -> None:
         """Decide an entry and all before it. A later leader may have decided them already."""

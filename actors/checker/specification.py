@@ -16,7 +16,6 @@ from actors.protocols.log.durable_state import (
     PromiseRecord,
     StartRecord,
 )
-from actors.protocols.log.quorums import Quorums, bits
 from actors.protocols.messages import (
     Accepted,
     Lease,
@@ -26,6 +25,7 @@ from actors.protocols.messages import (
     ReadIndex,
     Replies,
 )
+from actors.protocols.quorums import Quorums, bits
 from actors.protocols.types import Instance, ReplicaId, View, leader_of
 
 LEASE_SHARE = 0.8
@@ -37,10 +37,7 @@ NEVER = 1 << 62
 class ReplicatedLogSpecification:
     """The state that the steps of all replicas lead to."""
 
-    def __init__(
-        self, replicas: int, quorums: Quorums, lease_s: float = 0.0, views_per_term: int = 1
-    ) -> None:
-        self._views_per_term = views_per_term
+    def __init__(self, replicas: int, quorums: Quorums, lease_s: float = 0.0) -> None:
         self._quorums = quorums
         self._lease_s = lease_s
         self._leased_until_s = [0.0] * replicas
@@ -70,10 +67,7 @@ class ReplicatedLogSpecification:
                 self._promised[replica] = NEVER
                 self._last_votes[replica].clear()
             case PromiseRecord(view):
-                if (
-                    self._is_later(self._promised[replica], view)
-                    and self._promised[replica] < NEVER
-                ):
+                if view < self._promised[replica] < NEVER:
                     yield f"returns from view {self._promised[replica]} to view {view}"
                 if self._promised[replica] == NEVER and view < (last := self._helped_in(replica)):
                     yield f"rejoins in view {view}, but was in a quorum of view {last}"
@@ -99,21 +93,25 @@ class ReplicatedLogSpecification:
             case ReadIndex(_, end):
                 if self._promised[replica] == NEVER or end < self._end_of_votes(replica):
                     yield f"reports that its log ends at instance {end}, but has voted beyond it"
-            case Lease(view) if replica != leader_of(view, len(self._promised)):
-                if self._is_later(self._promised[replica], view):
+            case Lease(view) if replica != self._leader_of(view):
+                if view < self._promised[replica]:
                     yield f"grants a lease to the leader of view {view}, but has left that view"
                 self._leased_until_s[replica] = at_s + LEASE_SHARE * self._lease_s
-            case Prepare(view) | PrepareOk(view):
-                if isinstance(message, PrepareOk):
-                    yield from self._send_promise(replica, message)
-                else:
-                    self._asked_from[view] = max(message.first, self._asked_from[view])
-                self._helpers[view] |= 1 << replica
-                if at_s < self._leased_until_s[replica]:
-                    yield f"promises view {view} while its lease to another leader is still valid"
+            case Prepare(view, first):
+                self._asked_from[view] = max(first, self._asked_from[view])
+                yield from self._help(replica, view, at_s)
+            case PrepareOk(view):
+                yield from self._send_promise(replica, message)
+                yield from self._help(replica, view, at_s)
             case Replies() if view := self._promised[replica]:
                 if not self._quorums.can_promise(self._helpers[view]):
                     yield f"answers clients in view {view}, which no quorum has promised"
+
+    def _help(self, replica: ReplicaId, view: View, at_s: float) -> Iterator[str]:
+        """Support the candidate of a view."""
+        self._helpers[view] |= 1 << replica
+        if at_s < self._leased_until_s[replica]:
+            yield f"promises view {view} while its lease to another leader is still valid"
 
     def _end_of_votes(self, replica: ReplicaId) -> Instance:
         """Return the first instance after all in which a replica has voted."""
@@ -121,7 +119,7 @@ class ReplicatedLogSpecification:
 
     def _know(self, replica: ReplicaId, instance: Instance) -> Iterator[str]:
         """Know a decision. Whoever does has joined the view in which it was made."""
-        if self._is_later(self._decided_in[instance], self._promised[replica]):
+        if self._decided_in[instance] > self._promised[replica]:
             yield (
                 f"learns a decision of view {self._decided_in[instance]}, but stays in "
                 f"view {self._promised[replica]}"
@@ -143,9 +141,7 @@ class ReplicatedLogSpecification:
     def _is_known(self, replica: ReplicaId, accepted: Accepted) -> bool:
         """Return whether the value was proposed in this view, or decided."""
         proposed = self._proposed[accepted.instance]
-        if accepted.view not in proposed and replica == leader_of(
-            accepted.view, len(self._promised)
-        ):
+        if accepted.view not in proposed and replica == self._leader_of(accepted.view):
             return True  # What a leader has proposed may not be on its disk yet.
         return accepted.value in (proposed.get(accepted.view), self.decided.get(accepted.instance))
 
@@ -156,7 +152,7 @@ class ReplicatedLogSpecification:
             yield f"accepts a value in view {view} after promising view {self._promised[replica]}"
         proposed = self._proposed[instance]
         if view not in proposed:
-            if replica != leader_of(view, len(self._promised)):
+            if replica != self._leader_of(view):
                 yield f"accepts a value in view {view} that its leader has not proposed"
             yield from self._propose(instance, view, value)
             proposed[view] = value
@@ -191,10 +187,10 @@ class ReplicatedLogSpecification:
         )
         return max(decided, default=0)
 
-    def _is_later(self, view: View, other: View) -> bool:
-        """Return whether a view has a higher ballot or term than another."""
-        return view // self._views_per_term > other // self._views_per_term
+    def _leader_of(self, view: View) -> ReplicaId | None:
+        """Return the only replica that may propose in a view."""
+        return leader_of(view, len(self._promised))
 
     def _able_to_vote(self, view: View) -> int:
         """Return the replicas that have not promised a view above this one."""
-        return bits(r for r, each in enumerate(self._promised) if not self._is_later(each, view))
+        return bits(r for r, each in enumerate(self._promised) if each <= view)

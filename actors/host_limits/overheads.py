@@ -13,7 +13,7 @@ from typing import NamedTuple
 import msgspec
 
 from actors.protocols.config import HostLimits
-from actors.protocols.raft.entries import VIEW_BYTES
+from actors.protocols.raft.entries import TERM_BYTES
 from actors.protocols.request_batch import HEADER, HEADER_BYTES, REQUEST_HEADER_BYTES, VARIABLE_SIZE
 
 SEGMENT_BYTES = 1448
@@ -63,7 +63,7 @@ def carried_requests(value: object) -> int:
     `value` is a message, a part of one, or what msgpack decodes without knowing its type.
     """
     if isinstance(value, bytes):
-        return _requests_of_batch(value, 0) or _requests_of_batch(value, VIEW_BYTES)
+        return _requests_of_batch(value, 0) or _requests_of_batch(value, TERM_BYTES)
     if isinstance(value, msgspec.Struct):
         value = msgspec.structs.astuple(value)
     return sum(map(carried_requests, value)) if isinstance(value, list | tuple) else 0

@@ -17,6 +17,7 @@ from actors.protocols.traits import InWords, Trait, settings_with
 AcceptTo = Literal["all", "leader"]
 Clients = Literal["leader", "nearest", "key"]
 CrashModel = Literal["crash_stop", "epoch", "full"]
+GroupLeaders = Literal["balanced", "sticky"]
 Transport = Literal["sockets", "tcp", "ray"]
 Reads = Literal["get", "scan"]
 Writes = Literal["mixed", "put", "exchange", "insert", "update", "read_and_update"]
@@ -263,6 +264,13 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Meta(ge=0, le=201, description="replicas of each group; odd; 0 = all hosts"),
         Trait.CAPACITY,
     ] = 0
+    group_leaders: Annotated[
+        GroupLeaders,
+        Meta(
+            description="after a fault, the leadership of a group returns to its first host "
+            "(balanced), or stays with the host that was elected (sticky)"
+        ),
+    ] = "balanced"
     clients: Annotated[
         int,
         Meta(ge=1, le=CLIENTS_MAX, title="Clients (count)", description="total number of clients"),

@@ -3,10 +3,8 @@
 The names are those of JPaxos. Mind that our `Propose` is Lamport's *accept*, and our `Accept` is
 his *accepted*:
 
-- `Prepare` is phase 1a. In Raft, `RequestVote` takes its place.
-- `PrepareOk` is phase 1b, the promise. In Raft it is the vote for a candidate.
-- `Propose` is phase 2a. In Raft, `Append` (AppendEntries) takes its place.
-- `Accept` is phase 2b, the vote for a value.
+- `Prepare` is phase 1a, and `PrepareOk` is phase 1b, the promise.
+- `Propose` is phase 2a, and `Accept` is phase 2b, the vote for a value.
 
 A view is a ballot or term, an instance is a slot or log index, and decided means chosen or
 committed.
@@ -19,7 +17,7 @@ from typing import Generic, TypeVar
 
 import msgspec
 
-from actors.protocols.types import Instance, ReplicaId, View
+from actors.protocols.types import Instance, ReplicaId, Term, View
 
 
 class Message(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, gc=False):
@@ -105,6 +103,12 @@ class Alive(Message, frozen=True, tag=6):
     silent: list[ReplicaId] = []
 
 
+class TimeoutNow(Message, frozen=True, tag=-3):
+    """The leader of `view` transfers its leadership: the receiver campaigns at once."""
+
+    view: View
+
+
 class Probe(Message, frozen=True, tag=44):
     """Asks whether earlier messages are still in flight. `sent_s` is by the sender's clock."""
 
@@ -141,34 +145,102 @@ class LogTruncated(Message, frozen=True, tag=9):
 # --- Raft ---------------------------------------------------------------------------------------
 
 
-class RequestVote(Prepare, frozen=True, tag=18):
-    """A candidate of Raft requests a promise, which is its vote.
+# The fields have the names of figure 2 of the Raft paper. Indexes begin at 0, so an empty log ends
+# at index -1.
 
-    Its log ends before `end`, with an entry that was created in `last_view`.
+
+class AppendEntries(Message, frozen=True, tag=19):
+    """The leader sends the `entries` after `prev_log_index`, or none to test whether logs match."""
+
+    term: Term
+    leader_id: ReplicaId
+    prev_log_index: Instance
+    prev_log_term: Term
+    entries: list[bytes]
+    leader_commit: Instance
+
+    # Routes, such as relays, treat it as the `Propose` of its last entry.
+
+    @property
+    def view(self) -> View:
+        """The term."""
+        return self.term
+
+    @property
+    def instance(self) -> Instance:
+        """The index of the last entry."""
+        return self.prev_log_index + len(self.entries)
+
+    @property
+    def value(self) -> bytes:
+        """The last entry, if there is one."""
+        return self.entries[-1] if self.entries else b""
+
+
+Append = AppendEntries
+"""Its name in protocols of earlier releases."""
+
+
+class AppendOk(Message, frozen=True, tag=70):
+    """`AppendEntries` has succeeded: the logs match up to `match_index`."""
+
+    term: Term
+    match_index: Instance
+
+
+class AppendRejected(Message, frozen=True, tag=71):
+    """The `AppendEntries` after `prev_log_index` has failed, for its term or for a mismatch.
+
+    The leader should back up to `conflict_index`: the end of the follower's log, or its first entry
+    of the conflicting term.
     """
 
-    last_view: View
-    end: Instance
+    term: Term
+    prev_log_index: Instance
+    conflict_index: Instance
+
+
+class RequestVote(Message, frozen=True, tag=18):
+    """A candidate requests votes. One that `is_forced` may replace a leader that is alive."""
+
+    term: Term
+    last_log_index: Instance
+    last_log_term: Term
+    is_forced: bool = False
+
+
+class VoteGranted(Message, frozen=True, tag=72):
+    """The sender votes for the receiver in `term`."""
+
+    term: Term
+
+
+class VoteRefused(Message, frozen=True, tag=73):
+    """The sender is in a later term, has voted for another candidate, or has a newer log."""
+
+    term: Term
+
+
+class VoteWithEntries(Message, frozen=True, tag=74):
+    """A vote with `elections=helped`. A voter with a newer log adds its uncommitted `entries`."""
+
+    term: Term
+    commit_index: Instance
+    entries: list[bytes]
 
 
 class PreVote(Message, frozen=True, tag=57):
-    """A replica of Raft asks who would vote for it in `view`. Its log is as in `RequestVote`."""
+    """A replica asks who would vote for it in `term`, before it increments its own."""
 
-    view: View
-    last_view: View
-    end: Instance
+    term: Term
+    last_log_index: Instance
+    last_log_term: Term
 
 
 class PreVoteOk(Message, frozen=True, tag=58):
-    """The sender would vote for the candidate of `view`, but promises nothing."""
+    """The sender would vote for the receiver in `term`, but promises nothing."""
 
-    view: View
-
-
-class Append(Propose, frozen=True, tag=19):
-    """The leader of Raft proposes an entry to append to one that was created in `previous_view`."""
-
-    previous_view: View
+    term: Term
 
 
 # --- Snapshots and recovery ---------------------------------------------------------------------
@@ -310,6 +382,7 @@ SHARED_MESSAGES = (
     Votes,
     Decide,
     Alive,
+    TimeoutNow,
     Probe,
     ProbeReply,
     CatchUpQuery,

@@ -23,10 +23,10 @@ from actors.protocols.config import (
 )
 from actors.protocols.execution.executor import Executor
 from actors.protocols.execution.service import Service
-from actors.protocols.log.quorums import Majority, Quorums
 from actors.protocols.messages import GROUP_MESSAGES, SHARED_MESSAGES, Accept, Message, Propose
 from actors.protocols.node import Node
 from actors.protocols.presentation import Paper, format_validation_error, presentation_of
+from actors.protocols.quorums import Majority, Quorums
 from actors.protocols.status import Status, log_of
 from actors.protocols.types import ReplicaId, Role, View
 

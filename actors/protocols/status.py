@@ -1,12 +1,9 @@
 """What a replica tells the checker, the simulator and a run on Ray about itself."""
 
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, NamedTuple, cast
+from typing import Any, NamedTuple, cast
 
 from actors.protocols.types import ReplicaId, View
-
-if TYPE_CHECKING:
-    from actors.protocols.log.replicated_log import ReplicatedLog
 
 
 class Status(NamedTuple):
@@ -21,11 +18,13 @@ class Status(NamedTuple):
     """Whether it is that leader, and may propose."""
     view: View = 0
     views_per_term: int = 1
-    """How many candidates may compete in a term, each with a view of its own."""
+    """For protocols that give each candidate of a term a view of its own: how many a term has."""
     is_recovering: bool = False
     """Whether it has restarted and not rejoined yet."""
     decided: int = 0
     """The number of instances that it knows to be decided, up to the first gap."""
+    can_split_votes: bool = False
+    """Whether several candidates may compete in one view, and one with an older log loses."""
 
     @property
     def term(self) -> int:
@@ -55,8 +54,8 @@ def status_of(replica: Any) -> Status:
     return cast(Status, replica.ordering.status())
 
 
-def log_of(replica: object) -> "ReplicatedLog | None":
-    """Return the replicated log of a replica, if it has one. It reveals more than the status."""
+def log_of(replica: object) -> Any:
+    """Return the `LeaderLog` of a replica, or None. It reveals more than the status."""
     if isinstance(getattr(type(replica), "ordering", None), cached_property):
         return vars(replica).get("ordering")  # `getattr` would make a `BasicReplica` create one.
     return getattr(replica, "ordering", None)

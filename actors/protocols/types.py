@@ -5,7 +5,9 @@ from functools import cache
 from typing import Literal, NamedTuple
 
 View = int
-"""Number of a view: a ballot in Paxos, a term in Raft. The leader of view v is replica v mod n."""
+"""Number of a view: a ballot in Paxos, whose leader is replica v mod n, or a term in Raft."""
+
+Term = View
 
 Instance = int
 """Position in the replicated log, from 0: a slot in Paxos, an index in Raft."""
@@ -55,7 +57,7 @@ def host_of_origin(origin: int, replicas: int) -> ReplicaId:
 
 
 def leader_of(view: View, replicas: int) -> ReplicaId:
-    """Return the leader of `view` among `replicas` replicas."""
+    """Return the owner of a ballot among `replicas` replicas."""
     return view % replicas
 
 

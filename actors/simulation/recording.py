@@ -6,10 +6,10 @@ from typing import Any, NamedTuple, cast
 
 from actors.protocols.clients.client_pool import ClientPool
 from actors.protocols.display import Slot
-from actors.protocols.log.quorums import Quorums
-from actors.protocols.log.replicated_log import ReplicatedLog
+from actors.protocols.log.leader_log import LeaderLog
 from actors.protocols.messages import Message
 from actors.protocols.node import Node
+from actors.protocols.quorums import Quorums
 from actors.protocols.raft.entries import RaftEntries, value_of
 from actors.protocols.status import log_of, status_of
 from actors.protocols.types import Instance, NodeId, ReplicaId, View
@@ -117,7 +117,7 @@ class Recording:
         self.completed: list[tuple[float, int]] = []
         """Times at which clients got replies, and the number of replies by then."""
         self.views_per_term = 1
-        """States name terms. Messages name views, of which a term of Raft has several."""
+        """States name terms. Messages name views, of which a term may have several."""
         self._late_s = late_s or {}
         self._messages_max = messages_max
         self._answered: dict[NodeId, int] = {}  # By client actor.
@@ -161,7 +161,7 @@ class Recording:
             self.completed.append((now, completed))
 
     def _record_state(
-        self, address: NodeId, replica: Any, log: ReplicatedLog | None, now: float
+        self, address: NodeId, replica: Any, log: LeaderLog | None, now: float
     ) -> None:
         status, before = status_of(replica), self._known.get(address)
         self.views_per_term = status.views_per_term
@@ -210,14 +210,14 @@ class Recording:
             self._record_timer(address, None, now)
 
 
-def _slots_of(ordering: ReplicatedLog, first: Instance) -> Iterable[tuple[Instance, Slot]]:
+def _slots_of(ordering: LeaderLog, first: Instance) -> Iterable[tuple[Instance, Slot]]:
     """Yield the instances of a replicated log that have a value, from `first` on."""
     log = ordering.log
     for instance in range(max(first, log.first_retained), log.end):
         entry = log.find(instance)
         if entry is not None and (entry.decided or entry.accepted_view >= 0):
             value = value_of(entry.value) if isinstance(log, RaftEntries) else entry.value
-            view = entry.accepted_view // ordering.views_per_term
+            view = entry.accepted_view
             votes = entry.voters if ordering.is_leader else 0
             yield instance, Slot(value, entry.decided, view if view >= 0 else None, votes)
 

@@ -102,7 +102,7 @@ def count(protocol: str, accept_to: AcceptTo, replicas: int) -> MessageCount:
     network = table[table["received_s"] > table["sent_s"]]
     copies = network.groupby(["sent_s", "sender", "kind"], as_index=False).size()
     broadcasts = copies.loc[copies["size"] == replicas - 1, "kind"]
-    proposals = int(broadcasts.isin(["Propose", "Append", "Suggest"]).sum())
+    proposals = int(broadcasts.isin(["Propose", "AppendEntries", "Suggest"]).sum())
     votes = proposals * (replicas if accept_to == "all" else 1)
     formula = PROTOCOLS.find(protocol).formulas.get(accept_to)
     return MessageCount(

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any
 
-from actors.protocols.log.quorums import Quorums
+from actors.protocols.quorums import Quorums
 from actors.protocols.types import Instance, ReplicaId
 from actors.simulation.recording import ReplicaState
 from experiments.teaching.captions import sentences

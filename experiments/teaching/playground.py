@@ -20,8 +20,8 @@ from actors.faults.schedule import FaultError, FaultSchedule, parse
 from actors.faults.validation import check
 from actors.protocols.clients.latency_histogram import LatencyTimeline
 from actors.protocols.config import AcceptTo, WorkloadConfig
-from actors.protocols.log.quorums import Quorums
 from actors.protocols.messages import Redirect
+from actors.protocols.quorums import Quorums
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import NodeId, describe_error
 from actors.simulation.fault_injector import FaultInjector

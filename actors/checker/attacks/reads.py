@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 from actors.checker.attacks.steps import AttackSteps
 from actors.checker.faults import Fault
-from actors.protocols.log.quorums import Grid
 from actors.protocols.messages import Lease
+from actors.protocols.quorums import Grid
 from actors.protocols.types import NodeId
 
 LEASE_S = 0.1

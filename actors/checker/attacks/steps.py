@@ -10,7 +10,7 @@ from functools import partial
 from typing import cast
 
 from actors.checker.faults import FAULTS_S, Condition, Fault, Hosts, always
-from actors.protocols.log.replicated_log import ReplicatedLog
+from actors.protocols.log.leader_log import LeaderLog
 from actors.protocols.messages import Message
 from actors.protocols.registry import ReplicaNode, quorums_of
 from actors.protocols.status import log_of, status_of
@@ -33,7 +33,8 @@ class AttackSteps:
         self._down_max = self._quorums.crashes_tolerated
         self._majority = system.config.replicas - self._down_max
         self._any_may_crash = system.config.crash_model == "full"
-        self.can_split_votes = system.statuses[0].views_per_term > 1
+        first = system.statuses[0]
+        self.can_split_votes = first.can_split_votes or first.views_per_term > 1
         """Whether elections are those of Raft, which a candidate with an older log loses."""
 
     def _short_delay(self, within_s: float) -> float:
@@ -207,7 +208,7 @@ class AttackSteps:
         """Wait until a leader knows more decisions than others, or no longer leads."""
         behind = behind or self._others(leader)
 
-        def is_ahead(ordering: ReplicatedLog) -> bool:
+        def is_ahead(ordering: LeaderLog) -> bool:
             others = filter(None, map(self._replica, behind))
             known = max((status_of(other).decided for other in others), default=0)
             return not ordering.is_leader or ordering.log.first_undecided > known
@@ -217,7 +218,7 @@ class AttackSteps:
     def _has_gap(self, host: ReplicaId) -> Condition:
         """Wait until a replica has accepted an instance, but not the one before."""
 
-        def has_gap(ordering: ReplicatedLog) -> bool:
+        def has_gap(ordering: LeaderLog) -> bool:
             first = ordering.log.first_undecided
             return any(each.instance > first for each in ordering.log.accepted_from(first)[:1])
 
@@ -233,7 +234,7 @@ class AttackSteps:
     def _disagree(self, host: ReplicaId, other: ReplicaId) -> Condition:
         """Wait until two replicas have accepted different values for an undecided instance."""
 
-        def disagree(one: ReplicatedLog, another: ReplicatedLog) -> bool:
+        def disagree(one: LeaderLog, another: LeaderLog) -> bool:
             first = max(one.log.first_undecided, another.log.first_undecided)
             values = {each.instance: each.value for each in one.log.accepted_from(first)}
             accepted = another.log.accepted_from(first)

@@ -8,8 +8,8 @@ from actors.checker.mutant import BOTH, COMPARTMENTALIZED, mutant
 from actors.protocols.jpaxos.replica import JPaxosReplica
 from actors.protocols.log.consensus import Consensus
 from actors.protocols.log.reads import USABLE, LeaderLease, LocalReads
-from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import Lease, Message, ReadIndex, ReadIndexQuery
+from actors.protocols.paxos.replicated_log import ReplicatedLog
 from actors.protocols.request_batch import RequestBatch
 from actors.protocols.types import Instance, NodeId, ReplicaId
 

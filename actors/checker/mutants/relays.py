@@ -10,10 +10,10 @@ from msgspec.structs import replace
 
 from actors.checker.mutant import COMPARTMENTALIZED, PIGPAXOS, mutant
 from actors.protocols.jpaxos.routes import RoutedPropose
-from actors.protocols.log.quorums import Grid, bits
-from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.log.retransmission import Retransmitter
 from actors.protocols.messages import Accept, Votes
+from actors.protocols.paxos.replicated_log import ReplicatedLog
+from actors.protocols.quorums import Grid, bits
 from actors.protocols.relays.compartmentalized import ProxyRoutes
 from actors.protocols.relays.pigpaxos import Relay, RelayedPropose, RelayRoutes
 from actors.protocols.types import Instance, NodeId, ReplicaId, View

@@ -11,7 +11,6 @@ from msgspec.structs import replace
 from actors.checker.mutant import BOTH, RAFT, SPAXOS, mutant
 from actors.protocols.execution.executor import ExecutionDigests, Executor
 from actors.protocols.log.catch_up import CatchUp
-from actors.protocols.log.consensus import Consensus
 from actors.protocols.log.durable_state import (
     AcceptRecord,
     AnyRecord,
@@ -22,11 +21,11 @@ from actors.protocols.log.durable_state import (
 )
 from actors.protocols.log.log import Log
 from actors.protocols.log.recovery import Recovery
-from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.log.snapshot_transfer import SnapshotTransfer, StateSnapshot
 from actors.protocols.messages import CatchUpQuery, PrepareOk, RecoveryResponse, SnapshotChunk
 from actors.protocols.node import Effect, Send
 from actors.protocols.paxos.paxos import NO_OP, Paxos
+from actors.protocols.paxos.replicated_log import ReplicatedLog
 from actors.protocols.request_batch import RequestBatch
 from actors.protocols.types import Instance, ReplicaId, View
 from actors.services.kv import KvService
@@ -126,10 +125,8 @@ def incarnations_not_recovered(
     self._recovery.on_response(sender, message)
 
 
-@mutant(Consensus.on_prepare_ok, "promises", protocols=BOTH, replicas=(5,))
-def late_promise_counted(
-    self: Consensus, sender: ReplicaId, message: PrepareOk, now: float
-) -> None:
+@mutant(Paxos.on_prepare_ok, "promises", protocols=BOTH, replicas=(5,))
+def late_promise_counted(self: Paxos, sender: ReplicaId, message: PrepareOk, now: float) -> None:
     """A candidate counts a stale promise that arrives after the news of the restart (epoch)."""
     known = list(map(max, message.epochs, self._epochs.vector()))
     late_promise_counted.original(self, sender, replace(message, epochs=known), now)

@@ -10,10 +10,10 @@ from actors.protocols.log.failure_detector import FailureDetector
 from actors.protocols.log.learner import Learner
 from actors.protocols.log.log import Entry, Log, VoteSet
 from actors.protocols.log.peers import Peers
-from actors.protocols.log.quorums import Quorums
 from actors.protocols.log.retransmission import Retransmitter, Unanswered
 from actors.protocols.messages import Accept, Accepted, Prepare, PrepareOk, Propose
 from actors.protocols.paxos.paxos import NO_OP, Paxos
+from actors.protocols.quorums import Quorums
 from actors.protocols.types import Instance, ReplicaId, View, leader_of
 
 # --- Quorums and votes ----------------------------------------------------------------------------

@@ -1,8 +1,8 @@
 """A group and its hosts, and the translation between the numbers of members and of hosts.
 
 Group k is on the hosts k, k + 1, ... (mod n). These are its *members* 0, 1, ... Every protocol
-starts with replica 0 as its leader, so the first leaders are spread over the hosts. The replicas of
-a group see only a system of its members.
+starts with replica 0 as its leader, so the first leaders are spread over the hosts. After a fault,
+the leadership returns there. The replicas of a group see only a system of its members.
 """
 
 from itertools import combinations

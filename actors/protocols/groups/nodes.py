@@ -16,7 +16,9 @@ from actors.protocols.execution.service import (
 from actors.protocols.groups.group import Group, groups_on
 from actors.protocols.groups.replica import GroupedReplica
 from actors.protocols.groups.router import GroupRouter
-from actors.protocols.registry import PROTOCOLS, Records, ReplicaNode
+from actors.protocols.log.leader_log import LeaderLog
+from actors.protocols.registry import LEADER, PROTOCOLS, Records, ReplicaNode
+from actors.protocols.status import log_of
 from actors.protocols.types import ReplicaId
 from actors.protocols.verdict.safety_check import ExecutionSummary
 
@@ -30,7 +32,12 @@ def create_replica(
         return create(host, config, service(0), records)
 
     def create_member(group: Group, own: Records) -> ReplicaNode:
-        return create(group.hosts.index(host), group.member_config(), service(group.number), own)
+        member = group.hosts.index(host)
+        replica = create(member, group.member_config(), service(group.number), own)
+        is_stand_in = member != LEADER and config.group_leaders == "balanced"
+        if is_stand_in and isinstance(log := log_of(replica), LeaderLog):
+            log.prefer_leader(LEADER)
+        return replica
 
     # Its `executor` only counts. Whoever compares executors takes those of `replicas_by_group`.
     return cast(ReplicaNode, GroupedReplica(groups_on(host, config), create_member, records))

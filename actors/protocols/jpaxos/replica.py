@@ -10,24 +10,23 @@ from typing import Any, get_args
 from msgspec.structs import replace
 
 from actors.protocols.config import AcceptTo, Config, ReadsFrom, WorkloadConfig
+from actors.protocols.execution.admission import Admission
 from actors.protocols.execution.batcher import Batcher
-from actors.protocols.execution.client_sessions import ClientSessions
 from actors.protocols.execution.executor import Executor
 from actors.protocols.execution.service import Service
 from actors.protocols.jpaxos.routes import OwnRoutes, Routes, add_voters
 from actors.protocols.log.durable_state import DurableState
-from actors.protocols.log.quorums import Quorums
+from actors.protocols.log.leader_log import LeaderLog
 from actors.protocols.log.replica import LogReplica
-from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import Accept, Message, Propose, Requests
 from actors.protocols.node import Effect, EffectBuffer
 from actors.protocols.paxos.paxos import NO_OP
+from actors.protocols.paxos.replicated_log import ReplicatedLog
 from actors.protocols.presentation import Paper
+from actors.protocols.quorums import Quorums
 from actors.protocols.registry import LEADER, Formula, Protocol, Round, order, quorums_of
 from actors.protocols.request_batch import RequestBatch
 from actors.protocols.types import Instance, NodeId, ReplicaId, other_replicas
-
-BATCH = "batch"
 
 
 class JPaxosReplica(LogReplica):
@@ -35,7 +34,7 @@ class JPaxosReplica(LogReplica):
 
     _requests_per_instance_max = 0  # As many as fit a batch.
     _quorums: Callable[[int], Quorums] | None = None  # In place of the declared ones.
-    _log_type: type[ReplicatedLog] = ReplicatedLog
+    _log_type: type[LeaderLog] = ReplicatedLog
     _routes_type: type[Routes] = Routes
 
     def __init_subclass__(cls) -> None:
@@ -63,12 +62,12 @@ class JPaxosReplica(LogReplica):
             me, config, journal, self._out, self.executor, quorums=quorums
         )
         self._routes = self._routes_type(self, config, self._out)
-        self._sessions = ClientSessions(config, self._out)
         self._batcher = Batcher(
             config.batch_bytes_max, config.batch_delay_ms / 1e3, self._requests_per_instance_max
         )
+        self._sessions = Admission(config, self._out, self._batcher)
         self._has_lease = config.reads_from == "leader"
-        self._admitting_view = 0  # The view in which requests were last admitted.
+        self._admitted_under = 0, LEADER  # The view and leader when requests were last admitted.
 
     def _create_quorums(self, config: Config) -> Quorums:
         own = type(self)._quorums
@@ -131,7 +130,7 @@ class JPaxosReplica(LogReplica):
     def _take_step(self) -> Sequence[Effect]:
         if self.ordering.take_restored():
             self._reply_after_restore(self.executor.last_replies())
-        if self._sessions.has_arrivals or self.ordering.view != self._admitting_view:
+        if self._sessions.has_arrivals or self.ordering.view_and_leader != self._admitted_under:
             self._admit_requests()
         if self._batcher.queued_requests:
             self._propose()
@@ -141,26 +140,20 @@ class JPaxosReplica(LogReplica):
         return self._out.drain()
 
     def _admit_requests(self) -> None:
-        view, leader = self.ordering.view, self.ordering.leader
-        if view != self._admitting_view:
+        view, leader = self.ordering.view_and_leader
+        if (view, leader) != self._admitted_under:
             # Requests of another view may or may not be ordered. Clients retransmit them.
-            self._admitting_view = view
+            self._admitted_under = view, leader
             self._batcher.clear()
             self._sessions.redirect(leader)
         elif leader != self._me:
             self._sessions.redirect(leader)
-        elif (requests := self._sessions.take_new_requests()) is not None:
-            if self._sessions.has_copies:
-                self._send_due(self.executor.find_replies(requests))
-                requests = self._sessions.select_pending(requests)
+        elif requests := self._sessions.take_unexecuted(self.executor, self._send_due):
             self._batcher.add(requests, self._now)
 
     def _propose(self) -> None:
-        while self.ordering.can_propose and self._batcher.is_due(self._now):
-            self.ordering.propose(self._batcher.take().encode(), self._now)
-        due_at = self._batcher.due_at
-        if due_at is not None and due_at > self._now:
-            self._out.wake_by(BATCH, due_at)
+        for batch in self._sessions.due_batches(lambda: self.ordering.can_propose, self._now):
+            self.ordering.propose(batch.encode(), self._now)
 
     def _execute(self) -> None:
         for instance, value in self.ordering.take_decided():
@@ -183,15 +176,12 @@ class JPaxosReplica(LogReplica):
 
     def gauges(self) -> dict[str, float]:
         """Return the state of the log and the queues."""
-        return {
-            **super().gauges(),
-            "pending_requests": self._sessions.pending,
-            "batcher_requests": self._batcher.queued_requests,
-        }
+        pending = self._sessions.pending + self.ordering.reads.pending
+        return {**super().gauges(), **self._sessions.gauges(), "pending_requests": pending}
 
     def counts(self) -> dict[str, float]:
         """Return the numbers of admitted, batched, decided and executed requests."""
-        return {**self._sessions.counts(), **self._batcher.counts(), **super().counts()}
+        return {**self._sessions.counts(), **super().counts()}
 
 
 def cost(round_: Round, config: WorkloadConfig, *, is_batched: bool = True) -> None:

@@ -9,22 +9,23 @@ to the replicated log:
   directly. It then sends new ones directly, too, until the table of peers shows what has failed.
 - A relayed proposal is no evidence that the link to the leader works.
 - Votes go to the leader, whatever `accept_to` says.
+- Raft's `AppendEntries` travels as a proposal, and its `AppendOk` as a vote.
 """
 
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, cast
 
 from msgspec import field
 from msgspec.structs import replace
 
 from actors.protocols.config import Config
 from actors.protocols.log.failure_detector import HEARTBEAT
+from actors.protocols.log.leader_log import LeaderLog
 from actors.protocols.log.peers import Peers
-from actors.protocols.log.quorums import bits
-from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.log.retransmission import RetransmissionTimeout
-from actors.protocols.messages import Accept, Message, Propose, Votes
+from actors.protocols.messages import Accept, AppendEntries, AppendOk, Message, Propose, Votes
 from actors.protocols.node import Effect, EffectBuffer, Send
+from actors.protocols.quorums import bits
 from actors.protocols.types import (
     Instance,
     LocalProtocolError,
@@ -32,7 +33,6 @@ from actors.protocols.types import (
     RemoteProtocolError,
     ReplicaId,
     View,
-    leader_of,
     other_replicas,
 )
 
@@ -59,7 +59,7 @@ class Routes:
 
     def __init__(self, replica: Any, config: Config, out: EffectBuffer) -> None:
         self._replica = replica
-        self._log: ReplicatedLog = replica.ordering
+        self._log: LeaderLog = replica.ordering
         self._peers: Peers = self._log.peers
         self._me = self._peers.me
         self._others = other_replicas(self._me, config.replicas)
@@ -78,10 +78,8 @@ class Routes:
 
     def send_votes(self, vote: Accept, voters: Sequence[ReplicaId]) -> None:
         """Send the same vote of several replicas to the leader, which counts them."""
-        self._out.send(self._leader_of(vote.view), Votes(vote.view, vote.instance, [*voters]))
-
-    def _leader_of(self, view: View) -> NodeId:
-        return NodeId("replica", leader_of(view, len(self._peers)))
+        if (leader := self._log.leader_of(vote.view)) is not None:  # Otherwise its term is over.
+            self._out.send(NodeId("replica", leader), Votes(vote.view, vote.instance, [*voters]))
 
     def _usable(self, now: float) -> int:
         """Return the replicas that this one is connected to, unless they have probably crashed."""
@@ -117,7 +115,7 @@ class IndirectRoutes(Routes):
 
     def on_message(self, sender: NodeId, message: Message, now: float) -> bool:
         """Handle a routed proposal or votes. Return whether the message is one of these."""
-        if isinstance(message, Propose):  # Its vote returns directly.
+        if isinstance(message, (Propose, AppendEntries)):  # Its vote returns directly.
             self._received.pop((message.view, message.instance), None)
         if not isinstance(message, RoutedPropose | Votes | Accept):
             return False
@@ -134,8 +132,7 @@ class IndirectRoutes(Routes):
     def on_proposal(self, sender: NodeId, message: RoutedPropose, now: float) -> None:
         """Accept a proposal. Its vote may leave in a later step, if the log must wait."""
         proposal = message.proposal
-        leader = self._leader_of(proposal.view)
-        self._log.on_message(leader, proposal, now, is_relayed=sender != leader)
+        self._log.on_routed(sender, proposal, now)
         self._received[proposal.view, proposal.instance] = sender, message
         if len(self._received) > self._received_max:  # Its vote would go directly.
             del self._received[next(iter(self._received))]
@@ -153,7 +150,7 @@ class IndirectRoutes(Routes):
 
     def on_votes(self, sender: NodeId, message: Votes, now: float) -> None:
         """Count votes that another replica has collected. So the routes work."""
-        if self._leader_of(message.view).number != self._me:
+        if self._log.leader_of(message.view) not in (self._me, None):
             raise RemoteProtocolError(f"{sender} sends votes to a replica that does not lead")
         self._pause.current_s = self._pause.base_s
         self._count(sender.number, message, now)
@@ -172,25 +169,31 @@ class IndirectRoutes(Routes):
         routed: list[Effect] = []
         for effect in effects:
             match effect:
-                case Send(_, Propose() as proposal) if self._route_proposal(proposal, now):
+                case Send(to, Propose() | AppendEntries() as proposal) if self._route_proposal(
+                    cast(Propose, proposal), to, now
+                ):
                     pass
-                case Send(_, Accept(view, instance) as vote) if (view, instance) in self._received:
-                    self.send_vote(vote, *self._received.pop((view, instance)), now)
+                case Send(_, Accept(view, instance) | AppendOk(view, instance)) if (
+                    route := self._received.pop((view, instance), None)
+                ):
+                    self.send_vote(Accept(view, instance), *route, now)
                 case _:
                     routed.append(effect)
             routed += self._out.drain()
         return routed
 
-    def _route_proposal(self, proposal: Propose, now: float) -> bool:
+    def _route_proposal(self, proposal: Propose, to: Sequence[NodeId], now: float) -> bool:
         """Send a proposal by these routes if it is new and they work. Return if it is sent."""
         key = proposal.view, proposal.instance
         if key <= self._last_proposal:
-            if self._first_routed is not None and key >= self._first_routed:
+            sent = self._log.proposals.unanswered.get(proposal.instance)
+            is_late = sent is not None and sent.retransmissions  # Not the repair of a lagging log.
+            if is_late and self._first_routed is not None and key >= self._first_routed:
                 self._first_routed, self._paused_until = None, now + self._pause.current_s
                 self._pause.back_off(self._pause.current_s)
             return False
         self._last_proposal = key
-        if now < self._paused_until or not self.replicate(proposal, now):
+        if len(to) == 1 or now < self._paused_until or not self.replicate(proposal, now):
             return False
         self._first_routed = self._first_routed or key
         self._log.proposals.record_routed(proposal.instance, now)
@@ -224,8 +227,8 @@ def add_voters(out: EffectBuffer, proposal: Propose, voters: list[ReplicaId]) ->
     is_passed_on = False
     for effect in out.drain():
         match effect:
-            case Send(to, PassedPropose(Propose(view, instance)) as message) if (
-                view == proposal.view and instance == proposal.instance
+            case Send(to, PassedPropose(Propose() | AppendEntries() as passed) as message) if (
+                passed.view == proposal.view and passed.instance == proposal.instance
             ):
                 is_passed_on = True
                 out.add(Send(to, replace(message, proposal=proposal, voters=voters)))

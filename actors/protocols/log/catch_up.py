@@ -4,30 +4,23 @@ Every replica is behind for short times. So it sends a query only if it has made
 `catch_up_delay_ms`, and the decisions are no longer in flight. At most one query is in flight.
 """
 
-from actors.protocols.config import Config
-from actors.protocols.log.durable_state import DurableState
+from actors.protocols.log.context import Context, Part
 from actors.protocols.log.log import Log
-from actors.protocols.log.peers import Peers
 from actors.protocols.log.retransmission import Retransmitter
 from actors.protocols.messages import CatchUpQuery, CatchUpResponse, LogTruncated
-from actors.protocols.node import EffectBuffer
 from actors.protocols.types import Instance, NodeId, ReplicaId, View
 
 CATCH_UP = "catch_up"
 
 
-class CatchUp:
+class CatchUp(Part):
     """Requests missed decisions, and answers such requests."""
 
-    def __init__(
-        self, peers: Peers, config: Config, log: Log, journal: DurableState, out: EffectBuffer
-    ) -> None:
-        self._peers = peers
+    def __init__(self, context: Context, log: Log) -> None:
+        super().__init__(context)
         self._log = log
-        self._journal = journal
-        self._out = out
-        self._response_bytes_max = config.response_bytes_max
-        self._queries = Retransmitter[str](CATCH_UP, config.catch_up_delay_ms, peers, out)
+        delay_ms = context.config.catch_up_delay_ms
+        self._queries = Retransmitter[str](CATCH_UP, delay_ms, self._peers, self._out)
         self._missing: Instance = 0
         """The first undecided instance when this replica began to wait, or sent its last query."""
         self._target: Instance = 0
@@ -88,7 +81,8 @@ class CatchUp:
             dropped = self._log.first_retained - 1
             self._out.send(NodeId("replica", sender), LogTruncated(dropped))
         else:
-            values = self._log.decided_values(message.first, message.last, self._response_bytes_max)
+            bytes_max = self._config.response_bytes_max
+            values = self._log.decided_values(message.first, message.last, bytes_max)
             if values:
                 self._out.send(
                     NodeId("replica", sender), CatchUpResponse(view, message.first, values)

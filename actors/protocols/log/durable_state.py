@@ -17,7 +17,7 @@ import msgspec
 
 from actors.protocols.config import Config
 from actors.protocols.node import EffectBuffer
-from actors.protocols.types import Instance, RestartError, View
+from actors.protocols.types import Instance, ReplicaId, RestartError, View
 
 
 class Record(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, gc=False):
@@ -34,6 +34,12 @@ class PromiseRecord(Record, frozen=True, tag=2):
     """The replica has joined `view` and ignores lower ones."""
 
     view: View
+
+
+class TermRecord(PromiseRecord, frozen=True, tag=11):
+    """Raft's currentTerm, which is the `view`, and votedFor."""
+
+    voted_for: ReplicaId | None
 
 
 class AcceptRecord(Record, frozen=True, tag=3):
@@ -97,6 +103,7 @@ class AcceptNoOpsRecord(Record, frozen=True, tag=10):
 AnyRecord = (
     StartRecord
     | PromiseRecord
+    | TermRecord
     | AcceptRecord
     | CommitRecord
     | LearnRecord
@@ -151,9 +158,9 @@ class DurableState:
         if self._keeps_epoch:
             self._store(StartRecord(self.epoch))
 
-    def promise(self, view: View) -> None:
+    def promise(self, record: PromiseRecord) -> None:
         """Store a promise."""
-        self._keep(PromiseRecord(view))
+        self._keep(record)
 
     def vote(self, instance: Instance, view: View, value: bytes) -> None:
         """Store a vote."""

@@ -12,9 +12,9 @@ decide, and that one that cannot is replaced.
 
 from collections.abc import Iterable
 
-from actors.protocols.log.peers import EARLY_S, Peers
-from actors.protocols.log.quorums import Quorums, bits
-from actors.protocols.node import EffectBuffer
+from actors.protocols.log.context import Context, Part
+from actors.protocols.log.peers import EARLY_S
+from actors.protocols.quorums import bits
 from actors.protocols.types import ReplicaId, View, leader_of
 
 HEARTBEAT = "heartbeat"
@@ -27,14 +27,12 @@ Even its view then starts before a second timeout. One that is behind waits 1.4 
 """
 
 
-class FailureDetector:
+class FailureDetector(Part):
     """Knows who has lost the leader, and whose turn it is to replace it."""
 
-    def __init__(self, peers: Peers, quorums: Quorums, out: EffectBuffer) -> None:
-        self._peers = peers
-        self._me, self._replicas, self._suspect_s = peers.me, len(peers), peers.suspect_s
-        self._out = out
-        self._quorums = quorums
+    def __init__(self, context: Context) -> None:
+        super().__init__(context)
+        self._suspect_s = context.peers.suspect_s
         self._turn: tuple[View, float] = (-1, 0.0)
         """When this replica may replace the leader of a view."""
 

@@ -1,154 +1,85 @@
-"""Watches the leader, and replaces it when this replica's turn has come.
+"""What every rule for elections does: it sends the heartbeats, and decides when to campaign.
 
-The failure detector knows who suspects whom. This module adds what the replica itself does: it
-leads, tries to, or has granted a lease. It reports to the others whether it has a leader.
+`rotation` is the rule of Paxos. Raft has two of its own.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
-from actors.protocols.config import Config
 from actors.protocols.log.consensus import Consensus
-from actors.protocols.log.failure_detector import FailureDetector
-from actors.protocols.log.quorums import Quorums
+from actors.protocols.log.context import Context, Handlers, Part
+from actors.protocols.log.failure_detector import SUSPECT, FailureDetector
+from actors.protocols.log.learner import Learner
 from actors.protocols.log.reads import LeaderLease
-from actors.protocols.log.recovery import Recovery
-from actors.protocols.log.stored_log import StoredLog
 from actors.protocols.messages import Alive
-from actors.protocols.node import EffectBuffer
-from actors.protocols.types import Instance, NodeId, ReplicaId, other_replicas
+from actors.protocols.types import NodeId, ReplicaId
 
 
-class Leadership:
-    """Whether there is a leader, as far as this replica knows. A recovering replica replaces none.
+class Leadership(Part):
+    """Whether there is a leader, as far as this replica knows. Heartbeats report on `learner`."""
 
-    `stored` is the log whose progress the replica reports.
-    """
+    can_split_votes = False
+    """Whether several candidates may compete in one view."""
 
-    def __init__(
-        self,
-        me: ReplicaId,
-        config: Config,
-        out: EffectBuffer,
-        *,
-        quorums: Quorums,
-        consensus: Consensus,
-        lease: LeaderLease,
-        recovery: Recovery,
-        stored: StoredLog,
-    ) -> None:
+    def __init__(self, context: Context, learner: Learner, consensus: Consensus) -> None:
+        super().__init__(context)
         self.has_leader = True
         """Whether this replica is connected to a leader that can decide, or is one."""
-        self._me = me
-        self._out = out
-        self._others = other_replicas(me, config.replicas)
+        self.lease = LeaderLease(context)
+        self.handlers: Handlers = {}
+        """The messages of this rule."""
+        self.timers: dict[str, Callable[[float], None]] = {SUSPECT: self.on_suspect}
+        self._learner = learner
         self._consensus = consensus
-        self._lease = lease
-        self._recovery = recovery
-        self._stored = stored
-        self._peers = stored.peers
-        self._window = config.window
-        self._failure_detector = FailureDetector(stored.peers, quorums, out)
+        self._failure_detector = FailureDetector(context)
+
+    # --- What a rule defines ---
 
     @property
     def election_at(self) -> float | None:
-        """When this replica suspects a leader that stays silent; None if it watches none."""
-        leader = self._consensus.leader
-        if leader == self._me:
-            return None
-        return self._peers[leader].heard_at + self._peers.suspect_s
+        """When this replica gives up on a leader that stays silent; None if it waits for none."""
+        raise NotImplementedError
+
+    def suspect_leader(self, now: float) -> None:
+        """Campaign at once, even against a live leader, unless this replica has granted a lease."""
+        raise NotImplementedError
+
+    def on_suspect(self, now: float) -> None:
+        """Handle the timer that waits for the leader."""
+        raise NotImplementedError
+
+    def on_alive(self, sender: ReplicaId, message: Alive, now: float) -> None:
+        """Handle the heartbeat of another replica."""
+        raise NotImplementedError
+
+    def check(self, now: float, *, is_heartbeat: bool = False) -> None:
+        """Update `has_leader` in a new view, or for a heartbeat, which this method sends."""
+        raise NotImplementedError
+
+    def on_crash(self, replica: ReplicaId, now: float) -> None:
+        """Handle a broken connection, whose replica has probably crashed."""
+
+    def on_restart(self, sender: ReplicaId, now: float) -> None:
+        """Handle the news that a replica has restarted without its votes."""
+
+    def on_decisions(self, now: float) -> None:
+        """Handle new decisions of this replica."""
+
+    # --- Heartbeats ---
 
     def start(self, now: float) -> None:
         """Start the timers, as soon as this replica votes."""
         self._failure_detector.start(now)
         self.check(now)
 
-    def suspect_leader(self, now: float) -> None:
-        """Start this replica's own next view, unless it has granted a lease."""
-        if not self._recovery.in_progress and not self._lease.is_granted(now):
-            self._consensus.start_view(now)
-            self.check(now)
-
-    # --- Events ---
-
-    def on_alive(self, sender: ReplicaId, message: Alive, now: float) -> None:
-        """Record whom another replica suspects, and whether it has a leader."""
-        if self._failure_detector.record_report(
-            sender, message.view, message.silent, has_leader=message.has_leader
-        ):
-            self.check(now)
-
-    def on_restart(self, sender: ReplicaId, now: float) -> None:
-        """Record that a replica has restarted. If it was the leader, it will not lead this view."""
-        if sender == self._consensus.leader:
-            view = self._consensus.view
-            self._failure_detector.record_report(sender, view, (), has_leader=False)
-            self.check(now)
-
-    def on_disconnect(self, peer: NodeId, now: float) -> None:
-        """Suspect the leader soon if its connection has broken."""
-        leader = self._consensus.leader
-        if peer == NodeId("replica", leader) and not self._recovery.in_progress:
-            self._failure_detector.record_crash(leader, now)
-
     def on_heartbeat(self, now: float) -> None:
         """Report to the others, and request the lease if this replica leads."""
         self.check(now, is_heartbeat=True)
         if self._consensus.is_leader and self.has_leader:
-            self._lease.request(self._consensus.view, now)
+            self.lease.request(self._consensus.view, now)
         self._failure_detector.schedule_heartbeat(now)
 
-    def on_suspect(self, now: float) -> None:
-        """Check whether the leader is lost."""
-        self._failure_detector.schedule_suspicion(self._consensus.view, now)
-        self.check(now)
-
-    # --- Reports ---
-
-    def check(self, now: float, *, is_heartbeat: bool = False) -> None:
-        """Replace the leader if it is lost and this replica's turn has come.
-
-        The others must know at once whether it is lost, and that a new one is found. Otherwise the
-        next replica in the rotation may replace that one, too. A heartbeat reports in any case.
-        """
-        if self._recovery.in_progress:
-            return
-        view = self._consensus.view
-        self.has_leader = self._finds_leader(now)
-        is_new = self._failure_detector.record_report(
-            self._me, view, (), has_leader=self.has_leader
-        )
-        if is_heartbeat or is_new:
-            self._send_alive(self._others, now)
-        if self.has_leader:
-            return
-        is_behind = self._stored.executed + self._window < max(
-            peer.executed for peer in self._peers
-        )
-        if self._failure_detector.should_start_view(view, now, is_behind=is_behind):
-            self.suspect_leader(now)
-
-    def _finds_leader(self, now: float) -> bool:
-        if self._lease.is_granted(now):
-            return True  # This replica may not promise another view yet.
-        if self._consensus.leader != self._me:
-            return self._failure_detector.trusts_leader(self._consensus.view, now)
-        return not self._consensus.owns_orphaned_view and self._failure_detector.can_lead(
-            now, is_candidate=self._consensus.is_candidate
-        )
-
-    def inform_leaderless(self, now: float) -> None:
-        """Announce new decisions to replicas that suspect the leader, so that they fetch them."""
-        if self._consensus.leader == self._me or self._recovery.in_progress:
-            return
-        if leaderless := self._failure_detector.leaderless(self._consensus.view):
-            self._send_alive([other for other in self._others if other.number in leaderless], now)
-
-    def _offered(self) -> Instance:
-        """Return the instance below which others may fetch decisions from this replica."""
-        return self._stored.log.first_undecided
-
     def _send_alive(self, to: Sequence[NodeId], now: float) -> None:
-        undecided, executed = self._offered(), self._stored.executed
+        undecided, executed = self._learner.log.first_undecided, self._learner.executed
         silent = self._peers.suspects(now)
         alive = Alive(self._consensus.view, undecided, executed, self.has_leader, silent)
         self._out.broadcast(to, alive)

@@ -1,21 +1,29 @@
 """What every replicated log does, whatever rules order its values.
 
-It fetches missed decisions from other replicas, by catch-up or as a snapshot. It answers their
-queries and probes, and truncates what all of them have executed.
+It keeps the decisions, the executed state and the journal of one replica. It fetches missed
+decisions from other replicas, by catch-up or as a snapshot, and answers their queries and probes.
+
+The log truncates instances that all replicas have executed. If a replica is down or lags, it keeps
+at most `retained_log_bytes_max` of executed instances. A snapshot covers the older ones.
 """
 
-from collections.abc import Callable
-from typing import Any
+from collections.abc import Callable, Iterable, Iterator
+from typing import Protocol
 
-from actors.protocols.config import Config
 from actors.protocols.execution.executor import Executor
 from actors.protocols.log.catch_up import CATCH_UP, CatchUp
-from actors.protocols.log.durable_state import DurableState
+from actors.protocols.log.context import Context, Handlers
+from actors.protocols.log.durable_state import (
+    AcceptRecord,
+    AnyRecord,
+    Checkpoint,
+    CommitRecord,
+    LearnRecord,
+    PromiseRecord,
+)
 from actors.protocols.log.log import Log
-from actors.protocols.log.peers import Peers
 from actors.protocols.log.retransmission import on_probe_reply
-from actors.protocols.log.snapshot_transfer import SNAPSHOT, SnapshotTransfer
-from actors.protocols.log.stored_log import PayloadStore, StoredLog
+from actors.protocols.log.snapshot_transfer import SNAPSHOT, SnapshotTransfer, StateSnapshot
 from actors.protocols.messages import (
     Alive,
     CatchUpQuery,
@@ -27,34 +35,46 @@ from actors.protocols.messages import (
     SnapshotChunk,
     SnapshotQuery,
 )
-from actors.protocols.node import EffectBuffer
-from actors.protocols.types import NodeId, RemoteProtocolError, ReplicaId, other_replicas
+from actors.protocols.types import (
+    Instance,
+    NodeId,
+    RemoteProtocolError,
+    ReplicaId,
+    View,
+    other_replicas,
+)
 
-Handler = Callable[[ReplicaId, Any, float], None]
+
+class PayloadStore(Protocol):
+    """Stores payloads outside the log, if values contain only their ids."""
+
+    def held_up_to(self) -> list[int]:
+        """Return, per origin, the sequence up to which all batches are stored."""
+
+    def unexecuted(self) -> Iterable[AnyRecord]:
+        """Return the payloads that a checkpoint must include."""
 
 
-class Learner(StoredLog):
-    """A stored log that learns from its peers. A subclass adds its `_handlers` and `_timers`."""
+class Learner:
+    """A stored log that learns from its peers. A subclass adds `_handlers` and `_timers`."""
 
     def __init__(
-        self,
-        config: Config,
-        peers: Peers,
-        log: Log,
-        journal: DurableState,
-        out: EffectBuffer,
-        *,
-        executor: Executor,
-        payloads: PayloadStore | None = None,
+        self, context: Context, log: Log, executor: Executor, payloads: PayloadStore | None = None
     ) -> None:
-        super().__init__(config, peers, log, journal, executor=executor, payloads=payloads)
-        self._me = peers.me
-        self._others = other_replicas(peers.me, config.replicas)
-        self._out = out
-        self._catch_up = CatchUp(peers, config, log, journal, out)
-        self._snapshots = SnapshotTransfer(peers, config, out)
+        config, self.peers, self.quorums, self.journal, self._out = context
+        self.log = log
+        self.executed: Instance = 0
+        """The first instance that this replica has not executed."""
+        self.catch_up = CatchUp(context, log)
+        self._me = self.peers.me
+        self._others = other_replicas(self._me, config.replicas)
+        self._executor = executor
+        self._payloads = payloads
+        self._retained_log_bytes_max = config.retained_log_bytes_max
+        self._has_restored = False
+        self._snapshots = SnapshotTransfer(self.peers, config, self._out)
         self._snapshots_installed = 0
-        self._handlers: dict[type, Handler] = {
+        self._handlers: Handlers = {
             Probe: self._on_probe,
             ProbeReply: self._on_probe_reply,
             CatchUpQuery: self._on_catch_up_query,
@@ -64,14 +84,36 @@ class Learner(StoredLog):
             SnapshotChunk: self._on_snapshot_chunk,
         }
         self._timers: dict[str, Callable[[float], None]] = {
-            CATCH_UP: lambda now: self._catch_up.on_timer(self.leader, now),
+            CATCH_UP: lambda now: self.catch_up.on_timer(self.leader, now),
             SNAPSHOT: self._snapshots.on_timer,
         }
+
+    @property
+    def view(self) -> View:
+        """The current view. A log without views stays in the first."""
+        return 0
 
     @property
     def leader(self) -> ReplicaId:
         """The replica that catch-up asks last. Without a leader that is this one, so nobody."""
         return self._me
+
+    @property
+    def is_recovering(self) -> bool:
+        """Whether this replica has restarted without its votes, and not rejoined yet."""
+        return False
+
+    def take_decided(self) -> Iterator[tuple[Instance, bytes]]:
+        """Yield new decisions in order, each once."""
+        return self.log.drain_decided()
+
+    def take_restored(self) -> bool:
+        """Return whether a snapshot was restored into the executor since the last call."""
+        restored, self._has_restored = self._has_restored, False
+        return restored
+
+    def _held_payloads(self) -> list[int]:
+        return [] if self._payloads is None else self._payloads.held_up_to()
 
     def counts(self) -> dict[str, float]:
         """Return the numbers of decisions and of transferred snapshots."""
@@ -101,9 +143,8 @@ class Learner(StoredLog):
             return RemoteProtocolError(f"{sender} is not another replica")
         return RemoteProtocolError(f"{sender} sends {type(message).__name__} to a replica")
 
-    def _record_progress(self, sender: ReplicaId, message: Alive, now: float) -> None:
-        """Record how far a replica is, and drop what it no longer needs."""
-        self._catch_up.record_peer_progress(sender, message.undecided, now)
+    def _record_progress(self, sender: ReplicaId, message: Alive) -> None:
+        """Record how far a replica has executed, and drop what it no longer needs."""
         peer = self.peers[sender]
         peer.executed = max(peer.executed, message.executed)
         self._snapshots.release(sender, message.executed)
@@ -118,12 +159,12 @@ class Learner(StoredLog):
     # --- Catch-up and snapshots ---
 
     def _on_catch_up_query(self, sender: ReplicaId, message: CatchUpQuery, _: float) -> None:
-        self._catch_up.on_query(sender, message, self.view)
+        self.catch_up.on_query(sender, message, self.view)
 
     def _on_catch_up_response(
         self, sender: ReplicaId, message: CatchUpResponse, now: float
     ) -> None:
-        self._catch_up.on_response(sender, message, self.leader, now)
+        self.catch_up.on_response(sender, message, self.leader, now)
 
     def _on_log_truncated(self, sender: ReplicaId, message: LogTruncated, now: float) -> None:
         if message.instance >= self.executed:
@@ -141,4 +182,71 @@ class Learner(StoredLog):
             self._snapshots_installed += 1
             if self.journal.persists_votes:
                 self._write_checkpoint()  # Before later votes, which do not fit the old journal.
-            self._catch_up.on_progress(sender, self.leader, now)
+            self.catch_up.on_progress(sender, self.leader, now)
+
+    def _take_snapshot(self) -> StateSnapshot:
+        return StateSnapshot(self.executed, self._executor.batches, self._executor.snapshot())
+
+    def _is_newer(self, snapshot: StateSnapshot) -> bool:
+        return snapshot.instance > self.executed or snapshot.batches > self._executor.batches
+
+    def _install_snapshot(self, snapshot: StateSnapshot) -> None:
+        self._executor.restore(snapshot.state)
+        self._has_restored = True
+        self.log.skip_to(snapshot.instance)
+        self.executed = snapshot.instance
+
+    def _truncate(self) -> None:
+        """Drop the instances that all replicas have executed, and old ones."""
+        self.peers[self.peers.me].executed = self.executed
+        self.log.truncate(min(peer.executed for peer in self.peers))
+        self.log.truncate_to_size(self._retained_log_bytes_max, self.executed)
+
+    # --- The journal ---
+
+    def _restore(self, records: Iterable[AnyRecord]) -> None:
+        """Restore the records of former incarnations (`full`)."""
+        for record in records:
+            match record:
+                case PromiseRecord():
+                    self._restore_promise(record)
+                case AcceptRecord(instance, view, value) if instance >= self.log.first_retained:
+                    self.log.accept(instance, view, value)
+                case CommitRecord(undecided):
+                    self._restore_decided(undecided)
+                case LearnRecord(instance, value) if instance >= self.log.first_retained:
+                    self.log.decide(instance, value)
+                case Checkpoint(instance, state):
+                    self._install_snapshot(StateSnapshot(instance, 0, state))
+                case _:
+                    pass  # A record of another module, or one older than the checkpoint.
+
+    def _promise(self) -> PromiseRecord:
+        """Return the record of the current view."""
+        return PromiseRecord(self.view)
+
+    def _restore_promise(self, record: PromiseRecord) -> None:
+        """Continue in a view that a former incarnation has promised."""
+
+    def _restore_decided(self, undecided: Instance) -> None:
+        for instance in range(self.log.first_undecided, undecided):
+            entry = self.log.find(instance)
+            assert entry is not None, "a value is stored before its decision"
+            self.log.decide(instance, entry.value)
+
+    def _write_checkpoint(self) -> None:
+        snapshot = self._take_snapshot()
+        records: list[AnyRecord] = [
+            Checkpoint(snapshot.instance, snapshot.state),
+            self._promise(),
+        ]
+        for instance, entry in self.log.entries_from(snapshot.instance):
+            if entry.accepted_view >= 0:
+                records.append(AcceptRecord(instance, entry.accepted_view, entry.value))
+            if entry.decided:
+                records.append(LearnRecord(instance, entry.value))
+        self.journal.rewrite([*records, *self._records_beside_entries()])
+
+    def _records_beside_entries(self) -> Iterable[AnyRecord]:
+        """Return what else a checkpoint must include."""
+        return () if self._payloads is None else self._payloads.unexecuted()

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
-from actors.protocols.log.quorums import Quorums
 from actors.protocols.messages import Accepted
+from actors.protocols.quorums import Quorums
 from actors.protocols.types import Instance, ReplicaId, View
 
 

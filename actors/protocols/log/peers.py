@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from math import inf
 
 from actors.protocols.config import Config
-from actors.protocols.log.quorums import bits
+from actors.protocols.quorums import bits
 from actors.protocols.types import Instance, ReplicaId, View
 
 EARLY_S = 0.001
@@ -53,6 +53,18 @@ class Peer:
     """When the last `Probe` that it has answered was sent. No earlier message is in flight."""
     probe_s: float = 0.0
     """How long that answer took."""
+
+    # The leader of Raft sets these when it is elected.
+    next_index: Instance = 0
+    """The next entry to send to it: nextIndex."""
+    match_index: Instance = -1
+    """The last entry that it is known to store: matchIndex. It is below `next_index`."""
+    is_probing: bool = False
+    """Whether it has rejected entries, and the leader still seeks the last one that matches."""
+    awaited_index: Instance = -1
+    """The repair of its log continues when it has acknowledged this entry."""
+    stalled: tuple[Instance, float] | None = None
+    """While it lags: its commit index, and since when its heartbeats have reported that."""
 
     def record_round_trip(self, sample_s: float, now: float) -> None:
         """Record how long an answer took.

@@ -15,16 +15,19 @@ machine sleeps. Quorum reads need no clocks.
 
 from collections import defaultdict, deque
 from itertools import chain
+from math import inf
+
+import numpy as np
 
 from actors.protocols.config import Config
 from actors.protocols.execution.executor import Executor
 from actors.protocols.log.consensus import Consensus
+from actors.protocols.log.context import Context, Part
 from actors.protocols.log.log import Log
-from actors.protocols.log.quorums import Quorums, bits
 from actors.protocols.messages import Lease, ReadIndex, ReadIndexQuery, Reads, Redirect, Replies
-from actors.protocols.node import EffectBuffer
-from actors.protocols.request_batch import LastOccurrence, RequestBatch
-from actors.protocols.types import Instance, NodeId, RemoteProtocolError, ReplicaId, other_replicas
+from actors.protocols.quorums import bits
+from actors.protocols.request_batch import U32, LastOccurrence, RequestBatch
+from actors.protocols.types import Instance, NodeId, RemoteProtocolError, ReplicaId
 
 LEASE_HEARTBEATS = 3
 """Length of a lease, unless `suspect_timeout_ms` is shorter."""
@@ -41,20 +44,21 @@ def lease_length_s(config: Config) -> float:
     return min(LEASE_HEARTBEATS * config.heartbeat_interval_ms, config.suspect_timeout_ms) / 1e3
 
 
-class LeaderLease:
+class LeaderLease(Part):
     """The lease that this replica holds as the leader, and the one that it has granted."""
 
-    def __init__(self, me: ReplicaId, config: Config, quorums: Quorums, out: EffectBuffer) -> None:
-        self._me = me
-        self._is_used = config.reads_from == "leader"
-        self._lease_s = lease_length_s(config)
-        self._quorums = quorums
-        self._out = out
-        self._others = other_replicas(me, config.replicas)
-        self._requested_at = [float("-inf")] * config.replicas  # The latest request granted.
+    def __init__(self, context: Context) -> None:
+        super().__init__(context)
+        self._is_used = context.config.reads_from == "leader"
+        self._lease_s = lease_length_s(context.config)
+        self._requested_at = [-inf] * self._replicas  # The latest request granted.
         self._requested_view = -1
-        self.granted_until = float("-inf")
+        self.granted_until = -inf
         """Until then this replica promises no higher view."""
+        self.requested_until = -inf
+        """Until about then the others grant the lease that this replica has last requested."""
+        self.is_renewed = True
+        """Whether this replica requests the lease while it leads."""
 
     def restart(self, now: float) -> None:
         """Wait for the end of any lease that a former incarnation has granted."""
@@ -63,8 +67,8 @@ class LeaderLease:
 
     def request(self, view: int, now: float) -> None:
         """Request the lease for the leader of `view`."""
-        if self._is_used:
-            self._requested_view = view
+        if self._is_used and self.is_renewed:
+            self._requested_view, self.requested_until = view, now + self._lease_s
             self._out.broadcast(self._others, Lease(view, now))
 
     def request_first(self, view: int, now: float) -> None:
@@ -94,41 +98,29 @@ class LeaderLease:
         return self._quorums.can_decide(granted | 1 << self._me)
 
 
-class LocalReads:
+class LocalReads(Part):
     """The reads that wait at one replica."""
 
     def __init__(
         self,
-        me: ReplicaId,
-        config: Config,
-        out: EffectBuffer,
-        executor: Executor,
-        *,
+        context: Context,
         consensus: Consensus,
-        log: Log,
         lease: LeaderLease,
-        quorums: Quorums,
-        incarnation: int,
+        log: Log,
+        executor: Executor,
     ) -> None:
-        self._me = me
-        self._reads_from = config.reads_from
-        self._clients = config.clients
-        self._last_rows = LastOccurrence(config.clients)
-        self._rows_per_frame = config.requests_per_frame
-        self._others = other_replicas(me, config.replicas)
-        self._consensus = consensus
-        self._log = log
-        self._executor = executor
-        self._lease = lease
-        self._quorums = quorums
-        self._out = out
+        super().__init__(context)
+        self._consensus, self._lease, self._log, self._executor = consensus, lease, log, executor
+        self._reads_from = context.config.reads_from
+        self._last_rows = LastOccurrence(context.config.clients)
+        self._rows_per_frame = context.config.requests_per_frame
         self._arrived: Frames = []
         # The reads whose index is being determined, by query `_query` or by the lease at
         # `_asked_at`.
         self._asking: Frames = []
         self._asked_at = 0.0
         # Answers to queries of a former incarnation must not count.
-        self._query = incarnation << 32
+        self._query = context.journal.epoch << 32
         self._answered = 0  # One bit per replica.
         self._index: Instance = 0
         self._waiting: deque[tuple[Instance, Frames]] = deque()
@@ -137,7 +129,7 @@ class LocalReads:
         """Store requests of clients until `finish_step`."""
         if self._reads_from == "log" or sender.role != "client_actor":
             raise RemoteProtocolError(f"{sender} sends reads, with reads_from {self._reads_from}")
-        RequestBatch.validate(message.requests, self._clients)
+        RequestBatch.validate(message.requests, self._config.clients)
         self._arrived.append((sender, message.requests))
 
     def finish_step(self, executed: Instance, now: float) -> None:
@@ -150,6 +142,15 @@ class LocalReads:
             self._ask_others()
         self.answer(executed)
 
+    def _queues(self) -> list[Frames]:
+        """Return all reads that wait here, from the oldest to the newest."""
+        return [*(frames for _, frames in self._waiting), self._asking, self._arrived]
+
+    @property
+    def pending(self) -> int:
+        """The number of reads that wait here."""
+        return sum(RequestBatch.header(frame)[0] for _, frame in chain(*self._queues()))
+
     def _ask_others(self) -> None:
         self._asking, self._arrived = self._arrived, []
         self._query += 1
@@ -160,8 +161,7 @@ class LocalReads:
 
     def _redirect(self) -> None:
         """Redirect all clients that wait here to the leader."""
-        waiting = chain(self._arrived, self._asking, *(frames for _, frames in self._waiting))
-        for client_actor in dict.fromkeys(sender for sender, _ in waiting):
+        for client_actor in dict.fromkeys(sender for sender, _ in chain(*self._queues())):
             self._out.send(client_actor, Redirect(self._consensus.leader))
         self._arrived.clear()
         self._asking.clear()
@@ -206,10 +206,28 @@ class LocalReads:
         An instance that is known but not decided may have been given up by its leader. If reads
         wait for one, the present leader has to fill it.
         """
+        if any(self._queues()):
+            self._drop_retries()
         if self._reads_from == "any_replica" and (self._asking or self._waiting):
             awaited = max((index for index, _ in self._waiting), default=0)
             self._consensus.fill_up_to(awaited, now)
             self._out.broadcast(self._others, ReadIndexQuery(self._query, awaited))
+
+    def _drop_retries(self) -> None:
+        """Keep the first copy of each client's latest read. Without a quorum, retries pile up."""
+        latest = np.zeros(self._config.clients, U32)  # By client; 0 once its read is kept.
+        for _, frame in chain(*self._queues()):
+            reads = RequestBatch.decode(frame)
+            np.maximum.at(latest, reads.clients, reads.sequences)
+        for frames in self._queues():
+            kept: Frames = []
+            for sender, frame in frames:
+                reads = RequestBatch.decode(frame)
+                if reads := reads.where(reads.sequences == latest[reads.clients]):
+                    latest[reads.clients] = 0
+                    kept.append((sender, reads.encode()))
+            frames[:] = kept
+        self._waiting = deque(each for each in self._waiting if each[1])
 
     def answer(self, executed: Instance) -> None:
         """Answer the reads that waited for the instances below `executed`."""

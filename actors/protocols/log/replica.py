@@ -2,16 +2,15 @@
 
 from collections import deque
 from collections.abc import Sequence
-from functools import cached_property
 
+from actors.plugins.idle_log import IdleLog
 from actors.protocols.config import Config
 from actors.protocols.display import Slot
 from actors.protocols.execution.client_sessions import ClientSessions
 from actors.protocols.execution.executor import Executor
 from actors.protocols.execution.service import Service
 from actors.protocols.log.consensus import NO_OP
-from actors.protocols.log.durable_state import DurableState
-from actors.protocols.log.replicated_log import ReplicatedLog
+from actors.protocols.log.leader_log import LeaderLog
 from actors.protocols.messages import Message, Reads, Requests
 from actors.protocols.node import Effect, EffectBuffer
 from actors.protocols.registry import LEADER, protocol_of, quorums_of
@@ -29,7 +28,7 @@ class LogReplica:
     """Passes events to the replicated log. A protocol adds its own messages, and `drain`."""
 
     executor: Executor
-    ordering: ReplicatedLog
+    ordering: LeaderLog
     _now = 0.0
 
     def start(self, now: float) -> None:
@@ -73,7 +72,7 @@ class LogReplica:
         return {**self.ordering.counts(), **self.executor.counts()}
 
 
-class BasicReplica:
+class BasicReplica(IdleLog):
     """A replica that serves clients and executes batches. A protocol orders them.
 
     It passes each batch of new requests to `replicate`. A protocol defines that, and handles its
@@ -99,7 +98,7 @@ class BasicReplica:
         protocol = protocol_of(config)
         # Two underscores, because protocols of earlier releases may use any other name.
         self.__leader = None if protocol and protocol.clients_go_to != "leader" else LEADER
-        self.__created_with = me, config, records
+        self._idle_log_of = me, config, records
         self.__no_ops = 0
         self.__executed: deque[bytes] = deque(maxlen=16)  # The last ones, for the playground.
         self._sessions = ClientSessions(config, self.out)
@@ -170,13 +169,6 @@ class BasicReplica:
         """Return the numbers of admitted, answered and executed requests."""
         decided = {"instances_decided": status_of(self).decided}
         return {**self._sessions.counts(), **decided, **self.executor.counts()}
-
-    @cached_property
-    def ordering(self) -> ReplicatedLog:
-        """An idle log, only for protocols of earlier releases that use this attribute."""
-        me, config, records = self.__created_with
-        journal = DurableState(config, self.out, records)
-        return ReplicatedLog(me, config, journal, self.out, self.executor)
 
 
 FixedLeaderReplica = BasicReplica

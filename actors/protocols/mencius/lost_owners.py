@@ -7,31 +7,26 @@
 - Of the replicas that have a quorum and know of the loss, the next one after the owner revokes it.
 """
 
+from actors.protocols.log.context import Context, Part
 from actors.protocols.log.failure_detector import SUSPECT, FailureDetector
-from actors.protocols.log.peers import Peers
-from actors.protocols.log.quorums import Quorums, bits
-from actors.protocols.log.stored_log import StoredLog
+from actors.protocols.log.learner import Learner
 from actors.protocols.messages import Alive
-from actors.protocols.node import EffectBuffer
-from actors.protocols.types import ReplicaId, other_replicas
+from actors.protocols.quorums import bits
+from actors.protocols.types import ReplicaId
 
 VIEW = 0
 """Mencius has no views. Each replica leads its own instances, if it is connected to a quorum."""
 
 
-class LostOwners:
-    """Sends the heartbeats of a replica. `stored` is the log whose progress they report."""
+class LostOwners(Part):
+    """Sends the heartbeats of a replica. `learner` is the log whose progress they report."""
 
-    def __init__(
-        self, peers: Peers, quorums: Quorums, stored: StoredLog, out: EffectBuffer
-    ) -> None:
+    def __init__(self, context: Context, learner: Learner) -> None:
+        super().__init__(context)
         self.to_revoke: list[ReplicaId] = []
         """The lost owners that this replica revokes."""
-        self._peers = peers
-        self._stored = stored
-        self._out = out
-        self._others = other_replicas(peers.me, len(peers))
-        self._detector = FailureDetector(peers, quorums, out)
+        self._learner = learner
+        self._detector = FailureDetector(context)
 
     def start(self, now: float) -> None:
         """Start the timers."""
@@ -65,7 +60,7 @@ class LostOwners:
         has_quorum = self._detector.can_lead(now, is_candidate=True)
         is_new |= self._detector.record_report(peers.me, VIEW, silent, has_leader=has_quorum)
         if is_new or is_heartbeat:
-            undecided, executed = self._stored.log.first_undecided, self._stored.executed
+            undecided, executed = self._learner.log.first_undecided, self._learner.executed
             self._out.broadcast(self._others, Alive(VIEW, undecided, executed, has_quorum, silent))
         without_quorum = self._detector.leaderless(VIEW)
         able = peers.connected(now) & ~bits(without_quorum)

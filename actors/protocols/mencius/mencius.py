@@ -17,17 +17,13 @@ from collections import deque
 from collections.abc import Sequence
 from itertools import islice
 
-from actors.protocols.config import Config
 from actors.protocols.log.consensus import NO_OP, RETRANSMIT
-from actors.protocols.log.durable_state import DurableState
+from actors.protocols.log.context import Context, Part
 from actors.protocols.log.log import ENTRY_BYTES
-from actors.protocols.log.peers import Peers
 from actors.protocols.log.retransmission import Retransmitter
 from actors.protocols.mencius.messages import Learn, Refuse, Skip, Suggest, SuggestOk
 from actors.protocols.mencius.turns import TurnLog
-from actors.protocols.node import EffectBuffer
-from actors.protocols.registry import quorums_of
-from actors.protocols.types import Instance, NodeId, RemoteProtocolError, ReplicaId, other_replicas
+from actors.protocols.types import Instance, NodeId, RemoteProtocolError, ReplicaId
 
 ANNOUNCE = "announce"
 
@@ -35,35 +31,28 @@ UNANNOUNCED_MAX = 20
 """How many skips may wait for a message that carries them: the paper's alpha."""
 
 
-class Mencius:
+class Mencius(Part):
     """One replica as the owner of its instances, and as acceptor and learner of all suggestions."""
 
-    def __init__(
-        self, peers: Peers, config: Config, log: TurnLog, journal: DurableState, out: EffectBuffer
-    ) -> None:
-        self.next: Instance = peers.me
+    def __init__(self, context: Context, log: TurnLog) -> None:
+        super().__init__(context)
+        config = context.config
+        self.next: Instance = self._me
         """The first own instance that this replica has neither used nor skipped."""
         self.skipped = 0
         """The number of instances that it has skipped."""
-        self._skipped_from: Instance = peers.me  # It has skipped all from here up to `next`.
+        self._skipped_from: Instance = self._me  # It has skipped all from here up to `next`.
         self._announced = [self.next] * config.replicas  # Its `next`, as each replica knows it.
         self._open: deque[Suggest] = deque()
-        self._me = peers.me
-        self._replicas = config.replicas
-        self._others = other_replicas(peers.me, config.replicas)
         self._numbers = [other.number for other in self._others]
-        self._quorums = quorums_of(config)
-        self._window = config.window
         self._accepts_to_all = config.accept_to == "all"
         # The paper's tau. With a longer wait, others would fetch the skips by catch-up.
         self._announce_s = config.catch_up_delay_ms / 2e3
         self._backlog_bytes_max = config.frame_bytes_max // 2
         self._value_bytes_max = 0  # The largest value so far.
         self._log = log
-        self._journal = journal
-        self._out = out
         self._retransmitter = Retransmitter[Instance](
-            RETRANSMIT, config.retransmit_timeout_ms, peers, out
+            RETRANSMIT, config.retransmit_timeout_ms, self._peers, self._out
         )
 
     # --- Suggestions ---
@@ -76,7 +65,7 @@ class Mencius:
     @property
     def can_suggest(self) -> bool:
         """Whether the window has a free slot. Skipped instances take none."""
-        return len(self._open) < self._window
+        return len(self._open) < self._config.window
 
     def suggest(self, value: bytes, now: float) -> None:
         """Rule 1: propose `value` in the next own instance that is not revoked."""
@@ -164,6 +153,7 @@ class Mencius:
         lost = []
         while self._open and self._open[0].instance < self._log.first_undecided:
             message = self._open.popleft()
+            self._retransmitter.cancel(message.instance)  # Catch-up may have decided it.
             entry = self._log.find(message.instance)
             if entry is None or entry.value == NO_OP:
                 lost.append(message.value)
@@ -174,7 +164,7 @@ class Mencius:
         if undecided <= self._log.first_undecided:
             return False  # Catch-up could not replace its message.
         fitting = self._backlog_bytes_max // (self._value_bytes_max + ENTRY_BYTES)
-        return self._log.backlog > max(2 * self._replicas * self._window, fitting)
+        return self._log.backlog > max(2 * self._replicas * self._config.window, fitting)
 
     # --- Skips ---
 
@@ -195,6 +185,8 @@ class Mencius:
 
     def on_skip(self, _sender: ReplicaId, message: Skip, _now: float) -> None:
         """Record the no-ops, and skip as far as the sender has."""
+        if not self._log.reaches(max([message.log_end, *(end for _, end in message.ranges)])):
+            return
         for first, end in message.ranges:
             self._log.owner_of(first, end)
             if not self._is_too_far_behind(message.undecided):

@@ -4,8 +4,8 @@ from collections.abc import Sequence
 
 from actors.protocols.config import Config, WorkloadConfig
 from actors.protocols.display import Slot
+from actors.protocols.execution.admission import Admission
 from actors.protocols.execution.batcher import Batcher
-from actors.protocols.execution.client_sessions import ClientSessions
 from actors.protocols.execution.executor import Executor
 from actors.protocols.execution.service import Service
 from actors.protocols.log.consensus import NO_OP
@@ -20,8 +20,6 @@ from actors.protocols.request_batch import RequestBatch
 from actors.protocols.status import Status
 from actors.protocols.types import Instance, NodeId, ReplicaId
 
-BATCH = "batch"
-
 
 class MenciusReplica:
     """A replica of Mencius."""
@@ -34,8 +32,8 @@ class MenciusReplica:
         journal = DurableState(config, self._out, records)
         self.shared = MenciusLog(me, config, journal, self._out, self.executor)
         """This replica's copy of the log that all owners share."""
-        self._sessions = ClientSessions(config, self._out)
         self._batcher = Batcher(config.batch_bytes_max, config.batch_delay_ms / 1e3)
+        self._sessions = Admission(config, self._out, self._batcher)
         # Only a host without a quorum queues so many: its clients get their replies elsewhere.
         self._queued_max = 2 * config.clients
         self._now = 0.0
@@ -84,12 +82,9 @@ class MenciusReplica:
             self._execute()
 
     def _admit_requests(self) -> None:
-        requests = self._sessions.take_new_requests()
+        requests = self._sessions.take_unexecuted(self.executor, self._sessions.send_replies)
         if requests is None:
             return
-        if self._sessions.has_copies:
-            self._sessions.send_replies(self.executor.find_replies(requests))
-            requests = self._sessions.select_pending(requests)
         if self._batcher.queued_requests < self._queued_max:
             self._batcher.add(requests, self._now)
         else:
@@ -99,11 +94,8 @@ class MenciusReplica:
         owner = self.shared.owner
         for value in owner.take_lost():
             self._batcher.add(self._sessions.select_pending(RequestBatch.decode(value)), self._now)
-        while owner.can_suggest and self._batcher.is_due(self._now):
-            owner.suggest(self._batcher.take().encode(), self._now)
-        due_at = self._batcher.due_at
-        if due_at is not None and due_at > self._now:
-            self._out.wake_by(BATCH, due_at)
+        for batch in self._sessions.due_batches(lambda: owner.can_suggest, self._now):
+            owner.suggest(batch.encode(), self._now)
 
     def _execute(self) -> None:
         for instance, value in self.shared.take_decided():
@@ -131,18 +123,12 @@ class MenciusReplica:
             **self.status().gauges(),
             "open_instances": self.shared.owner.open_instances,
             "log_instances": len(self.shared.log),
-            "pending_requests": self._sessions.pending,
-            "batcher_requests": self._batcher.queued_requests,
+            **self._sessions.gauges(),
         }
 
     def counts(self) -> dict[str, float]:
         """Return the numbers of admitted, batched, decided and executed requests."""
-        return {
-            **self._sessions.counts(),
-            **self._batcher.counts(),
-            **self.shared.counts(),
-            **self.executor.counts(),
-        }
+        return {**self._sessions.counts(), **self.shared.counts(), **self.executor.counts()}
 
 
 def cost(round_: Round, config: WorkloadConfig) -> None:

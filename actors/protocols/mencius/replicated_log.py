@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator
 from actors.protocols.config import Config
 from actors.protocols.execution.executor import Executor
 from actors.protocols.log.consensus import NO_OP, RETRANSMIT
+from actors.protocols.log.context import Context
 from actors.protocols.log.durable_state import (
     AcceptNoOpsRecord,
     AnyRecord,
@@ -21,7 +22,7 @@ from actors.protocols.log.durable_state import (
 from actors.protocols.log.failure_detector import HEARTBEAT, SUSPECT
 from actors.protocols.log.learner import Learner
 from actors.protocols.log.peers import Peers
-from actors.protocols.mencius.lost_owners import VIEW, LostOwners
+from actors.protocols.mencius.lost_owners import LostOwners
 from actors.protocols.mencius.mencius import ANNOUNCE, Mencius
 from actors.protocols.mencius.messages import (
     AcceptedNoOps,
@@ -38,18 +39,10 @@ from actors.protocols.mencius.messages import (
 )
 from actors.protocols.mencius.revocation import REVOKE, Revocation
 from actors.protocols.mencius.turns import TurnLog
-from actors.protocols.messages import (
-    Alive,
-    Message,
-)
+from actors.protocols.messages import Alive, Message
 from actors.protocols.node import EffectBuffer
 from actors.protocols.registry import quorums_of
-from actors.protocols.types import (
-    Instance,
-    NodeId,
-    ReplicaId,
-    View,
-)
+from actors.protocols.types import Instance, NodeId, ReplicaId
 
 
 class MenciusLog(Learner):
@@ -65,12 +58,12 @@ class MenciusLog(Learner):
         out: EffectBuffer,
         executor: Executor,
     ) -> None:
-        log = TurnLog(config.replicas)
-        super().__init__(config, Peers(me, config), log, journal, out, executor=executor)
-        self.owner = Mencius(self.peers, config, self.log, journal, out)
+        context = Context(config, Peers(me, config), quorums_of(config), journal, out)
+        super().__init__(context, TurnLog(config.replicas), executor)
+        self.owner = Mencius(context, self.log)
         """This replica as the owner of its instances."""
-        self.revocation = Revocation(self.peers, config, self.log, journal, out)
-        self.lost_owners = LostOwners(self.peers, quorums_of(config), self, out)
+        self.revocation = Revocation(context, self.log)
+        self.lost_owners = LostOwners(context, self)
         self._stored_undecided: Instance = 0
         self._reported_undecided: Instance = 0
         self._handlers |= {
@@ -151,24 +144,17 @@ class MenciusLog(Learner):
         self._reported_undecided = undecided
 
     def _on_alive(self, sender: ReplicaId, message: Alive, now: float) -> None:
-        self._record_progress(sender, message, now)
+        self.catch_up.record_peer_progress(sender, message.undecided, now)
+        self._record_progress(sender, message)
         self.lost_owners.on_alive(sender, message, now)
 
     def _on_revoke_ok(self, sender: ReplicaId, message: RevokeOk, now: float) -> None:
-        self._catch_up.record_peer_progress(sender, message.undecided, now)
+        self.catch_up.record_peer_progress(sender, message.undecided, now)
         self.revocation.on_revoke_ok(sender, message, now)
         if message.undecided > self.log.first_undecided_of(message.end % len(self.peers)):
-            self._catch_up.request_now(sender, now)  # The owner will not send these decisions.
+            self.catch_up.request_now(sender, now)  # The owner will not send these decisions.
 
     # --- The journal ---
-
-    @property
-    def view(self) -> View:
-        """The view of heartbeats and checkpoints, which never changes."""
-        return VIEW
-
-    def _restore_view(self, view: View) -> None:
-        pass
 
     def _store_decisions(self) -> None:
         first = max(self._stored_undecided, self.log.first_retained)

@@ -13,11 +13,8 @@ from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from math import inf
 
-from actors.protocols.config import Config
 from actors.protocols.log.consensus import ACCEPTED_BYTES
-from actors.protocols.log.durable_state import DurableState
-from actors.protocols.log.peers import Peers
-from actors.protocols.log.quorums import bits
+from actors.protocols.log.context import Context, Part
 from actors.protocols.log.retransmission import Retransmitter
 from actors.protocols.mencius.messages import (
     AcceptedNoOps,
@@ -32,9 +29,8 @@ from actors.protocols.mencius.messages import (
 )
 from actors.protocols.mencius.turns import TurnLog
 from actors.protocols.messages import Accepted
-from actors.protocols.node import EffectBuffer
-from actors.protocols.registry import quorums_of
-from actors.protocols.types import Instance, NodeId, RemoteProtocolError, ReplicaId, other_replicas
+from actors.protocols.quorums import bits
+from actors.protocols.types import Instance, NodeId, RemoteProtocolError, ReplicaId
 
 REVOKE = "revoke"
 
@@ -54,31 +50,24 @@ class Attempt:
     voters: int = 0
 
 
-class Revocation:
+class Revocation(Part):
     """One replica as revoker, and as acceptor and learner of all revocations."""
 
-    def __init__(
-        self, peers: Peers, config: Config, log: TurnLog, journal: DurableState, out: EffectBuffer
-    ) -> None:
+    def __init__(self, context: Context, log: TurnLog) -> None:
+        super().__init__(context)
+        config = context.config
         self.attempts: dict[ReplicaId, Attempt] = {}
         """Those of this replica, by owner."""
         self.started = 0
         """The number of its attempts so far."""
-        self._me = peers.me
-        self._replicas = config.replicas
-        self._others = other_replicas(peers.me, config.replicas)
-        self._quorums = quorums_of(config)
         # Each open suggestion may advance the log by a turn of all owners.
         open_max = min(config.replicas * config.window, config.clients)
         self._lead = min(LEAD_MAX, ROUND_TRIPS * open_max * config.replicas)
         self._values_bytes_max = config.frame_bytes_max // 2
-        self._rival_s = peers.suspect_s
         self._rival_until = [-inf] * config.replicas  # By owner: how long another revoker may take.
         self._log = log
-        self._journal = journal
-        self._out = out
         self._retransmitter = Retransmitter[ReplicaId](
-            REVOKE, config.retransmit_timeout_ms, peers, out
+            REVOKE, config.retransmit_timeout_ms, self._peers, self._out
         )
 
     # --- The revoker ---
@@ -208,6 +197,8 @@ class Revocation:
         turns = self._log.turns[self._log.owner_of(message.first, message.end)]
         if message.ballot < self._replicas or message.ballot % self._replicas != revoker:
             raise RemoteProtocolError(f"replica {revoker} does not own ballot {message.ballot}")
+        if not self._log.reaches(message.end):
+            return False
         if message.ballot < turns.promised:
             self._out.send(NodeId("replica", revoker), Refuse(turns.promised, turns.promised_end))
             return False
@@ -218,7 +209,7 @@ class Revocation:
         """Raise the promise to an owner's revokers. It may cover more than they have asked for."""
         owner, turns = end % self._replicas, self._log.turns_at(end)
         if ballot > turns.promised and ballot % self._replicas != self._me:
-            self._rival_until[owner] = now + self._rival_s  # Or both would outbid each other.
+            self._rival_until[owner] = now + self._peers.suspect_s  # Or both outbid each other.
             self.attempts.pop(owner, None)
             self._retransmitter.cancel(owner)
         if ballot > turns.promised or end > turns.promised_end:
@@ -281,8 +272,9 @@ class Revocation:
     def on_filled(self, _sender: ReplicaId, message: Filled, now: float) -> None:
         """Record the decisions. An owner that has missed the rest learns where to continue."""
         self._log.owner_of(message.first, message.end)
-        self._promise(message.ballot, message.end, now)
-        self._learn(message)
+        if self._log.reaches(message.end):
+            self._promise(message.ballot, message.end, now)
+            self._learn(message)
 
     def _learn(self, fill: Fill) -> None:
         for vote in fill.kept:

@@ -14,6 +14,12 @@ from actors.protocols.log.log import ENTRY_BYTES, Log
 from actors.protocols.mencius.messages import AcceptedNoOps, Ballot, Range
 from actors.protocols.types import Instance, RemoteProtocolError, ReplicaId
 
+AHEAD_MAX = 1_000_000
+"""How far beyond its log a replica believes a range: five times as far as a revocation reaches.
+
+Otherwise one message could fill its memory with no-ops. A replica that lags more catches up first.
+"""
+
 
 class Ranges:
     """A set of instances, stored as disjoint ranges in ascending order."""
@@ -77,6 +83,10 @@ class TurnLog(Log):
         if not 0 <= first <= end or (end - first) % self._replicas:
             raise RemoteProtocolError(f"instances {first} to {end} are no range of one owner")
         return first % self._replicas
+
+    def reaches(self, end: Instance) -> bool:
+        """Return whether a range that ends there is near enough to be recorded."""
+        return end <= self.end + AHEAD_MAX
 
     def first_undecided_of(self, owner: ReplicaId) -> Instance:
         """Return the first instance of `owner` whose decision this replica does not know."""

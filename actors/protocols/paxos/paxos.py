@@ -1,25 +1,81 @@
 """Multi-Paxos: each instance is decided (chosen) independently. Values are opaque bytes.
 
-- Phase 1 runs once per view (ballot), for all instances. A promise contains the values that its
-  sender has last accepted.
+- The leader of view (ballot) v is replica v mod n.
+- Phase 1 runs once per view, for all instances. A promise (`PrepareOk`) contains the values that
+  its sender has last accepted, from its `undecided` on. A candidate leads once a quorum has
+  promised and it knows every decision that these replicas knew.
 - In phase 2, a new leader first proposes again the values accepted in the highest view, and fills
   gaps with no-ops. Only then does it open new instances.
-- A replica accepts the proposals of a view in any order.
+- A value is decided once a quorum has accepted it in one view.
+- A replica accepts the proposals of a view in any order, but only so far ahead that everything it
+  has accepted fits one promise.
 """
 
 from collections.abc import Mapping
 
 from actors.protocols.log.consensus import ACCEPTED_BYTES, NO_OP, RETRANSMIT, Consensus
-from actors.protocols.messages import Accept, Accepted, Prepare, PrepareOk, Propose
-from actors.protocols.types import Instance, NodeId, ReplicaId, View
+from actors.protocols.log.context import Context
+from actors.protocols.log.durable_state import PromiseRecord
+from actors.protocols.log.log import Log
+from actors.protocols.log.recovery import IncarnationVector
+from actors.protocols.messages import (
+    Accept,
+    Accepted,
+    Decide,
+    Prepare,
+    PrepareOk,
+    Propose,
+    TimeoutNow,
+)
+from actors.protocols.quorums import bits
+from actors.protocols.types import Instance, NodeId, RemoteProtocolError, ReplicaId, View, leader_of
 
 __all__ = ["ACCEPTED_BYTES", "NO_OP", "RETRANSMIT", "Paxos"]
+
+PHASE_1: Instance = -1
+"""Stands for `Prepare` among the instances whose proposals are retransmitted."""
 
 
 class Paxos(Consensus):
     """One replica's acceptor and learner and, in its own views, proposer."""
 
+    def __init__(
+        self, context: Context, log: Log, epochs: IncarnationVector, *, announce_at_once: bool
+    ) -> None:
+        super().__init__(context, log, announce_at_once=announce_at_once)
+        self._epochs = epochs
+        self._promises: dict[ReplicaId, PrepareOk] | None = None  # Only candidates collect them.
+        self._last_decide = Decide(-1, 0)
+
+    @property
+    def promises(self) -> int:
+        """The replicas that have promised this candidate's view, with one bit for each."""
+        return bits(self._promises or ())
+
+    @property
+    def is_candidate(self) -> bool:
+        """Whether this replica is in phase 1 of its own view."""
+        return self._promises is not None
+
+    @property
+    def next_own_view(self) -> View:
+        """The lowest higher view that this replica leads."""
+        view = self.view + 1
+        return view + (self._me - view) % self._replicas
+
     # --- Becoming leader ---
+
+    def start_view(self, now: float) -> None:
+        """Start this replica's own next view."""
+        self.views_started += 1
+        self._advance_view(self.next_own_view)
+        self._promises = {self._me: PrepareOk(self.view, self._log.first_undecided, [], [])}
+        self._request_promises(now)
+        self.try_become_leader(now)
+
+    def _request_promises(self, now: float) -> None:
+        self._out.broadcast(self._others, Prepare(self.view, self._log.first_undecided))
+        self.retransmitter.record_sent(PHASE_1, self._numbers, now)
 
     def on_prepare(self, sender: ReplicaId, message: Prepare) -> None:
         """Phase 1a: join the view and send what this replica has accepted."""
@@ -31,7 +87,45 @@ class Paxos(Consensus):
             PrepareOk(self.view, self._log.first_undecided, accepted, self._epochs.vector()),
         )
 
+    def on_prepare_ok(self, sender: ReplicaId, message: PrepareOk, now: float) -> None:
+        """Collect promises."""
+        self._epochs.learn_all(sender, message.epochs)
+        if message.view == self.view and self._promises is not None:
+            self._promises[sender] = message
+            self.try_become_leader(now)
+
+    def try_become_leader(self, now: float) -> None:
+        """Lead, if this candidate knows all decisions that a quorum of its promises knew.
+
+        It does not wait for all promises, because a replica that knew more may have crashed. If it
+        must still catch up, the catch-up calls this again.
+        """
+        if self._promises is None:
+            return
+        promises = self._promises = {
+            r: promise
+            for r, promise in self._promises.items()
+            if not self._is_stale_promise(r, promise)
+        }
+        known = bits(r for r, promise in promises.items() if self._has_decisions_of(promise))
+        if not self._quorums.can_promise(known):
+            return
+        self._promises = None
+        self.retransmitter.cancel(PHASE_1)
+        self.is_leader = True
+        self._take_over(promises, now)
+        self.first_of_view = self._next
+
+    def _has_decisions_of(self, promise: PrepareOk) -> bool:
+        """Return whether this candidate has what the sender of a promise knew to be decided."""
+        return promise.undecided <= self._log.first_undecided
+
+    def _is_stale_promise(self, replica: ReplicaId, promise: PrepareOk) -> bool:
+        """Return whether a former incarnation of `replica` made this promise."""
+        return bool(promise.epochs) and promise.epochs[replica] < self._epochs[replica]
+
     def _take_over(self, promises: Mapping[ReplicaId, PrepareOk], now: float) -> None:
+        """Propose again, as a new leader, what earlier views may have decided."""
         self._next = self._log.first_undecided
         learned = self._merge_accepted(promises)
         for instance in range(self._log.first_undecided, max(learned, default=-1) + 1):
@@ -48,11 +142,19 @@ class Paxos(Consensus):
                     learned[accepted.instance] = accepted
         return {i: accepted for i, accepted in learned.items() if i >= self._log.first_undecided}
 
+    def transfer_leadership(self, successor: ReplicaId) -> None:
+        """Have another replica start phase 1. The promises bring it all that it lacks."""
+        self._out.send(NodeId("replica", successor), TimeoutNow(self.view))
+
     # --- Ordering ---
 
     def _propose(self, instance: Instance, value: bytes, now: float) -> None:
         self._accept(instance, self.view, value)
-        self._open(instance, value, now)
+        self._next = instance + 1
+        self.retransmitter.record_sent(instance, self._numbers, now)
+        proposal = Propose(self.view, instance, value, self._log.first_undecided)
+        self._out.broadcast(self._others, proposal)
+        self._record_votes(instance, self.view, (self._me,), now)
 
     def on_propose(self, sender: ReplicaId, message: Propose, now: float) -> None:
         """Phase 2a: accept the leader's value."""
@@ -64,7 +166,7 @@ class Paxos(Consensus):
         if message.instance >= self._log.first_retained:
             self._accept(message.instance, message.view, message.value)
         accept = Accept(message.view, message.instance)
-        if self._accepts_to_all:
+        if self._config.accept_to == "all":
             self._out.broadcast(self._others, accept)
         else:
             self._out.send(NodeId("replica", sender), accept)
@@ -79,6 +181,34 @@ class Paxos(Consensus):
             self._journal.vote(instance, view, value)
         entry.accept(view, value)
 
+    def on_accept(self, sender: ReplicaId, message: Accept, now: float) -> None:
+        """Count the vote."""
+        if message.view < self.view:
+            return  # A newer leader has learned of the values that these votes could decide.
+        self._advance_view(message.view)
+        self.retransmitter.record_answer(message.instance, sender, now)
+        self._record_votes(message.instance, message.view, (sender,), now)
+
+    def on_decide(self, sender: ReplicaId, message: Decide) -> None:
+        """Learn decisions that the leader has announced (`accept_to = "leader"`)."""
+        if self._follow(sender, message.view):
+            self._last_decide = message
+            self.learn_decided_below(message.view, message.undecided)
+
+    def _record_votes(
+        self, instance: Instance, view: View, voters: tuple[ReplicaId, ...], now: float
+    ) -> None:
+        if instance < self._log.first_undecided:
+            return
+        if instance >= self._log.end and self.is_too_far_ahead(instance, b""):
+            return  # Votes of an unreachable leader's followers would fill the memory.
+        entry = self._log.entry(instance)
+        for voter in voters:
+            entry.votes.add(view, voter)
+        if not entry.decided and entry.has_quorum(self._quorums):
+            self._log.decide(instance, entry.value)
+            self.retransmitter.complete(instance, now)
+
     def learn_decided_below(self, view: View, undecided: Instance) -> None:
         """Record that the values accepted in `view` below `undecided` are decided.
 
@@ -89,3 +219,48 @@ class Paxos(Consensus):
             if entry is None or not (entry.decided or entry.accepted_view == view):
                 return
             self._log.decide(instance, entry.value)
+
+    # --- Views and time ---
+
+    def restore(self, record: PromiseRecord) -> None:
+        """Continue in a view as a follower, after a restart."""
+        self.view = max(self.view, record.view)
+        self.leader = leader_of(self.view, self._replicas)
+        self.is_leader = False
+
+    def observe_view(self, view: View, _sender: ReplicaId | None = None) -> None:
+        """Join `view` if it is higher than the current one. It names its leader."""
+        self._advance_view(view)
+
+    def _follow(self, leader: ReplicaId, view: View) -> bool:
+        """Join the view of a leader or candidate. Return false if it is lower than this one."""
+        if view < self.view:
+            return False  # The sender learns of the newer view from a Prepare or Alive.
+        if leader_of(view, self._replicas) != leader:
+            raise RemoteProtocolError(f"replica {leader} is not the leader of view {view}")
+        self._advance_view(view)
+        return True
+
+    def _advance_view(self, view: View) -> None:
+        if view > self.view:
+            self._journal.promise(PromiseRecord(view))
+            self.view = view
+            self.leader = leader_of(view, self._replicas)
+            self.is_leader = False
+            self._promises = None
+            self.retransmitter.unanswered.clear()
+
+    def on_retransmit(self, now: float) -> None:
+        """Send `Prepare` or proposals again to the replicas for which they are due."""
+        undecided = self._log.first_undecided
+        for instance, receivers in self.retransmitter.due(now):
+            entry = self._log.find(instance)
+            if instance == PHASE_1 and self._promises is not None:
+                # A restart may undo decisions that this candidate waits for. Then it asks again.
+                enough = {r for r, each in self._promises.items() if self._has_decisions_of(each)}
+                self._resend(instance, Prepare(self.view, undecided), {*receivers} - enough, now)
+            elif entry is not None and not entry.decided:
+                proposal = Propose(self.view, instance, entry.value, undecided)
+                self._resend(instance, proposal, receivers, now)
+            else:
+                self.retransmitter.cancel(instance)  # Phase 1 is over, or catch-up has decided it.

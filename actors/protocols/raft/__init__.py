@@ -1,1 +1,1 @@
-"""Raft: the shared replicated log with Raft's rules to elect leaders and to decide."""
+"""Raft. `raft` and `elections` read beside figure 2 of the paper. `replicated_log` runs them."""

@@ -1,159 +1,178 @@
-"""Raft's elections, as in Ongaro's dissertation (sections 3.4, 3.6.1, 6.2 and 9.6).
+"""Raft's elections: RequestVote, and the rules of figure 2 for followers and candidates.
 
-- A replica that has received nothing from a leader for its election timeout sends `PreVote`. The
-  timeout is drawn anew each time. A broken connection starts no election.
-- A replica grants a pre-vote unless it has a leader or a newer log. That changes nothing in it.
-- With the pre-votes of a majority, the replica increments its term and sends `RequestVote`.
-- A replica votes once in a term, and not for a candidate with an older log. If the votes split,
-  the candidates time out again.
-- A leader that is not connected to a majority steps down (CheckQuorum). Otherwise its followers
-  would refuse every pre-vote.
+Ongaro's dissertation adds three rules, which keep a replica with bad links from deposing a leader:
+
+- PreVote (section 9.6). A replica increments its term only if a majority would vote for it.
+- A replica that has a leader grants no pre-vote, and ignores `RequestVote` (section 4.2.3), unless
+  the election is forced: by a transfer of leadership, or by the fault `suspect`.
+- CheckQuorum (section 6.2). A leader that is not connected to a majority steps down. Otherwise its
+  followers would refuse every pre-vote.
+
+Only the election timeout starts an election. A broken connection does not.
 """
 
 from hashlib import blake2b
-from math import inf
-from typing import Any
 
-from actors.protocols.config import Config, WorkloadConfig
+from actors.protocols.config import WorkloadConfig
+from actors.protocols.log.context import Context
 from actors.protocols.log.failure_detector import SUSPECT
 from actors.protocols.log.leadership import Leadership
-from actors.protocols.log.quorums import Quorums
-from actors.protocols.messages import Alive, PreVote, PreVoteOk, RequestVote
+from actors.protocols.log.learner import Learner
+from actors.protocols.messages import (
+    Alive,
+    PreVote,
+    PreVoteOk,
+    RequestVote,
+    VoteGranted,
+    VoteRefused,
+)
 from actors.protocols.raft.entries import RaftEntries
 from actors.protocols.raft.options import options_of
-from actors.protocols.raft.published import PublishedRaft
-from actors.protocols.types import Instance, NodeId, ReplicaId, View, leader_of
+from actors.protocols.raft.raft import Raft
+from actors.protocols.types import NodeId, ReplicaId
 
 
 class Elections(Leadership):
     """One replica's election timer, pre-votes and votes."""
 
-    _consensus: PublishedRaft
+    can_split_votes = True
 
-    def __init__(self, me: ReplicaId, config: Config, *arguments: Any, **parts: Any) -> None:
-        super().__init__(me, config, *arguments, **parts)
-        seed = config.seed if isinstance(config, WorkloadConfig) else 0
-        self._randomness = f"{seed} {me} {self._stored.journal.epoch}".encode()
-        self._log: RaftEntries = parts["stored"].log
-        self._quorums: Quorums = parts["quorums"]
-        self._replicas = config.replicas
-        self._timeout_min_s = config.suspect_timeout_ms / 1e3
-        self._timeout_spread = options_of(config).timeout_spread
-        self._timeout_s = self._timeout_min_s
-        self._timer_from = 0.0
-        self._contact: tuple[View, float] = (0, -inf)
-        """The view of the last message from a leader, and when it arrived."""
+    def __init__(self, context: Context, learner: Learner, raft: Raft, log: RaftEntries) -> None:
+        super().__init__(context, learner, raft)
+        self._raft, self._log = raft, log
+        seed = context.config.seed if isinstance(context.config, WorkloadConfig) else 0
+        self._randomness = f"{seed} {self._me} {context.journal.epoch}".encode()
+        self._timeout_s = self._timeout_min_s = context.peers.suspect_s
+        self._timeout_spread = options_of(context.config).timeout_spread
+        self._timer_from = self._campaigned_at = 0.0
         self._pre_votes = 0
         """Who would vote for this replica, with one bit for each; 0 unless it has asked."""
-        self._campaigned_at = 0.0
+        self._request = RequestVote(0, -1, 0)
+        """That of this replica's latest election."""
+        self._refusals = 0
+        self.handlers = {
+            RequestVote: self.on_request_vote,
+            VoteGranted: self.on_vote_granted,
+            VoteRefused: self.on_vote_refused,
+            PreVote: self.on_pre_vote,
+            PreVoteOk: self.on_pre_vote_ok,
+        }
 
-    @property
-    def election_at(self) -> float | None:
-        """When the election timer expires; None while this replica leads."""
-        if self._consensus.is_leader:
-            return None
-        return max(self._timer_from, self._contact[1]) + self._timeout_s
-
-    def start(self, now: float) -> None:
-        """Start the timers, as if the leader had just sent a message."""
-        super().start(now)
-        self._campaigned_at = now
-        self._contact = self._consensus.view, now
-        self._reset_timer(now)
-
-    # --- Followers ---
-
-    def on_leader_message(self, view: View, now: float) -> None:
-        """Follow the leader of `view`, unless its term is over, and postpone the next election."""
-        if self._consensus.follow_leader(view):
-            self._contact, self._pre_votes, self.has_leader = (view, now), 0, True
-
-    def on_alive(self, sender: ReplicaId, message: Alive, now: float) -> None:
-        """Handle a heartbeat. All replicas send them, but only those of a leader count."""
-        if message.has_leader and sender == leader_of(message.view, self._replicas):
-            self.on_leader_message(message.view, now)
-        super().on_alive(sender, message, now)
-
-    def on_pre_vote(self, sender: ReplicaId, message: PreVote, now: float) -> None:
-        """Answer if this replica would vote for the sender."""
-        raft = self._consensus
-        is_later = raft.term_of(message.view) > raft.term_of(raft.view)
-        if is_later and self._is_up_to_date(message) and not self._finds_leader(now):
-            self._out.send(NodeId("replica", sender), PreVoteOk(message.view))
+    # --- RequestVote RPC: receiver implementation ---
 
     def on_request_vote(self, sender: ReplicaId, message: RequestVote, now: float) -> None:
-        """Join the term of a candidate, and vote for it if the rules allow that."""
-        if self._lease.is_granted(now):
+        """Vote for a candidate, or refuse it."""
+        raft, candidate = self._raft, NodeId("replica", sender)
+        # 1. Reply false if term < currentTerm.
+        if message.term < raft.current_term:
+            self._out.send(candidate, VoteRefused(raft.current_term))
+            return
+        if self.lease.is_granted(now) or (self._finds_leader(now) and not message.is_forced):
             return  # The candidate asks again.
-        self._consensus.observe_view(message.view)
-        if self._consensus.may_vote_for(sender, message.view) and self._is_up_to_date(message):
-            self._consensus.vote_for(sender, message.view)
-            self._reset_timer(now)
+        raft.observe_view(message.term, sender)
+        # 2. If votedFor is null or candidateId, and the log is at least as up to date, grant vote.
+        if self._may_vote_for(sender) and self._is_up_to_date(message):
+            if raft.voted_for is None:  # A deaf candidate that asks again must not delay others.
+                raft.vote_for(sender)
+                self._reset_timer(now)
+            self._out.send(candidate, VoteGranted(raft.current_term))
+        else:
+            self._out.send(candidate, VoteRefused(raft.current_term))
+
+    def _may_vote_for(self, candidate: ReplicaId) -> bool:
+        return self._raft.voted_for in (None, candidate)
 
     def _is_up_to_date(self, candidate: PreVote | RequestVote) -> bool:
-        return (candidate.last_view, candidate.end) >= self._log.last
+        """Compare the terms of the last entries, and then the lengths of logs (section 5.4.1)."""
+        return (candidate.last_log_term, candidate.last_log_index) >= self._log.last
 
-    def _finds_leader(self, now: float) -> bool:
-        raft, (view, heard_at) = self._consensus, self._contact
-        if raft.leader == self._me:
-            return raft.is_leader
-        is_recent = view == raft.view and now < heard_at + self._timeout_min_s
-        return is_recent or self._lease.is_granted(now)
-
-    # --- Candidates ---
+    # --- Rules for followers ---
 
     def on_suspect(self, now: float) -> None:
-        """Request pre-votes, unless a leader has sent a message since the timer was set."""
-        _, heard_at = self._contact
-        if heard_at > self._timer_from:
-            self._set_timer(heard_at, now)
+        """If the election timeout elapses without a message of the leader: ask for pre-votes."""
+        raft = self._raft
+        if raft.leader_heard_at > self._timer_from:
+            self._set_timer(raft.leader_heard_at, now)
             return
         self._reset_timer(now)
-        if not self._consensus.is_leader:
-            view = self._consensus.next_own_view
+        if not raft.is_leader:
+            term, (last_log_term, last_log_index) = raft.current_term + 1, self._log.last
             self._pre_votes = 1 << self._me
-            self._out.broadcast(self._others, PreVote(view, *self._log.last))
-            self.on_pre_vote_ok(self._me, PreVoteOk(view), now)  # It may be the only replica.
+            self._out.broadcast(self._others, PreVote(term, last_log_index, last_log_term))
+            self.on_pre_vote_ok(self._me, PreVoteOk(term), now)  # It may be the only replica.
 
-    def on_pre_vote_ok(self, sender: ReplicaId, message: PreVoteOk, now: float) -> None:
-        """Start an election once a majority would vote for this replica."""
-        raft = self._consensus  # A late vote may have elected it meanwhile.
-        if self._pre_votes and message.view == raft.next_own_view and not raft.is_leader:
-            self._pre_votes |= 1 << sender
-            if self._quorums.can_promise(self._pre_votes):
-                self.suspect_leader(now)
+    def on_alive(self, sender: ReplicaId, message: Alive, now: float) -> None:
+        """Postpone the election if the heartbeat is the leader's, and that has not stepped down."""
+        if message.has_leader and self._raft.knows_leader and sender == self._raft.leader:
+            self._raft.follow(sender, message.view, now)
+        self._peers.record_suspects(sender, message.silent)
+
+    def _finds_leader(self, now: float) -> bool:
+        raft = self._raft
+        is_recent = raft.knows_leader and now < raft.leader_heard_at + self._timeout_min_s
+        return raft.is_leader or is_recent or self.lease.is_granted(now)
+
+    # --- Rules for candidates ---
+
+    def _start_election(self, now: float, *, is_forced: bool) -> None:
+        """Increment currentTerm, vote for self, reset the election timer, send RequestVote."""
+        raft, (last_log_term, last_log_index) = self._raft, self._log.last
+        self._reset_timer(now)
+        if self.lease.is_granted(now):
+            return
+        raft.become_candidate(raft.current_term + 1)
+        self._campaigned_at, self._refusals = now, 0
+        self._request = RequestVote(raft.current_term, last_log_index, last_log_term, is_forced)
+        self._out.broadcast(self._others, self._request)
+        self.on_vote_granted(self._me, VoteGranted(raft.current_term), now)
 
     def suspect_leader(self, now: float) -> None:
-        """Start an election now, without pre-votes, unless this replica has granted a lease."""
-        self._campaigned_at = now
-        self._reset_timer(now)
-        super().suspect_leader(now)
+        """Force an election, without pre-votes."""
+        self._start_election(now, is_forced=True)
 
-    def _reset_timer(self, now: float) -> None:
-        self._pre_votes = 0
-        self._timeout_s = self._draw_timeout_s()
-        self._set_timer(now, now)
+    def on_vote_granted(self, sender: ReplicaId, message: VoteGranted, now: float) -> None:
+        """If votes are received from a majority of servers: become leader."""
+        raft = self._raft
+        if raft.is_candidate and message.term == raft.current_term:
+            raft.votes |= 1 << sender
+            if self._quorums.can_promise(raft.votes):
+                raft.become_leader(now)
 
-    def _draw_timeout_s(self) -> float:
-        self._randomness = blake2b(self._randomness, digest_size=8).digest()
-        uniform = int.from_bytes(self._randomness, "little") / 2**64
-        return self._timeout_min_s * (1 + self._timeout_spread * uniform)
+    def on_vote_refused(self, sender: ReplicaId, message: VoteRefused, _now: float) -> None:
+        """Do not ask the sender again. If the votes split, the election timeout elapses anew."""
+        self._raft.observe_view(message.term, sender)
+        if message.term == self._raft.current_term:
+            self._refusals |= 1 << sender
 
-    def _set_timer(self, since: float, now: float) -> None:
-        self._timer_from = since
-        self._out.set_timer(SUSPECT, max(now, since + self._timeout_s))
+    # --- PreVote ---
 
-    def on_disconnect(self, peer: NodeId, now: float) -> None:
-        """Do nothing, because only the timeout starts an election."""
+    def on_pre_vote(self, sender: ReplicaId, message: PreVote, now: float) -> None:
+        """Answer if this replica would vote for the sender. That changes nothing in it."""
+        is_later = message.term > self._raft.current_term
+        if is_later and self._is_up_to_date(message) and not self._finds_leader(now):
+            self._out.send(NodeId("replica", sender), PreVoteOk(message.term))
 
-    # --- Leaders ---
+    def on_pre_vote_ok(self, sender: ReplicaId, message: PreVoteOk, now: float) -> None:
+        """Start an election once a majority would vote, unless a leader has turned up meanwhile."""
+        is_next = message.term == self._raft.current_term + 1
+        if self._pre_votes and is_next and not self._finds_leader(now):
+            self._pre_votes |= 1 << sender
+            if self._quorums.can_promise(self._pre_votes):
+                self._start_election(now, is_forced=False)
+
+    # --- Heartbeats and CheckQuorum ---
 
     def check(self, now: float, *, is_heartbeat: bool = False) -> None:
-        """Step down without a majority, and send the heartbeat if it is due."""
-        if is_heartbeat and self._consensus.is_leader:
+        """With each heartbeat, step down without a majority, or repeat unanswered requests."""
+        raft = self._raft
+        if is_heartbeat and raft.is_leader:
             self._reset_timer(now)  # It runs once this replica no longer leads.
             if not self._has_quorum(now):
-                self._consensus.step_down()
+                raft.convert_to_follower()
+        elif is_heartbeat and raft.is_candidate and now >= self._campaigned_at + self._peers.busy_s:
+            answered = raft.votes | self._refusals
+            silent = [each for each in self._others if not answered >> each.number & 1]
+            self._out.broadcast(silent, self._request)
         self.has_leader = self._finds_leader(now)
         if is_heartbeat:
             self._send_alive(self._others, now)
@@ -162,8 +181,32 @@ class Elections(Leadership):
         is_new = now < self._campaigned_at + self._timeout_min_s  # Reports may be older.
         return is_new or self._failure_detector.can_lead(now, is_candidate=False)
 
-    def inform_leaderless(self, now: float) -> None:
-        """Do nothing, because only leaders send entries."""
+    # --- The election timer ---
 
-    def _offered(self) -> Instance:
-        return super()._offered() if self._consensus.is_leader else 0
+    def start(self, now: float) -> None:
+        """Start the timers, as if the leader had just sent a message."""
+        self._campaigned_at = self._raft.leader_heard_at = now
+        super().start(now)
+        self._reset_timer(now)
+
+    @property
+    def election_at(self) -> float | None:
+        """When the election timer expires; None while this replica leads."""
+        if self._raft.is_leader:
+            return None
+        return max(self._timer_from, self._raft.leader_heard_at) + self._timeout_s
+
+    def _reset_timer(self, now: float) -> None:
+        self._pre_votes = 0
+        self._timeout_s = self._draw_timeout_s()
+        self._set_timer(now, now)
+
+    def _draw_timeout_s(self) -> float:
+        """Return a random election timeout, so that split votes are rare (section 5.2)."""
+        self._randomness = blake2b(self._randomness, digest_size=8).digest()
+        uniform = int.from_bytes(self._randomness, "little") / 2**64
+        return self._timeout_min_s * (1 + self._timeout_spread * uniform)
+
+    def _set_timer(self, since: float, now: float) -> None:
+        self._timer_from = since
+        self._out.set_timer(SUSPECT, max(now, since + self._timeout_s))

@@ -1,99 +1,108 @@
-"""The log of Raft: it has no gaps, and each entry names the view in which it was created.
+"""The log of Raft: it has no gaps, and each entry names the term in which it was created.
 
-An entry consists of that view, 8 bytes, and a value. So it keeps its view in every message, in the
+An entry consists of that term, 8 bytes, and a value. So it keeps its term in every message, in the
 journal, and under later leaders.
 """
 
 from collections.abc import Iterator
 
 from actors.protocols.log.log import Log
-from actors.protocols.types import Instance, View
+from actors.protocols.types import Instance, Term
 
-VIEW_BYTES = 8
-
-
-def encode_entry(view: View, value: bytes) -> bytes:
-    """Return the entry that the leader of `view` creates for a value."""
-    return view.to_bytes(VIEW_BYTES, "little") + value
+TERM_BYTES = 8
 
 
-def view_of(entry: bytes) -> View:
-    """Return the view in which an entry was created."""
-    return int.from_bytes(entry[:VIEW_BYTES], "little")
+def encode_entry(term: Term, value: bytes) -> bytes:
+    """Return the entry that the leader of `term` creates for a value."""
+    return term.to_bytes(TERM_BYTES, "little") + value
+
+
+def term_of(entry: bytes) -> Term:
+    """Return the term in which an entry was created."""
+    return int.from_bytes(entry[:TERM_BYTES], "little")
 
 
 def value_of(entry: bytes) -> bytes:
     """Return the value in an entry."""
-    return entry[VIEW_BYTES:]
+    return entry[TERM_BYTES:]
 
 
 class RaftEntries(Log):
-    """Entries without gaps. `accepted_view` of each is the view in which it was created."""
+    """Entries without gaps. `accepted_view` of each is the term in which it was created."""
 
     def __init__(self) -> None:
         super().__init__()
-        self._view_before: View = 0  # Of the last entry that was dropped.
+        self._dropped_term: Term = 0  # Of the last entry that was dropped.
 
     @property
-    def last(self) -> tuple[View, Instance]:
-        """The view of the last entry, and the first instance after it.
+    def last(self) -> tuple[Term, Instance]:
+        """The term and the index of the last entry. A higher pair is more up to date."""
+        return self.term_at(self.end - 1), self.end - 1
 
-        Of two logs, the one for which this is higher contains more of what may be decided.
+    def term_at(self, index: Instance) -> Term:
+        """Return the term of an entry, which may be the last one dropped."""
+        entry = self._entries.get(index)
+        return entry.accepted_view if entry else self._dropped_term
+
+    def contains(self, index: Instance, term: Term) -> bool:
+        """Return whether the entry at `index` has this term.
+
+        Then all earlier entries equal those of the leader that names this term (log matching).
+        Committed entries do in any case.
         """
-        return self.view_before(self.end), self.end
-
-    def view_before(self, instance: Instance) -> View:
-        """Return the view of the entry before an instance, which may be the first one retained."""
-        entry = self.find(instance - 1)
-        return entry.accepted_view if entry else self._view_before
-
-    def follows(self, instance: Instance, previous_view: View) -> bool:
-        """Return whether the entry before `instance` is that of `previous_view`.
-
-        Then all earlier entries equal those of the leader that names this view. Decided entries do
-        in any case.
-        """
-        if instance <= self.first_undecided:
-            is_known = instance >= self.first_retained
-            assert not is_known or self.view_before(instance) == previous_view, (
-                f"instance {instance - 1} is decided in view {self.view_before(instance)}, but "
-                f"another replica has an entry of view {previous_view}"
+        if index < self.first_undecided:
+            is_known = index + 1 >= self.first_retained
+            assert not is_known or self.term_at(index) == term, (
+                f"index {index} is committed with term {self.term_at(index)}, but another replica "
+                f"has an entry of term {term}"
             )
             return True
-        previous = self.find(instance - 1)
-        return previous is not None and previous.accepted_view == previous_view
+        return index < self.end and self.term_at(index) == term
 
-    def accept(self, instance: Instance, view: View, value: bytes) -> None:
-        """Store an entry. If it replaces another one, the entries after that are dropped, too."""
-        assert instance <= self.end, f"instance {instance} would leave a gap after {self.end}"
-        entry = self.find(instance)
-        if entry is not None and entry.accepted_view != view:
-            self._drop_from(instance)
+    def entries(self, first: Instance, bytes_max: int) -> list[bytes]:
+        """Return the entries from `first` on, until they have `bytes_max` bytes."""
+        entries: list[bytes] = []
+        while bytes_max > 0 and (entry := self._entries.get(first + len(entries))):
+            entries.append(entry.value)
+            bytes_max -= len(entry.value)
+        return entries
+
+    def delete_from(self, index: Instance) -> None:
+        """Delete an entry and all that follow it."""
+        assert index >= self.first_undecided, "a committed entry never changes"
+        for deleted in range(index, self.end):
+            del self._entries[deleted]
+        self.end = index
+
+    def accept(self, instance: Instance, view: Term, value: bytes) -> None:
+        """Store an entry. The journal has no deletions: an entry that replaces one implies them."""
+        assert instance <= self.end, f"index {instance} would leave a gap after {self.end}"
+        if instance < self.end and self.term_at(instance) != view:
+            self.delete_from(instance)
         super().accept(instance, view, value)
 
     def decide(self, instance: Instance, value: bytes) -> None:
-        """Record the decision of the first undecided instance."""
-        self.accept(instance, view_of(value), value)
+        """Record that the first uncommitted entry is `value`, whatever stands there."""
+        self.accept(instance, term_of(value), value)
         super().decide(instance, value)
 
+    def commit(self, last_index: Instance) -> None:
+        """Commit the entries up to `last_index`."""
+        for index in range(self.first_undecided, last_index + 1):
+            super().decide(index, self._entries[index].value)
+
     def drain_decided(self) -> Iterator[tuple[Instance, bytes]]:
-        """Yield each decided instance and the value of its entry once, in order."""
-        for instance, entry in super().drain_decided():
-            yield instance, value_of(entry)
+        """Yield each committed index and the value of its entry once, in order."""
+        for index, entry in super().drain_decided():
+            yield index, value_of(entry)
 
-    def continue_after(self, instance: Instance, view: View) -> None:
-        """Continue at `instance`, after a snapshot whose last entry was created in `view`."""
-        if not self.follows(instance, view):
-            self._drop_from(self.first_undecided)
-        self.skip_to(instance)
-        self._view_before = view
-
-    def _drop_from(self, instance: Instance) -> None:
-        assert instance >= self.first_undecided, "a decided entry never changes"
-        for dropped in range(instance, self.end):
-            del self._entries[dropped]
-        self.end = instance
+    def continue_after(self, index: Instance, term: Term) -> None:
+        """Continue after a snapshot whose last entry has this index and term."""
+        if not self.contains(index, term):
+            self.delete_from(self.first_undecided)
+        self.skip_to(index + 1)
+        self._dropped_term = term
 
     def _drop_first(self) -> None:
-        self._view_before = self._entries[self.first_retained].accepted_view
+        self._dropped_term = self.term_at(self.first_retained)
         super()._drop_first()

@@ -7,7 +7,7 @@ from msgspec import Meta
 
 from actors.protocols.config import Config
 from actors.protocols.registry import parse_options, select_options
-from actors.protocols.types import View
+from actors.protocols.types import Term
 
 ElectionRule = Annotated[
     Literal["published", "helped"],
@@ -39,6 +39,6 @@ def options_of(config: Config) -> RaftOptions:
     return parse_options(select_options(config.protocol_options, RaftOptions), RaftOptions)
 
 
-def name_term(config: Config, view: View) -> str:
-    """Return the term of a view, for users."""
-    return f"term {view if options_of(config).elections == 'helped' else view // config.replicas}"
+def name_term(_config: Config, term: Term) -> str:
+    """Return what users call a view of Raft."""
+    return f"term {term}"

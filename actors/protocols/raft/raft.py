@@ -1,165 +1,308 @@
-"""Raft: entries are committed (decided) in order, and keep the view in which they were created.
+"""Raft's state and log replication, in the order of figure 2 of the paper (USENIX ATC 2014).
 
-The rules are those of the paper (Ongaro and Ousterhout, USENIX ATC 2014). Its terms are views here.
+`elections` has the rest of that figure: RequestVote, and the rules for candidates.
 
-- A replica appends an entry only if it has the one before it (log matching). So its vote for an
-  entry is also one for all earlier entries.
-- A new leader has a log that contains all entries of a quorum that may be decided.
-- A leader counts only the votes for entries of its own view, which decide all earlier ones. So it
-  begins its view with a no-op entry.
+| figure 2                  | here                                                    |
+|---------------------------|---------------------------------------------------------|
+| currentTerm, votedFor     | `current_term`, `voted_for`                             |
+| log[], commitIndex        | `RaftEntries`, `commit_index`                           |
+| lastApplied               | `executed` of the replicated log, whose replica applies |
+| nextIndex[], matchIndex[] | `next_index`, `match_index` of each `Peer`              |
 
-By itself, this class elects as `elections=helped` says, which differs from the paper in two ways.
-`published` and `elections` replace both:
+Two things go beyond the figure:
 
-- Views belong to replicas in turn. So two candidates never split the votes of a view.
-- A replica whose log is newer than that of a candidate sends what the candidate lacks.
+- The leader pipelines. It advances `next_index` when it sends, and backs up on a rejection. Until
+  the follower accepts again, it *probes*: it has only one message in flight, as in etcd.
+- The periodic heartbeat is `Alive`, which all replicas send and groups share. An empty
+  `AppendEntries` goes only to a follower whose heartbeats show that it is stuck.
 """
 
-import heapq
-from collections.abc import Mapping
-from typing import Any
-
 from actors.protocols.log.consensus import NO_OP, Consensus
-from actors.protocols.log.log import Entry
+from actors.protocols.log.context import Context
+from actors.protocols.log.durable_state import PromiseRecord, TermRecord
+from actors.protocols.log.peers import Peer
 from actors.protocols.messages import (
-    Accept,
-    Accepted,
-    Append,
-    Prepare,
-    PrepareOk,
-    Propose,
-    RequestVote,
+    Alive,
+    AppendEntries,
+    AppendOk,
+    AppendRejected,
+    LogTruncated,
+    TimeoutNow,
 )
-from actors.protocols.raft.entries import RaftEntries, encode_entry, value_of, view_of
-from actors.protocols.types import Instance, NodeId, ReplicaId, View
+from actors.protocols.raft.entries import RaftEntries, encode_entry, term_of, value_of
+from actors.protocols.types import Instance, NodeId, RemoteProtocolError, ReplicaId, Term
 
 
 class Raft(Consensus):
-    """One replica's part in elections and in the replication of entries."""
+    """One replica as follower and as leader. Messages wait until earlier records are stored."""
 
-    prepare_type = RequestVote
-    propose_type = Append
     _log: RaftEntries
 
-    def __init__(self, *arguments: Any, **options: Any) -> None:
-        super().__init__(*arguments, **options)
-        self._matching: Instance = 0
-        """All entries below are those of the leader of this view."""
-        self._decided_below: Instance = 0
-        """The leader of this view has announced that all entries below are decided."""
-        self._early: dict[Instance, Append] = {}
-        """Proposals that have overtaken earlier ones, by instance."""
-        self._early_instances: list[Instance] = []  # A heap, because there may be thousands.
+    # --- State ---
 
-    # --- Becoming leader ---
+    def __init__(self, context: Context, log: RaftEntries, *, announce_at_once: bool) -> None:
+        super().__init__(context, log, announce_at_once=announce_at_once)
+        self.voted_for: ReplicaId | None = 0
+        self.votes = 0
+        """Who has voted for this candidate, with one bit for each. 0 unless it is a candidate."""
+        self.knows_leader = context.journal.epoch == 1
+        """Whether `leader` was elected in this term. Otherwise it is a guess, for clients."""
+        self.leader_heard_at = 0.0
+        self._last_new_index: Instance = -1
+        """Up to this entry, the log matches that of the leader of this term."""
+        self._leader_commit: Instance = -1
 
-    def _prepare(self) -> RequestVote:
-        return RequestVote(self.view, self._log.first_undecided, *self._log.last)
+    @property
+    def current_term(self) -> Term:
+        """The latest term that this replica has seen. Other protocols call it the view."""
+        return self.view
 
-    def on_prepare(self, sender: ReplicaId, message: Prepare) -> None:
-        """Join the view, and send the entries that a candidate with an older log lacks."""
-        assert isinstance(message, RequestVote)
-        if not self._follow(sender, message.view):
+    @property
+    def commit_index(self) -> Instance:
+        """The last entry that is known to be committed."""
+        return self._log.first_undecided - 1
+
+    @property
+    def promises(self) -> int:
+        """The `votes` of this candidate."""
+        return self.votes
+
+    def persistent_state(self) -> TermRecord:
+        """Return what must survive a crash, beside the entries."""
+        return TermRecord(self.current_term, self.voted_for)
+
+    def restore(self, record: PromiseRecord) -> None:
+        """Continue as a follower with the term and the vote of a former incarnation."""
+        assert isinstance(record, TermRecord)
+        self.view, self.voted_for = record.view, record.voted_for
+        self.leader = self.leader if record.voted_for is None else record.voted_for
+
+    def vote_for(self, candidate: ReplicaId) -> None:
+        """Cast the vote of this term."""
+        self.voted_for = candidate
+        self._journal.promise(self.persistent_state())
+        if not self.knows_leader:
+            self.leader = candidate
+
+    # --- AppendEntries RPC: receiver implementation ---
+
+    def on_append_entries(self, sender: ReplicaId, message: AppendEntries, now: float) -> None:
+        """Make the log match the leader's, or reject the message."""
+        # 1. Reply false if term < currentTerm.
+        if not self.follow(sender, message.term, now):
+            self._reject(sender, message, self.commit_index + 1)
             return
-        undecided = self._log.first_undecided
-        is_newer = self._log.last > (message.last_view, message.end)
-        newer = self._log.accepted_from(max(message.first, undecided)) if is_newer else []
-        promise = PrepareOk(self.view, undecided, newer, self._epochs.vector())
-        self._out.send(NodeId("replica", sender), promise)
+        # 2. Reply false if the log has no entry at prevLogIndex whose term is prevLogTerm.
+        if not self._log.contains(message.prev_log_index, message.prev_log_term):
+            self._reject(sender, message, self._conflict_index(message.prev_log_index))
+            return
+        index = message.prev_log_index
+        for entry in message.entries:
+            index += 1
+            self.append(index, entry)
+        self._last_new_index = max(self._last_new_index, index)
+        self.learn_commit(message.leader_commit)
+        self._out.send(NodeId("replica", sender), AppendOk(message.term, index))
 
-    def _take_over(self, promises: Mapping[ReplicaId, PrepareOk], now: float) -> None:
-        undecided = self._log.first_undecided
-        logs = [each.accepted for each in promises.values() if each.undecided <= undecided]
-        # Only the newest one, because another may lack entries that are decided.
-        newest = max(logs, key=_end_of, default=[])
-        if _end_of(newest) > self._log.last:
-            for each in newest:
-                self._store(each.instance, each.value)
-        self._next = undecided
-        for instance in range(undecided, self._log.end):
-            self._open(instance, self._log.entry(instance).value, now)
-        self._propose(self._next, NO_OP, now)
+    def append(self, index: Instance, entry: bytes) -> None:
+        """Store an entry. A late message conflicts with nothing, so it deletes nothing."""
+        term = term_of(entry)
+        if index < self._log.end:
+            if index <= self.commit_index or self._log.term_at(index) == term:
+                return
+            # 3. If an existing entry conflicts with a new one, delete it and all that follow it.
+            self._log.delete_from(index)
+        # 4. Append any new entries not already in the log.
+        self._journal.vote(index, term, entry)
+        self._log.accept(index, term, entry)
 
-    # --- Ordering ---
+    def learn_commit(self, leader_commit: Instance) -> None:
+        """Commit what the leader has announced, as far as the logs are known to match."""
+        self._leader_commit = max(self._leader_commit, leader_commit)  # It may overtake entries.
+        # 5. Set commitIndex = min(leaderCommit, index of last new entry).
+        self._log.commit(min(self._leader_commit, self._last_new_index))
+
+    def _conflict_index(self, index: Instance) -> Instance:
+        """Return where the leader should continue: it skips a whole term at once (section 5.3)."""
+        if index >= self._log.end:
+            return self._log.end
+        term = self._log.term_at(index)
+        while index - 1 > self.commit_index and self._log.term_at(index - 1) == term:
+            index -= 1
+        return index
+
+    def _reject(self, sender: ReplicaId, message: AppendEntries, conflict_index: Instance) -> None:
+        rejection = AppendRejected(self.current_term, message.prev_log_index, conflict_index)
+        self._out.send(NodeId("replica", sender), rejection)
+
+    # --- Rules for all servers ---
+
+    def observe_view(self, view: Term, sender: ReplicaId) -> None:
+        """If a message has a term T > currentTerm: set currentTerm = T, convert to follower."""
+        if view > self.view:
+            self.view, self.voted_for = view, None
+            self._journal.promise(self.persistent_state())
+            self._last_new_index = self._leader_commit = -1
+            self.convert_to_follower()
+            self.leader = sender  # It knows more about this term.
+
+    def convert_to_follower(self) -> None:
+        """Stop leading or campaigning, and wait for a leader."""
+        self.is_leader = self.knows_leader = False
+        self.votes, self.successor = 0, None
+        self.retransmitter.unanswered.clear()
+
+    def become_candidate(self, term: Term) -> None:
+        """Start a later term, and vote for this replica in it."""
+        self.views_started += 1
+        self.observe_view(term, self._me)
+        self.vote_for(self._me)
+        self.votes = 1 << self._me
+
+    def follow(self, leader: ReplicaId, term: Term, now: float) -> bool:
+        """Follow an elected leader, whoever has got the vote. Return false if its term is over."""
+        if term < self.view:
+            return False
+        if term > self.view or not self.knows_leader:
+            self.observe_view(term, leader)
+            self.convert_to_follower()  # Also a candidate of this term.
+            self.leader, self.knows_leader = leader, True
+        self.leader_heard_at = now
+        return True
+
+    # --- Rules for leaders ---
+
+    def become_leader(self, now: float) -> None:
+        """Upon election: reset what is known of the followers, and send them a no-op.
+
+        The no-op commits the entries of earlier terms, which counting never does (section 8).
+        """
+        self.is_leader, self.knows_leader, self.votes = True, True, 0
+        for peer in self._peers:
+            peer.next_index, peer.match_index = self._log.end, -1
+            peer.is_probing, peer.awaited_index, peer.stalled = False, -1, None
+        self._propose(self._log.end, NO_OP, now)
+        self.first_of_view = self._next
 
     def _propose(self, instance: Instance, value: bytes, now: float) -> None:
+        """If a command is received from a client: append an entry, and send it to the followers."""
         entry = encode_entry(self.view, value)
-        self._store(instance, entry)
-        self._open(instance, entry, now)
+        self.append(instance, entry)
+        self._next = instance + 1
+        self.retransmitter.record_sent(instance, self._numbers, now)
+        up_to_date = []
+        for follower in self._others:
+            peer = self._peers[follower.number]
+            if peer.is_probing:
+                continue
+            if peer.next_index == instance:
+                peer.next_index += 1
+                up_to_date.append(follower)
+            else:  # As much as the others get, or its repair would never catch up.
+                self._send_entries(follower.number, len(entry))
+        self._out.broadcast(up_to_date, self._append_entries(instance, [entry]))
+        self._count(self._me, instance, now)
 
-    def _proposal(self, instance: Instance, value: bytes) -> Append:
-        previous_view = self._log.view_before(instance)
-        return Append(self.view, instance, value, self._log.first_undecided, previous_view)
+    def _append_entries(self, first: Instance, entries: list[bytes]) -> AppendEntries:
+        prev_log_term = self._log.term_at(first - 1)
+        return AppendEntries(
+            self.view, self._me, first - 1, prev_log_term, entries, self.commit_index
+        )
+
+    def _send_entries(self, follower: ReplicaId, bytes_max: int) -> None:
+        """Send entries starting at nextIndex, or offer a snapshot if they were dropped."""
+        peer, address = self._peers[follower], NodeId("replica", follower)
+        if peer.next_index < self._log.first_retained:
+            peer.is_probing, peer.awaited_index = True, peer.next_index
+            self._out.send(address, LogTruncated(self._log.first_retained - 1))
+            return
+        entries = self._log.entries(peer.next_index, bytes_max)
+        self._out.send(address, self._append_entries(peer.next_index, entries))
+        if not peer.is_probing:
+            peer.next_index += len(entries)
+
+    def on_append_ok(self, sender: ReplicaId, message: AppendOk, now: float) -> None:
+        """If successful: update nextIndex and matchIndex for the follower."""
+        if self._leads_in(message.term, sender):
+            self._record_match(sender, message.match_index, now)
+
+    def _record_match(self, follower: ReplicaId, match_index: Instance, now: float) -> None:
+        peer, end = self._peers[follower], self._log.end
+        if match_index >= end:
+            raise RemoteProtocolError(f"replica {follower} has entries that its leader lacks")
+        for index in range(max(peer.match_index + 1, self._log.first_undecided), match_index + 1):
+            self.retransmitter.record_answer(index, follower, now)
+            self._count(follower, index, now)
+        peer.match_index = max(peer.match_index, match_index)
+        if peer.next_index < end and match_index >= peer.awaited_index:
+            peer.is_probing, peer.next_index = False, max(peer.next_index, match_index + 1)
+            if peer.next_index < end:
+                self._send_entries(follower, self._config.response_bytes_max)
+                peer.awaited_index = max(peer.awaited_index, peer.next_index - 1)
+        if follower == self.successor and match_index == end - 1:
+            self._out.send(NodeId("replica", follower), TimeoutNow(self.view))
+
+    def on_append_rejected(self, sender: ReplicaId, message: AppendRejected, _now: float) -> None:
+        """If AppendEntries fails because of log inconsistency: decrement nextIndex and retry."""
+        peer = self._peers[sender]
+        # The entries that were in flight behind a rejected one are rejected, too.
+        is_stale = peer.is_probing and message.prev_log_index != peer.next_index - 1
+        if self._leads_in(message.term, sender) and not is_stale:
+            peer.next_index = min(message.conflict_index, self._log.end - 1)
+            peer.match_index = min(peer.match_index, peer.next_index - 1)
+            peer.is_probing, peer.awaited_index = True, peer.next_index - 1
+            self._send_entries(sender, self._config.response_bytes_max)
+
+    def _leads_in(self, term: Term, sender: ReplicaId) -> bool:
+        """Return whether an answer of `term` is for this leader. A higher term deposes it."""
+        self.observe_view(term, sender)
+        return self.is_leader and term == self.view
+
+    def _count(self, replica: ReplicaId, index: Instance, now: float) -> None:
+        """If a majority has matchIndex ≥ N and log[N].term == currentTerm: set commitIndex = N."""
+        entry = self._log.entry(index)
+        entry.votes.add(self.view, replica)
+        if entry.accepted_view == self.view and self._quorums.can_decide(entry.votes.voters):
+            self.retransmitter.complete(index, now)
+            self._log.commit(index)
 
     def proposed_values(self) -> list[bytes]:
-        """Return the values of the undecided entries of this leader, in order."""
+        """Return the values of the uncommitted entries of this leader, in order."""
         return [value_of(entry) for entry in super().proposed_values()]
 
-    def on_propose(self, sender: ReplicaId, message: Propose, now: float) -> None:  # noqa: ARG002 - as in Paxos.
-        """Append an entry, and those after it that have arrived before."""
-        assert isinstance(message, Append)
-        if not self._follow(sender, message.view):
-            return
-        self.learn_decided_below(message.view, message.undecided)
-        if not self.is_too_far_ahead(message.instance, message.value):
-            if message.instance not in self._early:
-                heapq.heappush(self._early_instances, message.instance)
-            self._early[message.instance] = message
-            self.learn_decided_below(message.view, message.undecided)
+    # --- Leaders retry lost messages (section 5.5) ---
 
-    def _append(self) -> None:
-        """Append proposals in order, as long as none is missing."""
-        while self._early:
-            message = self._early[self._early_instances[0]]
-            if not self._log.follows(message.instance, message.previous_view):
-                return  # The leader retransmits the missing one, or catch-up fetches it.
-            del self._early[heapq.heappop(self._early_instances)]
-            self._store(message.instance, message.value)
-            self._matching = max(self._matching, message.instance + 1)
-            self._out.send(NodeId("replica", self.leader), Accept(message.view, message.instance))
+    def on_retransmit(self, now: float) -> None:
+        """Send uncommitted entries again, except to followers whose repair is in progress."""
+        for index, late in self.retransmitter.due(now):
+            if index <= self.commit_index:
+                self.retransmitter.cancel(index)  # Catch-up has committed it.
+                continue
+            sent = [each for each in late if self._peers[each].next_index > index]
+            message = self._append_entries(index, [self._log.entry(index).value])
+            self._resend(index, message, sent, now)
 
-    def is_too_far_ahead(self, instance: Instance, value: bytes) -> bool:
-        """Return whether to wait for the entries before this one.
+    def on_follower_heartbeat(self, follower: ReplicaId, message: Alive, now: float) -> None:
+        """Send an empty AppendEntries to a follower that is stuck, or does not know this leader."""
+        peer, commit_index = self._peers[follower], message.undecided - 1
+        if commit_index > peer.match_index:  # Committed entries match. Relays may drop its answers.
+            self._record_match(follower, commit_index, now)
+        if self._is_stuck(peer, commit_index, now) or not message.has_leader:
+            self._send_entries(follower, 0)
 
-        The next entry is always accepted, because a new leader decides nothing before its last one.
-        """
-        return super().is_too_far_ahead(instance, value) and instance > self._log.end
+    def _is_stuck(self, peer: Peer, commit_index: Instance, now: float) -> bool:
+        """Return whether a follower lags, and has committed nothing for too long."""
+        if commit_index >= self.commit_index and peer.next_index == self._log.end:
+            peer.stalled = None
+            return False
+        if peer.stalled is None or peer.stalled[0] != commit_index:
+            peer.stalled = commit_index, now
+        in_flight_s = 2 * max(each.round_trip_s for each in self._peers)
+        return now - peer.stalled[1] >= self._config.catch_up_delay_ms / 1e3 + in_flight_s
 
-    def _store(self, instance: Instance, entry: bytes) -> None:
-        """Store an entry, unless it is here or was dropped after its execution."""
-        found, view = self._log.find(instance), view_of(entry)
-        if instance >= self._log.first_undecided and (found is None or found.accepted_view != view):
-            self._journal.vote(instance, view, entry)
-            self._log.accept(instance, view, entry)
+    # --- Leadership transfer (section 3.10 of Ongaro's dissertation) ---
 
-    def _record_votes(
-        self, instance: Instance, view: View, voters: tuple[ReplicaId, ...], now: float
-    ) -> None:
-        if self.is_leader and instance < self._next:
-            super()._record_votes(instance, view, voters, now)
-
-    def _decide(self, instance: Instance, entry: Entry, now: float) -> None:
-        for earlier in range(self._log.first_undecided, instance):
-            super()._decide(earlier, self._log.entry(earlier), now)
-        super()._decide(instance, entry, now)
-
-    def learn_decided_below(self, view: View, undecided: Instance) -> None:  # noqa: ARG002 - always this one.
-        """Record decisions that the leader has announced, as far as its entries are here.
-
-        Later ones count once the entries arrive. So the open entries of each replica fit a promise.
-        """
-        self._append()  # Catch-up may have filled a gap.
-        self._decided_below = max(self._decided_below, undecided)
-        for instance in range(self._log.first_undecided, min(self._decided_below, self._matching)):
-            self._log.decide(instance, self._log.entry(instance).value)
-
-    def _enter_view(self, view: View) -> None:
-        self._matching = self._decided_below = 0
-        self._early.clear()
-        self._early_instances.clear()
-        super()._enter_view(view)
-
-
-def _end_of(entries: list[Accepted]) -> tuple[View, Instance]:
-    """Return what `RaftEntries.last` is for the log that ends with these entries."""
-    return (entries[-1].view, entries[-1].instance + 1) if entries else (-1, 0)
+    def transfer_leadership(self, successor: ReplicaId) -> None:
+        """Stop appending entries. The successor gets `TimeoutNow` once it acknowledges them all."""
+        self.successor = successor
+        self._send_entries(successor, 0)

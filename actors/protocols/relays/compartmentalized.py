@@ -30,10 +30,11 @@ from actors.protocols.execution.service import Service
 from actors.protocols.jpaxos.replica import JPaxosReplica, cost
 from actors.protocols.jpaxos.routes import RoutedPropose
 from actors.protocols.log.failure_detector import HEARTBEAT
-from actors.protocols.log.quorums import Grid, bits
 from actors.protocols.messages import Accept, Message, Propose, Votes
 from actors.protocols.node import EffectBuffer
+from actors.protocols.paxos.replicated_log import ReplicatedLog
 from actors.protocols.presentation import Paper
+from actors.protocols.quorums import Grid, bits
 from actors.protocols.registry import LEADER, NUMBER, Protocol, Round
 from actors.protocols.relays.pigpaxos import Collection, Relay, RelayedPropose, RelayRoutes
 from actors.protocols.request_batch import RequestBatch
@@ -76,6 +77,8 @@ def _grid(config: Config) -> Grid:
 
 class ProxyRoutes(RelayRoutes):
     """The routes of a leader, a proxy or a member of a column."""
+
+    _log: ReplicatedLog
 
     def __init__(self, replica: Any, config: Config, out: EffectBuffer) -> None:
         super().__init__(replica, config, out)
@@ -125,7 +128,7 @@ class ProxyRoutes(RelayRoutes):
 
     def on_votes(self, sender: NodeId, message: Votes, now: float) -> None:
         """Learn a decision from the votes that a proxy has collected."""
-        if self._leader_of(message.view).number != self._me:
+        if self._log.leader_of(message.view) != self._me:
             self._count(sender.number, message, now)
             return
         super().on_votes(sender, message, now)
@@ -143,7 +146,7 @@ class ProxyRoutes(RelayRoutes):
             return
         votes = Votes(vote.view, vote.instance, collection.voters)
         self._count(self._me, votes, now)
-        informed = {self._leader_of(vote.view).number, *collection.voters}
+        informed = {self._log.leader_of(vote.view), *collection.voters}
         others = [each for each in self._others if each.number not in informed]
         self._out.broadcast([each for each in self._others if each.number in informed], votes)
         self._out.broadcast(others, Decision(vote.view, vote.instance, collection.value))

@@ -28,11 +28,11 @@ from actors.protocols.clients.regions import Regions, parse
 from actors.protocols.config import Config, ReadsFrom, WorkloadConfig
 from actors.protocols.jpaxos.replica import JPaxosReplica, cost
 from actors.protocols.jpaxos.routes import IndirectRoutes, Proposal, RoutedPropose, Routes
-from actors.protocols.log.quorums import bits
 from actors.protocols.log.retransmission import BACKOFF_MAX
 from actors.protocols.messages import Accept, Propose, Votes
 from actors.protocols.node import EffectBuffer
 from actors.protocols.presentation import Paper
+from actors.protocols.quorums import bits
 from actors.protocols.registry import LEADER, NUMBER, Formula, Protocol, Round, parse_options
 from actors.protocols.types import NodeId, RemoteProtocolError, ReplicaId, other_replicas
 
@@ -176,7 +176,7 @@ class RelayRoutes(IndirectRoutes):
         """Accept a proposal. As its relay, pass it on and begin to collect the votes."""
         if isinstance(message, Relay):
             proposal, members = message.proposal, message.members
-            if sender != self._leader_of(proposal.view):
+            if sender != self._log.proposer_of(proposal):
                 raise RemoteProtocolError(f"{sender} is not the leader of view {proposal.view}")
             if not set(members) <= {other.number for other in self._others} - {sender.number}:
                 raise RemoteProtocolError(f"{sender} names the group {members}")
@@ -198,7 +198,7 @@ class RelayRoutes(IndirectRoutes):
 
     def on_vote(self, voter: NodeId, vote: Accept, now: float) -> None:
         """Count a vote as the leader, or collect it as a relay."""
-        if self._leader_of(vote.view).number == self._me:
+        if self._log.leader_of(vote.view) == self._me:
             super().on_vote(voter, vote, now)
         else:
             self._collect(voter.number, vote, now)
@@ -220,7 +220,8 @@ class RelayRoutes(IndirectRoutes):
 
     def _decides(self, vote: Accept | Votes, voters: Sequence[ReplicaId]) -> bool:
         """Return whether these votes decide. The leader has voted by its proposal."""
-        return self._log.quorums.can_decide(bits({self._leader_of(vote.view).number, *voters}))
+        leader = self._log.leader_of(vote.view)
+        return leader is not None and self._log.quorums.can_decide(bits({leader, *voters}))
 
     def is_complete(self, vote: Accept, collection: Collection) -> bool:
         """Return whether the leader needs no more votes of this group."""

@@ -3,7 +3,7 @@
 from msgspec.structs import replace
 
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.messages import Append
+from actors.protocols.messages import AppendEntries
 from actors.protocols.raft.options import ElectionRule, TimeoutSpread, name_term
 from actors.protocols.raft.replicated_log import MESSAGES, RaftLog
 from actors.protocols.registry import Round, select_options
@@ -20,13 +20,13 @@ from actors.protocols.relays.pigpaxos import (
 class RelayEntry(Relay, frozen=True, tag=54):
     """`Relay` for the entries of Raft."""
 
-    proposal: Append
+    proposal: AppendEntries  # type: ignore[assignment]  # Routes treat it as a `Propose`.
 
 
 class RelayedAppend(RelayedPropose, frozen=True, tag=55):
     """`RelayedPropose` for the entries of Raft."""
 
-    proposal: Append
+    proposal: AppendEntries  # type: ignore[assignment]  # Routes treat it as a `Propose`.
 
 
 class PigRaftOptions(PigPaxosOptions, frozen=True):

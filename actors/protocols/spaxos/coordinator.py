@@ -9,8 +9,8 @@ returns the replies.
 from collections.abc import Sequence
 
 from actors.protocols.config import Config
+from actors.protocols.execution.admission import Admission
 from actors.protocols.execution.batcher import Batcher
-from actors.protocols.execution.client_sessions import ClientSessions
 from actors.protocols.log.durable_state import DurableState
 from actors.protocols.messages import Message, Requests
 from actors.protocols.node import Effect, EffectBuffer
@@ -32,8 +32,6 @@ from actors.protocols.types import (
     origin_of,
 )
 
-BATCH = "batch"
-
 
 class SPaxosCoordinator:
     """The coordinator of one host."""
@@ -45,10 +43,10 @@ class SPaxosCoordinator:
         self._origin = origin_of(me, self._journal.epoch, config.replicas)
         if self._journal.epoch > MAX_RESTARTS:
             raise RestartError(f"a coordinator can start at most {MAX_RESTARTS} times")
-        self._sessions = ClientSessions(config, self._out)
         self._batcher = Batcher(
             config.dissemination_batch_bytes_max, config.dissemination_batch_delay_ms / 1e3
         )
+        self._sessions = Admission(config, self._out, self._batcher)
         self._clients = config.clients
         self._replicas = tuple(NodeId("replica", i) for i in range(config.replicas))
         self._stability_quorum = config.stability_quorum
@@ -95,15 +93,12 @@ class SPaxosCoordinator:
                 query = ReplyQuery(requests.without_payloads().encode())
                 self._out.send(self._replicas[self._me], query)
         if self._batcher.queued_requests:
-            self._send_batches()
+            for batch in self._sessions.due_batches(self._has_room, self._now):
+                self._disseminate(self._sessions.select_pending(batch))
         return self._out.drain()
 
-    def _send_batches(self) -> None:
-        while len(self._unstable) < self._window and self._batcher.is_due(self._now):
-            self._disseminate(self._sessions.select_pending(self._batcher.take()))
-        due_at = self._batcher.due_at
-        if due_at is not None and due_at > self._now:
-            self._out.wake_by(BATCH, due_at)
+    def _has_room(self) -> bool:
+        return len(self._unstable) < self._window
 
     def _disseminate(self, requests: RequestBatch) -> None:
         if not len(requests):
@@ -137,12 +132,8 @@ class SPaxosCoordinator:
 
     def gauges(self) -> dict[str, float]:
         """Return the numbers of pending and queued requests and unstable batches."""
-        return {
-            "pending_requests": self._sessions.pending,
-            "batcher_requests": self._batcher.queued_requests,
-            "unstable_batches": len(self._unstable),
-        }
+        return {**self._sessions.gauges(), "unstable_batches": len(self._unstable)}
 
     def counts(self) -> dict[str, float]:
         """Return the numbers of admitted, batched and answered requests."""
-        return {**self._sessions.counts(), **self._batcher.counts()}
+        return self._sessions.counts()

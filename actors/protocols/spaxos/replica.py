@@ -16,12 +16,13 @@ from actors.protocols.execution.executor import Executor
 from actors.protocols.execution.service import Service
 from actors.protocols.log.durable_state import DurableState
 from actors.protocols.log.failure_detector import HEARTBEAT
+from actors.protocols.log.leader_log import LeaderLog
 from actors.protocols.log.peers import Peers
 from actors.protocols.log.recovery import IncarnationVector
 from actors.protocols.log.replica import LogReplica
-from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import Message, Reads
 from actors.protocols.node import Effect, EffectBuffer
+from actors.protocols.paxos.replicated_log import ReplicatedLog
 from actors.protocols.request_batch import RequestBatch
 from actors.protocols.spaxos.batch_ids import ID_BYTES, SequenceSet, decode_ids, encode_ids
 from actors.protocols.spaxos.dissemination import Dissemination
@@ -49,7 +50,7 @@ class SPaxosReplica(LogReplica):
     """A replica of S-Paxos."""
 
     _dissemination_type: type[Dissemination] = Dissemination
-    _log_type: type[ReplicatedLog] = ReplicatedLog
+    _log_type: type[LeaderLog] = ReplicatedLog
 
     def __init__(
         self, me: ReplicaId, config: Config, service: Service, records: Sequence[bytes] = ()

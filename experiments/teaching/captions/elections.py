@@ -7,7 +7,7 @@ from math import inf
 from typing import Any
 
 from actors.protocols.log.peers import EARLY_S
-from actors.protocols.log.quorums import bits
+from actors.protocols.quorums import bits
 from actors.protocols.types import ReplicaId, View, leader_of
 from actors.simulation.recording import ReplicaState
 from experiments.teaching.captions.scene import Scene

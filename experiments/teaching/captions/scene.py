@@ -8,7 +8,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
-from actors.protocols.log.quorums import Quorums, bits
+from actors.protocols.quorums import Quorums, bits
 from actors.protocols.types import Instance, ReplicaId, View
 from actors.simulation.recording import ReplicaState
 

@@ -7,11 +7,12 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any
 
 from actors.protocols import messages
+from actors.protocols.log.context import Context
 from actors.protocols.log.log import Log
-from actors.protocols.log.quorums import Majority
-from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import PrepareOk
 from actors.protocols.paxos.paxos import NO_OP, Paxos
+from actors.protocols.paxos.replicated_log import ReplicatedLog
+from actors.protocols.quorums import Majority
 from actors.protocols.types import Instance, NodeId, ReplicaId, View
 
 Batches = dict[int, tuple[int, bytes]]
@@ -21,12 +22,10 @@ Batches = dict[int, tuple[int, bytes]]
 class GuidedPaxos(Paxos):
     """Calls the methods that an exercise defines."""
 
-    def __init__(self, *arguments: Any, **settings: Any) -> None:
-        super().__init__(*arguments, **settings)
-        self._replica: Any = None
-        self._defined: Collection[str] = ()
-        self._answers: list[tuple[ReplicaId, PrepareOk]] = []
-        """Promises that the exercise does not know yet."""
+    _replica: Any = None
+    _defined: Collection[str] = ()
+    _answers: tuple[tuple[ReplicaId, PrepareOk], ...] = ()
+    """Promises that the exercise does not know yet."""
 
     def follow(self, replica: Any, defined: Collection[str]) -> None:
         """Call the methods that a replica defines."""
@@ -54,7 +53,7 @@ class GuidedPaxos(Paxos):
     def on_prepare_ok(self, sender: ReplicaId, message: PrepareOk, now: float) -> None:
         """Collect promises."""
         if "on_promise" in self._defined:
-            self._answers.append((sender, message))
+            self._answers = (*self._answers, (sender, message))
         super().on_prepare_ok(sender, message, now)
         self.try_become_leader(now)
 
@@ -65,7 +64,7 @@ class GuidedPaxos(Paxos):
             return
         undecided = self._log.first_undecided
         due = [each for each in self._answers if each[1].undecided <= undecided]
-        self._answers = [each for each in self._answers if each not in due]
+        self._answers = tuple(each for each in self._answers if each not in due)
         for sender, promise in due:
             accepted = _as_batches(promise.accepted)
             self._replica.on_promise(NodeId("replica", sender), promise.view, accepted)
@@ -165,8 +164,8 @@ class GuidedLog(ReplicatedLog):
     _consensus: GuidedPaxos
     quorums: GuidedQuorums
 
-    def __init__(self, *arguments: Any, **settings: Any) -> None:
-        super().__init__(*arguments, **settings, announce_at_once=True)
+    def _create_rules(self, context: Context, *, announce_at_once: bool) -> None:  # noqa: ARG002 - always.
+        super()._create_rules(context, announce_at_once=True)
 
     def follow(self, replica: Any, defined: Collection[str]) -> GuidedPaxos:
         """Leave to a replica what it defines. Return the rest of Paxos."""

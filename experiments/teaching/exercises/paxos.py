@@ -14,8 +14,8 @@ from actors.protocols import messages
 from actors.protocols.config import CrashModel, WorkloadConfig
 from actors.protocols.execution.service import Service
 from actors.protocols.jpaxos.replica import JPaxosReplica
-from actors.protocols.log.quorums import Majority
 from actors.protocols.messages import Message
+from actors.protocols.quorums import Majority
 from actors.protocols.types import NodeId, ReplicaId, View, other_replicas
 from experiments.teaching.exercises import guided_log
 from experiments.teaching.exercises.guided_log import GuidedLog, GuidedQuorums, merge

@@ -21,7 +21,7 @@ from actors.checker.history import (
 from actors.checker.monitor import LogStep, Proposal
 from actors.checker.specification import ReplicatedLogSpecification
 from actors.protocols.log.durable_state import AcceptRecord, LearnRecord, PromiseRecord
-from actors.protocols.log.quorums import Majority
+from actors.protocols.quorums import Majority
 from actors.protocols.request_batch import ByteStringArray
 from actors.protocols.types import BatchId
 from actors.services import kv

@@ -12,7 +12,7 @@ from actors.protocols.log.durable_state import (
     PromiseRangeRecord,
     SkipRecord,
 )
-from actors.protocols.log.quorums import Majority
+from actors.protocols.quorums import Majority
 
 Steps = list[tuple[int, AnyRecord]]
 

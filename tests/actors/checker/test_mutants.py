@@ -12,7 +12,7 @@ from actors.checker.mutant import JPAXOS, Mutant, cases, find_failing_seed
 from actors.checker.mutants import MUTANTS
 from actors.checker.scenarios import Case, run_case
 from actors.protocols.log.log import Entry
-from actors.protocols.log.quorums import Quorums
+from actors.protocols.quorums import Quorums
 from experiments.checking.seeds import cases as cases_of_seeds
 
 pytestmark = pytest.mark.slow

@@ -8,10 +8,10 @@ from actors.protocols.log.durable_state import (
     AnyRecord,
     CommitRecord,
     LearnRecord,
-    PromiseRecord,
+    TermRecord,
 )
-from actors.protocols.log.quorums import Majority
-from actors.protocols.messages import Message, PrepareOk, ReadIndex, RequestVote
+from actors.protocols.messages import Message, ReadIndex
+from actors.protocols.quorums import Majority
 from actors.protocols.raft.entries import encode_entry
 from actors.protocols.types import Instance, ReplicaId, View
 from tests.actors.checker.test_specification import facts
@@ -26,13 +26,14 @@ def append(
     return [(replica, AcceptRecord(instance, view, entry)) for replica in replicas]
 
 
-def join(*replicas: ReplicaId, view: View) -> list[Step]:
-    return [(replica, PromiseRecord(view)) for replica in replicas]
+def join(*replicas: ReplicaId, view: View, of: int = 3) -> list[Step]:
+    """Vote for the replica whose turn it is among so many."""
+    return [(replica, TermRecord(view, view % of)) for replica in replicas]
 
 
-def broken(steps: Sequence[Step], replicas: int = 3, views_per_term: int = 1) -> str:
+def broken(steps: Sequence[Step], replicas: int = 3) -> str:
     """Return the violation of the last step. The steps before it must be correct."""
-    log = RaftSpecification(replicas, Majority(replicas), views_per_term=views_per_term)
+    log = RaftSpecification(replicas, Majority(replicas))
     found = [log.broken_by(*step) for step in steps]
     assert not any(found[:-1]), found
     return found[-1]
@@ -59,7 +60,7 @@ def test_a_leader_has_each_entry_that_may_be_decided() -> None:
 
 
 def test_a_replica_leads_only_after_a_quorum_has_joined_its_view() -> None:
-    assert facts(broken([*join(1, view=1), *append(1, view=1)])) == {"leads", "view 1"}
+    assert facts(broken([*join(1, view=1), *append(1, view=1)])) == {"appends", "view 1"}
 
 
 def test_only_the_leader_creates_entries_and_one_for_each_instance() -> None:
@@ -99,7 +100,7 @@ def test_a_replica_names_all_decided_entries_to_readers() -> None:
 
 def test_a_replica_of_an_earlier_view_may_drop_what_a_later_one_has_decided() -> None:
     steps = [*join(1, 3, 4, view=1), *append(1, 4, view=1), *join(0, 2, 3, 4, view=2)]
-    steps += [*append(2, view=2), *join(0, 1, 3, view=6), *append(0, 3, view=1)]
+    steps += [*append(2, view=2), *join(0, 1, 3, view=6, of=5), *append(0, 3, view=1)]
     steps += append(1, 0, 3, view=6, instance=1)
     assert not broken([*steps, (0, CommitRecord(2)), *append(4, view=2)], 5)
     # It has helped to decide neither of them.
@@ -119,13 +120,11 @@ def test_an_entry_counts_as_decided_in_the_lowest_view_in_which_a_quorum_stores_
 
 
 def test_a_replica_votes_for_one_candidate_in_a_term() -> None:
-    """Views 4 and 5 are those of replicas 1 and 2 in term 1."""
-    votes: list[Step] = [(0, PrepareOk(view, 0, [], [])) for view in (4, 4, 8, 5)]
-    assert "term 1" in broken(votes, views_per_term=3)
-    assert "term 1" in broken([(1, RequestVote(4, 0, 0, 0)), (1, votes[-1][1])], views_per_term=3)
+    votes = [(1, None), (1, 1), (1, 1), (1, 2)]
+    assert "term 1" in broken([(0, TermRecord(*each)) for each in votes])
 
 
-def test_a_term_has_one_leader_whom_its_other_candidates_may_follow() -> None:
-    steps = [*join(2, view=5), *join(0, 1, view=4), *append(1, view=4)]
-    assert not broken([*steps, *join(2, view=4), *append(2, view=4)], views_per_term=3)
-    assert "term 1" in broken([*steps, *append(2, view=5)], views_per_term=3)
+def test_only_the_candidate_with_the_votes_of_a_quorum_creates_entries() -> None:
+    steps = [(2, TermRecord(1, 2)), *join(0, 1, view=1)]
+    assert not broken([*steps, *append(1, 2, view=1)])
+    assert facts(broken([*steps, *append(2, view=1)])) == {"appends", "view 1"}

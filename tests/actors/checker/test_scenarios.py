@@ -12,10 +12,10 @@ from actors.checker.violations import checker_of
 from actors.protocols.execution.client_sessions import ClientSessions
 from actors.protocols.jpaxos.replica import JPaxosReplica
 from actors.protocols.log.log import Log
-from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.mencius.replicated_log import MenciusLog
 from actors.protocols.messages import Message, Requests
 from actors.protocols.paxos.paxos import Paxos
+from actors.protocols.paxos.replicated_log import ReplicatedLog
 from actors.protocols.spaxos.coordinator import SPaxosCoordinator
 from actors.protocols.spaxos.payloads import Payloads
 from actors.protocols.types import Instance, NodeId

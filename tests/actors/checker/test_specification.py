@@ -13,7 +13,6 @@ from actors.protocols.log.durable_state import (
     PromiseRecord,
     StartRecord,
 )
-from actors.protocols.log.quorums import Grid, Majority, Quorums
 from actors.protocols.messages import (
     Accepted,
     Lease,
@@ -23,6 +22,7 @@ from actors.protocols.messages import (
     ReadIndex,
     Replies,
 )
+from actors.protocols.quorums import Grid, Majority, Quorums
 from actors.protocols.types import Instance, ReplicaId, View
 from tests.support.mentions import mentions
 

@@ -10,7 +10,7 @@ from actors.checker.checkers import check_all
 from actors.checker.history import RecordedReplica
 from actors.checker.scenarios import Case, run_case
 from actors.checker.violations import Fact, Violation, checker_of, proof_of, worst_first
-from actors.protocols.log.replicated_log import ReplicatedLog
+from actors.protocols.paxos.replicated_log import ReplicatedLog
 from actors.simulation.system import System
 from tests.actors.checker.test_checkers import (
     BAD,

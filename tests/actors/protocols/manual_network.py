@@ -10,7 +10,6 @@ import numpy as np
 from actors.protocols.config import Config
 from actors.protocols.execution.executor import Executor
 from actors.protocols.log.durable_state import DurableState
-from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import Message, Replies
 from actors.protocols.node import (
     Effect,
@@ -22,6 +21,7 @@ from actors.protocols.node import (
     Store,
     Throttle,
 )
+from actors.protocols.paxos.replicated_log import ReplicatedLog
 from actors.protocols.request_batch import U32, ByteStringArray, RequestBatch
 from actors.protocols.types import Instance, NodeId, ReplicaId
 

@@ -5,8 +5,8 @@ import pytest
 from actors.checker.scenarios import Case, run_case
 from actors.checker.specifications import MONITORS
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.log.quorums import Grid
 from actors.protocols.messages import SHARED_MESSAGES, InGroup
+from actors.protocols.quorums import Grid
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.status import log_of
 from actors.simulation.system import System

@@ -5,7 +5,8 @@ from itertools import permutations
 import pytest
 
 from actors.protocols.config import AcceptTo, WorkloadConfig
-from actors.protocols.jpaxos.replica import BATCH, JPaxosReplica
+from actors.protocols.execution.admission import BATCH
+from actors.protocols.jpaxos.replica import JPaxosReplica
 from actors.protocols.log.catch_up import CATCH_UP
 from actors.protocols.messages import (
     Accept,

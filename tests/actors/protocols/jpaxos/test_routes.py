@@ -10,7 +10,6 @@ from actors.protocols.config import Config
 from actors.protocols.jpaxos.replica import JPaxosReplica
 from actors.protocols.jpaxos.routes import PassedPropose, RoutedPropose
 from actors.protocols.log.failure_detector import HEARTBEAT
-from actors.protocols.log.replicated_log import ReplicatedLog
 from actors.protocols.messages import (
     Accept,
     Alive,
@@ -22,6 +21,7 @@ from actors.protocols.messages import (
 )
 from actors.protocols.node import Effect, Send
 from actors.protocols.paxos.paxos import RETRANSMIT
+from actors.protocols.paxos.replicated_log import ReplicatedLog
 from actors.protocols.types import Instance, NodeId, RemoteProtocolError
 from tests.actors.protocols.manual_network import (
     CLIENT_ACTOR,

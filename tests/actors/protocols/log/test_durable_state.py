@@ -56,7 +56,7 @@ def journal(
 
 def write_everything(journal: DurableState) -> None:
     journal.start()
-    journal.promise(3)
+    journal.promise(PromiseRecord(3))
     journal.vote(0, 3, b"value")
     journal.learn(1, b"learnt")
     journal.decide(2)

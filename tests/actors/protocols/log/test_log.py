@@ -5,8 +5,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from actors.protocols.log.log import ENTRY_BYTES, Entry, Log, VoteSet
-from actors.protocols.log.quorums import Majority
 from actors.protocols.messages import Accepted
+from actors.protocols.quorums import Majority
 
 
 @given(st.lists(st.tuples(st.integers(0, 3), st.integers(0, 200))))

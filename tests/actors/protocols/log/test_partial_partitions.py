@@ -9,7 +9,7 @@ import pytest
 
 from actors.host_limits.profiles import PROFILES
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.log.quorums import bits
+from actors.protocols.quorums import bits
 from actors.protocols.registry import replicated_protocols
 from actors.protocols.types import ReplicaId, View
 from actors.simulation.host_simulator import HostSimulator

@@ -156,3 +156,21 @@ def test_a_replica_refuses_reads_that_have_to_be_ordered() -> None:
     message = Reads(requests((1, 1)))
     with pytest.raises(RemoteProtocolError, match="with reads_from log"):
         running.replicas[0].on_message(NodeId("client_actor", 0), message, 1.0)
+
+
+@pytest.mark.parametrize("reads_from", ["any_replica", "leader"])
+def test_retried_reads_without_a_quorum_count_once_and_do_not_pile_up(
+    reads_from: ReadsFrom,
+) -> None:
+    running = system(reads_from, suspect_timeout_ms=60_000)
+    running.cut(1)
+    running.cut(2)
+    answers(running, 0.5)
+    pending = []
+    for _ in range(20):
+        answers(running, 0.25)
+        pending.append(running.replicas[0].gauges()["pending_requests"])
+    assert 0 < max(pending) <= 2 * 12, "each client's read, and its retry since the last heartbeat"
+    running.reconnect()
+    assert running.settle(10)
+    assert {each.gauges()["pending_requests"] for each in running.replicas.values()} == {0}

@@ -341,3 +341,36 @@ def test_a_crash_may_leave_fetched_no_ops_in_the_journal_but_not_the_skips_befor
     hosts.give(R2, R1, Suggest(2, requests(A), 2, 0), Skip([(0, 5)], 3, 0))
     assert hosts.on_wire(Suggest) == []
     assert (hosts.node(1).status().decided, hosts.executed(1)) == (3, [])
+
+
+# --- Memory ---------------------------------------------------------------------------------------
+
+
+def test_a_suggestion_that_catch_up_has_decided_awaits_no_votes() -> None:
+    hosts = Hosts()
+    hosts.ask(0, A)
+    suggestion, _ = hosts.lose(Suggest)
+    hosts.give(R1, R0, CatchUpResponse(0, 0, [cast(Suggest, suggestion.message).value]))
+    assert hosts.executed(0) == commands(A)
+    assert not hosts.node(0).shared.owner._retransmitter.unanswered
+
+
+FAR = 3 * 10**12
+
+
+@pytest.mark.parametrize(
+    "message",
+    [
+        Skip([(1, FAR + 1), (2, FAR + 2)], 3, 0),
+        Skip([], FAR, 0),
+        Revoke(4, 0, FAR),
+        Fill(4, 0, FAR, []),
+        Filled(4, 0, FAR, []),
+    ],
+)
+def test_a_range_far_beyond_the_log_changes_nothing(message: Message) -> None:
+    hosts = Hosts()
+    hosts.give(R1, R0, message)
+    hosts.ask(0, A)
+    assert hosts.suggested(0) == {0}
+    assert not any([*turns.no_ops] for turns in hosts.node(0).shared.log.turns)

@@ -6,9 +6,17 @@ from typing import Any
 import pytest
 
 from actors.protocols.config import Config, WorkloadConfig
-from actors.protocols.log.durable_state import PromiseRecord, decode
-from actors.protocols.log.failure_detector import SUSPECT
-from actors.protocols.messages import Append, PrepareOk, PreVote, PreVoteOk, RequestVote
+from actors.protocols.log.durable_state import TermRecord, decode
+from actors.protocols.log.failure_detector import HEARTBEAT, SUSPECT
+from actors.protocols.messages import (
+    AppendEntries,
+    PreVote,
+    PreVoteOk,
+    RequestVote,
+    VoteGranted,
+    VoteRefused,
+)
+from actors.protocols.types import NodeId
 from actors.simulation.network import Network
 from actors.simulation.system import System
 from tests.actors.protocols.manual_network import replica
@@ -49,7 +57,7 @@ def test_the_first_request_gets_the_vote_and_the_loser_follows(winner: int, lose
     nodes.promote(winner)
     nodes.promote(loser)
     nodes.deliver(RequestVote)
-    assert [each.receiver for each in nodes.on_wire(PrepareOk)] == [replica(winner)]
+    assert [each.receiver for each in nodes.on_wire(VoteGranted)] == [replica(winner)]
     nodes.settle()
     nodes.propose(winner, b"a")
     nodes.settle()
@@ -60,15 +68,48 @@ def test_the_first_request_gets_the_vote_and_the_loser_follows(winner: int, lose
 def test_a_voter_that_has_refused_an_older_log_votes_for_another_in_the_same_term() -> None:
     nodes = RaftCluster(Config(crash_model="full"))
     nodes.propose(0, b"a")
-    nodes.deliver(Append, to=R1)
+    nodes.deliver(AppendEntries, to=R1)
     nodes.lose()
     nodes.promote(2)
     nodes.promote(1)
     nodes.deliver(RequestVote, to=R0)
-    (vote,) = nodes.on_wire(PrepareOk)
+    (vote,) = nodes.on_wire(VoteGranted)
     assert (vote.receiver, terms(nodes)) == (R1, [1, 1, 1])
     last = decode(each.record for each in nodes.stored[R0] if not each.lazy)[-1]
-    assert last == PromiseRecord(nodes.replicas[1].ordering.view)
+    assert last == TermRecord(1, voted_for=1)
+
+
+def test_a_refusal_is_sent_and_brings_a_stale_candidate_the_current_term() -> None:
+    nodes = RaftCluster(Config())
+    nodes.promote(1)
+    nodes.promote(1)
+    nodes.deliver(to=R0)
+    nodes.lose()
+    nodes.promote(2)
+    nodes.deliver(to=R0)
+    assert [each.message for each in nodes.on_wire(sender=R0)] == [VoteRefused(2)]
+    nodes.deliver(VoteRefused)
+    assert (terms(nodes)[2], nodes.replicas[2].ordering.promises) == (2, 0)
+
+
+def test_a_candidate_asks_again_only_those_that_have_not_answered() -> None:
+    nodes = RaftCluster(Config(replicas=5))
+    nodes.promote(1)
+    nodes.give(R2, R1, VoteGranted(1))
+    nodes.give(R3, R1, VoteRefused(1))
+    nodes.lose()
+    for _ in range(2):
+        nodes.expire(R1, HEARTBEAT)
+    assert [each.receiver for each in nodes.on_wire(RequestVote)] == [R0, R4]
+
+
+@pytest.mark.parametrize("voter", [R0, R2])
+def test_only_a_forced_election_replaces_a_leader_that_was_just_heard(voter: NodeId) -> None:
+    nodes = RaftCluster(Config())
+    nodes.give(R1, voter, RequestVote(1, -1, 0))
+    assert (nodes.on_wire(), terms(nodes)) == ([], [0, 0, 0])
+    nodes.give(R1, voter, RequestVote(1, -1, 0, is_forced=True))
+    assert [each.message for each in nodes.on_wire()] == [VoteGranted(1)]
 
 
 # --- Pre-votes ------------------------------------------------------------------------------------
@@ -88,9 +129,9 @@ def test_a_replica_that_has_a_leader_grants_no_pre_vote() -> None:
     nodes = RaftCluster(Config())
     nodes.expire(R1, SUSPECT)
     nodes.propose(0, b"a")
-    nodes.deliver(Append, to=R2)
-    nodes.give(R1, R2, PreVote(4, 0, 1))
-    nodes.give(R1, R0, PreVote(4, 0, 1))
+    nodes.deliver(AppendEntries, to=R2)
+    nodes.give(R1, R2, PreVote(1, 0, 0))
+    nodes.give(R1, R0, PreVote(1, 0, 0))
     assert nodes.on_wire(PreVoteOk) == []
 
 
@@ -99,7 +140,7 @@ def test_late_pre_votes_start_no_election_once_the_leader_is_back() -> None:
     nodes.expire(R1, SUSPECT)
     nodes.deliver(PreVote)
     nodes.propose(0, b"a")
-    nodes.deliver(Append)
+    nodes.deliver(AppendEntries)
     assert nodes.on_wire(PreVoteOk)
     nodes.settle()
     assert terms(nodes) == [0, 0, 0]

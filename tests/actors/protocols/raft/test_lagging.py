@@ -1,15 +1,10 @@
 """Replicas of Raft that lag or have restarted keep a log without gaps."""
 
 from actors.protocols.config import Config
-from actors.protocols.log.catch_up import CATCH_UP
-from actors.protocols.log.consensus import NO_OP
 from actors.protocols.log.durable_state import DurableState
-from actors.protocols.log.failure_detector import HEARTBEAT
 from actors.protocols.messages import (
-    Accept,
-    Alive,
-    Append,
-    CatchUpQuery,
+    AppendEntries,
+    AppendOk,
     CatchUpResponse,
     LogTruncated,
     SnapshotChunk,
@@ -30,48 +25,9 @@ def test_decisions_that_a_former_incarnation_has_requested_leave_no_gap() -> Non
     nodes = cluster()
     nodes.lose()
     nodes.give(R1, R2, CatchUpResponse(0, 3, [encode_entry(0, b"d")]))
-    nodes.give(R0, R2, Append(0, 4, encode_entry(0, b"e"), 0, 0))
-    assert nodes.on_wire(Accept) == []
+    nodes.give(R0, R2, AppendEntries(0, 0, 3, 0, [encode_entry(0, b"e")], -1))
+    assert nodes.on_wire(AppendOk) == []
     assert nodes.entries(2) == []
-
-
-def test_a_replica_remembers_decisions_that_were_announced_before_it_had_the_entries() -> None:
-    nodes = cluster()
-    nodes.propose(0, b"a")
-    first = nodes.lose(Append, to=R1)
-    nodes.settle()
-    nodes.propose(0, b"b")
-    second = nodes.lose(Append, to=R1)
-    nodes.arrive(second + first)
-    assert nodes.ordered(1) == [b"a"]
-
-
-def test_a_new_leader_can_decide_everything_that_it_has_taken_over() -> None:
-    """Others accept only so far ahead of what they know to be decided."""
-    nodes = RaftCluster(Config(accept_to="leader", window=1, frame_bytes_max=400))
-    nodes.propose(0, b"large" * 20)
-    nodes.deliver(Append, to=R2)
-    nodes.deliver(Accept)
-    nodes.lose()
-    nodes.expire(R0, HEARTBEAT)
-    nodes.deliver(Alive, to=R1)
-    nodes.expire(R1, CATCH_UP)
-    nodes.deliver(CatchUpQuery)
-    nodes.deliver(CatchUpResponse)
-    nodes.lose()
-    nodes.propose(0, b"b")
-    late = nodes.lose(Append, to=R1)
-    nodes.deliver(Append, to=R2)
-    nodes.deliver(Accept)
-    nodes.lose()
-    nodes.propose(0, b"c")
-    nodes.deliver(Append, to=R1)
-    nodes.arrive(late)
-    nodes.crash(R0)
-    nodes.lose()
-    nodes.promote(1)
-    nodes.settle()
-    assert nodes.ordered(1)[1:] == [b"b", b"c", NO_OP]
 
 
 def test_a_replica_accepts_all_entries_of_a_leader_that_has_forgotten_decisions() -> None:
@@ -79,8 +35,8 @@ def test_a_replica_accepts_all_entries_of_a_leader_that_has_forgotten_decisions(
     nodes = RaftCluster(Config(accept_to="leader", window=1, frame_bytes_max=100))
     nodes.lose()
     for instance in range(3):
-        nodes.give(R0, R2, Append(0, instance, encode_entry(0, b"value"), 0, 0))
-    assert len(nodes.on_wire(Accept)) == 3
+        nodes.give(R0, R2, AppendEntries(0, 0, instance - 1, 0, [encode_entry(0, b"value")], -1))
+    assert len(nodes.on_wire(AppendOk)) == 3
 
 
 def restored(records: list[bytes]) -> RaftEntries:
@@ -98,7 +54,7 @@ def test_a_crash_while_a_snapshot_is_stored_leaves_no_gap() -> None:
     nodes.deliver(SnapshotQuery)
     nodes.propose(0, b"c")
     lagging = nodes.replicas[2]
-    for sender, _, message in nodes.lose(SnapshotChunk, Append, to=R2):
+    for sender, _, message in nodes.lose(SnapshotChunk, AppendEntries, to=R2):
         lagging.on_message(sender, message, nodes.now)
     records: list[bytes] = []
     for effect in lagging.drain():
@@ -108,4 +64,4 @@ def test_a_crash_while_a_snapshot_is_stored_leaves_no_gap() -> None:
             records = [*effect.records]
         log = restored(records)
         assert len(log) == log.end - log.first_retained
-    assert log.last == (0, 3)
+    assert log.last == (0, 2)

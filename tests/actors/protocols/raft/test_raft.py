@@ -1,15 +1,27 @@
 """Raft: the rules in the docstring of `actors.protocols.raft.raft`."""
 
+from typing import Any
+
 import pytest
 
-from actors.protocols.config import Config, CrashModel
+from actors.protocols.config import Config
 from actors.protocols.log.consensus import NO_OP, RETRANSMIT
-from actors.protocols.log.durable_state import AcceptRecord, decode
-from actors.protocols.messages import Accept, Append, PrepareOk, RequestVote
+from actors.protocols.log.failure_detector import HEARTBEAT
+from actors.protocols.messages import (
+    Alive,
+    AppendEntries,
+    AppendOk,
+    AppendRejected,
+    CatchUpQuery,
+    LogTruncated,
+    RequestVote,
+    VoteGranted,
+    VoteWithEntries,
+)
 from actors.protocols.raft.entries import encode_entry, value_of
 from actors.protocols.raft.replicated_log import RaftLog
-from actors.protocols.types import ReplicaId
-from tests.actors.protocols.manual_network import OrderingCluster, OrderingNode, replica
+from actors.protocols.types import NodeId, ReplicaId
+from tests.actors.protocols.manual_network import Loss, OrderingCluster, OrderingNode, replica
 
 R0, R1, R2, R3, R4 = map(replica, range(5))
 
@@ -22,7 +34,7 @@ class RaftCluster(OrderingCluster):
     node_type = RaftNode
 
     def entries(self, number: ReplicaId) -> list[tuple[int, bytes]]:
-        """Return the view and the value of each undecided entry of a replica."""
+        """Return the term and the value of each uncommitted entry of a replica."""
         log = self.replicas[number].ordering.log
         return [
             (each.view, value_of(each.value)) for each in log.accepted_from(log.first_undecided)
@@ -34,13 +46,15 @@ class RaftCluster(OrderingCluster):
         self.promote(candidate)
         for voter in voters:
             self.deliver(RequestVote, to=replica(voter))
-        self.deliver(PrepareOk)
+        self.deliver(VoteGranted, VoteWithEntries)
 
 
-def cluster(n: int = 3, crash_model: CrashModel = "crash_stop") -> RaftCluster:
-    return RaftCluster(
-        Config(replicas=n, window=8, crash_model=crash_model, protocol_options="elections=helped")
-    )
+def cluster(n: int = 3, **settings: Any) -> RaftCluster:
+    return RaftCluster(Config(**{"replicas": n, "window": 8} | settings))
+
+
+def without(*cut_off: NodeId) -> Loss:
+    return lambda envelope: envelope.sender in cut_off or envelope.receiver in cut_off
 
 
 # --- Entries --------------------------------------------------------------------------------------
@@ -56,31 +70,19 @@ def test_entries_are_decided_in_order_on_all_replicas(n: int) -> None:
     assert [nodes.ordered(i) for i in range(n)] == [[b"a", b"b", b"c"]] * n
 
 
-def test_a_replica_appends_an_entry_only_after_the_one_before() -> None:
-    nodes = cluster()
-    nodes.propose(0, b"a", b"b")
-    first, second = nodes.lose(Append, to=R1)
-    nodes.arrive([second])
-    assert nodes.entries(1) == []
-    assert nodes.on_wire(Accept, sender=R1) == []
-    nodes.arrive([first])
-    assert nodes.entries(1) == [(0, b"a"), (0, b"b")]
-    assert [each.message.instance for each in nodes.on_wire(Accept, sender=R1)] == [0, 1]
-
-
 def test_a_vote_for_an_entry_decides_all_before_it() -> None:
     nodes = cluster()
     nodes.propose(0, b"a", b"b")
-    nodes.deliver(Append)
-    nodes.arrive([each for each in nodes.lose(Accept) if each.message.instance == 1])
+    nodes.deliver(AppendEntries)
+    nodes.arrive([each for each in nodes.lose(AppendOk) if each.message.match_index == 1])
     assert nodes.ordered(0) == [b"a", b"b"]
 
 
 def test_a_late_message_removes_no_newer_entries() -> None:
     nodes = cluster()
     nodes.propose(0, b"a", b"b")
-    first = nodes.on_wire(Append, to=R1)[0]
-    nodes.deliver(Append, to=R1)
+    first = nodes.on_wire(AppendEntries, to=R1)[0]
+    nodes.deliver(AppendEntries, to=R1)
     nodes.arrive([first])
     assert nodes.entries(1) == [(0, b"a"), (0, b"b")]
 
@@ -89,110 +91,191 @@ def test_an_entry_that_conflicts_with_the_leaders_is_dropped_with_all_after_it()
     nodes = cluster()
     nodes.propose(0, b"lost", b"too")  # Only replica 0 has them.
     nodes.elect(1, 2)
-    nodes.deliver(Append, to=R0)
+    nodes.deliver(AppendEntries, to=R0)
     assert nodes.entries(0) == [(1, NO_OP)]
 
 
-def test_a_leader_without_a_decided_entry_is_noticed() -> None:
+def test_a_leader_without_a_committed_entry_is_noticed() -> None:
     nodes = cluster()
     nodes.propose(0, b"a")
     nodes.settle()
-    with pytest.raises(AssertionError, match="instance 0 is decided in view 0"):
-        nodes.give(R1, R2, Append(4, 1, encode_entry(4, b"b"), 1, 2))
+    with pytest.raises(AssertionError, match="index 0 is committed with term 0"):
+        nodes.give(R1, R2, AppendEntries(4, 1, 0, 2, [encode_entry(4, b"b")], 0))
 
 
-# --- Elections ------------------------------------------------------------------------------------
+def test_a_follower_commits_only_as_far_as_its_log_is_known_to_match() -> None:
+    nodes = cluster()
+    nodes.propose(0, b"a", b"stale")
+    nodes.deliver(AppendEntries, to=R2)
+    nodes.give(R1, R2, AppendEntries(1, 1, 0, 0, [], 1))
+    assert nodes.ordered(2) == [b"a"]
 
 
-def test_entries_keep_their_view_under_a_new_leader_which_begins_with_an_empty_one() -> None:
+def test_entries_of_an_earlier_term_are_rejected_and_depose_their_leader() -> None:
+    nodes = cluster()
+    nodes.elect(1, 2)
+    nodes.lose()
+    nodes.propose(0, b"late")
+    nodes.deliver(AppendEntries, to=R2)
+    assert nodes.entries(2) == []
+    nodes.deliver(AppendRejected)
+    assert (nodes.replicas[0].ordering.term, nodes.replicas[0].ordering.is_leader) == (1, False)
+
+
+def test_entries_keep_their_term_under_a_new_leader_which_begins_with_a_no_op() -> None:
     nodes = cluster()
     nodes.propose(0, b"a")
-    nodes.deliver(Append, to=R1)
+    nodes.deliver(AppendEntries, to=R1)
     nodes.elect(1, 2)
     assert nodes.entries(1) == [(0, b"a"), (1, NO_OP)]
 
 
-def test_a_leader_does_not_count_the_votes_for_an_entry_of_an_earlier_view() -> None:
+def test_a_leader_does_not_commit_an_entry_of_an_earlier_term_by_counting() -> None:
     """Figure 8 of the paper: a later leader could still replace it."""
     nodes = cluster()
     nodes.propose(0, b"a")
-    nodes.deliver(Append, to=R1)
+    nodes.deliver(AppendEntries)
     nodes.elect(1, 2)
-    nodes.arrive([each for each in nodes.lose(Append) if each.message.instance == 0])
-    nodes.deliver(Accept)
+    nodes.lose()
+    for follower in (R0, R2):
+        nodes.give(follower, R1, AppendOk(1, 0))
     assert nodes.ordered(1) == []
     nodes.expire(R1, RETRANSMIT)
     nodes.settle()
     assert nodes.ordered(1) == [b"a", NO_OP]
 
 
-def test_a_candidate_gets_the_entries_that_a_newer_log_has() -> None:
+# --- Repair ---------------------------------------------------------------------------------------
+
+
+def test_a_follower_with_a_gap_rejects_and_the_leader_backs_up_once() -> None:
     nodes = cluster()
-    nodes.propose(0, b"a", b"b")
-    nodes.deliver(Append, to=R2)
-    nodes.elect(1, 2)
-    assert nodes.entries(1) == [(0, b"a"), (0, b"b"), (1, NO_OP)]
-
-
-def test_a_shorter_log_with_a_later_view_is_newer() -> None:
-    nodes = cluster()
-    nodes.propose(0, b"a", b"b", b"c")  # Only replica 0 has them.
-    nodes.elect(1, 2)
-    nodes.deliver(Append, to=R2)  # The empty entry of view 1.
-    nodes.elect(0, 2)
-    assert nodes.entries(0) == [(1, NO_OP), (3, NO_OP)]
-
-
-def test_a_new_leader_never_replaces_a_decided_entry_on_its_way_to_the_newest_log() -> None:
-    """The first voter's log is newer than the leader's, but lacks `a`. A crash could keep it."""
-    nodes = cluster(5, crash_model="full")
-    nodes.propose(0, b"a")
-    nodes.deliver(Append, to=R2)
-    nodes.elect(1, 3, 4)
-    nodes.elect(2, 3, 4)
-    nodes.arrive(nodes.lose(Append, to=R4)[:1])
-    nodes.deliver(Append, to=R0)
-    nodes.deliver(Append, to=R3)
-    nodes.deliver(Accept)
-    assert nodes.ordered(2) == [b"a", NO_OP]
-    assert (nodes.entries(1), nodes.entries(4)) == ([(1, NO_OP)], [(0, b"a")])
-    nodes.elect(4, 1, 3)
-    records = decode(store.record for store in nodes.stored[R4])
-    stored = [(each.instance, each.view) for each in records if isinstance(each, AcceptRecord)]
-    assert stored == [(0, 0), (1, 2), (2, 4)]
-
-
-def test_a_voter_sends_no_entries_to_a_candidate_whose_log_is_as_new() -> None:
-    nodes = cluster()
-    nodes.propose(0, b"a")
-    nodes.deliver(Append)
+    nodes.propose(0, b"a", b"b", b"c", b"d")
+    first, _, *later = nodes.lose(AppendEntries, to=R1)
     nodes.lose()
-    nodes.promote(1)
-    nodes.deliver(RequestVote, to=R2)
-    (vote,) = nodes.on_wire(PrepareOk)
-    assert vote.message == PrepareOk(1, 0, [], [])
+    nodes.arrive([first, *later])
+    assert [each.message for each in nodes.on_wire()] == [
+        AppendOk(0, 0),
+        AppendRejected(0, 1, 1),
+        AppendRejected(0, 2, 1),
+    ]
+    nodes.deliver(to=R0)
+    (repair,) = nodes.on_wire(AppendEntries)
+    peer = nodes.replicas[0].ordering.peers[1]
+    assert (repair.message.prev_log_index, len(repair.message.entries), peer.next_index) == (
+        0,
+        3,
+        1,
+    )
+    nodes.settle()
+    assert (peer.next_index, peer.match_index) == (4, 3)
+    assert nodes.ordered(0) == nodes.ordered(1) == [b"a", b"b", b"c", b"d"]
 
 
-def test_a_replica_votes_for_no_candidate_of_an_earlier_view() -> None:
-    nodes = cluster(5)
-    nodes.promote(2)
-    nodes.deliver(RequestVote, to=R3)
-    nodes.lose(PrepareOk)
-    nodes.give(R1, R3, RequestVote(1, 0, 0, 0))
-    assert nodes.on_wire(PrepareOk) == []
+FIGURE_7_LEADER = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6]
+FIGURE_7 = {
+    "a": ([1, 1, 1, 4, 4, 5, 5, 6, 6], 1),
+    "b": ([1, 1, 1, 4], 1),
+    "c": ([1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 6], 0),
+    "d": ([1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7], 0),
+    "e": ([1, 1, 1, 4, 4, 4, 4], 2),
+    "f": ([1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3], 2),
+}
+"""The terms in each follower's log, and its rejections: one for a gap, and one for each term."""
+
+
+@pytest.mark.parametrize("follower", FIGURE_7)
+def test_the_leader_repairs_each_log_of_figure_7(follower: str) -> None:
+    nodes, (terms, rejections) = cluster(), FIGURE_7[follower]
+    for address, log in {R1: FIGURE_7_LEADER, R2: terms}.items():
+        entries = [encode_entry(term, b"x") for term in log]
+        nodes.give(R0, address, AppendEntries(7, 0, -1, 0, entries, -1))
+    nodes.elect(1, 0)
+    sent = []
+    nodes.settle(lambda envelope: sent.append(type(envelope.message)) or without(R0)(envelope))
+    log = nodes.replicas[2].ordering.log
+    assert [log.term_at(index) for index in range(log.end)] == [*FIGURE_7_LEADER, 8]
+    assert sent.count(AppendRejected) == rejections
+    assert CatchUpQuery not in sent
+
+
+def heartbeats(nodes: RaftCluster, follower: NodeId, count: int) -> None:
+    for _ in range(count):
+        nodes.expire(follower, HEARTBEAT)
+        nodes.settle()
+
+
+def test_an_idle_leader_repairs_a_follower_whose_heartbeats_show_no_progress() -> None:
+    nodes = cluster()
+    nodes.propose(0, b"a")
+    nodes.settle(without(R2))
+    heartbeats(nodes, R2, 1)
+    assert nodes.ordered(2) == [], "the entry may be in flight"
+    heartbeats(nodes, R2, 2)
+    assert nodes.ordered(2) == [b"a"]
+
+
+def test_a_lost_repair_is_repeated() -> None:
+    nodes = cluster()
+    nodes.propose(0, b"a")
+    nodes.settle(without(R2))
+    nodes.propose(0, b"b")
+    nodes.deliver(AppendEntries)
+    nodes.deliver(AppendRejected)
+    nodes.settle(without(R2))
+    heartbeats(nodes, R2, 3)
+    assert nodes.ordered(2) == [b"a", b"b"]
+
+
+def test_a_long_repair_gains_on_the_leader_however_fast_that_appends() -> None:
+    nodes, large = cluster(frame_bytes_max=1600), b"x" * 100  # A repair carries one such entry.
+    nodes.propose(0, *[large] * 6)
+    nodes.settle(without(R2))
+    gaps = []
+    for _ in range(8):
+        nodes.propose(0, *[large] * 4)
+        nodes.deliver(AppendEntries)
+        gaps.append(nodes.replicas[0].ordering.log.end - nodes.replicas[2].ordering.log.end)
+        nodes.deliver(to=R0)
+    assert gaps[2:] == sorted({*gaps[2:]}, reverse=True)
+    nodes.settle()
+    assert len(nodes.ordered(2)) == 38
+
+
+def test_a_snapshot_serves_a_follower_whose_entries_are_dropped() -> None:
+    nodes = cluster(retained_log_bytes_max=1)
+    nodes.propose(0, b"a", b"b")
+    nodes.settle(without(R2))
+    nodes.expire(R0, HEARTBEAT)
+    nodes.lose()
+    nodes.propose(0, b"c")
+    nodes.deliver(AppendEntries)
+    nodes.deliver(AppendRejected)
+    assert nodes.on_wire(LogTruncated, to=R2)
+    nodes.settle()
+    nodes.propose(0, b"d")
+    nodes.settle()
+    assert nodes.ordered(2) == [b"a", b"b", b"c", b"d"]
+    assert nodes.replicas[2].counts()["snapshots_installed"] == 1
+
+
+def test_a_follower_that_knows_no_leader_gets_an_empty_message() -> None:
+    nodes = cluster()
+    nodes.give(R2, R0, Alive(0, 0, 0, has_leader=False))
+    assert [each.message.entries for each in nodes.on_wire(AppendEntries)] == [[]]
 
 
 # --- Snapshots ------------------------------------------------------------------------------------
 
 
-def test_a_snapshot_says_in_which_view_its_last_entry_was_created() -> None:
+def test_a_snapshot_says_in_which_term_its_last_entry_was_created() -> None:
     nodes = cluster()
     nodes.promote(1)
     nodes.settle()
     other = cluster().replicas[2].ordering
     other._install_snapshot(nodes.replicas[1].ordering._take_snapshot())
-    assert other.log.last == (1, 1)
-    assert other.log.follows(1, 1)
+    assert other.log.last == (1, 0)
+    assert other.log.contains(0, 1)
 
 
 def test_a_snapshot_replaces_entries_that_do_not_lead_to_it() -> None:

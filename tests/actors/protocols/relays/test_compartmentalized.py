@@ -7,8 +7,8 @@ import pytest
 
 from actors.protocols.log.consensus import RETRANSMIT
 from actors.protocols.log.failure_detector import HEARTBEAT, SUSPECT
-from actors.protocols.log.quorums import Grid
 from actors.protocols.messages import Accept, Alive, Propose, Requests, Votes
+from actors.protocols.quorums import Grid
 from actors.protocols.relays.compartmentalized import (
     CompartmentalizedReplica,
     Decision,

@@ -7,7 +7,7 @@ import pytest
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.log.consensus import RETRANSMIT
 from actors.protocols.log.retransmission import BACKOFF_MAX
-from actors.protocols.messages import Accept, Alive, Message, Propose, Votes
+from actors.protocols.messages import Accept, Alive, AppendEntries, Message, Propose, Votes
 from actors.protocols.node import Send, Store
 from actors.protocols.relays.pigpaxos import (
     COLLECT,
@@ -112,7 +112,9 @@ def test_after_a_relay_fails_the_leader_sends_directly_and_then_avoids_it(
     nodes.expire(R0, RETRANSMIT)
     assert replied(nodes.settle_for_clients()) == [(1, 1)]
     nodes.ask(R0, (1, 2))
-    assert all(isinstance(each.message, Propose) for each in nodes.on_wire(sender=R0))
+    assert all(
+        isinstance(each.message, Propose | AppendEntries) for each in nodes.on_wire(sender=R0)
+    )
     nodes.settle()
     nodes.now += 2
     nodes.hear_all()

@@ -4,9 +4,10 @@ import msgspec
 import pytest
 
 from actors.protocols.config import Config
+from actors.protocols.execution.admission import BATCH
 from actors.protocols.log.durable_state import StartRecord, decode
 from actors.protocols.messages import Alive, Message, Replies, Requests
-from actors.protocols.spaxos.coordinator import BATCH, RETRANSMIT, SPaxosCoordinator
+from actors.protocols.spaxos.coordinator import RETRANSMIT, SPaxosCoordinator
 from actors.protocols.spaxos.messages import BatchPayload, BatchReplies, BatchStatus
 from actors.protocols.types import MAX_RESTARTS, NodeId, RemoteProtocolError, RestartError
 from tests.actors.protocols.manual_network import (

@@ -4,7 +4,7 @@ import itertools
 
 import pytest
 
-from actors.protocols.log.quorums import Grid, Majority, Quorums, bits
+from actors.protocols.quorums import Grid, Majority, Quorums, bits
 
 SIZES = (1, 3, 5, 7, 9)
 

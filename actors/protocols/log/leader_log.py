@@ -1,6 +1,6 @@
-"""The replicated log that all protocols share.
+"""A replicated log with one leader at a time. Paxos and Raft each add their rules to it.
 
-It adds consensus, failure detection and recovery to the catch-up and snapshots of `Learner`. A
+It adds views, heartbeats, local reads and recovery to the catch-up and snapshots of `Learner`. A
 protocol uses it in a loop:
 
 - The leader calls `propose` while `can_propose`.
@@ -11,28 +11,24 @@ A replica that needs instances which others have dropped fetches a snapshot.
 
 from actors.protocols.config import Config
 from actors.protocols.execution.executor import Executor
-from actors.protocols.log.consensus import RETRANSMIT, Consensus
-from actors.protocols.log.durable_state import DurableState
-from actors.protocols.log.failure_detector import HEARTBEAT, SUSPECT
+from actors.protocols.log.consensus import Consensus
+from actors.protocols.log.context import Context
+from actors.protocols.log.durable_state import DurableState, PromiseRecord
+from actors.protocols.log.failure_detector import HEARTBEAT
 from actors.protocols.log.leadership import Leadership
-from actors.protocols.log.learner import Handler, Learner
+from actors.protocols.log.learner import Learner, PayloadStore
 from actors.protocols.log.log import Log
 from actors.protocols.log.peers import Peers
-from actors.protocols.log.quorums import Quorums
-from actors.protocols.log.reads import LeaderLease, LocalReads
+from actors.protocols.log.preferred_leader import PreferredLeader
+from actors.protocols.log.reads import LocalReads
 from actors.protocols.log.recovery import RECOVER, IncarnationVector, Recovery
-from actors.protocols.log.stored_log import PayloadStore
 from actors.protocols.messages import (
-    Accept,
     Alive,
     CatchUpQuery,
     CatchUpResponse,
-    Decide,
     Lease,
     LogTruncated,
     Message,
-    Prepare,
-    PrepareOk,
     Probe,
     ProbeReply,
     Propose,
@@ -42,20 +38,16 @@ from actors.protocols.messages import (
     RecoveryResponse,
     SnapshotChunk,
     SnapshotQuery,
+    TimeoutNow,
 )
 from actors.protocols.node import EffectBuffer
-from actors.protocols.paxos.paxos import Paxos
+from actors.protocols.quorums import Quorums
 from actors.protocols.registry import quorums_of
 from actors.protocols.status import Status
-from actors.protocols.types import (
-    Instance,
-    NodeId,
-    ReplicaId,
-    View,
-)
+from actors.protocols.types import Instance, NodeId, ReplicaId, View
 
 
-class ReplicatedLog(Learner):
+class LeaderLog(Learner):
     """One replica's copy of the log.
 
     It takes snapshots of `executor`, and restores snapshots into it. Only if values contain ids, it
@@ -66,11 +58,11 @@ class ReplicatedLog(Learner):
     immediately if `announce_at_once`.
     """
 
-    specification = "paxos"
+    specification: str
     """The rules that it follows."""
     _entries_type: type[Log] = Log
-    _consensus_type: type[Consensus] = Paxos
-    _leadership_type: type[Leadership] = Leadership
+    _consensus: Consensus
+    _leadership: Leadership
 
     def __init__(
         self,
@@ -86,69 +78,62 @@ class ReplicatedLog(Learner):
         quorums: Quorums | None = None,
         announce_at_once: bool = False,
     ) -> None:
-        peers, log = peers or Peers(me, config), self._entries_type()
-        super().__init__(config, peers, log, journal, out, executor=executor, payloads=payloads)
-        self.quorums = quorums or quorums_of(config)
+        peers, quorums = peers or Peers(me, config), quorums or quorums_of(config)
+        self._context = context = Context(config, peers, quorums, journal, out)
+        super().__init__(context, self._entries_type(), executor, payloads)
         self._epochs = epochs or IncarnationVector(me, config, journal.epoch)
-        self._consensus = self._consensus_type(
-            me,
-            config,
-            self.log,
-            out,
-            peers=self.peers,
-            journal=journal,
-            epochs=self._epochs,
-            quorums=self.quorums,
-            announce_at_once=announce_at_once,
-        )
+        self._recovery = Recovery(peers, config, self._epochs, out)
+        self._create_rules(context, announce_at_once=announce_at_once)
         self.proposals = self._consensus.retransmitter
         """Decides when open proposals are retransmitted."""
-        self._recovery = Recovery(self.peers, config, self._epochs, out)
+        self.can_split_votes = self._leadership.can_split_votes
+        self._lease = self._leadership.lease
+        self.reads = LocalReads(context, self._consensus, self._lease, self.log, executor)
         self._answers_reads = config.reads_from != "log"
-        self._lease = LeaderLease(me, config, self.quorums, out)
-        self._leadership = self._leadership_type(
-            me,
-            config,
-            out,
-            quorums=self.quorums,
-            consensus=self._consensus,
-            lease=self._lease,
-            recovery=self._recovery,
-            stored=self,
-        )
-        self.reads = LocalReads(
-            me,
-            config,
-            out,
-            executor,
-            consensus=self._consensus,
-            log=self.log,
-            lease=self._lease,
-            quorums=self.quorums,
-            incarnation=journal.epoch,
-        )
+        self._preferred_leader: PreferredLeader | None = None
         self._last_persisted_commit: Instance = 0
-        handlers: dict[type, Handler] = {
-            self._consensus.prepare_type: self._on_prepare,
-            PrepareOk: self._on_prepare_ok,
-            self._consensus.propose_type: self._on_propose,
-            Accept: self._consensus.on_accept,
-            Decide: self._on_decide,
+        self._handlers |= {
             Alive: self._on_alive,
+            TimeoutNow: self._on_timeout_now,
             RecoveryQuery: self._on_recovery_query,
             RecoveryResponse: self._on_recovery_response,
             Lease: self._on_lease,
             ReadIndexQuery: self.reads.on_query,
             ReadIndex: lambda sender, message, _: self.reads.on_index(sender, message),
+            **self._leadership.handlers,
         }
-        self._handlers |= handlers
         self._timers |= {
             HEARTBEAT: self._on_heartbeat,
-            SUSPECT: self._leadership.on_suspect,
-            RETRANSMIT: self._consensus.on_retransmit,
             RECOVER: self._recovery.send_queries,
+            **self._leadership.timers,
         }
         self._restore(journal.recovered_records)
+
+    # --- What Paxos and Raft define ---
+
+    def _create_rules(self, context: Context, *, announce_at_once: bool) -> None:
+        """Create `_consensus` and `_leadership`, and register the handlers of the former."""
+        raise NotImplementedError
+
+    def leader_of(self, view: View) -> ReplicaId | None:
+        """Return the leader of a view, or None if this replica does not know it."""
+        raise NotImplementedError
+
+    def proposer_of(self, proposal: Propose) -> NodeId:
+        """Return the leader that has made a proposal."""
+        raise NotImplementedError
+
+    def on_routed(self, sender: NodeId, proposal: Propose, now: float) -> None:
+        """Handle a proposal that has taken a route of the protocol, and may overtake others."""
+        leader = self.proposer_of(proposal)
+        self.on_message(leader, proposal, now, is_relayed=sender != leader)
+
+    def _on_progress_report(self, sender: ReplicaId, message: Alive, now: float) -> None:
+        """Learn from a heartbeat which instances are decided, and who lacks them."""
+        raise NotImplementedError
+
+    def _on_fetched(self, now: float) -> None:
+        """Continue after catch-up or a part of a snapshot has arrived."""
 
     # --- Interface for protocols ---
 
@@ -157,19 +142,16 @@ class ReplicatedLog(Learner):
         """The current view."""
         return self._consensus.view
 
-    @property
-    def views_per_term(self) -> int:
-        """How many candidates may compete in a term, each with a view of its own."""
-        return self._consensus.views_per_term
+    term = view
 
     @property
-    def term(self) -> int:
-        """The current ballot or term, which users see instead of the view."""
-        return self._consensus.term_of(self.view)
+    def view_and_leader(self) -> tuple[View, ReplicaId]:
+        """The current view and `leader`. In Raft, each may change without the other."""
+        return self._consensus.view, self._consensus.leader
 
     @property
     def leader(self) -> ReplicaId:
-        """The leader of the current view."""
+        """The leader of the current view, or until one is elected the best guess."""
         return self._consensus.leader
 
     @property
@@ -210,16 +192,11 @@ class ReplicatedLog(Learner):
         """Return the undecided values that this leader has proposed."""
         return self._consensus.proposed_values()
 
-    def learn(self, view: View, instance: Instance, value: bytes, now: float) -> None:
-        """Record a value that was decided in `view`, which another replica has announced."""
-        # Enter the view first: "Why announced decisions are safe" in docs/protocols/log.md.
-        self._consensus.observe_view(view)
-        entry = self.log.find(instance)
-        is_known = instance < self.log.first_undecided or (entry is not None and entry.decided)
-        if not is_known and not self._consensus.is_too_far_ahead(instance, value):
-            self.log.decide(instance, value)
-            self.journal.learn(instance, value)
-            self._consensus.try_become_leader(now)
+    def prefer_leader(self, replica: ReplicaId) -> None:
+        """Transfer the leadership to another replica whenever that one is fit to lead."""
+        self._preferred_leader = PreferredLeader(
+            self._context, self._consensus, self._lease, replica
+        )
 
     def mark_executed(self, instance: Instance) -> None:
         """Record that this replica has executed all instances up to `instance`."""
@@ -236,7 +213,7 @@ class ReplicatedLog(Learner):
         has_progressed = undecided > self._last_persisted_commit
         if has_progressed:
             self._last_persisted_commit = undecided
-            self._leadership.inform_leaderless(now)
+            self._leadership.on_decisions(now)
         if self.journal.needs_checkpoint:
             self._write_checkpoint()
         elif has_progressed:
@@ -244,8 +221,8 @@ class ReplicatedLog(Learner):
         if self._answers_reads and not self.is_recovering:
             self.reads.finish_step(self.executed, now)
 
-    def _restore_view(self, view: View) -> None:
-        self._consensus.restore(view)
+    def _restore_promise(self, record: PromiseRecord) -> None:
+        self._consensus.restore(record)
 
     def start(self, now: float) -> None:
         """Start the timers, or the recovery if this replica has forgotten its votes."""
@@ -281,19 +258,18 @@ class ReplicatedLog(Learner):
             consensus.leader,
             consensus.is_leader,
             consensus.view,
-            consensus.views_per_term,
-            self._recovery.in_progress,
-            self.log.first_undecided,
+            is_recovering=self._recovery.in_progress,
+            decided=self.log.first_undecided,
+            can_split_votes=self.can_split_votes,
         )
 
     def gauges(self) -> dict[str, float]:
-        """Return the view, leadership, open instances and length of the log."""
+        """Return the view, leadership, open instances, length of the log, and waiting reads."""
         return {
-            "view": self.term,
-            "leads": float(self.is_leader),
+            **self.status().gauges(),
             "open_instances": self.open_instances,
             "log_instances": len(self.log),
-            "recovering": float(self.is_recovering),
+            **({"pending_requests": self.reads.pending} if self._answers_reads else {}),
         }
 
     def counts(self) -> dict[str, float]:
@@ -322,36 +298,12 @@ class ReplicatedLog(Learner):
         """Do not rely on a replica whose connection has broken. Suspect such a leader soon."""
         if peer in self._others:
             self.peers[peer.number].is_disconnected = True
-        self._leadership.on_disconnect(peer, now)
-
-    def _on_prepare(self, sender: ReplicaId, message: Prepare, now: float) -> None:
-        if not self._lease.is_granted(now):  # Otherwise the candidate asks again.
-            self._consensus.on_prepare(sender, message)
-
-    def _on_prepare_ok(self, sender: ReplicaId, message: PrepareOk, now: float) -> None:
-        self._catch_up.record_peer_progress(sender, message.undecided, now)
-        self._consensus.on_prepare_ok(sender, message, now)
-        self._catch_up_now(sender, now)
-
-    def _catch_up_now(self, sender: ReplicaId, now: float) -> None:
-        """Catch up without delay if no leader will send the missing decisions."""
-        if self._consensus.is_candidate or not self._leadership.has_leader:
-            self._catch_up.request_now(sender, now)
-
-    def _on_propose(self, sender: ReplicaId, message: Propose, now: float) -> None:
-        self._consensus.on_propose(sender, message, now)
-        self._catch_up.record_peer_progress(sender, message.undecided, now)
-
-    def _on_decide(self, sender: ReplicaId, message: Decide, now: float) -> None:
-        self._consensus.on_decide(sender, message)
-        self._catch_up.record_peer_progress(sender, message.undecided, now)
+            self._leadership.on_crash(peer.number, now)
 
     def _on_alive(self, sender: ReplicaId, message: Alive, now: float) -> None:
-        self._consensus.observe_view(message.view)
-        if sender == self.leader and message.view == self.view:
-            self._consensus.learn_decided_below(message.view, message.undecided)
-        self._record_progress(sender, message, now)
-        self._catch_up_now(sender, now)
+        self._consensus.observe_view(message.view, sender)
+        self._on_progress_report(sender, message, now)
+        self._record_progress(sender, message)
         self.peers[sender].is_disconnected = False
         self._leadership.on_alive(sender, message, now)
 
@@ -359,11 +311,17 @@ class ReplicatedLog(Learner):
         self._truncate()
         self._leadership.on_heartbeat(now)
         self.reads.on_heartbeat(now)
+        if self._preferred_leader is not None:
+            self._preferred_leader.on_heartbeat(self.executed, now)
+
+    def _on_timeout_now(self, sender: ReplicaId, message: TimeoutNow, now: float) -> None:
+        if message.view == self.view and sender == self.leader_of(message.view):
+            self.suspect_leader(now)
 
     def _on_lease(self, sender: ReplicaId, message: Lease, now: float) -> None:
         if message.view == self.view and self.is_leader:
             self._lease.on_granted(sender, message)
-        elif message.view == self.view and sender == self.leader:
+        elif message.view == self.view and sender == self.leader_of(message.view):
             self._lease.grant(sender, message, now)
 
     # --- Decisions of other replicas ---
@@ -372,14 +330,14 @@ class ReplicatedLog(Learner):
     def _on_catch_up_response(
         self, sender: ReplicaId, message: CatchUpResponse, now: float
     ) -> None:
-        self._consensus.observe_view(message.view)
+        self._consensus.observe_view(message.view, sender)
         super()._on_catch_up_response(sender, message, now)
-        self._consensus.try_become_leader(now)
+        self._on_fetched(now)
 
     def _on_snapshot_chunk(self, sender: ReplicaId, message: SnapshotChunk, now: float) -> None:
-        self._consensus.observe_view(message.view)
+        self._consensus.observe_view(message.view, sender)
         super()._on_snapshot_chunk(sender, message, now)
-        self._consensus.try_become_leader(now)
+        self._on_fetched(now)
 
     # --- Recovery ---
 
@@ -400,8 +358,8 @@ class ReplicatedLog(Learner):
     def _try_rejoin(self, now: float) -> None:
         view = self._recovery.finish(self.executed, self._held_payloads())
         if view is not None:
-            self._consensus.restore(view)
-            self.journal.promise(self.view)
+            self._consensus.restore(PromiseRecord(view))
+            self.journal.promise(self._promise())
             self._leadership.start(now)
 
 
