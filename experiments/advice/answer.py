@@ -183,10 +183,8 @@ class Advice(msgspec.Struct, frozen=True):
                 * (at > 0 and self._gain(each) > 0),
                 each.limit,
                 f"{format_significant(each.latency_ms)}" * (each.latency_ms > 0),
-                *(
-                    self._wait(each, wait_s)
-                    for wait_s in (each.leader_wait_s, each.follower_wait_s)
-                ),
+                self._wait(each, each.leader_wait_s),
+                self._wait(each, each.follower_wait_s),
                 str(each.crashes_tolerated),
                 "yes" if each.total_order else "no",
             ]

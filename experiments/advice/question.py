@@ -28,7 +28,7 @@ from experiments.suite.run_config import (
     RunConfig,
     Value,
     check_setting,
-    conflicts,
+    first_conflict,
     has_peak,
     window_max,
 )
@@ -172,10 +172,10 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
         for config in self._suite(self._cases()).points():
             # The search for the peak chooses the number of clients.
             loaded = replace(config, clients=max(config.clients, config.client_actors))
-            why = [f"{key} = {getattr(config, key)!r}: {right}" for key, right in conflicts(loaded)]
+            why = first_conflict(loaded)
             if config.case == ONE_LEADER and (why or not has_peak(config)):
-                raise InputError(why[0] if why else "the hosts have no limits; give a --link")
-            found[config.case] = why[0] if why else loaded
+                raise InputError(why or "the hosts have no limits; give a --link")
+            found[config.case] = why or loaded
         return found
 
     def suite(self) -> Suite:

@@ -3,7 +3,7 @@
 import math
 from collections.abc import Mapping, Sequence
 from statistics import fmean
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 import pandas as pd
@@ -14,6 +14,7 @@ from actors.protocols.traits import Trait
 from experiments.calibration.fit import Usage
 from experiments.errors import ArgumentError, InputError
 from experiments.results import limits, statistics
+from experiments.results.limits import Row
 from experiments.suite.run_config import (
     THROTTLES,
     RunConfig,
@@ -22,8 +23,6 @@ from experiments.suite.run_config import (
     one_of,
     settings_with,
 )
-
-Row = Mapping[Any, Any]
 
 _OF_ALL_RUNS = ("protocol", "regions", "crash_model", "reads_from", *HostLimits.__struct_fields__)
 _OF_NO_PEAK = ("workload", "transport", "seed", *settings_with(Trait.TUNED), *THROTTLES)

@@ -9,7 +9,7 @@ from experiments.results.limits import limit_name
 from experiments.results.tables import failure_reason, is_valid
 from experiments.runner.suite_run import run_suite
 from experiments.suite import parse
-from experiments.suite.run_config import RunConfig, Value, conflicts, has_peak
+from experiments.suite.run_config import RunConfig, Value, first_conflict, has_peak
 from experiments.terminal import Terminal
 
 SIMULATIONS = "simulations"
@@ -42,8 +42,8 @@ def simulate_peaks(
     parts = {"name": SIMULATIONS, "peak": True, "loads_below_peak": 0}
     suite = parse({**parts, "base": _BACKEND, "cases": points})
     for config in suite.points():
-        for key, right in conflicts(config):
-            raise InputError(f"{config.case}: {key} = {getattr(config, key)!r}: {right}")
+        if why := first_conflict(config):
+            raise InputError(f"{config.case}: {why}")
         if not has_peak(config):
             raise InputError(f"{config.case}: has no peak; it needs limits, and no faults")
     rows = run_suite(suite, folder / SIMULATIONS, console, address=address).rows.values()

@@ -97,9 +97,6 @@ def describe_point(suite: Suite, point: RunConfig, *, with_choices: bool = False
     """
     keys = [*(suite.varying_settings or DEFAULT_POINT_KEYS), *(["clients"] if point.tuned else [])]
     if with_choices:
-        keys += [key for key in point.tuned.split() if key in SHOWN_CHOICES and _is_set(point, key)]
+        shown = [key for key in point.tuned.split() if key in SHOWN_CHOICES]
+        keys += [key for key in shown if getattr(point, key) != getattr(RunConfig(), key)]
     return " ".join(f"{key}={format_value(getattr(point, key))}" for key in dict.fromkeys(keys))
-
-
-def _is_set(point: RunConfig, key: str) -> bool:
-    return bool(getattr(point, key) != getattr(RunConfig(), key))

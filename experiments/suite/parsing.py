@@ -6,18 +6,15 @@ for each swept setting, and `cases`: settings that belong together, by name.
 Settings are the fields of `RunConfig`. All runs are checked before the first one starts.
 """
 
-import codecs
 import math
 import shlex
 from collections.abc import Collection, Mapping, Sequence
-from itertools import islice
 from pathlib import Path
-from types import MappingProxyType
 from typing import Annotated, Any
 
 import msgspec
 from msgspec import Meta
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
 from actors.plugins.spelling import did_you_mean, find_name, parse_number
 from experiments.errors import InputError
@@ -25,14 +22,8 @@ from experiments.suite.cases import Cases, override
 from experiments.suite.definition import AUTO, Suite
 from experiments.suite.overrides import Overrides, as_list, from_texts
 from experiments.suite.revisions import REVISION, unless_stated
-from experiments.suite.run_config import (
-    KINDS,
-    check_setting,
-    conflicts,
-    one_of,
-    setting_unit,
-)
-from experiments.suite.toml_text import read_toml
+from experiments.suite.run_config import KINDS, check_setting, first_conflict, one_of, setting_unit
+from experiments.suite.toml_text import decode, read_toml
 
 RUNS_MAX = 100_000
 
@@ -74,7 +65,7 @@ def _load(path_or_name: str, overrides: Overrides | Sequence[str]) -> tuple[Suit
     shipped = shipped_suites()
     path = shipped.get(path_or_name, Path(path_or_name))
     try:
-        text = _decode(path.read_bytes())
+        text = decode(path.read_bytes())
         suite = parse({"name": path.stem, **unless_stated(text), **read_toml(text)}, overrides)
         return suite, {case: f"{path_or_name}: {why}" for case, why in _conflicts(suite).items()}
     except FileNotFoundError as error:
@@ -87,16 +78,6 @@ def _load(path_or_name: str, overrides: Overrides | Sequence[str]) -> tuple[Suit
         raise InputError(f"{path_or_name}: not valid TOML: {error}{hint}") from error
 
 
-def _decode(content: bytes) -> str:
-    """Return the text of a file in UTF-8, or in the encoding that its byte-order mark names."""
-    is_utf_16 = content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    try:
-        return content.decode("utf-16" if is_utf_16 else "utf-8-sig")
-    except UnicodeDecodeError as error:
-        line = content.count(b"\n", 0, error.start) + 1
-        raise InputError(f"line {line} is not in UTF-8; save the file as UTF-8") from error
-
-
 def parse(document: dict[str, Any], overrides: Overrides | Sequence[str] = ()) -> Suite:
     """Return the suite with settings that are valid one by one; raises InputError."""
     parts = _read_parts(document)
@@ -105,7 +86,7 @@ def parse(document: dict[str, Any], overrides: Overrides | Sequence[str] = ()) -
     overridden = set()
     for key, value in given.items():
         if key in parts:
-            parts[key] = _part({key: value}, key)
+            parts[key] = _part(key, value)
         elif key != "case":
             settings[key] = value
             overridden.add(key)
@@ -146,9 +127,9 @@ def _without(keys: Collection[str], settings: Mapping[str, Any]) -> dict[str, An
 def _conflicts(suite: Suite) -> dict[str, str]:
     found: dict[str, str] = {}
     for config in suite.points():
-        for key, right in islice(conflicts(config), 1):
+        if why := first_conflict(config):
             case = f"case {config.case!r}: " if config.case else ""
-            found.setdefault(config.case, f"{case}{key} = {getattr(config, key)!r}: {right}")
+            found.setdefault(config.case, case + why)
     return found
 
 
@@ -161,32 +142,31 @@ def _conflict_error(suite: Suite, conflicts_by_case: Mapping[str, str]) -> Input
     return InputError(first)
 
 
-_PARTS: Mapping[str, tuple[Any, Any, str]] = MappingProxyType(
-    {
-        "name": (str, "", "text"),
-        "description": (str, "", "text"),
-        "repeats": (Annotated[int, Meta(ge=1, le=1000)], 1, "a whole number from 1 to 1,000"),
-        "precision": (Annotated[float, Meta(ge=0, le=100)], 0.0, "a percentage from 0 to 100"),
-        "repeats_max": (Annotated[int, Meta(ge=1, le=1000)], 30, "a whole number from 1 to 1,000"),
-        "peak": (bool, False, "true or false"),
-        "loads_below_peak": (Annotated[int, Meta(ge=0, le=100)], 4, "a whole number from 0 to 100"),
-        "revision": (Annotated[int, Meta(ge=0, le=REVISION)], REVISION, f"0 to {REVISION}"),
-        "p99_ms_max": (Annotated[float, Meta(gt=0)], math.inf, "a positive number"),
-        "base": (dict[str, Any], {}, "a table of settings"),
-        "axes": (dict[str, Any], {}, "a table of settings"),
-        "cases": (dict[str, dict[str, Any]], {}, "a table of settings for each name"),
-    }
-)
-"""The parts of a suite: the type of each, its default, and what it must be."""
+_PARTS: Mapping[str, tuple[Any, str]] = {
+    "name": (str, "text"),
+    "description": (str, "text"),
+    "repeats": (Annotated[int, Meta(ge=1, le=1000)], "a whole number from 1 to 1,000"),
+    "precision": (Annotated[float, Meta(ge=0, le=100)], "a percentage from 0 to 100"),
+    "repeats_max": (Annotated[int, Meta(ge=1, le=1000)], "a whole number from 1 to 1,000"),
+    "peak": (bool, "true or false"),
+    "loads_below_peak": (Annotated[int, Meta(ge=0, le=100)], "a whole number from 0 to 100"),
+    "revision": (Annotated[int, Meta(ge=0, le=REVISION)], f"0 to {REVISION}"),
+    "p99_ms_max": (Annotated[float, Meta(gt=0)], "a positive number"),
+    "base": (dict[str, Any], "a table of settings"),
+    "axes": (dict[str, Any], "a table of settings"),
+    "cases": (dict[str, dict[str, Any]], "a table of settings for each name"),
+}
+"""The parts of a suite: the type of each, and what it must be. `Suite` has their defaults."""
 
 
-def _read_parts(document: Mapping[str, Any]) -> dict[str, Any]:
+def _read_parts(document: dict[str, Any]) -> dict[str, Any]:
     """Return all `_PARTS`; raise InputError if something is not where it belongs."""
     if unknown := next((key for key in document if key not in _PARTS), ""):
         is_setting = unknown in KINDS and unknown != "case"  # That means [cases].
         right = "belongs under [base]" if is_setting else one_of(unknown, _PARTS)
         raise InputError(f"{unknown}: {right}")
-    parts = {key: _part(document, key) for key in _PARTS}
+    given = asdict(Suite(name="any")) | {"name": ""} | document
+    parts = {key: _part(key, given[key]) for key in _PARTS}
     for settings in (parts["base"], parts["axes"], *parts["cases"].values()):
         if misplaced := settings.keys() & _PARTS.keys():
             raise InputError(f"{min(misplaced)}: belongs at the top of the file, above [base]")
@@ -198,9 +178,8 @@ def _read_parts(document: Mapping[str, Any]) -> dict[str, Any]:
     return parts
 
 
-def _part(document: Mapping[str, Any], key: str) -> Any:
-    kind, default, right = _PARTS[key]
-    value = document.get(key, default)
+def _part(key: str, value: Any) -> Any:
+    kind, right = _PARTS[key]
     try:
         if isinstance(value, str) and kind is bool:
             return msgspec.convert(value.lower(), bool, strict=False)

@@ -4,7 +4,6 @@ The file is a matrix, whole or triangular, or has a row for each pair. Its conte
 of the setting `regions`. So a run does not depend on the file, and no other machine needs it.
 """
 
-import codecs
 import csv
 import io
 import re
@@ -14,15 +13,9 @@ from itertools import combinations, zip_longest
 from statistics import fmean
 from typing import NamedTuple
 
-from actors.plugins.spelling import (
-    did_you_mean,
-    find_name,
-    format_number,
-    is_number,
-    parse_number,
-    plain,
-)
+from actors.plugins import spelling
 from actors.protocols.clients.regions import ROUND_TRIP_MS_MAX
+from experiments.suite.toml_text import decode
 
 FILE_BYTES_MAX = 1_000_000
 """Enough for a matrix of 300 regions."""
@@ -46,7 +39,7 @@ def expand(setting: str) -> str:
     if len(names) < 2:
         raise ValueError("must have at least two regions")
     return ", ".join(
-        f"{one} {other} {format_number(_round_trip_ms(table, one, other))}"
+        f"{one} {other} {spelling.format_number(_round_trip_ms(table, one, other))}"
         for one, other in combinations(names, 2)
     )
 
@@ -79,10 +72,12 @@ def _all_regions(table: _Table) -> Sequence[str]:
 
 
 def _choose(text: str, table: _Table) -> Sequence[str]:
-    names = [find_name(_name(each), table.names) for each in text.split(",") if each.strip()]
+    names = [
+        spelling.find_name(_name(each), table.names) for each in text.split(",") if each.strip()
+    ]
     for name in names:
         if name not in table.names:
-            hint = did_you_mean(name, table.names) or f"; it has {', '.join(table.names)}"
+            hint = spelling.did_you_mean(name, table.names) or f"; it has {', '.join(table.names)}"
             raise ValueError(f"has no region {name}{hint}")
         if names.count(name) > 1:
             raise ValueError(f"{name} is chosen twice")
@@ -122,12 +117,7 @@ def _read_text(path: str) -> str:
         raise ValueError(f"cannot be read: {error.strerror}") from error
     if len(content) > FILE_BYTES_MAX:
         raise ValueError(f"must have at most {FILE_BYTES_MAX:,} bytes")
-    is_utf_16 = content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    try:
-        return plain(content.decode("utf-16" if is_utf_16 else "utf-8-sig"))
-    except UnicodeDecodeError as error:
-        line = content.count(b"\n", 0, error.start) + 1
-        raise ValueError(f"line {line} is not UTF-8: save the file as CSV UTF-8") from error
+    return spelling.plain(decode(content, save_as="CSV UTF-8"))
 
 
 def _find_table(text: str) -> _Table:
@@ -257,7 +247,7 @@ def _is_missing(text: str) -> bool:
 
 
 def _is_time(text: str) -> bool:
-    return is_number(text) or is_number(text.replace(",", "."))
+    return spelling.is_number(text) or spelling.is_number(text.replace(",", "."))
 
 
 def _milliseconds(cell: _Cell) -> float:
@@ -267,7 +257,7 @@ def _milliseconds(cell: _Cell) -> float:
         raise ValueError(f"{where} may be {decimal} or {whole}: write it without a comma")
     text = cell.text if "." in cell.text else cell.text.replace(",", ".")
     with suppress(ValueError):
-        number = parse_number(text if text[-1].isalpha() else f"{text} {cell.unit}", "ms")
+        number = spelling.parse_number(text if text[-1].isalpha() else f"{text} {cell.unit}", "ms")
         if 0 <= number <= ROUND_TRIP_MS_MAX:
             return number
     raise ValueError(f"{where} must be a round trip from 0 to {ROUND_TRIP_MS_MAX:,} ms")

@@ -415,6 +415,11 @@ def conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
         yield "faults", problem
 
 
+def first_conflict(config: RunConfig) -> str:
+    """Return the first of the `conflicts` as an error message; "" if there is none."""
+    return next((f"{key} = {getattr(config, key)!r}: {why}" for key, why in conflicts(config)), "")
+
+
 def window_max(config: RunConfig) -> int:
     """Return the largest window whose batches a new leader can learn in one frame."""
     space = config.frame_bytes_max - ENVELOPE_BYTES

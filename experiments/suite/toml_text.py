@@ -1,11 +1,23 @@
-"""Reads TOML as people type and paste it."""
+"""Reads text and TOML as people save, type and paste them."""
 
+import codecs
 import re
 import tomllib
 from contextlib import suppress
 from typing import Any
 
 from actors.plugins.spelling import plain
+from experiments.errors import InputError
+
+
+def decode(content: bytes, errors: str = "strict", save_as: str = "UTF-8") -> str:
+    """Return the text of a file in UTF-8, or in the encoding that its byte-order mark names."""
+    is_utf_16 = content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    try:
+        return content.decode("utf-16" if is_utf_16 else "utf-8-sig", errors)
+    except UnicodeDecodeError as error:
+        line = content.count(b"\n", 0, error.start) + 1
+        raise InputError(f"line {line} is not in UTF-8; save the file as {save_as}") from error
 
 
 def read_toml(text: str) -> dict[str, Any]:

@@ -15,6 +15,7 @@ from actors.plugins.spelling import is_number, parse_number
 from actors.protocols.config import SCANNED_KEYS_MAX
 from actors.services.kv_workload import FIELDS
 from actors.services.workloads import WORKLOADS, Settings
+from experiments.suite.toml_text import decode
 
 _BYTES_MAX = 1 << 16
 _PROPERTY = re.compile(r"^[ \t]*([^#!\s=:]+)[ \t]*[=: \t][ \t]*(.*?)\s*$", re.MULTILINE)
@@ -67,8 +68,7 @@ def expand(setting: str) -> str:
         raise ValueError(
             f"{error.strerror}; give a name, or a file of YCSB's properties"
         ) from error
-    is_utf_16 = content.startswith((b"\xff\xfe", b"\xfe\xff"))
-    return _expand(path, content.decode("utf-16" if is_utf_16 else "utf-8-sig", errors="replace"))
+    return _expand(path, decode(content, errors="replace"))
 
 
 @cache  # A suite is read several times, and should warn once.
