@@ -5,15 +5,14 @@ reports, papers and findings cannot disagree about a number, its marks, or a tie
 """
 
 import math
-from collections.abc import Iterable, Mapping
-from typing import Any, Literal, NamedTuple, Self
+from collections.abc import Iterable
+from typing import Literal, NamedTuple, Self
 
+from experiments.results.limits import Row
 from experiments.results.measures import MEASURES, THROUGHPUT
 from experiments.results.offered_load import has_no_steady_value
 from experiments.results.statistics import Interval, interval, ratio
 from experiments.results.window_latency import is_lower_bound
-
-Row = Mapping[Any, Any]
 
 SAME_SHARE = 0.1
 """Two values are called equal if they differ by less than this share."""

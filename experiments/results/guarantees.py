@@ -5,7 +5,7 @@ from typing import NamedTuple
 from actors.plugins.spelling import counted
 from actors.protocols.config import Config
 from actors.protocols.registry import PROTOCOLS, quorums_of
-from experiments.results.estimate import Row
+from experiments.results.limits import Row
 from experiments.results.variants import Variant, variant_of
 
 

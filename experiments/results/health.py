@@ -16,7 +16,8 @@ import pandas as pd
 from numpy.typing import NDArray
 
 from actors.host_limits.timeouts import timeout_conflict
-from actors.protocols.clients.latency_histogram import bucket_value_s, merge, percentile_s
+from actors.protocols.clients.latency_histogram import bucket_value_s, percentile_s
+from experiments.results.window_latency import histogram, window_bins
 from experiments.suite.run_config import BIN_S, RunConfig
 
 Tables = Mapping[str, pd.DataFrame]
@@ -104,9 +105,8 @@ def _failing(config: RunConfig, tables: Tables, kind: str) -> Iterator[Gap]:
 def _stalls(config: RunConfig, tables: Tables, is_silent: NDArray[np.bool_]) -> Iterator[Gap]:
     """Yield the gaps of a run with faults in which requests waited far longer than usual."""
     if is_silent.any() and tables["events"]["event"].isin(FAULTS).any():
-        latency = tables["latency"].astype({"bucket": int, "count": int})
-        before = latency[latency["bin"] < _bins(config).stop]
-        usual_s = percentile_s(merge(before["bucket"].to_numpy(), before["count"].to_numpy()), 50)
+        latency = tables["latency"]
+        usual_s = percentile_s(histogram(latency[latency["bin"] < _bins(config).stop]), 50)
         is_busy = _by_bin(config, tables["timeline"], "outstanding") > 0
         gaps = _gaps(is_silent, "no request was answered", is_busy)
         yield from (gap for gap in gaps if not gap.proven_s < 2 * usual_s)
@@ -130,9 +130,8 @@ def _gaps(
     edges = np.flatnonzero(np.diff(is_missing, prepend=False, append=False)).reshape(-1, 2)
     for start, end in edges.tolist():
         if len(proofs := np.flatnonzero((is_missing if evidence is None else evidence)[start:end])):
-            length_s, proven_s = (
-                round((end - start - at) * BIN_S, 6) for at in (0, proofs.item(0))
-            )
+            length_s = round((end - start) * BIN_S, 6)
+            proven_s = round((end - start - proofs.item(0)) * BIN_S, 6)
             yield Gap(length_s, proven_s, end == len(is_missing), words)
 
 
@@ -142,8 +141,7 @@ def _by_bin(config: RunConfig, table: pd.DataFrame, column: str) -> NDArray[np.f
 
 
 def _bins(config: RunConfig) -> range:
-    end_s = config.warmup_s + config.duration_s
-    return range(round(config.warmup_s / BIN_S), round(end_s / BIN_S))
+    return window_bins(config.warmup_s, config.duration_s)
 
 
 def trouble(run: Mapping[Any, Any]) -> str:

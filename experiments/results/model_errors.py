@@ -7,16 +7,12 @@ from typing import TypeVar
 
 import msgspec
 
-from experiments.results.table_files import ResultsError
+from experiments.results.table_files import reading
 
 VALIDATION_FILE = "validation.json"
 
-ROLES = FITTED, HELD_OUT, NOT_FITTED, PREDICTED = (
-    "fitted",
-    "held out",
-    "nothing fitted",
-    "predicted",
-)
+ROLES = "fitted", "held out", "nothing fitted", "predicted"
+FITTED, HELD_OUT, NOT_FITTED, PREDICTED = ROLES
 """The model was fitted to a point, to other points or to none; or the point was not measured."""
 
 CLOSE_SHARE = 0.15
@@ -106,7 +102,5 @@ Stored = TypeVar("Stored", bound=msgspec.Struct)
 
 def read(path: Path, kind: type[Stored]) -> Stored:
     """Return what a JSON file stores. Raise ResultsError."""
-    try:
+    with reading(path):
         return msgspec.json.decode(path.read_bytes(), type=kind)
-    except (OSError, msgspec.DecodeError) as error:
-        raise ResultsError(f"{path}: cannot be read: {error}") from error

@@ -26,11 +26,9 @@ NOISE_SIGMAS = 3.0
 GROWTH_SHARE = 0.2
 """By how much the requests in flight may grow from the first third of a window to the last."""
 
-RATE_MISSED, GROWING_QUEUE, ABOVE_CAPACITY = (
-    "offered-rate-missed",
-    "growing-queue",
-    "above-capacity",
-)
+RATE_MISSED = "offered-rate-missed"
+GROWING_QUEUE = "growing-queue"
+ABOVE_CAPACITY = "above-capacity"
 """The signs of overload, the clearest first. They are also the names of their warnings."""
 
 

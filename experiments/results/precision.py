@@ -29,11 +29,7 @@ from actors.protocols.clients.latency_histogram import BUCKET_WIDTH
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.traits import Trait
 from actors.services.kv_filling import FILLING_SHARE_MAX
-from experiments.results.offered_load import (
-    answers_offered_rate,
-    has_no_steady_value,
-    sustained_load,
-)
+from experiments.results import offered_load
 from experiments.results.window_latency import is_lower_bound
 from experiments.suite.run_config import RunConfig, settings_with
 
@@ -117,7 +113,7 @@ def reaches_apart(medians: ArrayLike, reaches: ArrayLike, asked_share: float) ->
     return np.where(is_open, np.maximum(apart / 2, apart - reaches[..., ::-1]), math.inf)
 
 
-is_given = answers_offered_rate
+is_given = offered_load.answers_offered_rate
 """Whether the throughput is that of the arriving requests, so that only their number varies."""
 
 
@@ -180,7 +176,7 @@ def why_repeats_cannot_tell(rows: Sequence[Mapping[str, Any]], measure: str) -> 
     def is_usual(holds: Iterable[bool]) -> bool:
         return 2 * sum(holds) >= max(1, len(rows))
 
-    if is_usual(has_no_steady_value(row, measure) for row in rows):
+    if is_usual(offered_load.has_no_steady_value(row, measure) for row in rows):
         return "the system is overloaded, so its latency has no steady value; offer a lower rate"
     if any(is_lower_bound(row, measure) for row in rows):
         return "it is only a lower bound: requests were still waiting when the load ended"
@@ -226,7 +222,7 @@ def exactness(
         reason = "requests were not answered"
         return Exactness(math.inf, MEASURES[measure], len(rows), reason=reason)
     is_open_loop = measure == "throughput_rps" and rows[0].get("arrival_rate_rps", 0) > 0
-    if is_open_loop and sustained_load(pd.DataFrame(rows)).mean() > 0.5:
+    if is_open_loop and offered_load.sustained_load(pd.DataFrame(rows)).mean() > 0.5:
         return Exactness(0.0, MEASURES[measure], median=median)
     deviation = float(values.std(ddof=1)) / median
     counts = np.arange(len(rows), max(most, len(rows)) + 1)

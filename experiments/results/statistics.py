@@ -21,7 +21,7 @@ from experiments.results.capacity import open_batches
 from experiments.results.offered_load import NOISE_SIGMAS, overloaded
 from experiments.results.precision import Floats
 from experiments.results.steady_window import PARTS, changes_without_a_part, steady_from
-from experiments.results.window_latency import lower_bounds, percentiles_ms, waiting_at
+from experiments.results.window_latency import lower_bounds, percentiles_ms, waiting_at, window_bins
 from experiments.suite.run_config import BIN_S, RunConfig
 
 # Tables of runs have few rows and many columns of text. Arrow makes access to them slower.
@@ -247,9 +247,8 @@ def in_window(table: pd.DataFrame, warmup_s: float, duration_s: float) -> pd.Dat
 def replies_by_bin(timeline: pd.DataFrame, warmup_s: float, duration_s: float) -> Floats:
     """Return the completed requests in each bin of the window; shape (bins,)."""
     # A client actor has no rows after its last reply, and none at all if it was killed.
-    bins = range(round(warmup_s / BIN_S), round((warmup_s + duration_s) / BIN_S))
     completed = timeline.groupby("bin")["completed"].sum()
-    return completed.reindex(bins, fill_value=0).to_numpy(np.float64)
+    return completed.reindex(window_bins(warmup_s, duration_s), fill_value=0).to_numpy(np.float64)
 
 
 def enough_warmup_s(run: Mapping[Any, Any], timeline: pd.DataFrame) -> float | None:

@@ -38,7 +38,7 @@ from experiments.results.limits import with_limits
 from experiments.results.measures import DIAGNOSTICS, MEASURES
 from experiments.results.peaks import found_by_searches
 from experiments.results.statistics import PERCENTILES, is_valid, varying
-from experiments.results.table_files import digest, parse, read_file
+from experiments.results.table_files import digest, parse, read_file, reading
 from experiments.suite import Suite
 from experiments.suite.revisions import (
     RAFT_PROTOCOLS,
@@ -220,11 +220,10 @@ def _options(table: pd.DataFrame) -> list[str]:
     with those of other protocols.
     """
     is_mixed = table.loc[table["protocol"].isin(RAFT_PROTOCOLS), "revision"].any()
+    runs = table[["protocol", "protocol_options", "revision"]].values
     return [
         options_today(protocol, options, revision) if is_mixed or options else options
-        for protocol, options, revision in table[
-            ["protocol", "protocol_options", "revision"]
-        ].values
+        for protocol, options, revision in runs
     ]
 
 
@@ -261,7 +260,7 @@ def _with_rows(table: pa.Table, rows: Collection[Row]) -> pa.Table:
     return both.take(list(places.values())).combine_chunks()
 
 
-def _measurements(
+def measurements(
     name: str, folder: str | Path, run_ids: Iterable[str] | None = None
 ) -> pd.DataFrame:
     """Return a table of `TABLES`, of all runs or of those with `run_ids`; raises ResultsError."""
@@ -284,15 +283,15 @@ def _measurements(
 
 
 # Each takes a result folder and, optionally, the ids of some runs.
-timeline = partial(_measurements, "timeline")
+timeline = partial(measurements, "timeline")
 """Requests over time."""
-latency = partial(_measurements, "latency")
+latency = partial(measurements, "latency")
 """Latency histograms, in `latency_histogram`'s buckets."""
-service = partial(_measurements, "service")
+service = partial(measurements, "service")
 """The same for open-loop clients, from when each request was sent."""
-counters = partial(_measurements, "counters")
+counters = partial(measurements, "counters")
 """The counters of actors over time; nan if an actor does not have a counter."""
-events = partial(_measurements, "events")
+events = partial(measurements, "events")
 """Faults and their consequences."""
 
 
@@ -309,14 +308,11 @@ def read_suite(folder: str | Path) -> dict[str, Any]:
     It is a TOML document, without the settings that have their default.
     """
     path = result_folder(folder) / SUITE_FILE
-    try:
+    with reading(path):
         lines, mark, known = path.read_bytes().rpartition(_SUITE_DIGEST)
         if mark and known.decode().strip() != digest(lines):
             raise ValueError("damaged, or changed since the suite was run; run the suite again")
         return unless_stated(mark.decode()) | tomllib.loads((lines or known).decode())
-    except (OSError, ValueError) as error:
-        reason = getattr(error, "strerror", None) or error
-        raise ResultsError(f"{path}: cannot be read: {reason}") from error
 
 
 # --- Checksums of the tables of a run -----------------------------------------------------------
@@ -424,9 +420,7 @@ class ResultsWriter:
     def table(self) -> pd.DataFrame:
         """Return the table of runs, which may have no rows."""
         table: pd.DataFrame = _with_rows(self._merged, self._recent.values()).to_pandas()
-        if table.empty:
-            return table
-        return _in_normal_form(table)
+        return table if table.empty else _in_normal_form(table)
 
     def rows(self) -> dict[str, Row]:
         """Return the row of each run that has one, by run_id."""
@@ -460,10 +454,10 @@ class ResultsWriter:
         return found
 
     def save_run(self, row: Row, tables: Mapping[str, pd.DataFrame]) -> None:
-        """Write a run's `TABLES`, without run_id, then its row, which replaces an earlier one."""
+        """Write a run's `TABLES` under its run_id, then its row, which replaces an earlier one."""
         files = {}
         for name, columns in TABLES.items():
-            table = tables[name]
+            table = tables[name].drop(columns="run_id", errors="ignore")
             assert list(table.columns[: len(columns)]) == list(columns), table.columns
             table = table.astype(columns).copy()  # As one block: pandas warns of many.
             table.insert(0, "run_id", row["run_id"])

@@ -56,7 +56,7 @@ def read_file(path: Path, folder: Path, expected: str = "") -> bytes:
 
     `expected` is its digest, if known. Links that lead out of the folder are not followed.
     """
-    with _errors_as_one_line(path):
+    with reading(path):
         if not is_inside(path, folder):
             raise ValueError("leads out of the folder of its results")
         content = path.read_bytes()
@@ -69,7 +69,7 @@ def read_file(path: Path, folder: Path, expected: str = "") -> bytes:
 
 def parse(path: Path, content: bytes, columns: Sequence[str] | None = None) -> pa.Table:
     """Return the table in a Parquet file, or those of its columns that exist."""
-    with _errors_as_one_line(path):
+    with reading(path):
         with pq.ParquetFile(pa.BufferReader(content)) as file:
             table = file.read(columns).replace_schema_metadata()
         table.validate(full=True)
@@ -77,7 +77,8 @@ def parse(path: Path, content: bytes, columns: Sequence[str] | None = None) -> p
 
 
 @contextmanager
-def _errors_as_one_line(path: Path) -> Iterator[None]:
+def reading(path: Path) -> Iterator[None]:
+    """Turn the errors of a block that reads a file into a ResultsError of one line."""
     try:
         yield
     except (pa.ArrowException, OSError, ValueError) as error:
@@ -89,7 +90,7 @@ def _is_sealed(content: bytes) -> bool:
     """Return whether a file agrees with its seal. Files of other programs have none."""
     pages, mark, rest = content.rpartition(_MARK)
     if mark:
-        return _crc32(pages, rest[4:]) == rest[:4]
+        return _crc32(pages + rest[4:]) == rest[:4]
     metadata: Any = pq.read_metadata(pa.BufferReader(content))
     if not metadata.num_row_groups or not metadata.num_columns:
         return True
@@ -104,8 +105,5 @@ def _footer(content: bytes) -> int:
     return len(content) - 8 - int.from_bytes(content[-8:-4], "little")
 
 
-def _crc32(*parts: bytes) -> bytes:
-    checksum = 0
-    for part in parts:
-        checksum = zlib.crc32(part, checksum)
-    return checksum.to_bytes(4, "little")
+def _crc32(content: bytes) -> bytes:
+    return zlib.crc32(content).to_bytes(4, "little")

@@ -142,17 +142,10 @@ def _latency(latencies: Sequence[tuple[NodeId, LatencyTable]]) -> pd.DataFrame:
     """Return a row for each client actor, bin and bucket that is not empty."""
     if not latencies:
         return pd.DataFrame(columns=list(LATENCY_COLUMNS))
-    parts = [
-        pd.DataFrame(
-            {
-                "client_actor": client_actor.number,
-                "bin": table.bins,
-                "bucket": table.buckets,
-                "count": table.counts,
-            }
-        )
-        for client_actor, table in latencies
-    ]
+    parts = []
+    for client_actor, table in latencies:
+        cells = {"bin": table.bins, "bucket": table.buckets, "count": table.counts}
+        parts.append(pd.DataFrame({"client_actor": client_actor.number, **cells}))
     return pd.concat(parts).groupby(["client_actor", "bin", "bucket"], as_index=False).sum()
 
 

@@ -30,6 +30,11 @@ PERCENTILES = {
 }
 
 
+def window_bins(warmup_s: float, duration_s: float) -> range:
+    """Return the numbers of the bins in a window."""
+    return range(round(warmup_s / BIN_S), round((warmup_s + duration_s) / BIN_S))
+
+
 def waiting_at(latency: pd.DataFrame, time_s: float) -> pd.DataFrame:
     """Return the rows of requests that had arrived and had no reply at the end of a bin.
 
@@ -45,8 +50,8 @@ def percentiles_ms(answered: pd.DataFrame, waiting: pd.DataFrame) -> dict[str, f
 
     They are nan if there are neither.
     """
-    replies = _histogram(answered)
-    both = replies + _histogram(waiting)
+    replies = histogram(answered)
+    both = replies + histogram(waiting)
     return {
         column: 1000 * float(np.fmax(percentile_s(replies, q), percentile_s(both, q)))
         for column, q in PERCENTILES.items()
@@ -60,9 +65,9 @@ def lower_bounds(config: RunConfig, tables: Mapping[str, pd.DataFrame]) -> dict[
     has_unsent = latency["count"].sum() > tables["timeline"]["completed"].sum()
     was_repaired = (tables["events"]["detail"] == LOAD_HAS_ENDED).any()
     after_load = waiting["bin"] >= math.floor(round(config.load_s / BIN_S, 6))
-    cut_short = _histogram(waiting[after_load & bool(has_unsent or was_repaired)])
-    bins = round(config.warmup_s / BIN_S), round(end_s / BIN_S) - 1
-    known = _histogram(latency[latency["bin"].between(*bins)]) + _histogram(waiting)
+    cut_short = histogram(waiting[after_load & bool(has_unsent or was_repaired)])
+    is_inside = latency["bin"].isin(window_bins(config.warmup_s, config.duration_s))
+    known = histogram(latency[is_inside]) + histogram(waiting)
     longest = known - cut_short
     longest[-1] += cut_short.sum()
     uncertain = (
@@ -83,5 +88,6 @@ def is_lower_bound(row: Mapping[Any, Any], measure: str) -> bool:
     return bool(PERCENTILES.get(measure, math.nan) >= row.get("lower_bound_percentile", math.nan))
 
 
-def _histogram(latency: pd.DataFrame) -> Counts:
+def histogram(latency: pd.DataFrame) -> Counts:
+    """Return the number of requests in each bucket."""
     return merge(latency["bucket"].to_numpy(np.int64), latency["count"].to_numpy(np.int64))
