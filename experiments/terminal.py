@@ -1,6 +1,7 @@
 """Prints to the terminal, where the text of users is only text."""
 
 from collections.abc import Iterable
+from functools import partial
 from typing import Any
 
 from rich import box
@@ -54,11 +55,8 @@ class Terminal(Console):
             yield segment._replace(text=visible(segment.text)) if is_text else segment
 
 
-class PlainColumn(TextColumn):
-    """A column of a progress bar, without markup."""
-
-    def __init__(self, text: str, **options: Any) -> None:
-        super().__init__(text, markup=False, **options)
+PlainColumn = partial(TextColumn, markup=False)
+"""A column of a progress bar, without markup."""
 
 
 class LiveProgress(Progress):

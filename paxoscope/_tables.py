@@ -31,5 +31,4 @@ def measurements(
     if table not in store.TABLES:
         raise InputError(f"no table {table!r}: there are {', '.join(store.TABLES)}")
     wanted = [run_ids] if isinstance(run_ids, str) else run_ids
-    found: pd.DataFrame = getattr(store, table)(Path(folder), wanted)
-    return found
+    return store.measurements(table, Path(folder), wanted)

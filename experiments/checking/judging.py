@@ -200,12 +200,10 @@ def _operations(events: Sequence[Event], names: _Names) -> Operations:
     begun: dict[object, Event] = {}
     pairs = []
     for event in events:
-        if (
-            event.type == "invoke"
-            and (earlier := begun.setdefault(event.process, event)) is not event
-        ):
-            raise _BadLine(event.line, f"its process must first end line {earlier.line}")
-        if event.type != "invoke":
+        if event.type == "invoke":
+            if (earlier := begun.setdefault(event.process, event)) is not event:
+                raise _BadLine(event.line, f"its process must first end line {earlier.line}")
+        else:
             if (first := begun.pop(event.process, None)) is None or first.f != event.f:
                 raise _BadLine(event.line, f"needs an :invoke of :{event.f} by its process before")
             pairs.append((first, event))
@@ -237,12 +235,8 @@ def _row(first: Event, last: Event, names: _Names, *, has_keys: bool) -> tuple[f
     replied_s = {"ok": last.time, "fail": FAILED_S, "info": UNKNOWN_S}[last.type]
     if first.f == "cas":
         read, written = map(names.number, _pair(told._replace(value=value), "[expected new]"))
-        errors = last.rest.get("error"), last.rest.get("exception")
-        if (
-            last.type == "fail"
-            and not any(errors)
-            and not isinstance(last.value, edn_format.Keyword)
-        ):
+        has_error = last.rest.get("error") or last.rest.get("exception")
+        if last.type == "fail" and not (has_error or isinstance(last.value, edn_format.Keyword)):
             written, read, excluded, replied_s = NOTHING, NOTHING, read, last.time
     elif first.f == "write":
         written = names.number(value)

@@ -187,21 +187,14 @@ def under_load(protocols: Sequence[str]) -> pd.DataFrame:
     messages, frames and bytes that hosts and clients send over the network, and the messages and
     bytes that the busiest host sends and receives. Raises RunFailed.
     """
-    configs = [
-        msgspec.convert(
-            {
-                **_SETTINGS,
-                "protocol": protocol,
-                "clients": clients,
-                # Long enough that the open requests at its start and end do not matter.
-                "duration_s": max(0.2, clients / 8000),
-            },
-            RunConfig,
-        )
-        for clients in CLIENTS
-        for protocol in protocols
-    ]
+    configs = [_loaded(protocol, clients) for clients in CLIENTS for protocol in protocols]
     return pd.DataFrame(map(_cost_per_request, configs, run_parallel(configs)))
+
+
+def _loaded(protocol: str, clients: int) -> RunConfig:
+    # Long enough that the open requests at its start and end do not matter.
+    own = {"protocol": protocol, "clients": clients, "duration_s": max(0.2, clients / 8000)}
+    return msgspec.convert(_SETTINGS | own, RunConfig)
 
 
 def _cost_per_request(config: RunConfig, run: RunResult) -> dict[str, str | float]:

@@ -1,6 +1,5 @@
 """Replays one case of the checker, and gives the command and the link that do so."""
 
-import itertools
 import shlex
 from collections.abc import Mapping
 from urllib.parse import urlencode
@@ -30,9 +29,7 @@ def describe(case: Case) -> str:
 
 def replay_command(case: Case) -> str:
     """Return the command that replays a case."""
-    options = itertools.chain(
-        *((f"--{name}", value) for name, value in case_settings(case).items())
-    )
+    options = (each for name, value in case_settings(case).items() for each in (f"--{name}", value))
     return shlex.join(["paxoscope", "check", *options])
 
 

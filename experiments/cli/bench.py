@@ -14,9 +14,9 @@ from rich.table import Table
 
 from experiments.errors import EXIT_FAILED, InputError
 from experiments.results.store import Row
+from experiments.results.tables import is_valid
 from experiments.runner.benchmark import ROLES, benchmark
 from experiments.runner.progress_display import points_table
-from experiments.runner.sweep import is_valid
 from experiments.suite import load_suite
 from experiments.suite.overrides import Overrides
 from experiments.terminal import Terminal, numbers, titled_table

@@ -22,12 +22,6 @@ from experiments.checking.coverage import describe_coverage
 from experiments.checking.evidence import as_lines, with_causes
 from experiments.checking.minimizing import minimize
 from experiments.checking.mutation_testing import check_mutants
-from experiments.checking.replaying import (
-    describe,
-    playground_command,
-    playground_link,
-    replay_command,
-)
 from experiments.checking.seeds import CheckResult, check_seeds
 from experiments.errors import EXIT_FAILED, ArgumentError
 from experiments.terminal import Terminal
@@ -87,20 +81,20 @@ def _show(console: Terminal, total: CheckResult, seconds: float) -> None:
     console.print("\n".join(describe_coverage(total.coverage)))
     for number, (case, *others) in enumerate(_alike(total.worst_failures)):
         problem = total.failures[case][0]
-        console.print(f"\n{describe(case)}: {problem}", style="red")
+        console.print(f"\n{replaying.describe(case)}: {problem}", style="red")
         for line in as_lines(proof_of(problem)) if number == 0 else ():
             console.print(line, highlight=False)
-        console.print(f"  replay: {replay_command(case)}", soft_wrap=True)
+        console.print(f"  replay: {replaying.replay_command(case)}", soft_wrap=True)
         if not case.has_groups:
-            console.print(f"  watch:  {playground_link(case)}", soft_wrap=True)
+            console.print(f"  watch:  {replaying.playground_link(case)}", soft_wrap=True)
         if others:
-            cases = [describe(each).removeprefix(f"{case.protocol} ") for each in others]
+            cases = [replaying.describe(each).removeprefix(f"{case.protocol} ") for each in others]
             rest = ", ..." if len(cases) > ALIKE_MAX else ""
             console.print(f"  {len(cases)} more like this: {', '.join(cases[:ALIKE_MAX])}{rest}")
     if total.failures:
         console.print()
     watchable = (case for case in total.failures if not case.has_groups)
-    for server in sorted({playground_command(case.protocol) for case in watchable}):
+    for server in sorted({replaying.playground_command(case.protocol) for case in watchable}):
         console.print(f"To open these links, start `{server}`.")
     worst = Counter(severity(problems[0]) for problems in total.failures.values())
     for kind, count in sorted(worst.items()):
@@ -129,20 +123,20 @@ def replay(case: Case, *, trace: bool) -> int:
     if trace:
         console.print("\n".join(map(str, events)))
     faults = {n: fault for n, fault in enumerate(outcome.faults) if n not in case.skipped_faults}
-    console.print(f"{describe(case)}: {len(faults)} of {len(outcome.faults)} faults")
+    console.print(f"{replaying.describe(case)}: {len(faults)} of {len(outcome.faults)} faults")
     for number, fault in faults.items():
         console.print(f"  {number:3} {fault}")
     if outcome.problems:
         _show_violations(console, outcome, events)
-        console.print(f"\nsmallest failing case: {replay_command(case)}")
+        console.print(f"\nsmallest failing case: {replaying.replay_command(case)}")
         if not trace:
             console.print(f"Add --trace to see all its {len(events):,} events.")
     else:
         console.print("\n".join(describe_coverage(outcome.coverage)))
         console.print("ok: no violations", style="green")
     if not case.has_groups:  # The playground shows one log.
-        server = playground_command(case.protocol)
-        console.print(f"To watch it, start `{server}` and open {playground_link(case)}")
+        server = replaying.playground_command(case.protocol)
+        console.print(f"To watch it, start `{server}` and open {replaying.playground_link(case)}")
     return EXIT_FAILED if outcome.problems else 0
 
 
@@ -175,7 +169,7 @@ def test_mutants(address: str | None) -> int:
                 survivors += caught is None
                 cells: tuple[Text | str, ...] = (Text("nothing", "red"), "", "")
                 if caught:
-                    cells = (caught.caught_by, str(caught.seeds), describe(caught.case))
+                    cells = (caught.caught_by, str(caught.seeds), replaying.describe(caught.case))
                 table.add_row(mutant.name, mutant.what, *cells)
     finally:
         if tried := table.row_count:

@@ -47,7 +47,8 @@ def pip_requirements(client: RayJobClient, dependencies: Dependencies) -> list[s
     ]
     ours = _release(platform.python_version())
     if _release(python) == ours:
-        wanted = [Requirement(f"{_name(each)}=={metadata.version(each.name)}") for each in wanted]
+        names = (canonicalize_name(each.name) for each in wanted)
+        wanted = [Requirement(f"{name}=={metadata.version(name)}") for name in names]
     else:
         print(
             f"the head has Python {_release(python)} and this machine {ours}, "
@@ -83,12 +84,8 @@ def _supported_python(client: RayJobClient, installed: Mapping[str, str]) -> str
 
 
 def _is_met(requirement: Requirement, installed: Mapping[str, str]) -> bool:
-    version = installed.get(_name(requirement))
+    version = installed.get(canonicalize_name(requirement.name))
     return version is not None and requirement.specifier.contains(version, prereleases=True)
-
-
-def _name(requirement: Requirement) -> str:
-    return canonicalize_name(requirement.name)
 
 
 def _release(python: str) -> str:

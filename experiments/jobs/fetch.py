@@ -17,20 +17,9 @@ from ray.job_submission import JobDetails
 
 from experiments.errors import EXIT_FAILED, InputError
 from experiments.jobs.job_client import POLL_S, RayJobClient, exit_code
+from experiments.results import store
 from experiments.results.journal import JOURNAL_FILE
 from experiments.results.progress_file import PROGRESS_FILE, Progress, ProgressFile
-from experiments.results.store import (
-    EVIDENCE_FOLDER,
-    HISTORY_FILE,
-    LOG_FILE,
-    RUNS_FILE,
-    SUITE_FILE,
-    TABLES,
-    FolderInUse,
-    ResultsWriter,
-    all_runs,
-    checksums,
-)
 from experiments.results.tables import OK
 from experiments.runner.signals import with_hint
 from experiments.runner.sweep import finished_runs
@@ -52,7 +41,7 @@ def attach(job_id: str, address: str, out: Path | None, on_results: OnResults | 
     client = RayJobClient(address)
     suite = _suite(client.job(job_id), client)
     folder = out or suite.default_folder
-    with suppress(FolderInUse), ResultsWriter(folder, suite):
+    with suppress(store.FolderInUse), store.ResultsWriter(folder, suite):
         pass  # Raises if the results could not be stored in the end.
     with with_hint(lambda: f"this does not stop the job\n{hints_for(job_id, address, folder)}"):
         job = _follow(job_id, client, folder)
@@ -62,7 +51,7 @@ def attach(job_id: str, address: str, out: Path | None, on_results: OnResults | 
             Terminal(stderr=True, highlight=False, soft_wrap=True).print(job.message)
         try:
             has_results = _download(job, client, folder, on_results)
-        except FolderInUse:  # Probably by another `attach`.
+        except store.FolderInUse:  # Probably by another `attach`.
             where = f"{folder}, where another command is writing"
             print(f"results: {where}. If it does not fetch them:")
             print(f"  {_fetch_command(job_id, address, folder)}")
@@ -83,23 +72,23 @@ def _download(
     suite = _suite(job, client)
     # First: its rows may join the table meanwhile.
     journal = client.read_result_file(job, JOURNAL_FILE) or b""
-    table = client.read_result_file(job, RUNS_FILE)
+    table = client.read_result_file(job, store.RUNS_FILE)
     if table is None:
         print(f"{job.submission_id}: no run has finished")
         return False
     folder = out or suite.default_folder
-    with ResultsWriter(folder, suite) as results, tempfile.TemporaryDirectory() as copy:
+    with store.ResultsWriter(folder, suite) as results, tempfile.TemporaryDirectory() as copy:
         (Path(copy) / JOURNAL_FILE).write_bytes(journal)
-        (Path(copy) / RUNS_FILE).write_bytes(table)
-        count, size, there = 0, len(table), all_runs(copy)
+        (Path(copy) / store.RUNS_FILE).write_bytes(table)
+        count, size, there = 0, len(table), store.all_runs(copy)
         finished = finished_runs(there["run_id"], results)
         for row in there[~there["run_id"].isin(finished)].to_dict("records"):
-            paths = {name: f"{name}/{row['run_id']}.parquet" for name in TABLES}
+            paths = {name: f"{name}/{row['run_id']}.parquet" for name in store.TABLES}
             files = {
                 name: client.read_result_file(job, path) or b"" for name, path in paths.items()
             }
             # The run may have started again meanwhile.
-            if all(files.values()) and row["checksums"] in {"", checksums(files)}:
+            if all(files.values()) and row["checksums"] in {"", store.checksums(files)}:
                 results.save_evidence(row["run_id"], _evidence(job, client, row))
                 results.copy_run({str(key): value for key, value in row.items()}, files)
                 count, size = count + 1, size + sum(map(len, files.values()))
@@ -112,9 +101,9 @@ def _download(
 
 def _evidence(job: JobDetails, client: RayJobClient, run: Mapping[Any, Any]) -> dict[str, bytes]:
     """Return the files that an unsafe run has kept."""
-    names = [HISTORY_FILE, *map(LOG_FILE.format, range(run["replicas"]))]
+    names = [store.HISTORY_FILE, *map(store.LOG_FILE.format, range(run["replicas"]))]
     found = {
-        name: client.read_result_file(job, f"{EVIDENCE_FOLDER}/{run['run_id']}/{name}")
+        name: client.read_result_file(job, f"{store.EVIDENCE_FOLDER}/{run['run_id']}/{name}")
         for name in (names if run["safety"] not in ("", OK) else ())
     }
     return {name: content for name, content in found.items() if content is not None}
@@ -156,7 +145,7 @@ def _suite(job: JobDetails, client: RayJobClient) -> Suite:
     name = (job.metadata or {}).get(SUITE_KEY)
     if name is None:
         raise InputError(f"{job.submission_id}: was not submitted by `paxoscope submit`")
-    whole = client.read_result_file(job, SUITE_FILE)
+    whole = client.read_result_file(job, store.SUITE_FILE)
     try:
         return Suite.from_toml(whole.decode() if whole else name)
     except ValueError as error:

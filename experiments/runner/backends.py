@@ -5,13 +5,7 @@ from collections.abc import Sequence
 from actors.cluster.real_systems.host_node import why_links_cannot_be_cut
 from actors.cluster.telemetry import LiveMetrics
 from actors.faults import schedule
-from actors.systems.registry import (
-    NotInstalledError,
-    find_protocol,
-    installed_version,
-    is_system,
-    refusal,
-)
+from actors.systems import registry
 from experiments.errors import InputError
 from experiments.runner.local_pool import LocalWorkerPool, WorkerPool
 from experiments.runner.simulated_backend import SimulatedBackend
@@ -53,7 +47,7 @@ def backends_for(
 
 def _first_with_most_actors(run: RunSpec) -> tuple[int, int, bool]:
     config = run.config
-    per_host = 2 if find_protocol(config.protocol).coordinator else 1
+    per_host = 2 if registry.find_protocol(config.protocol).coordinator else 1
     actors = per_host * config.replicas + config.client_actors
     return -run.repeat, actors, config.is_limited  # Hosts with limits also need node agents.
 
@@ -69,12 +63,12 @@ def worker_pool(address: str | None) -> WorkerPool:
 
 def _check_systems(runs: Sequence[RunSpec], address: str | None) -> None:
     """Raise InputError if a real system is not installed, or cannot run as asked."""
-    for config in [run.config for run in runs if is_system(run.config.protocol)]:
+    for config in [run.config for run in runs if registry.is_system(run.config.protocol)]:
         try:
-            installed_version(config)
-        except NotInstalledError as error:
+            registry.installed_version(config)
+        except registry.NotInstalledError as error:
             raise InputError(f"protocol = {config.protocol}: {error}") from error
-        if why := refusal(config, is_local=address is None):
+        if why := registry.refusal(config, is_local=address is None):
             raise InputError(f"protocol = {config.protocol}: {why}")
         for event in schedule.parse(config.faults):
             if event.action.verb == "cut" and (why := why_links_cannot_be_cut(bool(address))):

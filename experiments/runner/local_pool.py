@@ -135,7 +135,7 @@ class LocalWorkerPool(WorkerPool):
         # The child inherits the mask: Ctrl-C is for this process only.
         before = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
         try:
-            with _own_code_first(), _no_program():
+            with _without_users_code():
                 process.start()
         except OSError as error:
             raise RunFailed(f"no process can be started: {error.strerror}") from error
@@ -160,25 +160,19 @@ class LocalWorkerPool(WorkerPool):
 
 
 @contextmanager
-def _own_code_first() -> Iterator[None]:
-    """Let new processes search for the code of this one before the packages of a user's folder."""
-    first = str(environment.ROOT)
+def _without_users_code() -> Iterator[None]:
+    """Let new processes search for the code of this one before the packages of a user's folder.
+
+    Nor do they import the user's program, which would start runs of its own.
+    """
+    first, program = str(environment.ROOT), sys.modules["__main__"]
     sys.path.insert(0, first)
-    try:
-        yield
-    finally:
-        sys.path.remove(first)
-
-
-@contextmanager
-def _no_program() -> Iterator[None]:
-    """Let new processes not import the user's program, which would start runs of its own."""
-    program = sys.modules["__main__"]
     sys.modules["__main__"] = ModuleType("__main__")
     try:
         yield
     finally:
         sys.modules["__main__"] = program
+        sys.path.remove(first)
 
 
 def _serve(connection: Connection) -> None:

@@ -27,15 +27,9 @@ from actors.protocols.clients.latency_histogram import (
     bucket_value_s,
     percentile_s,
 )
-from experiments.results.progress_file import (
-    CurrentRun,
-    HostUsage,
-    Progress,
-    ProgressFile,
-    ProgressSample,
-)
+from experiments.results import progress_file
 from experiments.results.store import Row
-from experiments.runner.sweep import is_valid
+from experiments.results.tables import is_valid
 from experiments.runner.time_estimate import SweepProgress
 from experiments.suite import RunSpec, Suite, describe_run
 
@@ -97,10 +91,10 @@ class ProgressWriter(SweepProgress):
     ) -> None:
         super().__init__(runs, suite=suite, **estimate)
         self.telemetry = LiveMetrics()
-        self._file = ProgressFile(folder)
+        self._file = progress_file.ProgressFile(folder)
         self._suite = suite
         self._failed = 0
-        self._moments: deque[ProgressSample] = deque()
+        self._moments: deque[progress_file.ProgressSample] = deque()
         self._latencies: Counts  # Those that the samples so far contain.
         self._lock = Lock()  # No sample of a run may get among those of the next one.
         self._over = Event()
@@ -146,7 +140,7 @@ class ProgressWriter(SweepProgress):
             return
         latencies, self._latencies = update.latencies - self._latencies, update.latencies
         hosts = {
-            number: HostUsage(
+            number: progress_file.HostUsage(
                 cpu_cores=host["cpu_cores"],
                 network_mbit_s_out=8e-6 * host["network_bytes_out"],
                 network_mbit_s_in=8e-6 * host["network_bytes_in"],
@@ -156,7 +150,7 @@ class ProgressWriter(SweepProgress):
         p50_ms, p99_ms = (
             1000 * percentile_s(latencies, q) if latencies.any() else None for q in (50, 99)
         )
-        moment = ProgressSample(
+        moment = progress_file.ProgressSample(
             time_s=update.time_s,
             throughput_rps=update.throughput_rps,
             latency_ms_p50=p50_ms,
@@ -166,8 +160,8 @@ class ProgressWriter(SweepProgress):
         self._moments.append(moment)
         self._export(run, update)
 
-    def _progress(self, under_way: Sequence[RunSpec]) -> Progress:
-        return Progress(
+    def _progress(self, under_way: Sequence[RunSpec]) -> progress_file.Progress:
+        return progress_file.Progress(
             suite=self._suite.name,
             runs=self.runs,
             ended=self.ended,
@@ -178,8 +172,8 @@ class ProgressWriter(SweepProgress):
             other_running=max(0, len(under_way) - 1),
         )
 
-    def _current(self, run: RunSpec) -> CurrentRun:
-        return CurrentRun(
+    def _current(self, run: RunSpec) -> progress_file.CurrentRun:
+        return progress_file.CurrentRun(
             run_id=run.run_id,
             name=describe_run(self._suite, run),
             config=run.config,

@@ -151,10 +151,8 @@ def _searches(suite: Suite) -> Iterator[Search]:
 
 def peak_plan(suite: Suite, results: ResultsWriter, *, again: bool = True) -> PeakPlan:
     """Return the plan of a suite with `peak`. Failed trials run `again`, or end their search."""
-    rows = results.rows()
-    return PeakPlan(
-        suite, {key: row for key, row in rows.items() if row["outcome"] == OK or not again}
-    )
+    rows = {key: row for key, row in results.rows().items() if row["outcome"] == OK or not again}
+    return PeakPlan(suite, rows)
 
 
 def at_peaks(suite: Suite, results: ResultsWriter) -> Suite:
@@ -169,17 +167,12 @@ def _repeats_a_trial(run: RunSpec) -> bool:
 def copy_trials(suite: Suite, runs: Iterable[RunSpec], results: ResultsWriter) -> None:
     """Store the results of those runs at peaks that would only repeat a simulated trial."""
     rows = results.rows()
-    for run in runs:
-        if not _repeats_a_trial(run):
-            continue
+    for run in filter(_repeats_a_trial, runs):
         trial = rows.get(run_of(suite, replace(run.config, peak_role=TRIAL)).run_id)
         if trial is not None and trial["outcome"] == OK:
             with suppress(ResultsError):  # A job that continues a search has no tables.
                 tables = {
-                    name: getattr(store, name)(results.folder, [trial["run_id"]])
+                    name: store.measurements(name, results.folder, [trial["run_id"]])
                     for name in store.TABLES
                 }
-                row = trial | {"run_id": run.run_id, "peak_role": AT}
-                results.save_run(
-                    row, {key: each.drop(columns="run_id") for key, each in tables.items()}
-                )
+                results.save_run(trial | {"run_id": run.run_id, "peak_role": AT}, tables)

@@ -118,6 +118,7 @@ class PeakSettings:
         length = asked.run_length if "run_length" in fixed else "fixed"
         self._trial = replace(self._asked, peak_role=TRIAL, run_length=length)
         self._names = batch_settings(asked)
+        self._has_batches = find_protocol(asked.protocol).batches_requests
         self._capacities: dict[WorkloadConfig, float] = {}
 
     def next_trial(self, trials: Sequence[Trial]) -> RunConfig | None:
@@ -132,13 +133,14 @@ class PeakSettings:
         if (limits.is_peak(row) and is_reached) or len(trials) - number > STALLS_MAX:
             return None
         room = 1.25 / row["busiest_share"] if row["busiest_share"] > 0 else 4.0
-        factor, tried = min(max(room, 2.0), 16.0), {self._key(each) for each, _ in trials}
+        factor, tried = min(max(room, 2.0), 16.0), {_key(each) for each, _ in trials}
         for step in self._steps(row):
             for changed in step(replace(config, dilation=row["dilation"]), factor):
                 # At first, clients may wait for longer than a whole run.
                 expected_rps = row["throughput_rps"] or config.clients / (4 * config.load_s)
                 found = self._with_room(changed, expected_rps)
-                if self._key(found) not in tried and _is_possible(found):
+                is_new = _key(found) not in tried
+                if is_new and _is_affordable(found) and not any(conflicts(found)):
                     return found
         return None
 
@@ -217,7 +219,7 @@ class PeakSettings:
 
     def _with_batches(self, config: RunConfig) -> RunConfig:
         """Keep the usual size of batches, unless the hosts are too slow or too fast for it."""
-        if not find_protocol(config.protocol).batches_requests:
+        if not self._has_batches:
             return config
         rate = self._capacity(config, LARGE_BATCH_BYTES) / self._names.hosts
         bytes_per_s = rate * request_bytes_in_batch(config)
@@ -255,9 +257,8 @@ class PeakSettings:
         changes = {"window": WINDOW_MAX, "dissemination_window": batches or 4}
         if batch_bytes:
             key = self._names.size
-            changes[key] = min(
-                batch_bytes, batch_bytes if key in self._free else getattr(config, key)
-            )
+            most = batch_bytes if key in self._free else getattr(config, key)
+            changes[key] = min(batch_bytes, most)
         changed = replace(_ordered(config), **changes)
         if changed not in self._capacities:
             self._capacities[changed] = math.inf
@@ -266,7 +267,7 @@ class PeakSettings:
         return self._capacities[changed]
 
     def _batch_requests(self, config: RunConfig) -> int:
-        if not find_protocol(config.protocol).batches_requests:
+        if not self._has_batches:
             return 1
         return max(1, int(getattr(config, self._names.size) // request_bytes_in_batch(config)))
 
@@ -319,13 +320,13 @@ class PeakSettings:
 
     def _longer_delay(self, config: RunConfig, _: float) -> Iterator[RunConfig]:
         """Let batches wait for requests. A busy CPU would otherwise serve each one by itself."""
-        if find_protocol(config.protocol).batches_requests and self._names.delay in self._free:
+        if self._has_batches and self._names.delay in self._free:
             latency_ms = 1e3 * config.clients / self._capacity(config)
             if delay_ms := max(2 * getattr(config, self._names.delay), latency_ms / 8):
                 yield self._with(config, {self._names.delay: float(f"{delay_ms:.2g}")})
 
     def _larger_batches(self, config: RunConfig, factor: float) -> Iterator[RunConfig]:
-        if find_protocol(config.protocol).batches_requests:
+        if self._has_batches:
             yield from self._more_in_flight(config, self._names.size, factor)
 
     def _more_in_flight(self, config: RunConfig, key: str, factor: float) -> Iterator[RunConfig]:
@@ -403,9 +404,10 @@ class PeakSettings:
             changed = replace(changed, clients=max(clients, changed.client_actors))
         return changed
 
-    def _key(self, config: RunConfig) -> tuple[object, ...]:
-        """Return what makes a trial a new one."""
-        return tuple(getattr(config, key) for key in ("clients", *SHOWN_CHOICES))
+
+def _key(config: RunConfig) -> tuple[object, ...]:
+    """Return what makes a trial a new one."""
+    return tuple(getattr(config, key) for key in ("clients", *SHOWN_CHOICES))
 
 
 def _most_promising(trials: Sequence[Trial]) -> int:
@@ -422,10 +424,6 @@ def _most_promising(trials: Sequence[Trial]) -> int:
 def _lasting_rps(row: Row) -> float:
     """Return the throughput of a run, or 0 if it has left a follower behind."""
     return 0.0 if row["limited_by"] == limits.LAGGING else float(row["throughput_rps"])
-
-
-def _is_possible(config: RunConfig) -> bool:
-    return _is_affordable(config) and not any(conflicts(config))
 
 
 def _is_affordable(config: RunConfig) -> bool:

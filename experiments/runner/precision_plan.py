@@ -14,16 +14,8 @@ import numpy as np
 from msgspec.structs import replace
 
 from actors.plugins.spelling import counted
+from experiments.results import precision
 from experiments.results.peaks import AT
-from experiments.results.precision import (
-    MEASURES,
-    REPEATS_MIN,
-    Exactness,
-    exactness,
-    exactness_without_chance,
-    is_random,
-    reaches_apart,
-)
 from experiments.results.store import Row
 from experiments.results.tables import is_valid
 from experiments.runner.observer import SweepObserver
@@ -42,7 +34,7 @@ class PointPlan:
         self.config = point
         self.run_ids = [run.run_id for run in runs]
         self._asked_share = suite.precision / 100
-        self._repeats_min = min(max(suite.repeats, REPEATS_MIN), len(runs))
+        self._repeats_min = min(max(suite.repeats, precision.REPEATS_MIN), len(runs))
         self._again = [run for run in runs if run.run_id in rows and run.run_id in again]
         self._waiting = [*self._again, *(run for run in runs if run.run_id not in rows)]
         self._rows = [rows[each] for each in self.run_ids if each in rows and each not in again]
@@ -56,27 +48,29 @@ class PointPlan:
     def _judge(self) -> None:
         self._valid = [row for row in self._rows if is_valid(row)]
         changes = max((row["leader_changes"] for row in self._valid), default=0)
-        self._is_random = is_random(self.config, changes)
+        self._is_random = precision.is_random(self.config, changes)
         self._least = self._repeats_min if self._is_random else 1  # Else one run is enough.
-        self._by_measure = {key: self._exactness(key, self._asked_share) for key in MEASURES}
+        self._by_measure = {
+            key: self._exactness(key, self._asked_share) for key in precision.MEASURES
+        }
         self.exactness = max(self._by_measure.values())
 
-    def _exactness(self, measure: str, asked_share: float) -> Exactness:
+    def _exactness(self, measure: str, asked_share: float) -> precision.Exactness:
         if self._is_random or not self._valid:
             most = len(self.run_ids)
-            return exactness(self._valid, measure, asked_share, self._least, most)
-        return exactness_without_chance(self._valid[0], measure)
+            return precision.exactness(self._valid, measure, asked_share, self._least, most)
+        return precision.exactness_without_chance(self._valid[0], measure)
 
     def compare(self, other: "PointPlan") -> None:
         """Make both points rivals if the comparison of their protocols is open."""
         if not (self._is_random or other._is_random):
             return
-        for measure in MEASURES:
+        for measure in precision.MEASURES:
             both = self._by_measure[measure], other._by_measure[measure]
             if max(both).share == math.inf:
                 continue
             medians, shares = np.array([(each.median, each.share) for each in both]).T
-            asked = reaches_apart(medians, shares * medians, self._asked_share) / medians
+            asked = precision.reaches_apart(medians, shares * medians, self._asked_share) / medians
             if asked.max() == math.inf:
                 continue
             for point, rival, share in zip((self, other), (other, self), asked, strict=True):

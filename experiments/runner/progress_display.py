@@ -18,11 +18,10 @@ from experiments.results.measures import MEASURES, USUAL, WAIT, WAITS, has_own_w
 from experiments.results.peaks import AT
 from experiments.results.statistics import summarise
 from experiments.results.store import Row
-from experiments.results.tables import failure_reason
+from experiments.results.tables import failure_reason, is_valid
 from experiments.results.variants import Variant
 from experiments.runner.peak_search import PeakPlan
 from experiments.runner.precision_plan import PrecisionPlan
-from experiments.runner.sweep import is_valid
 from experiments.runner.time_estimate import SweepProgress, format_duration
 from experiments.suite import (
     DEFAULT_POINT_KEYS,
@@ -136,10 +135,8 @@ class ProgressDisplay(SweepProgress):
         """Name the run that started first, and count the others."""
         names = [describe_run(self._suite, run) for run in self.under_way.values()]
         more = f" and {len(names) - 1} more" if len(names) > 1 else ""
-        first = "".join(names[:1])
-        self._progress.update(
-            self._task, completed=self.ended, total=self.runs, description=first + more
-        )
+        text = "".join(names[:1]) + more
+        self._progress.update(self._task, completed=self.ended, total=self.runs, description=text)
 
 
 def warn_of_other_version(console: Terminal, runs: pd.DataFrame) -> None:
@@ -167,42 +164,39 @@ def points_table(suite: Suite, rows: Mapping[str, Row], width: int = 80) -> Tabl
 
 
 def _points_table(suite: Suite, rows: Mapping[str, Row], omitted: Sequence[str]) -> Table:
+    points = [*suite.points()]
     swept = [key for key in suite.varying_settings if key not in DEFAULT_POINT_KEYS]
     for key, default in Variant._field_defaults.items():  # Groups make it another protocol.
         is_of_cases = key not in suite.base and len(suite.cases) > 1  # Their names stand for it.
-        if (
-            key not in swept
-            and not is_of_cases
-            and any(getattr(each, key) != default for each in suite.points())
-        ):
+        is_changed = any(getattr(each, key) != default for each in points)
+        if is_changed and not is_of_cases and key not in swept:
             swept.append(key)
     table = titled_table(Text(suite.name), caption_justify="left", padding=(0, 1, 0, 0))
     plan = PrecisionPlan(suite, rows) if suite.precision else None
     reasons: dict[str, None] = {}
     shortfalls: list[str] = []
-    has_faults = any(each.faults for each in suite.points())
+    has_faults = any(each.faults for each in points)
     measures = (*USUAL, *(_WITH_FAULTS if has_faults else _WITHOUT_FAULTS))
-    headers = {
-        key: MEASURES[key].brief.replace(" ", "\n") for key in measures if key not in omitted
-    }
+    shown = [key for key in measures if key not in omitted]
+    headers = [MEASURES[key].brief.replace(" ", "\n") for key in shown]
     has_limit = not has_faults and "limited_by" not in omitted
     table.add_column("protocol", no_wrap=True)
     for header in ("n", "clients"):
         table.add_column(header, justify="right", no_wrap=True)
     for key in swept:
-        values = [getattr(each, key) for each in suite.points()]
+        values = [getattr(each, key) for each in points]
         table.add_column(
             _broken(key),
             justify="left" if isinstance(values[0], str) else "right",
             min_width=_width(key, values, is_alone=len(swept) == 1),
             overflow="fold",
         )
-    for header in [*headers.values(), *(["\N{PLUS-MINUS SIGN}\n%"] if plan else [])]:
+    for header in [*headers, *(["\N{PLUS-MINUS SIGN}\n%"] if plan else [])]:
         table.add_column(header, justify="right", no_wrap=True)
     if has_limit:
         table.add_column("limited\nby", min_width=8, overflow="fold")
     table.add_column("runs", min_width=4, overflow="fold")
-    of_points = [(point, repeats(suite, point)) for point in suite.points()]
+    of_points = [(point, repeats(suite, point)) for point in points]
     found = ([rows.get(run.run_id) for run in runs] for _, runs in of_points)
     counted = summarise([[row for row in ran if row and is_valid(row)] for ran in found])
     for (point, runs), summary in zip(of_points, counted, strict=True):
@@ -210,7 +204,7 @@ def _points_table(suite: Suite, rows: Mapping[str, Row], omitted: Sequence[str])
         ran = [rows.get(run.run_id) for run in runs]
         if plan:  # Their number was not known before.
             ran = [row for row in ran if row] or [None]
-        medians = [brief(summary, measure) for measure in headers]
+        medians = [brief(summary, measure) for measure in shown]
         verdict = _verdict(ran, point.dilation)
         if plan:
             known = plan.point_of(runs[0])

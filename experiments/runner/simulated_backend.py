@@ -71,15 +71,13 @@ def simulate(config: RunConfig, on_progress: Callable[[float], None] | None = No
     `on_progress` is called again and again with the seconds that are simulated.
     """
     try:
-        load, faults = config.workload_config(), config.fault_schedule()
         steady = SteadyWindow.of(config)
-        is_enough = steady.is_enough if steady else None
         measured = simulate_run(
-            load,
+            config.workload_config(),
             config.load_s,
-            faults,
+            config.fault_schedule(),
             config.warmup_s,
-            is_enough,
+            steady.is_enough if steady else None,
             load_store_first=True,
             on_progress=on_progress,
         )

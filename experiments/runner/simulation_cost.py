@@ -128,16 +128,13 @@ def _capacity_rps(config: RunConfig) -> float:
     if config.service in SERVICES.shipped():
         settings["service"] = config.service
     readers = config.replicas if config.reads_from == "any_replica" else 1
-    return readers * _cached_capacity_rps(WorkloadConfig(**settings))
+    return readers * _cached_capacity(WorkloadConfig(**settings)).throughput_rps
 
 
 _CAPACITY_SETTINGS = (*HostLimits.__struct_fields__, *settings_with(Trait.CAPACITY))
 """Those that change the capacity most. Points that differ only in others share its computation."""
 
-
-@cache
-def _cached_capacity_rps(config: WorkloadConfig) -> float:
-    return capacity(config).throughput_rps
+_cached_capacity = cache(capacity)
 
 
 def _work(config: RunConfig, load: _Load) -> Work:

@@ -26,7 +26,7 @@ from experiments.runner.peak_search import PeakPlan, copy_trials, peak_plan
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.progress_display import ProgressDisplay, warn_of_other_version
 from experiments.runner.signals import with_hint
-from experiments.runner.sweep import pending_runs, plan_of, rows_of, run_planned
+from experiments.runner.sweep import pending_runs, plan_of, rows_of, run_all
 from experiments.runner.time_estimate import Corrections, SweepProgress, format_duration
 from experiments.suite import RunSpec, Suite, expand
 from experiments.suite.overrides import Overrides
@@ -141,7 +141,7 @@ def _sweep(  # noqa: PLR0917 # The first six are the same for all sweeps of a su
         for backend, own in backends.backends_for(runs, address, monitor.telemetry, parallel):
             with backend:
                 told = [*shown, *observers]
-                run_planned(suite, own, plan, backend=backend, results=results, observers=told)
+                run_all(suite, own, backend=backend, results=results, observers=told, plan=plan)
 
 
 def announcement(suite: Suite, runs: Sequence[RunSpec], left_s: float) -> str:

@@ -10,6 +10,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, suppress
 from datetime import UTC, datetime
+from itertools import chain
 from typing import Protocol
 
 import msgspec
@@ -36,7 +37,7 @@ from experiments.suite import RunSpec, Suite, expand, run_id_of
 from experiments.suite.revisions import REVISION
 from experiments.suite.run_config import RunConfig, digest_own_files
 
-is_valid = tables.is_valid
+is_valid = tables.is_valid  # For programs of 0.1.0.
 
 _FILES = ("tables", "evidence")
 """The fields of a result that are no columns."""
@@ -152,14 +153,16 @@ def run_all(
     backend: Backend,
     results: ResultsWriter,
     observers: Sequence[SweepObserver] = (),
+    plan: PeakPlan | PrecisionPlan | None = None,
 ) -> None:
-    """Carry out `runs` of `suite` and store each result.
+    """Carry out `runs` of `suite`, and those that a `plan` adds with their results; store each.
 
     Results that were stored before an exception stay. Raises OSError if a result cannot be
     written, and ConnectionFailed if the backend is lost.
     """
     provenance = environment.describe()
-    for run, event in backend.run_all(runs):
+    parts, observers = (plan.parts(runs), [plan, *observers]) if plan else ([runs], observers)
+    for run, event in chain.from_iterable(map(backend.run_all, parts)):
         if isinstance(event, RunResult):
             with signals_deferred():  # The run may have taken minutes.
                 row = _store(suite, run, _of_one_version(run, event), provenance, results)
@@ -173,21 +176,6 @@ def run_all(
                     observer.repeated(run, event)
                 case RunResult():
                     observer.finished(run, row)
-
-
-def run_planned(
-    suite: Suite,
-    runs: Sequence[RunSpec],
-    plan: PeakPlan | PrecisionPlan | None,
-    *,
-    backend: Backend,
-    results: ResultsWriter,
-    observers: Sequence[SweepObserver] = (),
-) -> None:
-    """Carry out `runs` as `run_all` does, and those that a plan adds with their results."""
-    observers = [plan, *observers] if plan else observers
-    for part in plan.parts(runs) if plan else [runs]:
-        run_all(suite, part, backend=backend, results=results, observers=observers)
 
 
 def _of_one_version(run: RunSpec, measured: RunResult) -> RunResult:

@@ -22,11 +22,12 @@ from experiments.results.estimate import is_at_most
 from experiments.results.measures import THROUGHPUT
 from experiments.results.statistics import summarise
 from experiments.results.store import ResultsWriter, Row
+from experiments.results.tables import is_valid
 from experiments.runner.backends import backends_for
 from experiments.runner.peak_search import with_points
 from experiments.runner.signals import with_hint
 from experiments.runner.suite_run import this_command
-from experiments.runner.sweep import is_valid, pending_runs, plan_of, rows_of, run_planned
+from experiments.runner.sweep import pending_runs, plan_of, rows_of, run_all
 from experiments.suite import Suite, repeats
 from experiments.suite.run_config import KINDS, Value
 
@@ -100,18 +101,11 @@ def tune(
 def _parts(suite: Suite) -> Iterator[Suite]:
     """Yield a suite for each case and protocol, with the axes to choose from."""
     for case, settings in (suite.cases or {"": {}}).items():
+        axes = {key: each for key, each in suite.axes.items() if key not in ("protocol", *settings)}
         for protocol in suite.axes.get("protocol", [""]):
-            part = replace(
-                suite,
-                base=suite.base | ({"protocol": protocol} if protocol else {}),
-                axes={
-                    key: values
-                    for key, values in suite.axes.items()
-                    if key != "protocol" and key not in settings
-                },
-                cases={case: settings} if suite.cases else {},
-            )
-            yield _with_own_batches(part)
+            base = suite.base | ({"protocol": protocol} if protocol else {})
+            cases = {case: settings} if suite.cases else {}
+            yield _with_own_batches(replace(suite, base=base, axes=axes, cases=cases))
 
 
 def _with_own_batches(suite: Suite) -> Suite:
@@ -146,11 +140,10 @@ def _search(
             chosen = with_points(suite, points)
             runs = pending_runs(chosen, results)
             repeating = plan_of(chosen, results, runs) if suite.precision else None
-            run_planned(chosen, runs, repeating, backend=backend, results=results)
+            run_all(chosen, runs, backend=backend, results=results, plan=repeating)
             rows = (rows_of(repeats(suite, each), results).values() for each in points)
-            for settings, found in zip(
-                choices, summarise([[*filter(is_valid, each)] for each in rows]), strict=True
-            ):
+            medians = summarise([[*filter(is_valid, each)] for each in rows])
+            for settings, found in zip(choices, medians, strict=True):
                 yield plan.learn(Trial(settings, found[THROUGHPUT], found[_LATENCY], found))
 
 
