@@ -9,69 +9,35 @@ from typing import TYPE_CHECKING
 
 from paxoscope import _own_packages as _own_packages
 from paxoscope import _uncaught as _uncaught
-from experiments import __version__
 from experiments import errors as errors  # Earlier releases had the errors only here.
-from experiments.errors import (
-    ArgumentError,
-    ConnectionFailed,
-    InputError,
-    Interrupted,
-    RunFailed,
-    Terminated,
-    WorkerLost,
-)
 
 if TYPE_CHECKING:
-    from actors.checker.scenarios import Case
-    from actors.protocols.verdict.history_verdict import HistoryVerdict
-    from dashboards.findings import Fact, Findings
-    from dashboards.report.results import Results
-    from experiments.__main__ import main
-    from experiments.analysis.regressions import Comparison
-    from experiments.checking.seeds import CheckResult
-    from experiments.results.calibration_file import Calibration
-    from experiments.results.store import FolderInUse
-    from experiments.results.table_files import ResultsError
-    from experiments.suite.overrides import Setting
-    from experiments.advice.answer import Advice
-    from paxoscope._advice import advise
-    from paxoscope._calibration import calibrate
-    from paxoscope._checks import check, judge
-    from paxoscope._suites import compare, load, run
-    from paxoscope._tables import measurements, runs
+    from actors.checker.scenarios import Case as Case
+    from actors.protocols.verdict.history_verdict import HistoryVerdict as HistoryVerdict
+    from dashboards.findings import Fact as Fact, Findings as Findings
+    from dashboards.report.results import Results as Results
+    from experiments import __version__ as __version__
+    from experiments.__main__ import main as main
+    from experiments.advice.answer import Advice as Advice
+    from experiments.analysis.comparison import Comparison as Comparison
+    from experiments.checking.seeds import CheckResult as CheckResult
+    from experiments.errors import (
+        ArgumentError as ArgumentError,
+        ConnectionFailed as ConnectionFailed,
+        InputError as InputError,
+        Interrupted as Interrupted,
+        RunFailed as RunFailed,
+        Terminated as Terminated,
+        WorkerLost as WorkerLost,
+    )
+    from experiments.results.calibration_file import Calibration as Calibration
+    from experiments.results.store import FolderInUse as FolderInUse
+    from experiments.results.table_files import ResultsError as ResultsError
+    from experiments.suite.overrides import Setting as Setting
+    from paxoscope._checks import check as check, judge as judge
+    from paxoscope._model import advise as advise, calibrate as calibrate
+    from paxoscope._suites import compare as compare, load as load, run as run
+    from paxoscope._tables import measurements as measurements, runs as runs
 else:
-    from paxoscope._on_demand import __dir__ as __dir__
-    from paxoscope._on_demand import __getattr__ as __getattr__
-
-__all__ = [
-    "Advice",
-    "ArgumentError",
-    "Calibration",
-    "Case",
-    "CheckResult",
-    "Comparison",
-    "ConnectionFailed",
-    "Fact",
-    "Findings",
-    "FolderInUse",
-    "HistoryVerdict",
-    "InputError",
-    "Interrupted",
-    "Results",
-    "ResultsError",
-    "RunFailed",
-    "Setting",
-    "Terminated",
-    "WorkerLost",
-    "__version__",
-    "advise",
-    "calibrate",
-    "check",
-    "compare",
-    "judge",
-    "load",
-    "main",
-    "measurements",
-    "run",
-    "runs",
-]
+    from paxoscope._on_demand import PUBLIC as __all__  # noqa: F401, N811 # Python reads it.
+    from paxoscope._on_demand import __dir__ as __dir__, __getattr__ as __getattr__

@@ -7,30 +7,30 @@ imports `paxoscope.protocol` has neither.
 import sys
 from importlib import import_module
 
-_MODULES = {
-    "Advice": "experiments.advice.answer",
-    "Calibration": "experiments.results.calibration_file",
-    "Case": "actors.checker.scenarios",
-    "CheckResult": "experiments.checking.seeds",
-    "Comparison": "experiments.analysis.regressions",
-    "Fact": "dashboards.findings",
-    "Findings": "dashboards.findings",
-    "FolderInUse": "experiments.results.store",
-    "HistoryVerdict": "actors.protocols.verdict.history_verdict",
-    "Results": "dashboards.report.results",
-    "ResultsError": "experiments.results.table_files",
-    "Setting": "experiments.suite.overrides",
-    "advise": "paxoscope._advice",
-    "calibrate": "paxoscope._calibration",
-    "check": "paxoscope._checks",
-    "compare": "paxoscope._suites",
-    "judge": "paxoscope._checks",
-    "load": "paxoscope._suites",
-    "main": "experiments.__main__",
-    "measurements": "paxoscope._tables",
-    "run": "paxoscope._suites",
-    "runs": "paxoscope._tables",
+_NAMES = {
+    "actors.checker.scenarios": "Case",
+    "actors.protocols.verdict.history_verdict": "HistoryVerdict",
+    "dashboards.findings": "Fact Findings",
+    "dashboards.report.results": "Results",
+    "experiments": "__version__",
+    "experiments.__main__": "main",
+    "experiments.advice.answer": "Advice",
+    "experiments.analysis.comparison": "Comparison",
+    "experiments.checking.seeds": "CheckResult",
+    "experiments.errors": "ArgumentError ConnectionFailed InputError Interrupted RunFailed "
+    "Terminated WorkerLost",
+    "experiments.results.calibration_file": "Calibration",
+    "experiments.results.store": "FolderInUse",
+    "experiments.results.table_files": "ResultsError",
+    "experiments.suite.overrides": "Setting",
+    "paxoscope._checks": "check judge",
+    "paxoscope._model": "advise calibrate",
+    "paxoscope._suites": "compare load run",
+    "paxoscope._tables": "measurements runs",
 }
+_MODULES = {name: module for module, names in _NAMES.items() for name in names.split()}
+
+PUBLIC = sorted(_MODULES)
 
 
 def __getattr__(name: str) -> object:

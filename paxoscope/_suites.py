@@ -5,7 +5,7 @@ from os import PathLike, fspath
 from pathlib import Path
 
 from dashboards.report.results import Results
-from experiments.analysis.regressions import THRESHOLD_PERCENT, Comparison
+from experiments.analysis.comparison import THRESHOLD_PERCENT, Comparison
 from experiments.errors import ArgumentError
 from experiments.results import store
 from experiments.runner.signals import signals_as_exceptions

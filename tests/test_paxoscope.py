@@ -3,12 +3,14 @@
 It finds its packages beside others of the same names, or names the others.
 """
 
+import ast
 import inspect
 import os
 import re
 import subprocess
 import sys
 import sysconfig
+from importlib import import_module
 from pathlib import Path
 from typing import Any, get_type_hints
 
@@ -119,6 +121,17 @@ def test_all_public_names_exist_and_the_types_of_functions_are_known_at_run_time
             assert "return" in get_type_hints(found)
     assert get_type_hints(paxoscope.run)["return"] is paxoscope.Results
     assert not hasattr(paxoscope, "lode")
+
+
+def test_type_checkers_see_the_names_that_programs_get() -> None:
+    tree = ast.parse(inspect.getsource(paxoscope))
+    imports = next(each for each in tree.body if isinstance(each, ast.If)).body
+    typed = {
+        name.asname: getattr(import_module(each.module), name.name)
+        for each in imports
+        for name in each.names
+    }
+    assert typed == {name: getattr(paxoscope, name) for name in paxoscope.__all__}
 
 
 def test_programs_of_earlier_releases_find_the_errors_in_their_module() -> None:

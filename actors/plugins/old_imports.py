@@ -54,6 +54,7 @@ MOVED = {
     "experiments.analysis.play_requests": "experiments.teaching.play_requests",
     "experiments.analysis.playground": "experiments.teaching.playground",
     "experiments.analysis.recorded_play": "experiments.teaching.recorded_play",
+    "experiments.analysis.regressions": "experiments.analysis.comparison",
     "experiments.analysis.warm_up": "experiments.results.statistics",
     "experiments.cli.remote_jobs": "experiments.jobs",
     "experiments.region_file": "experiments.suite.region_file",

@@ -11,26 +11,31 @@ because repeats end when their variance happens to be low.
 
 import math
 from collections.abc import Mapping, Sequence
-from typing import Any, Literal, NamedTuple, get_args
+from dataclasses import dataclass
+from numbers import Real
+from typing import Any, Literal, NamedTuple, Self, get_args
 
 import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
+from actors.plugins.spelling import counted
 from actors.protocols.clients.latency_histogram import BUCKET_WIDTH
+from experiments.errors import ArgumentError, InputError
 from experiments.results.estimate import Estimate, judge
 from experiments.results.offered_load import sustained_load
 from experiments.results.peaks import as_asked, without_lower_loads
 from experiments.results.precision import WIDENING, student_t_975
 from experiments.results.statistics import POINT, Interval, summarise
 from experiments.results.store import CONFIGURATION_COLUMNS, Row
-from experiments.results.tables import failure_reason
-from experiments.runner.sweep import is_valid
+from experiments.results.tables import failure_reason, is_valid
 from experiments.suite import DEFAULT_POINT_KEYS
 from experiments.suite.run_config import NAMES, format_value
 
 THRESHOLD = 0.05
 """The default share by which a point may become worse."""
+
+THRESHOLD_PERCENT = 100 * THRESHOLD
 
 REPEATS_MIN = 2
 """Valid repeats that each side needs for an interval."""
@@ -61,6 +66,46 @@ _SETTINGS = (*DEFAULT_POINT_KEYS, *CONFIGURATION_COLUMNS)
 
 _Point = tuple[Any, ...]
 _Run = dict[Any, Any]
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class Comparison:
+    """Two result sets, A and B, point by point. It is false if a point is lost or worse in B."""
+
+    points: pd.DataFrame
+    """A row for each point, worst first: its `verdict`, and each measure with its change."""
+    changes: pd.DataFrame
+    """The settings, code, versions and machine that differ between A and B."""
+    threshold_percent: float
+
+    @classmethod
+    def of(cls, runs_a: pd.DataFrame, runs_b: pd.DataFrame, threshold_percent: float) -> Self:
+        """Compare two tables of runs. Raise InputError if they have no point in common."""
+        if not (isinstance(threshold_percent, Real) and 0 <= threshold_percent < math.inf):
+            raise ArgumentError("threshold", threshold_percent, "must be a number from 0")
+        points = compare(runs_a, runs_b, threshold_percent / 100)
+        if reason := why_not_comparable(points, runs_a, runs_b):
+            raise InputError(f"A and B have no point in common{reason}")
+        return cls(points, changes(runs_a, runs_b), threshold_percent)
+
+    @property
+    def regressions(self) -> pd.DataFrame:
+        """The points that are lost or worse in B."""
+        return self.points[self.points["verdict"].isin(REGRESSIONS)]
+
+    @property
+    def summary(self) -> str:
+        """How many points have each verdict."""
+        counts, total = self.points["verdict"].value_counts(), len(self.points)
+        found = ", ".join(f"{counts[each]} {each}" for each in VERDICTS if each in counts)
+        return f"{counted(total, 'point')}: {found} (threshold {self.threshold_percent:g}%)."
+
+    def __bool__(self) -> bool:
+        return self.regressions.empty
+
+    def __repr__(self) -> str:
+        worse = self.regressions["verdict"] + ": " + self.regressions["point"]
+        return "\n".join([self.summary, *worse])
 
 
 def compare(
@@ -202,11 +247,10 @@ def _sides(of_points: Sequence[Sequence[_Run]]) -> list[_Side]:
 def _compared(keys: Sequence[str], a: _Side, b: _Side, threshold: float) -> Row:
     """Return the row of a point; one side may have no runs."""
     first = (a.runs or b.runs)[0]
+    settings = (f"{key}={format_value(first[key])}" for key in keys or DEFAULT_POINT_KEYS)
     failures = [failure_reason(run) for run in b.runs if not is_valid(run)]
     row: Row = {
-        "point": " ".join(
-            f"{key}={format_value(first[key])}" for key in keys or DEFAULT_POINT_KEYS
-        ),
+        "point": " ".join(settings),
         **{key: first[key] for key in keys},
         "runs_a": len(a.runs),
         "runs_b": len(b.runs),

@@ -12,7 +12,6 @@ from rich.table import Table
 from rich.text import Text
 
 from experiments.analysis import comparison
-from experiments.analysis.regressions import Comparison
 from experiments.analysis.result_checks import at_percentile, check_comparable, check_results
 from experiments.cli.run import warnings_table
 from experiments.errors import EXIT_FAILED
@@ -36,7 +35,7 @@ _Point = Mapping[Hashable, Any]
 def run(folder_a: Path, folder_b: Path, threshold_percent: float) -> int:
     """Compare two result folders and print the result; return 1 if B is worse, else 0."""
     runs_a, runs_b = store.runs(folder_a), store.runs(folder_b)
-    compared = Comparison.of(runs_a, runs_b, threshold_percent)
+    compared = comparison.Comparison.of(runs_a, runs_b, threshold_percent)
     console = Terminal(width=_WIDTH)
     for part in (
         _header({"A": (folder_a, runs_a), "B": (folder_b, runs_b)}),
@@ -127,7 +126,7 @@ def _warnings(sides: Mapping[str, pd.DataFrame]) -> Iterator[RenderableType]:
             yield Padding(warnings_table(f"Warnings about {name}", warnings), (1, 0, 0, 0))
 
 
-def _totals(compared: Comparison) -> RenderableType:
+def _totals(compared: comparison.Comparison) -> RenderableType:
     verdicts = {*compared.points["verdict"]}
     meanings = [f"\n{each}: {meaning}." for each, meaning in _MEANINGS.items() if each in verdicts]
     return Text.assemble((f"\n{compared.summary}", "bold" if compared else "bold red"), *meanings)
