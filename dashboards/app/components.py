@@ -1,6 +1,6 @@
 """Components that several pages use: graphs, tables, links, alerts and warning badges."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote, urlencode
@@ -83,6 +83,19 @@ def report_link(name: str) -> Any:
     return link("Report", f"/report/{quote(name) if name != '.' else ''}", loads=True)
 
 
+def note(text: Any, **props: Any) -> Any:
+    """Return a remark in small grey type, such as how to read a figure."""
+    return dmc.Text(text, c="dimmed", size="sm", **props)
+
+
+def select(select_id: Any, label: str, names: Mapping[str, str], value: Any, **props: Any) -> Any:
+    """Return a choice of exactly one of some values. `names` has the text of each."""
+    data = [{"value": each, "label": name} for each, name in names.items()]
+    return dmc.Select(
+        id=select_id, label=label, data=data, value=value, allowDeselect=False, **props
+    )
+
+
 def table(head: Sequence[str], rows: Iterable[Sequence[Any]]) -> Any:
     """Return a table; cells are texts or numbers."""
     return dmc.Table(
@@ -138,15 +151,8 @@ def warnings_alert(warnings: pd.DataFrame) -> Any | None:
 
 def tile(title: str, text: str, *badges: Any) -> Any:
     """Return a card with a number. The badges are beside its title."""
-    head = [dmc.Text(title, c="dimmed", size="sm"), *badges]
-    return dmc.Paper(
-        [
-            dmc.Group(head, justify="space-between", wrap="nowrap"),
-            dmc.Text(text, fw=650, size="lg"),
-        ],
-        withBorder=True,
-        p="sm",
-    )
+    head = dmc.Group([note(title), *badges], justify="space-between", wrap="nowrap")
+    return dmc.Paper([head, dmc.Text(text, fw=650, size="lg")], withBorder=True, p="sm")
 
 
 # --- Warning badges -----------------------------------------------------------------------------

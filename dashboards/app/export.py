@@ -65,12 +65,8 @@ def connect(app: Dash) -> None:
         Output("export-file", "data"), Input("export-data", "data"), prevent_initial_call=True
     )
     def send(exported: Mapping[str, Any]) -> dict[str, str]:
-        table = figure_to_table(exported["figure"])
-        return {
-            "content": to_csv(table),
-            "filename": f"{exported['name']}.csv",
-            "type": "text/csv",
-        }
+        content = to_csv(figure_to_table(exported["figure"]))
+        return {"content": content, "filename": f"{exported['name']}.csv", "type": "text/csv"}
 
 
 # --- Code ---------------------------------------------------------------------------------------
@@ -146,38 +142,21 @@ def _points(trace: Json, layout: Json) -> pd.DataFrame:
     x_title, y_title = (_title(layout, axis) or axis[0] for axis in axes)
     x, y = (plain_values(trace.get(key, [])) for key in "xy")
     if trace["type"] == "heatmap":
-        return _cells(trace, x, y, (x_title, y_title))
-    table = pd.DataFrame(
-        {
-            x_title: x,
-            **_error_bars(trace, "x", x_title, x),
-            y_title: y,
-            **_error_bars(trace, "y", y_title, y),
-        }
-    )
+        scale = plain_text(trace.get("colorbar", {}).get("title", {}).get("text", ""))
+        cells = {x_title: np.tile(x, len(y)), y_title: np.repeat(y, len(x))}
+        return pd.DataFrame(cells | {scale or "z": plain_values(trace["z"]).ravel()})
+    table = pd.DataFrame(_columns(trace, "x", x_title, x) | _columns(trace, "y", y_title, y))
     return table.dropna(subset=[x_title, y_title], how="all")
 
 
-def _cells(
-    trace: Json, x: np.ndarray[Any, Any], y: np.ndarray[Any, Any], titles: Sequence[str]
-) -> pd.DataFrame:
-    z = plain_values(trace["z"])
-    table = pd.DataFrame(
-        {titles[0]: np.tile(x, len(y)), titles[1]: np.repeat(y, len(x)), "z": z.ravel()}
-    )
-    scale = plain_text(trace.get("colorbar", {}).get("title", {}).get("text", ""))
-    return table.rename(columns={"z": scale or "z"})
-
-
-def _error_bars(
-    trace: Json, axis: str, title: str, values: np.ndarray[Any, Any]
-) -> dict[str, np.ndarray[Any, Any]]:
+def _columns(trace: Json, axis: str, title: str, values: Any) -> dict[str, Any]:
+    """Return the column of an axis and, if it has error bars, those of their ends."""
     bars = trace.get(f"error_{axis}", {})
     if "array" not in bars or not bars.get("visible", True):
-        return {}
+        return {title: values}
     above = plain_values(bars["array"])
     below = plain_values(bars.get("arrayminus", bars["array"]))
-    return {f"{title}, low": values - below, f"{title}, high": values + above}
+    return {title: values, f"{title}, low": values - below, f"{title}, high": values + above}
 
 
 # --- Axes ---------------------------------------------------------------------------------------

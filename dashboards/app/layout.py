@@ -13,6 +13,7 @@ from flask import Response, request
 from packaging.version import Version
 
 from dashboards.app import export
+from dashboards.app.components import note
 from dashboards.report import plotly_script
 from dashboards.style import theme
 
@@ -88,6 +89,8 @@ def _scheme_css(name: str, scheme: theme.Scheme) -> str:
 
 def layout(root: Path) -> Any:
     """Return the frame. A callback fills its components `page`, `links` and `title`."""
+    # With a hidden graph, the browser loads its code before the first page arrives.
+    hidden = dcc.Graph(style={"display": "none"})
     return dmc.MantineProvider(
         [
             dcc.Location(id="address", refresh="callback-nav"),
@@ -103,7 +106,7 @@ def layout(root: Path) -> Any:
                 [
                     dmc.AppShellHeader(_head(root)),
                     dmc.AppShellMain(
-                        dmc.Box(_preload_graph(), id="page", maw=_WIDTH_MAX_PIXELS, mx="auto"),
+                        dmc.Box(hidden, id="page", maw=_WIDTH_MAX_PIXELS, mx="auto"),
                         id="content",
                         tabIndex=-1,
                     ),
@@ -134,11 +137,6 @@ def _generator_runtime() -> str:
     script = path.read_text(encoding="utf-8")
     module = re.findall(r"(\d+):\[function", script.partition("regeneratorRuntime=")[0])[-1]
     return re.sub(r"\[\d+\]\);\s*$", f"[{module}]);", script)
-
-
-def _preload_graph() -> Any:
-    """Return a hidden graph, so that the browser loads its code before the first page arrives."""
-    return dcc.Graph(style={"display": "none"})
 
 
 def links(pages: Iterable[tuple[str, str]], current: str | None) -> list[Any]:
@@ -186,15 +184,7 @@ def _head(root: Path) -> Any:
                 visibleFrom="xs",
             ),
             html.Nav(dmc.Group(id="links", gap="md", wrap="nowrap"), **label),
-            dmc.Text(
-                f"folder: {root}",
-                c="dimmed",
-                size="sm",
-                ml="auto",
-                truncate="start",
-                maw="40%",
-                visibleFrom="sm",
-            ),
+            note(f"folder: {root}", ml="auto", truncate="start", maw="40%", visibleFrom="sm"),
             dmc.ColorSchemeToggle(
                 lightIcon="\N{BLACK SUN WITH RAYS}",
                 darkIcon="\N{LAST QUARTER MOON}",

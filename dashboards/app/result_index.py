@@ -5,7 +5,7 @@ Names that lead out of the root are refused.
 
 import os
 import time
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import cached_property
 from hashlib import blake2b
@@ -97,19 +97,23 @@ class ResultIndex:
         names = self._names(RUNS_FILE)
         return [Folder(_printable(name), self._problem(name)) for name in names]
 
+    def readable(self) -> list[str]:
+        """Return the names of the `folders` that can be read."""
+        return [folder.name for folder in self.folders() if not folder.problem]
+
     def runs(self, names: Iterable[str]) -> pd.DataFrame:
         """Return the runs of folders, with their `folder` and the id of their `point`.
 
         Folders that cannot be read are left out. If none is left, the table has no columns.
         """
-        return _concat(dict(self._readable(names)), lambda read: read.runs).reset_index(drop=True)
+        return _concat(each.runs for each in self._read_all(names)).reset_index(drop=True)
 
     def points(self, names: Iterable[str]) -> pd.DataFrame:
         """Return the points of folders as `statistics.aggregate_repeats` does, with their `folder`.
 
         The index holds the id of each point. It stays the same when runs are added.
         """
-        return _concat(dict(self._readable(names)), lambda read: read.points)
+        return _concat(each.points for each in self._read_all(names))
 
     def findings(self, name: str) -> Findings:
         """Return the findings of a folder. Raises ResultsError if it cannot be read."""
@@ -129,12 +133,12 @@ class ResultIndex:
         `result_checks.check_results` checks each folder by itself, because runs of different
         folders are not repeats of each other. Only the rule about mixed frames compares folders.
         """
-        folders = dict(self._readable(names))  # Read once, as a folder may be deleted meanwhile.
+        folders = [*self._read_all(names)]  # Read once, as a folder may be deleted meanwhile.
         if not folders:
             return pd.DataFrame(columns=["folder", "point", *COLUMNS])
-        found = at_percentile(_concat(folders, lambda read: read.warnings), percentile)
+        found = at_percentile(_concat(each.warnings for each in folders), percentile)
         if len(folders) > 1:
-            runs = _concat(folders, lambda read: read.runs).reset_index(drop=True)
+            runs = _concat(each.runs for each in folders).reset_index(drop=True)
             mixed = check_comparable(runs).join(runs["point"])
             found = pd.concat([found[found["rule"] != MIXED_FRAMES], mixed], ignore_index=True)
         return found
@@ -186,8 +190,12 @@ class ResultIndex:
 
     def _names(self, file: str) -> list[str]:
         """Return the names of the folders that hold a file, the latest file first."""
-        found = (folder / file for folder, files in self._walk() if file in files)
-        return [path.parent.relative_to(self.root).as_posix() for path in _latest_first(found)]
+        written_s = {}
+        for folder in (folder for folder, files in self._walk() if file in files):
+            name = folder.relative_to(self.root).as_posix()
+            with suppress(OSError):  # It was deleted after the search, or is a broken link.
+                written_s[name] = (folder / file).stat().st_mtime
+        return sorted(written_s, key=lambda name: written_s[name], reverse=True)
 
     def _walk(self) -> Iterator[tuple[Path, list[str]]]:
         for name, below, files in os.walk(self.root):
@@ -204,12 +212,10 @@ class ResultIndex:
             return str(error)
         return ""
 
-    def _readable(self, names: Iterable[str]) -> Iterator[tuple[str, _CachedFolder]]:
+    def _read_all(self, names: Iterable[str]) -> Iterator[_CachedFolder]:
         for name in dict.fromkeys(names):
-            try:
-                yield name, self._read(name)
-            except ResultsError:
-                continue
+            with suppress(ResultsError):
+                yield self._read(name)
 
     def _read(self, name: str) -> _CachedFolder:
         """Read a folder once for each request: it may change or vanish while a page is built."""
@@ -241,11 +247,9 @@ def _printable(name: str) -> str:
     return name.encode(errors="backslashreplace").decode()
 
 
-def _concat(
-    folders: Mapping[str, _CachedFolder], table: Callable[[_CachedFolder], pd.DataFrame]
-) -> pd.DataFrame:
-    tables = [*map(table, folders.values())]
-    return pd.concat(tables) if len(tables) > 1 else next(iter(tables), pd.DataFrame())
+def _concat(tables: Iterable[pd.DataFrame]) -> pd.DataFrame:
+    first, *others = [*tables] or [pd.DataFrame()]
+    return pd.concat([first, *others]) if others else first
 
 
 def _point_ids(folder: str, table: pd.DataFrame) -> list[str]:
@@ -261,14 +265,6 @@ def _point_ids(folder: str, table: pd.DataFrame) -> list[str]:
         added = [pair for pair in zip(NEW_SETTINGS, newer, strict=True) if pair not in default]
         names.append(repr((folder, settings, *added)))
     return [blake2b(name.encode(), digest_size=8).hexdigest() for name in names]
-
-
-def _latest_first(paths: Iterable[Path]) -> list[Path]:
-    written_s = {}
-    for path in paths:
-        with suppress(OSError):  # It was deleted after the search, or is a broken link.
-            written_s[path] = path.stat().st_mtime
-    return sorted(written_s, key=lambda path: written_s[path], reverse=True)
 
 
 # --- Running sweeps -----------------------------------------------------------------------------

@@ -136,9 +136,12 @@ def serve(root: Path, host: str, port: int, page: str = "") -> NoReturn:
     with _listen(host, port) as listening:
         results = ResultIndex(root)
         reader = read_ahead(results)
-        app = create(results, _allowed_host_names(host))
-        if not _is_loopback(host):
-            _warn(host)
+        # `host` may be any loopback address. No foreign website has such a name.
+        names = (*security.LOOPBACK_NAMES, host.lower()) if _is_loopback(host) else None
+        app = create(results, names)
+        if names is None:
+            risk = "can read all these results, and start simulations: there is no password"
+            print(f"paxoscope: whoever can reach {host} {risk}", file=sys.stderr)
         name = f"[{host}]" if ":" in host else host
         print(f"dashboard: http://{name}:{listening.getsockname()[1]}/{page}", flush=True)
         serve_requests(app.server, listening)
@@ -177,25 +180,11 @@ def _listen(host: str, port: int) -> socket.socket:
         raise InputError(f"cannot serve at {host}, port {port}: {reason}{hint}") from error
 
 
-def _allowed_host_names(host: str) -> Sequence[str] | None:
-    """Return the host names that requests may use; None for any."""
-    # `host` may be any loopback address. No foreign website has such a name.
-    return (*security.LOOPBACK_NAMES, host.lower()) if _is_loopback(host) else None
-
-
 def _is_loopback(host: str) -> bool:
     try:
         return ipaddress.ip_address(host).is_loopback
     except ValueError:
         return host == "localhost"
-
-
-def _warn(host: str) -> None:
-    print(
-        f"paxoscope: whoever can reach {host} can read all these results, and start simulations: "
-        "there is no password",
-        file=sys.stderr,
-    )
 
 
 def _signals_raise() -> list[KeyboardInterrupt]:

@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
+from dashboards.findings.comparison import limits_of
 from dashboards.style import theme
 from dashboards.style.markup import listed
 from experiments.results import limits
@@ -30,7 +31,7 @@ def explain(run: Mapping[Any, Any], counters: pd.DataFrame) -> BottleneckSummary
     `run` is a row of the table of runs, and `counters` are the counters of that run.
     """
     used = usage_by_host(counters, *measured_window(run))
-    has = {measure: most for measure, most in capacities(run).items() if math.isfinite(most)}
+    has = limits_of(run)
     if has:
         # The measured throughput can slightly exceed the computed capacity. An unknown one is nan.
         reached = min(run["throughput_rps"] / run["capacity_rps"], 1.0)

@@ -2,7 +2,7 @@
 
 import math
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
 
@@ -10,12 +10,9 @@ import pandas as pd
 
 from dashboards.plots.curves import Curve, split_into_curves
 from experiments.results.estimate import Contrast, contrast
-from experiments.results.limits import is_peak, own_capacities
+from experiments.results.limits import Row, is_peak, own_capacities
 from experiments.results.measures import THROUGHPUT
 from experiments.results.peaks import AT, as_asked, has_peaks
-
-Row = Mapping[Hashable, Any]
-"""A row of `experiments.results.statistics.aggregate_repeats`."""
 
 LOADS = {"clients": "clients", "arrival_rate_rps": "requests/s offered"}
 """Settings that define the load, with their units."""
@@ -24,9 +21,9 @@ VARIED = {**LOADS, "replicas": "hosts", "request_bytes": "bytes of payload"}
 """Settings that can be on the horizontal axis, with their units."""
 
 
-def has_limits(point: Row) -> bool:
-    """Return whether each host had its own limits."""
-    return any(map(math.isfinite, own_capacities(point).values()))
+def limits_of(point: Row) -> dict[str, float]:
+    """Return those `own_capacities` of each host that are limited. There may be none."""
+    return {usage: most for usage, most in own_capacities(point).items() if math.isfinite(most)}
 
 
 class Comparison(NamedTuple):
@@ -69,7 +66,7 @@ class Comparison(NamedTuple):
     @property
     def is_limited(self) -> bool:
         """Whether each host had its own limits."""
-        return has_limits(self.slower)
+        return bool(limits_of(self.slower))
 
     @property
     def limits(self) -> tuple[Row, Row]:

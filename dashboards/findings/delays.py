@@ -10,7 +10,6 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from dashboards.findings.comparison import Row
 from dashboards.findings.last_suite import accepted_p99_ms
 from dashboards.findings.study import Fact, Findings, Study
 from dashboards.findings.words import (
@@ -29,6 +28,7 @@ from dashboards.style.markup import listed
 from experiments.analysis.fault_words import first_verb
 from experiments.results import statistics, store
 from experiments.results.estimate import leading, ranked
+from experiments.results.limits import Row
 from experiments.results.measures import MEAN_LATENCY, MEASURES, WAIT
 from experiments.results.variants import with_variants
 
@@ -75,11 +75,10 @@ def _fact(title: str, lineup: _Lineup, measure: str, text: str, points: pd.DataF
 def _findings(facts: Sequence[tuple[Fact, str]], first: _Lineup) -> Findings:
     """Return findings whose sentence is the first of some facts, each with its measure."""
     (main, measure), *others = facts
-    names = {WAIT: "longest wait for a reply"}
-    sentence = f"{main.title}, the {names.get(measure, MEASURES[measure].name)} is {main.value}."
+    names = {key: each.name for key, each in MEASURES.items()} | {WAIT: "longest wait for a reply"}
+    sentence = f"{main.title}, the {names[measure]} is {main.value}."
     explained = [
-        each._replace(text=f"This is the {names.get(key, MEASURES[key].name)}. {each.text}".strip())
-        for each, key in others
+        each._replace(text=f"This is the {names[key]}. {each.text}".strip()) for each, key in others
     ]
     return Findings(sentence, main.text, explained, conditions=conditions_of(first.points))
 

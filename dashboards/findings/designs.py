@@ -2,7 +2,6 @@
 
 from collections.abc import Sequence
 
-from dashboards.findings.comparison import Row
 from dashboards.findings.facts import NO_PEAK
 from dashboards.findings.relief import usual_hosts
 from dashboards.findings.study import Fact, Findings, Study
@@ -10,7 +9,7 @@ from dashboards.findings.words import best_in_words, conditions_of, price_of, ra
 from dashboards.plots.designs import Panel, classified
 from experiments.results.estimate import contrast, ranked
 from experiments.results.guarantees import given_up
-from experiments.results.limits import is_peak
+from experiments.results.limits import Row, is_peak
 from experiments.results.measures import THROUGHPUT
 
 _CONDITIONS = ("request_bytes", "faults", "regions", "arrival_rate_rps", "kv_conflict_fraction")

@@ -10,7 +10,6 @@ import pandas as pd
 from dashboards.findings.comparison import (
     LOADS,
     Comparison,
-    Row,
     common_values,
     compare_by_value,
     compare_curves,
@@ -31,11 +30,12 @@ from dashboards.findings.words import (
     with_value,
 )
 from dashboards.plots.curves import Curve
+from dashboards.plots.latency import with_most_hosts
 from dashboards.style import theme
 from dashboards.style.markup import listed
 from dashboards.style.setting_labels import sized_item
 from experiments.results.estimate import SAME_SHARE, contrast, leading
-from experiments.results.limits import is_peak
+from experiments.results.limits import Row, is_peak
 from experiments.results.measures import MEAN_LATENCY as LATENCY
 from experiments.results.measures import THROUGHPUT
 from experiments.results.offered_load import sustained_load
@@ -72,7 +72,7 @@ def fastest(points: pd.DataFrame) -> str:
 
 
 def _fastest_by_size(points: pd.DataFrame) -> dict[str, list[Any]]:
-    most = points[points["replicas"] == points["replicas"].max()].dropna(subset=THROUGHPUT)
+    most = with_most_hosts(points).dropna(subset=THROUGHPUT)
     sizes = defaultdict(list)
     for size, rows in most.groupby("request_bytes"):
         names = map(name_of, leading(rows.to_dict("records"), THROUGHPUT))

@@ -7,10 +7,11 @@ from pathlib import Path
 
 import msgspec
 
-from dashboards.findings.comparison import Row, has_limits
+from dashboards.findings.comparison import limits_of
 from dashboards.findings.words import name_of
 from dashboards.style.markup import listed
 from experiments.results import limits, store
+from experiments.results.limits import Row
 from experiments.suite import AUTO, Suite
 from experiments.suite.run_config import THROTTLES
 
@@ -44,7 +45,7 @@ def how_to_reach_peaks(points: Sequence[Row], folder: Path | None) -> str:
                 "To compare peaks, give each host resources of its own: use a cluster, or a test "
                 "bed with paxoscope testbed run --rate-mbit-s 10."
             )
-        if all(map(has_limits, missed)):
+        if all(map(limits_of, missed)):
             return (
                 "To compare peaks, run it again on an idle machine, or in virtual time with "
                 "--set backend=simulation."

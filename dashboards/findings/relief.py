@@ -93,13 +93,9 @@ def _by_network(cells: pd.DataFrame) -> Iterator[_Gain]:
         times = float(helped[GAIN].max()) if len(helped) else 0.0
         sizes = f"{helped['request_bytes'].min():,} bytes or more" if len(helped) else ""
         sizes = "any size" if len(helped) == len(rows) else sizes
-        name = network_name(float(str(network)))
-        yield _Gain(
-            name,
-            times,
-            not rows["limited_by"].isin(RESOURCES).all(),
-            f"for {sized_item(rows['service'])}s of {sizes}" if sizes else "",
-        )
+        is_bound = not rows["limited_by"].isin(RESOURCES).all()
+        requests = f"for {sized_item(rows['service'])}s of {sizes}" if sizes else ""
+        yield _Gain(network_name(float(str(network))), times, is_bound, requests)
 
 
 def _gain_in_words(cells: pd.DataFrame) -> str:

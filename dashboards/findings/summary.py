@@ -8,7 +8,6 @@ import math
 from contextlib import suppress
 from pathlib import Path
 
-import numpy as np
 import pandas as pd
 
 from dashboards.findings.comparison import Comparison, compare, compare_best_settings
@@ -16,13 +15,13 @@ from dashboards.findings.last_suite import accepted_p99_ms, is_of_last_suite
 from dashboards.findings.questions import answer
 from dashboards.findings.study import Findings, Study
 from dashboards.findings.words import conditions_of, hosts_of, name_of, settings_of, with_names
-from dashboards.plots.curves import rows_of, split_into_curves
+from dashboards.plots.curves import matching, split_into_curves
 from dashboards.plots.designs import designs
 from dashboards.plots.tuning import has_many_settings, within_bound
 from dashboards.style.phrases import checked_replies
 from experiments.advice.answer import Advice
 from experiments.results.health import trouble
-from experiments.results.statistics import POINT, is_valid
+from experiments.results.statistics import is_valid
 from experiments.results.store import ResultsError
 from experiments.results.tables import OK
 from experiments.results.variants import with_variants
@@ -42,9 +41,7 @@ def find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None = None) -
     if folder and len(runs) and accepted_p99_ms(folder) == math.inf:
         last = runs[is_of_last_suite(runs, folder)]
         if 0 < len(last) < len(runs):
-            settings = {*rows_of(last, POINT)}
-            of_last = np.array([each in settings for each in rows_of(points, POINT)], bool)
-            found = _find(last, points[of_last], folder)
+            found = _find(last, matching(points, last), folder)
             if found.comparison:
                 others = len(runs) - len(last)
                 noun, verb = ("run", "is") if others == 1 else ("runs", "are")

@@ -7,10 +7,11 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 
-from dashboards.findings.bottleneck import RESOURCES, capacities
-from dashboards.findings.comparison import Comparison
+from dashboards.findings.comparison import Comparison, limits_of
+from dashboards.plots.curves import matching
 from experiments.results import store
-from experiments.results.statistics import POINT, is_valid, medians, usage_by_run
+from experiments.results.limits import RESOURCE_OF_USAGE
+from experiments.results.statistics import is_valid, medians, usage_by_run
 from experiments.results.variants import with_variants
 
 
@@ -27,13 +28,8 @@ class HostLoad(NamedTuple):
 
 def compared_runs(runs: pd.DataFrame, comparison: Comparison) -> pd.DataFrame:
     """Return the valid runs of the two compared points."""
-    valid = with_variants(runs[is_valid(runs)])
-    settings = valid[[*POINT]].to_numpy(object)  # Much faster than column by column.
-    wanted = [[point[key] for key in POINT] for point in (comparison.slower, comparison.faster)]
-    found: list[pd.DataFrame] = [
-        valid[(settings == each).all(axis=1)] for each in np.array(wanted, object)
-    ]
-    return pd.concat(found)
+    valid, points = with_variants(runs[is_valid(runs)]), (comparison.slower, comparison.faster)
+    return pd.concat(matching(valid, pd.DataFrame([point])) for point in points)
 
 
 def read_load(folder: Path, runs: pd.DataFrame, comparison: Comparison) -> HostLoad:
@@ -48,9 +44,8 @@ def host_load(runs: pd.DataFrame, counters: pd.DataFrame) -> HostLoad:
     This is the resource with the highest utilisation, or the CPU without limits. `runs` are
     `compared_runs`, and `counters` are their counters.
     """
-    has = capacities(runs.iloc[0].to_dict())
+    limited = limits_of(runs.iloc[0].to_dict())
     hosts = usage_by_run(runs, counters).merge(runs[["run_id", "protocol"]], on="run_id")
-    limited = {key: most for key, most in has.items() if math.isfinite(most)}
     shares = hosts[["cpu_cores"]]
     if limited:
         shares = 100 * hosts[[*limited]] / pd.Series(limited)
@@ -60,7 +55,7 @@ def host_load(runs: pd.DataFrame, counters: pd.DataFrame) -> HostLoad:
     hosts = hosts.assign(
         # Modelled usage includes work that has only begun, so it can slightly exceed the capacity.
         used=used.clip(max=100.0 if limited else math.inf),
-        resource=[RESOURCES[str(each)].name for each in measures],
+        resource=[RESOURCE_OF_USAGE[str(each)].name for each in measures],
     )
     keys = ["protocol", "resource", "leads"]
     means = hosts.groupby([*keys, "run_id"])["used"].mean().reset_index()

@@ -7,7 +7,7 @@ from html import unescape
 
 import pandas as pd
 
-from dashboards.findings.comparison import VARIED, Comparison, Row, protocols_of
+from dashboards.findings.comparison import VARIED, Comparison, protocols_of
 from dashboards.plots.curves import split_into_curves, varying_settings
 from dashboards.style import theme
 from dashboards.style.markup import listed
@@ -16,7 +16,7 @@ from dashboards.style.setting_labels import sized_item
 from experiments.analysis.fault_words import only_slows
 from experiments.results.estimate import SAME_SHARE, Contrast, contrast, in_words, leading, ranked
 from experiments.results.guarantees import given_up
-from experiments.results.limits import better_options, own_capacities
+from experiments.results.limits import Row, better_options, own_capacities
 from experiments.results.statistics import has_single_leader
 from experiments.suite.run_config import config_of
 

@@ -67,27 +67,16 @@ def write(folder: Path, out: Path, width_cm: float) -> None:
 
 def _latex(folder: Path, runs: pd.DataFrame, about: Mapping[str, str]) -> str:
     """Return the methods, the table and the figures, whose captions `about` has by name."""
-    return "\n".join(
-        [
-            f"{methods(runs, LATEX, folder)}\n",
-            _float("table*", to_latex(result_table(runs)), captions.of_table(runs)),
-            *(
-                _float("figure", f"\\includegraphics{{{name}}}\n", text)
-                for name, text in about.items()
-            ),
-        ]
-    )
+    table = _float("table*", to_latex(result_table(runs)), captions.of_table(runs))
+    drawn = (_float("figure", f"\\includegraphics{{{name}}}\n", about[name]) for name in about)
+    return "\n".join([f"{methods(runs, LATEX, folder)}\n", table, *drawn])
 
 
 def _markdown(folder: Path, runs: pd.DataFrame, about: Mapping[str, str]) -> str:
     """Return the same as `_latex`, for Pandoc."""
-    return "\n".join(
-        [
-            f"{methods(runs, MARKDOWN, folder)}\n",
-            f"{to_markdown(result_table(runs))}\n: {markdown_text(captions.of_table(runs))}\n",
-            *(f"![{markdown_text(text)}]({name}.pdf)\n" for name, text in about.items()),
-        ]
-    )
+    table = f"{to_markdown(result_table(runs))}\n: {markdown_text(captions.of_table(runs))}\n"
+    drawn = (f"![{markdown_text(about[name])}]({name}.pdf)\n" for name in about)
+    return "\n".join([f"{methods(runs, MARKDOWN, folder)}\n", table, *drawn])
 
 
 def _source(folder: Path) -> str:

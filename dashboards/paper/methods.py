@@ -21,6 +21,7 @@ from dashboards.paper import (
 )
 from dashboards.paper.message_sizes import with_message_sizes
 from dashboards.paper.references import Language, cite
+from dashboards.paper.wording import protocol_names
 from dashboards.style import theme
 from dashboards.style.phrases import count, values
 from dashboards.style.setting_labels import defaults
@@ -84,7 +85,7 @@ def _groups(runs: pd.DataFrame) -> Iterator[str]:
 def _former_elections(runs: pd.DataFrame) -> Iterator[str]:
     former = runs[runs["protocol"].isin(RAFT_PROTOCOLS) & (runs["revision"] == 0)]
     if len(former):
-        names = listed(map(theme.protocol_name, sorted(former["protocol"].unique())))
+        names = protocol_names(former)
         yield f"In {names}, replicas became candidates in turn, and not after random timeouts."
 
 

@@ -12,6 +12,7 @@ from dashboards.plots.curves import (
     Curve,
     grouped_bars,
     groups_layout,
+    guide,
     legend_entry,
     measure_axis,
     measured_line,
@@ -23,6 +24,7 @@ from experiments.suite.run_config import DECLARED
 
 CAPACITY_LABEL = "computed limit"
 
+_THIN = {"dash": "dot", "width": 1.2}
 _LOGARITHMIC = ("clients", "request_bytes", "batch_bytes_max")
 _LARGE = (THROUGHPUT, "in_flight", "arrival_rate_rps", *_LOGARITHMIC)
 
@@ -117,7 +119,7 @@ def lines(
         figure.update_yaxes(y.layout(alike.to_frame(y.column)), **place)
     theme.deduplicate_legend(figure)
     if any(trace.name.endswith(CAPACITY_LABEL) for trace in figure.data):
-        figure.add_trace(legend_entry(CAPACITY_LABEL, line=_thin_line(theme.MUTED)))
+        figure.add_trace(legend_entry(CAPACITY_LABEL, line=_THIN))
     figure.update_xaxes(x.layout(pd.concat(each.points[[x.column]] for each in panels)))
     return _with_outer_titles(figure, places)
 
@@ -169,20 +171,8 @@ def _has(curve: Curve, column: str) -> bool:
     return bool(np.isfinite(curve.rows[column].to_numpy(float)).any())
 
 
-def _capacity_line(curve: Curve, x: str) -> dict[str, Any]:
+def _capacity_line(curve: Curve, x: str) -> go.Scatter:
     """Return the computed limit of a curve. The legend shows and hides both together."""
-    return {
-        "type": "scatter",
-        "x": curve.rows[x].tolist(),
-        "y": curve.rows["capacity_rps"].tolist(),
-        "mode": "lines",
-        "name": f"{curve.name}, {CAPACITY_LABEL}",
-        "legendgroup": curve.name,
-        "showlegend": False,
-        "line": _thin_line(theme.colour(curve.protocol)),
-        "hoverinfo": "skip",
-    }
-
-
-def _thin_line(colour: str) -> dict[str, Any]:
-    return {"color": colour, "dash": "dot", "width": 1.2}
+    name, line = f"{curve.name}, {CAPACITY_LABEL}", _THIN | {"color": theme.colour(curve.protocol)}
+    limit = guide(curve.rows[x], curve.rows["capacity_rps"], name, line=line)
+    return limit.update(legendgroup=curve.name, showlegend=False)

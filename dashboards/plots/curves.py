@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from functools import partial
 from itertools import chain, count
 from types import MappingProxyType
-from typing import Any
+from typing import Any, Self
 
 import numpy as np
 import pandas as pd
@@ -38,11 +38,14 @@ LATENCIES: Mapping[str, str] = MappingProxyType({**PERCENTILES, "mean": "latency
 SETTINGS = ("replicas", *(key for key in CONFIGURATION_COLUMNS if key in POINT))
 """Settings that can distinguish the curves of one protocol. `clients` can, too."""
 
+KEYS = ("protocol", "clients", *SETTINGS, "folder")
+"""Columns that can distinguish two points: the whole configuration, and the folder."""
+
 _CELL_OPACITY_MAX = 0.6
 """Text remains readable on it."""
 
 _CELLS = {"texttemplate": "%{text}", "hoverinfo": "text", "xgap": 2, "ygap": 2, "zmin": 0}
-CELLS_AXIS = {"type": "category", "showgrid": False, "showline": False, "ticks": ""}
+CELLS_AXIS = {**theme.CATEGORY_AXIS, "showline": False}
 """The values of heat maps grow by factors, so their axes use categories."""
 
 _NOTHING: Mapping[str, str] = MappingProxyType({})
@@ -62,6 +65,11 @@ class Curve:
     """The same rows as dicts. To save time, `split_into_curves` converts all curves at once."""
     label: str = ""
     """Its own name, instead of that of its protocol and settings."""
+
+    @classmethod
+    def of(cls, protocol: str, rows: pd.DataFrame, label: str = "", rank: int = 0) -> Self:
+        """Return the curve of rows that the caller has chosen and ordered."""
+        return cls(protocol, "", rank, rows, rows.to_dict("records"), label)
 
     @property
     def name(self) -> str:
@@ -154,6 +162,19 @@ def rows_of(table: pd.DataFrame, keys: Sequence[str]) -> list[tuple[Any, ...]]:
     return [*map(tuple, table[[*keys]].to_numpy(object).tolist())]
 
 
+def matching(
+    table: pd.DataFrame, others: pd.DataFrame, keys: Sequence[str] = POINT
+) -> pd.DataFrame:
+    """Return the runs or points of a table that have the settings `keys` of one of `others`."""
+    wanted = {*rows_of(others, keys)}
+    return table[np.array([each in wanted for each in rows_of(table, keys)], bool)]
+
+
+def swept_settings(points: pd.DataFrame) -> set[str]:
+    """Return the `KEYS` that the user has varied, without those that a search has chosen."""
+    return {*varying_settings(as_asked(points), points.columns.intersection([*KEYS]))}
+
+
 def distinguishing_settings(table: pd.DataFrame, keys: Iterable[str]) -> list[str]:
     """Return the varied `keys`, except those that a case, profile or folder implies.
 
@@ -189,11 +210,23 @@ def measured_line(curve: Curve, x: str, y: str) -> dict[str, Any]:
     }
 
 
-def halo(x: float | None, y: float | None, colour: str) -> go.Scatter:
+def guide(x: Iterable[Any], y: Iterable[Any], name: str, **look: Mapping[str, Any]) -> go.Scatter:
+    """Return a `line` or `marker`s that help to read the data: by default grey, without hover."""
+    mode = "+".join(f"{part}s" for part in look)
+    grey = {part: {"color": theme.MUTED, **style} for part, style in look.items()}
+    return go.Scatter(x=[*x], y=[*y], name=name, mode=mode, hoverinfo="skip", **grey)
+
+
+def shaded_area(x: Iterable[Any], y: Iterable[Any], name: str) -> go.Scatter:
+    """Return a pale grey polygon with these corners."""
+    outline = guide(x, y, name, line={"width": 0})
+    return outline.update(fill="toself", fillcolor=theme.NEUTRAL_BACKGROUND)
+
+
+def halo(x: float | None, y: float | None, colour: str, name: str = "") -> go.Scatter:
     """Return a pale disc that marks a point. Add it before the data, so that it covers none."""
-    marker = {"color": colour, "opacity": 0.3, "size": 18}
-    look = {"mode": "markers", "marker": marker, "hoverinfo": "skip", "cliponaxis": False}
-    return go.Scatter(x=[x], y=[y], **look)
+    disc = guide([x], [y], name, marker={"color": colour, "opacity": 0.3, "size": 18})
+    return disc.update(cliponaxis=False)
 
 
 ring_around = halo  # Its name in release 0.1.0.
@@ -201,9 +234,7 @@ ring_around = halo  # Its name in release 0.1.0.
 
 def legend_entry(name: str, **look: Mapping[str, Any]) -> go.Scatter:
     """Return an entry of the legend that explains a `line` or a `marker`, by default in grey."""
-    mode = "+".join(f"{part}s" for part in look)
-    grey = {part: {"color": theme.MUTED, **style} for part, style in look.items()}
-    return go.Scatter(x=[None], y=[None], name=name, mode=mode, hoverinfo="skip", **grey)
+    return guide([None], [None], name, **look)
 
 
 def marker_attributes(points: pd.DataFrame, texts: Sequence[str]) -> dict[str, Any]:
@@ -305,34 +336,47 @@ def in_groups(points: pd.DataFrame) -> pd.DataFrame:
     )
 
 
-def grouped_bars(
-    bars: pd.DataFrame, measure: str, numbers: Sequence[str] = ()
-) -> Iterator[go.Bar | go.Scatter]:
+def grouped_bars(bars: pd.DataFrame, measure: str) -> Iterator[go.Bar | go.Scatter]:
     """Yield the bars and labels of each protocol, for a figure with `groups_layout`.
 
-    The column `group` has the name of each bar's group, as HTML. The label of a bar is in `numbers`
-    or the column `number`, or else it is its value.
+    The column `group` has the name of each bar's group, as HTML. The label of a bar is in the
+    column `number`, or else it is its value.
     """
-    numbers = numbers or [
-        row.get("number") or bar_number(row, measure) for row in bars.to_dict("records")
-    ]
-    for protocol, rows in variants.with_variants(bars).assign(number=numbers).groupby("protocol"):
+    for protocol, rows in variants.with_variants(bars).groupby("protocol"):
         name = theme.label(str(protocol))
         hovers = [
             hover_text(f"{name}, {row['group'].replace('<br>', ', ')}", row)
             for row in rows.to_dict("records")
         ]
-        yield go.Bar(
-            x=rows["group"],
-            y=rows[measure],
-            error_y=theme.interval(rows, measure),
-            name=name,
-            legendgroup=name,
-            offsetgroup=name,
-            marker={"color": theme.colour(str(protocol))},
-            **marker_attributes(rows, hovers),
-        )
-        yield bar_labels(rows, measure).update(name=name, legendgroup=name, offsetgroup=name)
+        entry = {"name": name, "legendgroup": name, "offsetgroup": name}
+        colour = theme.colour(str(protocol))
+        yield measured_bars(rows, measure, hovers).update(entry, marker_color=colour)
+        yield bar_labels(rows, measure).update(entry)
+
+
+def measured_bars(
+    bars: pd.DataFrame, measure: str, hovers: Sequence[str], *, is_horizontal: bool = False
+) -> go.Bar:
+    """Return a bar with its error bar for each point. The column `group` has their places."""
+    values, errors = bars[measure], theme.interval(bars, measure)
+    pointed = marker_attributes(bars, hovers)
+    if is_horizontal:
+        return go.Bar(x=values, y=bars["group"], error_x=errors, orientation="h", **pointed)
+    return go.Bar(x=bars["group"], y=values, error_y=errors, **pointed)
+
+
+def bar_labels(bars: pd.DataFrame, measure: str) -> go.Scatter:
+    """Return labels above error bars: the column `number`, or else the median of each bar."""
+    return go.Scatter(
+        x=bars["group"],
+        y=bars[f"{measure}_high"].fillna(0.0),
+        mode="text",
+        text=[row.get("number") or bar_number(row, measure) for row in bars.to_dict("records")],
+        textposition="top center",
+        textfont={"size": 12},
+        showlegend=False,
+        hoverinfo="skip",
+    )
 
 
 def bar_number(point: Mapping[Hashable, Any], measure: str) -> str:
@@ -341,24 +385,9 @@ def bar_number(point: Mapping[Hashable, Any], measure: str) -> str:
     return theme.format_si(found.value) if measure == THROUGHPUT else found.number
 
 
-def bar_labels(bars: pd.DataFrame, measure: str) -> go.Scatter:
-    """Return the column `number` as labels of bars, above their error bars."""
-    return go.Scatter(
-        x=bars["group"],
-        y=bars[f"{measure}_high"].fillna(0.0),
-        mode="text",
-        text=bars["number"],
-        textposition="top center",
-        textfont={"size": 12},
-        showlegend=False,
-        hoverinfo="skip",
-    )
-
-
 def groups_layout(bars: pd.DataFrame) -> dict[str, Any]:
     """Return the layout that puts the bars of a group side by side, each below its label."""
-    axis = {**theme.categories(bars["group"]), "ticks": "", "showgrid": False}
-    return {"xaxis": axis, "barmode": "group", "scattermode": "group"}
+    return {"xaxis": theme.categories(bars["group"]), "barmode": "group", "scattermode": "group"}
 
 
 def measure_axis(

@@ -17,7 +17,7 @@ from dashboards.plots.curves import (
     bar_labels,
     bar_number,
     hover_text,
-    marker_attributes,
+    measured_bars,
     measured_line,
 )
 from dashboards.plots.latency import felt_after
@@ -166,7 +166,7 @@ def _add_lines(
     for rank, (design, own) in enumerate(points.groupby("design", sort=False)):
         rows = own.to_dict("records")
         # Several designs reach the same ceiling, so their lines must differ in more than colour.
-        curve = Curve(variant_of(rows[0]), "", rank, own, rows, figure_text(str(design)))
+        curve = Curve.of(variant_of(rows[0]), own, figure_text(str(design)), rank)
         line = measured_line(curve, "replicas", panel.measure)
         marker = line["marker"]
         marker["symbol"] = [marker["symbol"] + ("" if is_peak(row) else "-open") for row in rows]
@@ -186,17 +186,11 @@ def _add_bars(
 ) -> None:
     rows, names = points.to_dict("records"), [*map(figure_text, points["design"])]
     ends = points[f"{panel.measure}_high"].fillna(points[panel.measure])
-    bars = go.Bar(
-        x=points[panel.measure].tolist(),
-        y=names,
-        error_x=theme.interval(points, panel.measure),
-        orientation="h",
-        marker={"color": [theme.colour(variant_of(row)) for row in rows]},
-        showlegend=False,
-        **marker_attributes(points, [*map(hover_text, names, rows)]),
-    )
+    named, hovers = points.assign(group=names), [*map(hover_text, names, rows)]
+    bars = measured_bars(named, panel.measure, hovers, is_horizontal=True)
+    bars.update(marker_color=[theme.colour(variant_of(row)) for row in rows], showlegend=False)
     numbers = [f" {bar_number(row, panel.measure)}" for row in rows]
-    labels = bar_labels(points.assign(group=names, number=numbers), panel.measure)
+    labels = bar_labels(named.assign(number=numbers), panel.measure)
     labels.update(x=ends.tolist(), y=names, textposition="middle right")
     figure.add_trace(bars, **place).add_trace(labels, **place)
     figure.update_xaxes(
@@ -206,7 +200,5 @@ def _add_bars(
         theme.categories(pd.Series([*map(figure_text, order)])),
         range=[len(order) - 0.5, -0.5],
         showticklabels=place["col"] == 1,
-        showgrid=False,
-        ticks="",
         **place,
     )

@@ -22,6 +22,7 @@ _CHARACTER_PIXELS = 9
 """Approximate width of a character in the bold label of a line."""
 _ROOM_FOR_NUMBERS = 1.35
 _ROOM_FOR_RESOURCES = 1.6
+_WITHOUT_SCALE = {"showticklabels": False, "showgrid": False, "showline": False, "ticks": ""}
 
 
 @theme.plot(
@@ -112,24 +113,10 @@ def host_usage(load: HostLoad) -> go.Figure:
         height=_HEIGHT_PIXELS,
         showlegend=False,
         margin={"l": 10, "r": 10, "b": 48},
-        xaxis={
-            "title": {"text": resource},
-            "range": [0, room * widest],
-            "showticklabels": False,
-            "showgrid": False,
-            "showline": False,
-            "ticks": "",
-        },
-        yaxis={
-            **theme.categories(pd.Series(names)),
-            "autorange": "reversed",
-            "showgrid": False,
-            "showline": False,
-            "ticks": "",
-            "ticksuffix": "  ",
-        },
+        xaxis={"title": {"text": resource}, "range": [0, room * widest], **_WITHOUT_SCALE},
+        yaxis={**theme.categories(pd.Series(names)), "autorange": "reversed", "ticksuffix": "  "},
     )
-    return figure.add_bar(
+    return figure.update_yaxes(showline=False).add_bar(
         x=hosts["used"],
         y=names,
         orientation="h",

@@ -10,7 +10,7 @@ import plotly.graph_objects as go
 from dashboards.plots.curves import (
     has_few_settings,
     legend_entry,
-    marker_attributes,
+    measured_bars,
     split_into_curves,
     varies,
 )
@@ -90,8 +90,7 @@ def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame) -> go.Figure:
     )
     limits = pd.DataFrame(map(own_capacities, by_name.values()))
     for column, (measure, title) in enumerate(panels.items(), start=1):
-        for bars in _usage_bars(rows, measure):
-            figure.add_trace(bars, row=1, col=column)
+        figure.add_traces([*_usage_bars(rows, measure)], rows=1, cols=column)
         most, used = limits[measure].max(), rows.groupby("label")[f"{measure}_high"].sum().max()
         has_limit = not varies(limits[measure]) and used >= NEAR_SHARE * most
         end = 1.05 * max(used, most if has_limit else 0) or 1
@@ -109,30 +108,22 @@ def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame) -> go.Figure:
         for role, tint in _TINTS.items():
             swatch = {"symbol": "square", "size": 12, "opacity": tint}
             figure.add_trace(legend_entry(role, marker=swatch))
-    axis = {**theme.categories(rows["label"]), "autorange": "reversed"}
-    figure.update_yaxes(axis, showgrid=False, ticks="")
+    figure.update_yaxes(theme.categories(rows["label"]), autorange="reversed")
     height = _FRAME_PIXELS + _BAR_PIXELS * rows["label"].nunique()
     return figure.update_layout(barmode="stack", height=height)
 
 
 def _usage_bars(rows: pd.DataFrame, measure: str) -> Iterator[go.Bar]:
+    rows = rows.assign(group=rows["label"]).set_index("run")
     # Replicas come first, because the bottom of a stack is easiest to compare.
     for role, leads, protocol in product(_TINTS, (False, True), rows["protocol"].unique()):
         same = (rows["role"] == role) & (rows["leads"] == leads) & (rows["protocol"] == protocol)
         bars, name = rows[same], f"{theme.label(protocol)} {role}"
         if len(bars):
-            pattern = theme.hatching([leads] * len(bars))
-            yield go.Bar(
-                x=bars[measure],
-                error_x=theme.interval(bars, measure),
-                y=bars["label"],
-                orientation="h",
-                width=0.8,
-                name=name,
-                showlegend=False,
-                marker={"color": theme.with_opacity(protocol, _TINTS[role]), "pattern": pattern},
-                **marker_attributes(bars.set_index("run"), bars["hover"].tolist()),
-            )
+            colour = theme.with_opacity(protocol, _TINTS[role])
+            marker = {"color": colour, "pattern": theme.hatching([leads] * len(bars))}
+            drawn = measured_bars(bars, measure, [*bars["hover"]], is_horizontal=True)
+            yield drawn.update(width=0.8, name=name, showlegend=False, marker=marker)
 
 
 def _host_label(row: dict[Hashable, Any]) -> str:

@@ -19,6 +19,7 @@ from dashboards.plots.curves import (
     has_closed_loads,
     in_groups,
     legend_entry,
+    measured_bars,
     measured_line,
     split_into_curves,
     step_line,
@@ -98,12 +99,11 @@ def latency_by_throughput(points: pd.DataFrame, percentile: str = "p99") -> go.F
         drawn += [_latency_line(series, each, at_knee) for each in shown]
         entries.append(legend_entry(series.name, **look).update(legendgroup=series.name))
         if at_knee is not None:
-            disc = halo(rates[at_knee], medians[at_knee], theme.colour(series.protocol))
-            knees.append(
-                disc.update(name=f"{series.name}, knee", legendgroup=series.name, showlegend=False)
-            )
+            colour, name = theme.colour(series.protocol), f"{series.name}, knee"
+            disc = halo(rates[at_knee], medians[at_knee], colour, name)
+            knees.append(disc.update(legendgroup=series.name, showlegend=False))
     entries += [legend_entry(each, line={"dash": _dash(each)}) for each in shown]
-    entries += [halo(None, None, theme.MUTED).update(name="knee")] if knees else []
+    entries += [halo(None, None, theme.MUTED, "knee")] if knees else []
     return figure.add_traces([*knees, *drawn, *entries])
 
 
@@ -268,10 +268,7 @@ def waits_after_faults(trials: pd.DataFrame) -> go.Figure:
 # --- By region ----------------------------------------------------------------------------------
 
 
-_MARKS = {
-    "p50": {"type": "bar"},
-    "p99": {"type": "scatter", "mode": "markers"},
-}
+_MARKS = {"p50": {"type": "bar"}, "p99": {"type": "scatter", "mode": "markers"}}
 
 
 def has_regions(points: pd.DataFrame) -> bool:
@@ -295,7 +292,7 @@ def has_map(points: pd.DataFrame) -> bool:
 )
 def latency_by_region(regions: pd.DataFrame) -> go.Figure:
     """Plot the latency by region. `regions` is the result of `statistics.latency_by_region`."""
-    regions = regions.assign(place=group_names(regions["region"].map(world_map.place_name)))
+    regions = regions.assign(group=group_names(regions["region"].map(world_map.place_name)))
     sizes = sorted(regions["replicas"].unique())
     figure = theme.panels(
         latency_by_region.title,
@@ -306,29 +303,17 @@ def latency_by_region(regions: pd.DataFrame) -> go.Figure:
         subplot_titles=[f"{size} hosts" for size in sizes],
         vertical_spacing=0.1,
     )
-    for (size, protocol), rows in regions.groupby(["replicas", "protocol"]):
-        name, row = theme.label(str(protocol)), sizes.index(size) + 1
-        for percentile, trace in _MARKS.items():
-            measure = PERCENTILES[percentile]
-            drawn = {
-                "x": rows["place"],
-                "y": rows[measure],
-                "error_y": theme.interval(rows, measure),
-                "name": name,
-                "legendgroup": name,
-                "offsetgroup": name,
-                "marker": {"color": theme.colour(str(protocol))},
-                "hovertext": [
-                    f"{name}, {percentile}: {theme.measured(point, measure, 'ms')}"
-                    for point in rows.to_dict("records")
-                ],
-                "hoverinfo": "text",
-                "customdata": rows["run"],
-            }
-            figure.add_trace({**drawn, **trace}, row, 1)
+    for (size, protocol), rows in regions.set_index("run").groupby(["replicas", "protocol"]):
+        name, colour = theme.label(str(protocol)), theme.colour(str(protocol))
+        for percentile, kind in _MARKS.items():
+            measure, points = PERCENTILES[percentile], rows.to_dict("records")
+            hovers = [f"{name}, {percentile}: {theme.measured(e, measure, 'ms')}" for e in points]
+            drawn = measured_bars(rows, measure, hovers)
+            drawn.update(name=name, legendgroup=name, offsetgroup=name, marker_color=colour)
+            figure.add_trace(drawn.to_plotly_json() | kind, sizes.index(size) + 1, 1)
     figure.add_trace(legend_entry("p99", marker={"size": 6}))
     theme.deduplicate_legend(figure)
-    figure.update_xaxes(theme.categories(regions["place"]))
+    figure.update_xaxes(theme.categories(regions["group"]))
     figure.update_yaxes(theme.linear_axis("Latency (ms)", theme.PLAIN_TICKS))
     height = 120 + 260 * len(sizes)
     return figure.update_layout(height=height, barmode="group", scattermode="group")

@@ -10,11 +10,14 @@ import plotly.graph_objects as go
 
 from dashboards.plots.builders import Axis
 from dashboards.plots.curves import (
+    Curve,
     bar_labels,
     groups_layout,
+    guide,
     has_curves_by_clients,
     hover_text,
-    marker_attributes,
+    measured_bars,
+    measured_line,
 )
 from dashboards.style import theme
 from experiments.results.measures import THROUGHPUT
@@ -70,7 +73,6 @@ def capacity_and_throughput(points: pd.DataFrame) -> go.Figure:
         f"{theme.label(str(protocol))}, n = {replicas}"
         for protocol, replicas in zip(rows["protocol"], rows["replicas"], strict=True)
     ]
-    rows["hover"] = [_bar_hover_text(row) for row in rows.to_dict("records")]
     rows["number"] = [_bar_text(row) for row in rows.to_dict("records")]
     top = float(np.nanmax(rows[[*_RATES]].to_numpy(np.float64), initial=1.0))
     figure = theme.figure(
@@ -85,20 +87,13 @@ def capacity_and_throughput(points: pd.DataFrame) -> go.Figure:
 
 
 def _bars(rows: pd.DataFrame, bar: str) -> go.Bar:
-    protocols = [str(each) for each in rows["protocol"]]
-    return go.Bar(
-        x=rows["group"],
-        y=rows["throughput_rps"],
-        offsetgroup=bar,
-        error_y=theme.interval(rows, "throughput_rps"),
-        name=BAR_LABELS[bar],
-        showlegend=False,
-        marker={
-            "color": [theme.with_opacity(each, _OPACITIES[bar]) for each in protocols],
-            "line": {"color": [theme.colour(each) for each in protocols], "width": 1.5},
-        },
-        **marker_attributes(rows.set_index("point"), rows["hover"].tolist()),
-    )
+    marker = {
+        "color": [theme.with_opacity(each, _OPACITIES[bar]) for each in rows["protocol"]],
+        "line": {"color": [*map(theme.colour, rows["protocol"])], "width": 1.5},
+    }
+    hovers = [*map(_bar_hover_text, rows.to_dict("records"))]
+    drawn = measured_bars(rows.set_index("point"), THROUGHPUT, hovers)
+    return drawn.update(offsetgroup=bar, name=BAR_LABELS[bar], showlegend=False, marker=marker)
 
 
 def _bar_legend(bar: str) -> go.Bar:
@@ -170,11 +165,14 @@ def calibration(points: pd.DataFrame) -> go.Figure:
     )
     predicted = rows[rows["protocol"] == _PREDICTED]
     figure.add_traces(_split_band(predicted))
-    figure.add_traces(
-        [_split_line(line, points) for _, line in rows.groupby(["protocol", "share"])]
-    )
-    for _, line in predicted.groupby("share"):
-        figure.add_annotation(_share_label(line.iloc[-1]))
+    for _, line in rows.groupby(["protocol", "share"]):
+        protocol, share = line[["protocol", "share"]].iloc[0]
+        figure.add_trace(_split_line(protocol, share, points.loc[line.index]))
+    for end in predicted.groupby("share").tail(1).to_dict("records"):
+        place = {"x": end["replicas"], "y": end[THROUGHPUT], "xanchor": "left", "xshift": 8}
+        percent = f"{end['share']:.0%}"
+        text = f"<b>{percent}</b>" if end["share"] == SHIPPED_SHARE else percent
+        figure.add_annotation(text=text, showarrow=False, **place)
     return figure.update_layout(margin_r=60, legend_traceorder="normal")
 
 
@@ -183,43 +181,17 @@ def _split_band(rows: pd.DataFrame) -> list[go.Scatter]:
     by_replicas = rows.groupby("replicas")["throughput_rps"]
     low, high = by_replicas.min(), by_replicas.max()
     shares = f"{rows['share'].min():.0%} to {rows['share'].max():.0%}"
-    edge = {"mode": "lines", "line": {"width": 0}, "hoverinfo": "skip"}
     band = {"fill": "tonexty", "fillcolor": theme.with_opacity(_PREDICTED, _BAND_OPACITY)}
     name = f"{theme.label(_PREDICTED)}, {shares}"
-    return [
-        go.Scatter(x=low.index, y=low, showlegend=False, **edge),
-        go.Scatter(x=high.index, y=high, name=name, **edge, **band),
-    ]
+    lower, upper = (guide(edge.index, edge, name, line={"width": 0}) for edge in (low, high))
+    return [lower.update(showlegend=False), upper.update(band)]
 
 
-def _split_line(rows: pd.DataFrame, points: pd.DataFrame) -> go.Scatter:
-    protocol, share = str(rows["protocol"].iloc[0]), float(rows["share"].iloc[0])
-    is_shipped = share == SHIPPED_SHARE
-    named = f"{theme.label(protocol)}, {share:.0%} execution"
-    return go.Scatter(
-        x=rows["replicas"],
-        y=rows["throughput_rps"],
-        mode="lines+markers" if is_shipped else "lines",
-        cliponaxis=False,
-        name=f"{theme.label(protocol)} ({_ORIGINS[protocol]})",
-        showlegend=is_shipped,
-        line=theme.line(protocol)
-        if is_shipped
-        else {"color": theme.with_opacity(protocol, _SPLIT_OPACITY), "dash": "dot", "width": 1.2},
-        marker={"color": theme.colour(protocol), "size": 8},
-        **marker_attributes(
-            rows,
-            [hover_text(named, row) for row in points.loc[rows.index].to_dict("records")],
-        ),
-    )
-
-
-def _share_label(row: "pd.Series[Any]") -> dict[str, Any]:
-    """Return the label with the share, at the right end of a line."""
-    place = {"x": row["replicas"], "y": row["throughput_rps"], "xanchor": "left", "xshift": 8}
-    share = f"{row['share']:.0%}"
-    return {
-        **place,
-        "text": f"<b>{share}</b>" if row["share"] == SHIPPED_SHARE else share,
-        "showarrow": False,
-    }
+def _split_line(protocol: str, share: float, points: pd.DataFrame) -> dict[str, Any]:
+    curve = Curve.of(protocol, points, f"{theme.label(protocol)}, {share:.0%} execution")
+    name = f"{theme.label(protocol)} ({_ORIGINS[protocol]})"
+    line = measured_line(curve, "replicas", THROUGHPUT) | {"name": name, "error_y": None}
+    if share == SHIPPED_SHARE:
+        return line | {"showlegend": True}
+    dotted = {"color": theme.with_opacity(protocol, _SPLIT_OPACITY), "dash": "dot", "width": 1.2}
+    return line | {"mode": "lines", "line": dotted, "showlegend": False}

@@ -73,15 +73,9 @@ def latency_at_equal_load(points: pd.DataFrame) -> go.Figure:
 def _load_line(curve: Curve, x: str, y: str) -> dict[str, Any]:
     colour = theme.colour(curve.protocol)
     symbols = ["circle" if kept_up else "circle-open" for kept_up in curve.rows["kept_up"]]
-    return measured_line(curve, x, y) | {
-        "marker": {
-            "color": colour,
-            "size": 9,
-            "symbol": symbols,
-            "line": {"width": 2, "color": colour},
-        },
-        "hovertext": [_load_hover_text(row) for row in curve.records],
-    }
+    marker = {"color": colour, "size": 9, "symbol": symbols, "line": {"width": 2, "color": colour}}
+    hovers = [*map(_load_hover_text, curve.records)]
+    return measured_line(curve, x, y) | {"marker": marker, "hovertext": hovers}
 
 
 def _load_hover_text(row: Mapping[Hashable, Any]) -> str:

@@ -10,20 +10,19 @@ import plotly.graph_objects as go
 
 from dashboards.plots.curves import (
     CELLS_AXIS,
-    SETTINGS,
     grouped_bars,
     groups_layout,
     heat_map,
     hover_text,
     measure_axis,
     size_name,
-    varying_settings,
+    swept_settings,
 )
 from dashboards.style import theme
 from experiments.results import presentations
 from experiments.results.estimate import format_ratio, is_ahead
 from experiments.results.limits import RESOURCES, is_peak
-from experiments.results.peaks import as_asked, with_most_clients
+from experiments.results.peaks import with_most_clients
 from experiments.results.variants import has_groups
 
 _SHIPPED = presentations.shipped()
@@ -50,8 +49,7 @@ _HOSTS = "{} hosts".format
 
 def has_relief(points: pd.DataFrame) -> bool:
     """Return whether protocols with and without offloading are compared, at high and low load."""
-    keys = points.columns.intersection(["clients", *SETTINGS, "folder"])
-    varying = {*varying_settings(as_asked(points), keys)}
+    varying = swept_settings(points) - {"protocol"}
     if not {"clients", "request_bytes", "replicas"} <= varying <= _VARIED or has_groups(points):
         return False
     return any(points["protocol"] == unrelieved(points)) and not gains(points).empty

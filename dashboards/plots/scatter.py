@@ -9,7 +9,7 @@ import plotly.graph_objects as go
 
 from dashboards.plots.builders import Axis as Axis  # noqa: PLC0414 # Released programs import it here.
 from dashboards.plots.builders import Panel, lines
-from dashboards.plots.curves import LATENCIES, SETTINGS, rows_of, varying_settings
+from dashboards.plots.curves import KEYS, LATENCIES, SETTINGS, rows_of, varying_settings
 from dashboards.style import theme
 from dashboards.style.setting_labels import label
 from experiments.results.measures import THROUGHPUT
@@ -20,9 +20,6 @@ FACETS_PER_ROW = 3
 
 LATENCY = "latency"
 """The metric that has a column for each percentile."""
-
-KEYS = ("protocol", "clients", *SETTINGS, "folder")
-"""Columns that can distinguish two points: the whole configuration, and the folder."""
 
 _USUAL = ("clients", "arrival_rate_rps", "replicas", "request_bytes", "batch_bytes_max", "window")
 NUMBERS = (

@@ -4,17 +4,10 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots.builders import Axis, Panel, bars, lines
-from dashboards.plots.curves import (
-    SETTINGS,
-    group_names,
-    has_closed_loads,
-    size_name,
-    varies,
-    varying_settings,
-)
+from dashboards.plots.curves import group_names, has_closed_loads, size_name, swept_settings, varies
 from dashboards.style import theme
 from experiments.results.measures import THROUGHPUT
-from experiments.results.peaks import as_asked, without_lower_loads
+from experiments.results.peaks import without_lower_loads
 from experiments.results.variants import with_variants
 
 
@@ -101,8 +94,7 @@ _PER_HOST = "throughput_rps_per_host"
 
 def _is_landscape(points: pd.DataFrame) -> bool:
     """Return whether exactly the protocol, the replicas and the size of requests vary."""
-    keys = points.columns.intersection(["protocol", "clients", *SETTINGS, "folder"])
-    return {*varying_settings(as_asked(points), keys)} == {"protocol", "replicas", "request_bytes"}
+    return swept_settings(points) == {"protocol", "replicas", "request_bytes"}
 
 
 @theme.plot(

@@ -8,22 +8,23 @@ import plotly.graph_objects as go
 from dashboards.plots.builders import Axis, Panel, bars
 from dashboards.plots.curves import (
     CELLS_AXIS,
-    SETTINGS,
+    Curve,
     group_names,
+    guide,
     halo,
     has_few_settings,
     heat_map,
     hover_text,
     in_groups,
     legend_entry,
-    marker_attributes,
-    varying_settings,
+    measured_line,
+    swept_settings,
 )
 from dashboards.style import theme
 from dashboards.style.phrases import READS
 from experiments.results.estimate import is_at_most
 from experiments.results.measures import MEASURES, THROUGHPUT, has_own_latencies
-from experiments.results.peaks import as_asked, with_most_clients
+from experiments.results.peaks import with_most_clients
 from experiments.results.statistics import ENDS, PERCENTILES
 from experiments.results.variants import with_variants
 
@@ -68,49 +69,25 @@ def best_settings(points: pd.DataFrame, p99_ms_max: float = math.inf) -> go.Figu
         yaxis=Axis.of(THROUGHPUT).layout(points),
     )
     for protocol, rows in with_variants(points).groupby("protocol"):
-        name = theme.label(str(protocol))
-        ordered = rows.sort_values([_LATENCY, "throughput_rps"], ascending=[True, False])
-        highest = ordered["throughput_rps"].cummax()
+        name, colour = theme.label(str(protocol)), theme.colour(str(protocol))
+        ordered = rows.sort_values([_LATENCY, THROUGHPUT], ascending=[True, False])
+        highest = ordered[THROUGHPUT].cummax()
         best = ordered[highest > highest.shift(fill_value=0)]
-        figure.add_scatter(
-            x=best[_LATENCY],
-            y=best["throughput_rps"],
-            mode="lines",
-            line={**theme.line(str(protocol)), "shape": "hv"},
-            name=name,
-            legendgroup=name,
-            showlegend=False,
-            hoverinfo="skip",
-        )
-        figure.add_scatter(
-            x=ordered[_LATENCY],
-            y=ordered["throughput_rps"],
-            mode="markers",
-            marker=theme.marker(str(protocol), 0),
-            name=name,
-            legendgroup=name,
-            cliponaxis=False,
-            **marker_attributes(
-                ordered, [hover_text(name, row) for row in ordered.to_dict("records")]
-            ),
-        )
+        steps = {**theme.line(str(protocol)), "shape": "hv"}
+        frontier = guide(best[_LATENCY], best[THROUGHPUT], name, line=steps)
+        figure.add_trace(frontier.update(legendgroup=name, showlegend=False))
+        marks = measured_line(Curve.of(str(protocol), ordered), _LATENCY, THROUGHPUT)
+        figure.add_trace(marks | {"mode": "markers", "error_y": None})
         accepted = within_bound(ordered, p99_ms_max)
         if math.isfinite(p99_ms_max) and len(accepted):
             (x, y), *_ = accepted.nlargest(1, THROUGHPUT)[[_LATENCY, THROUGHPUT]].to_numpy()
-            disc = halo(x, y, theme.colour(str(protocol)))
-            figure.add_trace(disc.update(legendgroup=name, showlegend=False))
+            figure.add_trace(halo(x, y, colour).update(legendgroup=name, showlegend=False))
             figure.data = (figure.data[-1], *figure.data[:-1])
     figure.add_trace(legend_entry("Pareto frontier", line={}))
     if math.isfinite(p99_ms_max):
-        figure.add_trace(halo(None, None, theme.MUTED).update(name="best"))
-        figure.add_scatter(
-            x=[p99_ms_max, p99_ms_max],
-            y=[0, points["throughput_rps"].max()],
-            mode="lines",
-            line={"color": theme.MUTED, "dash": "dash"},
-            name=f"bound: {p99_ms_max:g} ms",
-            hoverinfo="skip",
-        )
+        figure.add_trace(halo(None, None, theme.MUTED, "best"))
+        name, ends = f"bound: {p99_ms_max:g} ms", [0, points[THROUGHPUT].max()]
+        figure.add_trace(guide([p99_ms_max] * 2, ends, name, line={"dash": "dash"}))
     return figure
 
 
@@ -205,8 +182,7 @@ def _throughput_above_latency(title: str, busy: pd.DataFrame, idle: pd.DataFrame
 
 def has_readers(points: pd.DataFrame) -> bool:
     """Return whether the points differ in who serves reads, and else only in clients."""
-    varying = {*varying_settings(as_asked(points), ("clients", *SETTINGS))}
-    return "reads_from" in varying <= {"clients", "reads_from"}
+    return "reads_from" in swept_settings(points) <= {"protocol", "clients", "reads_from"}
 
 
 @theme.plot(

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 
 import plotly.graph_objects as go
 
+from dashboards.plots.curves import shaded_area
 from dashboards.style import theme
 
 PLACES = {
@@ -135,16 +136,7 @@ def land() -> go.Scatter:
         numbers = [int(number) for number in outline.split()]
         x += [*numbers[::2], None]
         y += [*numbers[1::2], None]
-    return go.Scatter(
-        x=x,
-        y=y,
-        mode="lines",
-        fill="toself",
-        fillcolor=theme.NEUTRAL_BACKGROUND,
-        line={"width": 0},
-        hoverinfo="skip",
-        showlegend=False,
-    )
+    return shaded_area(x, y, "land").update(showlegend=False)
 
 
 def place_name(region: str) -> str:

@@ -6,6 +6,8 @@ import pandas as pd
 
 from dashboards.report import model_reports, reproduction_report, suite_report
 from experiments.results.atomic_files import replace_file
+from experiments.results.calibration_file import CALIBRATION_FILE
+from experiments.results.model_errors import VALIDATION_FILE
 from experiments.results.reproduction_files import SCORECARD
 from experiments.results.store import REPORT_FILE, RUNS_FILE, result_folder
 
@@ -29,8 +31,10 @@ def update(folder: Path) -> None:
 
 def render(folder: Path, warnings: pd.DataFrame | None = None) -> str:
     """Return the report of a folder. Raises ResultsError."""
-    if model_reports.has_report(folder):
-        return model_reports.render(folder)
+    if (folder / CALIBRATION_FILE).is_file():
+        return model_reports.of_calibration(folder)
+    if (folder / VALIDATION_FILE).is_file():
+        return model_reports.of_validation(folder)
     if (folder / SCORECARD).exists():
         return reproduction_report.render(folder, reproduction_report.available_figures(folder))
     return suite_report.render_folder(folder, warnings)

@@ -4,9 +4,10 @@ from collections.abc import Mapping, Sequence
 
 import plotly.graph_objects as go
 
+from dashboards.plots.curves import guide, shaded_area
 from dashboards.style import theme
 from dashboards.style.markup import figure_text
-from experiments.results.calibration_file import CalibratedPoint, Calibration
+from experiments.results.calibration_file import Calibration
 from experiments.results.model_errors import CLOSE_SHARE, FITTED, Point, format_error
 
 _SYMBOLS = ("circle", "square", "diamond", "triangle-up", "triangle-down", "pentagon", "hexagon")
@@ -25,26 +26,12 @@ def predicted_against_measured(groups: Mapping[str, Sequence[Point]]) -> go.Figu
         yaxis=theme.log_axis("Peak of the model (requests/s)", rates),
         height=620,
     )
-    band = [share * rate for share, rate in _corners(low, high)]
-    figure.add_scatter(
-        x=[rate for _, rate in _corners(low, high)],
-        y=band,
-        mode="none",
-        fill="toself",
-        fillcolor=theme.NEUTRAL_BACKGROUND,
-        name=f"within {CLOSE_SHARE:.0%}",
-        hoverinfo="skip",
-        legendrank=2000,
-    )
-    figure.add_scatter(
-        x=[low, high],
-        y=[2 * low, 2 * high],
-        mode="lines",
-        line={"color": theme.MUTED, "dash": "dot", "width": 1},
-        name="twice the measured peak",
-        hoverinfo="skip",
-        legendrank=2001,
-    )
+    below, above = 1 - CLOSE_SHARE, 1 + CLOSE_SHARE
+    corners = [below * low, below * high, above * high, above * low]
+    band = shaded_area([low, high, high, low], corners, f"within {CLOSE_SHARE:.0%}")
+    dotted = {"dash": "dot", "width": 1}
+    twice = guide([low, high], [2 * low, 2 * high], "twice the measured peak", line=dotted)
+    figure.add_traces([band.update(legendrank=2000), twice.update(legendrank=2001)])
     for rank, (name, group) in enumerate(groups.items()):
         symbol = _SYMBOLS[rank % len(_SYMBOLS)]
         colour = theme.COLOURS[rank % len(theme.COLOURS)]
@@ -69,11 +56,6 @@ def predicted_against_measured(groups: Mapping[str, Sequence[Point]]) -> go.Figu
     return figure.update_layout(legend_tracegroupgap=0)
 
 
-def _corners(low: float, high: float) -> list[tuple[float, float]]:
-    below, above = 1 - CLOSE_SHARE, 1 + CLOSE_SHARE
-    return [(below, low), (below, high), (above, high), (above, low)]
-
-
 def peaks_by_hosts(calibration: Calibration) -> go.Figure:
     """Plot the peaks of the main point's workload against the number of hosts."""
     main = next(each for each in calibration.points if each.name == calibration.main)
@@ -85,11 +67,9 @@ def peaks_by_hosts(calibration: Calibration) -> go.Figure:
         xaxis={"title": {"text": "Hosts"}, "tickvals": counts},
         yaxis=theme.linear_axis("Peak throughput (requests/s)"),
     )
-    curves: dict[str, list[CalibratedPoint]] = {}
-    for each in points:
-        curves.setdefault(each.protocol, []).append(each)
     percent = calibration.error_percent
-    for protocol, curve in curves.items():
+    for protocol in dict.fromkeys(each.protocol for each in points):
+        curve = [each for each in points if each.protocol == protocol]
         figure.add_scatter(
             x=[each.replicas for each in curve],
             y=[each.model_rps for each in curve],

@@ -11,16 +11,8 @@ from experiments.results.calibration_file import ADVICE_FOLDER, CALIBRATION_FILE
 from experiments.results.model_errors import CLOSE_SHARE, VALIDATION_FILE, Validation, format_error
 
 
-def has_report(folder: Path) -> bool:
-    """Return whether a folder holds a calibration or the validation."""
-    return any((folder / name).is_file() for name in (CALIBRATION_FILE, VALIDATION_FILE))
-
-
-def render(folder: Path) -> str:
-    """Return the report of such a folder. Raise ResultsError."""
-    if (folder / CALIBRATION_FILE).is_file():
-        calibration = model_errors.read(folder / CALIBRATION_FILE, Calibration)
-        return _calibration(calibration, Advice.stored(folder / ADVICE_FOLDER))
+def of_validation(folder: Path) -> str:
+    """Return the report of a folder with `VALIDATION_FILE`. Raise ResultsError."""
     validation = model_errors.read(folder / VALIDATION_FILE, Validation)
     return html.render(
         "validation.html",
@@ -32,7 +24,9 @@ def render(folder: Path) -> str:
     )
 
 
-def _calibration(calibration: Calibration, advice: Advice | None) -> str:
+def of_calibration(folder: Path) -> str:
+    """Return the report of a folder with `CALIBRATION_FILE`. Raise ResultsError."""
+    calibration = model_errors.read(folder / CALIBRATION_FILE, Calibration)
     number = theme.format_significant
     usage = [
         [
@@ -45,7 +39,7 @@ def _calibration(calibration: Calibration, advice: Advice | None) -> str:
         "calibration.html",
         title=f"Paxoscope: a model of {calibration.system}",
         calibration=calibration,
-        advice=advice,
+        advice=Advice.stored(folder / ADVICE_FOLDER),
         stand_in=presentations.find(calibration.stand_in).label,
         figure=peaks_by_hosts(calibration),
         measured=[each for each in calibration.points if each.measured_rps],

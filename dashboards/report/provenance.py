@@ -7,12 +7,11 @@ from typing import Any, NamedTuple
 import pandas as pd
 
 from dashboards.style import theme
-from dashboards.style.setting_labels import repeat_name, title
+from dashboards.style.setting_labels import point_name, repeat_name, title
 from experiments.reproduction.figures import Figure
 from experiments.results import statistics
 from experiments.results.reproduction_files import COMMANDS
 from experiments.results.tables import failure_reason
-from experiments.results.variants import variant_of
 from experiments.runner.time_estimate import format_duration
 from experiments.suite.run_config import Trait, settings_with
 
@@ -88,24 +87,21 @@ def excluded_runs(runs: pd.DataFrame, figures: Sequence[Figure]) -> list[Exclude
 
 def _name(run: Mapping[Any, Any]) -> str:
     case = f", case {run['case']}" if run["case"] else ""
-    return (
-        f"{theme.protocol_name(variant_of(run))}, n = {run['replicas']}, {run['clients']:,} clients"
-        f"{case}, {BACKENDS[run['backend']]}, {repeat_name(run['repeat'])}"
-    )
+    return f"{point_name(run)}{case}, {BACKENDS[run['backend']]}, {repeat_name(run['repeat'])}"
 
 
 def durations(runs: pd.DataFrame) -> list[tuple[str, str, int, str]]:
     """Return one row per suite and a total: suite, backends, number of runs, time."""
     rows = [
-        (
-            str(suite),
-            " and ".join(BACKENDS[each] for each in sorted(of_suite["backend"].unique())),
-            len(of_suite),
-            format_duration(of_suite["wall_s"].sum()),
-        )
-        for suite, of_suite in runs.groupby("suite", sort=False)
+        (str(suite), backends(own), len(own), format_duration(own["wall_s"].sum()))
+        for suite, own in runs.groupby("suite", sort=False)
     ]
     return [*rows, ("all", "", len(runs), format_duration(runs["wall_s"].sum()))]
+
+
+def backends(runs: pd.DataFrame) -> str:
+    """Return where some runs ran, such as "live, on Ray and virtual time"."""
+    return " and ".join(BACKENDS[each] for each in sorted(runs["backend"].unique()))
 
 
 def commands(folder: Path) -> str:

@@ -23,6 +23,7 @@ from dashboards.playground.lessons import LESSONS
 from dashboards.plots.catalogue import CATALOGUE
 from dashboards.report import html, provenance, suite_report
 from dashboards.report.run_table import environment, summarise_warnings
+from dashboards.style.phrases import span
 from experiments.analysis.result_checks import at_percentile, check_results
 from experiments.reproduction.figures import DEFAULT, EVALUATIONS, FIGURES, Evaluation, Figure
 from experiments.results import statistics, store
@@ -182,12 +183,12 @@ def _figure(folder: Path, figure: Figure) -> Mapping[str, Any]:
         played = player.record(one_request, ["jpaxos", "spaxos"])
         return {**figure._asdict(), "counts": counts, "played": played, "description": ""}
     runs, drawn = _runs(folder, figure.suites), draw(folder, figure)
-    repeats = sorted({*runs.groupby("suite")["repeat"].nunique()}) or [0]
+    repeats = [*runs.groupby("suite")["repeat"].nunique()] or [0]
     return {
         **figure._asdict(),
         "runs": len(runs),
-        "repeats": f"{repeats[0]} to {repeats[-1]}" if repeats[1:] else repeats[0],
-        "backends": [provenance.BACKENDS[each] for each in sorted(runs["backend"].unique())],
+        "repeats": span(repeats),
+        "backends": provenance.backends(runs),
         "profiles": sorted(set(runs["profile"])),
         "excluded": int((~statistics.is_valid(runs)).sum()),
         "drawing": drawn,

@@ -16,6 +16,7 @@ from dashboards.paper.tables import result_table, to_latex
 from dashboards.plots.curves import varying_settings
 from dashboards.report import figures, folder_report, html
 from dashboards.style import theme
+from dashboards.style.phrases import count
 from experiments.analysis.result_checks import (
     RuleSummary,
     at_percentile,
@@ -119,8 +120,7 @@ class Results:
     def __repr__(self) -> str:
         """Return the findings, the warnings, and where the results are."""
         words = [f"{each.rule.severity}: {each.words}. {each.rule.advice}" for each in self._rules]
-        number = f"{len(self.runs):,} run{'' if len(self.runs) == 1 else 's'}"
-        total = [f"{number} in {self.folder}"]
+        total = [f"{count([len(self.runs)], 'run')} in {self.folder}"]
         total += [f"{len(self.failures):,} failed"] if len(self.failures) else []
         total += [] if self.is_complete else ["some are missing"]
         return "\n".join([repr(self.findings), *words, "; ".join(total)])

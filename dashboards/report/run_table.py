@@ -54,22 +54,18 @@ def run_table(runs: pd.DataFrame, warnings: pd.DataFrame, shown: Sequence[str] =
     results = medians(runs[is_valid(runs)], swept, measures)
     points = runs[swept].drop_duplicates().merge(results, "left").join(rules, on=swept)
     points = points.fillna({"repeats": 0, "rule": "", "limited_by": ""}).sort_values(swept)
-    has_limits = points["limited_by"].any()
-    rows = [
-        [
-            *(_format_cell(key, point[key]) for key in swept),
-            *(theme.measured(point, key) for key in measures),
-            f"{point['repeats']:.0f}",
-            *([limit_name(point)] if has_limits else []),
-            *([point["rule"]] if len(rules) else []),
-        ]
-        for point in points.to_dict("records")
-    ]
+    rows = points.to_dict("records")
+    settings = {key: [_format_cell(key, row[key]) for row in rows] for key in swept}
+    numbers = {head: [theme.measured(row, key) for row in rows] for key, head in measures.items()}
+    numbers["repeats"] = [f"{row['repeats']:.0f}" for row in rows]
+    columns = settings | numbers
+    if points["limited_by"].any():
+        columns["limited by"] = [*map(limit_name, rows)]
+    if len(rules):
+        columns["warnings"] = [*points["rule"]]
     numeric = [key for key in swept if pd.api.types.is_numeric_dtype(runs[key])]
-    numeric += [*measures.values(), "repeats"]
-    heads = [*swept, *measures.values(), "repeats"]
-    heads += [*(["limited by"] if has_limits else []), *(["warnings"] if len(rules) else [])]
-    return RunTable(heads, rows, numeric)
+    cells = [list(row) for row in zip(*columns.values(), strict=True)]
+    return RunTable([*columns], cells, [*numeric, *numbers])
 
 
 def peak_table(runs: pd.DataFrame, warnings: pd.DataFrame) -> RunTable | None:

@@ -8,8 +8,10 @@ import msgspec
 
 from dashboards.style import theme
 from dashboards.style.markup import figure_text, shorten
+from dashboards.style.phrases import count
 from experiments.results.peaks import CHOSEN
 from experiments.results.store import CONFIGURATION_COLUMNS
+from experiments.results.variants import variant_of
 from experiments.suite import AUTO, Suite
 from experiments.suite.run_config import DECLARED, IMPLIED, NAMES, RunConfig, format_value
 
@@ -59,6 +61,14 @@ def format_html(key: str, value: object) -> str:
 def repeat_name(number: int) -> str:
     """Return the display name of a repeat. `number` counts from 0, the name from 1."""
     return f"repeat {number + 1}"
+
+
+def point_name(run: Mapping[Hashable, Any]) -> str:
+    """Return the protocol, the number of replicas and the load of a run, as plain text."""
+    load = count([run["clients"]], "client")
+    if run["arrival_rate_rps"]:
+        load = label("arrival_rate_rps", run["arrival_rate_rps"])
+    return f"{theme.protocol_name(variant_of(run))}, n = {run['replicas']}, {load}"
 
 
 def non_default_settings(row: Mapping[Hashable, Any]) -> dict[str, str]:

@@ -24,7 +24,6 @@ from experiments.results.estimate import Estimate
 from experiments.results.statistics import ENDS, Interval
 from experiments.results.variants import Variant
 
-Number = float | int
 P = ParamSpec("P")
 
 FONT = "system-ui, -apple-system, 'Segoe UI', Roboto, 'Helvetica Neue', Arial, sans-serif"
@@ -88,6 +87,12 @@ NOT_MODELLED = "not modelled"
 SCREEN_ONLY = "screen only"
 """The `name` of annotations, and the `meta` of traces, that the legend replaces on paper."""
 
+CATEGORY_AXIS = {"type": "category", "showgrid": False, "ticks": ""}
+"""An axis of names, such as those of bars. A grid would lead to no values."""
+
+LEGEND_BELOW = {"orientation": "h", "x": 0, "y": 0, "yref": "container", "yanchor": "bottom"}
+"""A legend along the lower edge, for figures that need their whole width."""
+
 SI_TICKS = "~s"
 PLAIN_TICKS = ",~g"
 """For values that may be below 1, or whose unit has a prefix: avoids 500m cores and 5k ms."""
@@ -129,11 +134,6 @@ def _groups(protocol: str) -> str:
     return words and f" ({words})"
 
 
-def text_colour(colour: str) -> str:
-    """Return a colour for texts in CSS. It has enough contrast on the paper of both schemes."""
-    return f"color-mix(in srgb, {colour} 70%, currentcolor)"  # The colour of the text around it.
-
-
 def split_by_protocol(text: str) -> list[tuple[str, str]]:
     """Split a headline at the names of protocols. Return each part with its colour, or "" if none.
 
@@ -141,7 +141,9 @@ def split_by_protocol(text: str) -> list[tuple[str, str]]:
     """
     text = text.replace("\N{EN DASH}", "\N{EN DASH}\N{WORD JOINER}")
     labels = {presentations.find(name).label: name for name in presentations.names()}
-    colours = {label: text_colour(colour(name)) for label, name in labels.items() if label}
+    # Mixed with the colour of the text around it, a name has enough contrast in both schemes.
+    mixed = "color-mix(in srgb, {} 70%, currentcolor)"
+    colours = {label: mixed.format(colour(name)) for label, name in labels.items() if label}
     longest_first = sorted(colours, key=len, reverse=True)
     names = "|".join(map(re.escape, longest_first))
     # A protocol with groups does not have the colour of the plain one.
@@ -179,7 +181,7 @@ def format_interval(found: Interval, unit: str = "") -> str:
     return Estimate(*found).text(unit)
 
 
-def format_si(value: Number, unit: str = "") -> str:
+def format_si(value: float, unit: str = "") -> str:
     """Return a number with SI prefix and unit, such as 1.23 M req/s."""
     return Estimate(value, value, value).text(unit, has_prefix=True)
 
@@ -267,7 +269,7 @@ def add_placeholder_text(drawing: go.Figure, text: str, row: int, column: int) -
 def categories(names: "pd.Series[str]") -> dict[str, Any]:
     """Return an axis with names in this order, even if they look like numbers or dates."""
     array = names.unique().tolist()
-    return {"type": "category", "categoryorder": "array", "categoryarray": array}
+    return {**CATEGORY_AXIS, "categoryorder": "array", "categoryarray": array}
 
 
 def linear_axis(title: str, ticks: str = SI_TICKS) -> dict[str, Any]:

@@ -12,7 +12,7 @@ from flask import redirect, request
 from msgspec.structs import replace
 from werkzeug import Response
 
-from dashboards.app.components import error_alert, graph, report_link, sync_url, table
+from dashboards.app.components import error_alert, graph, note, report_link, select, sync_url, table
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.simulation import Simulation
 from dashboards.plots.limit_curves import ALONG, limit_curves
@@ -86,7 +86,7 @@ def layout(_results: ResultIndex, query: str) -> Any:
             id="design-along", data=along, value=along[0]["value"], w="fit-content"
         ),
         graph("where-the-limit-moves"),
-        dmc.Text(f"{symbols} The grey line marks your service.", c="dimmed", size="sm"),
+        note(f"{symbols} The grey line marks your service."),
     ]
     return html.Div(
         [
@@ -157,12 +157,11 @@ def connect(app: Dash, results: ResultIndex) -> None:
 
 def _input(key: str, value: Any) -> Any:
     label, _, choices, least, most = FIELDS[key]
-    common: dict[str, Any] = {"id": {"design-field": key}, "label": label, "value": value}
+    field_id = {"design-field": key}
     if choices:
-        data = [{"value": each, "label": text} for each, text in choices.items()]
-        return dmc.Select(data=data, allowDeselect=False, **common)
-    common["placeholder"] = "not sure"
-    return dmc.NumberInput(min=least, max=most, hideControls=True, thousandSeparator=",", **common)
+        return select(field_id, label, choices, value)
+    look: Any = {"placeholder": "not sure", "hideControls": True, "thousandSeparator": ","}
+    return dmc.NumberInput(id=field_id, label=label, value=value, min=least, max=most, **look)
 
 
 def _question(values: Sequence[Any]) -> Question:
@@ -185,7 +184,7 @@ def _question(values: Sequence[Any]) -> Question:
 
 def _answer(advice: Advice) -> Iterator[Any]:
     yield dmc.Title(advice.sentence, order=1, fz={"base": 20, "sm": 24})
-    yield dmc.Text(advice.hosts, c="dimmed", size="sm")
+    yield note(advice.hosts)
     most_rps = max(each.peak_rps for each in advice.designs)
     yield html.Div([_bar(advice, each, most_rps) for each in advice.designs], id="design-bars")
     yield from (dmc.Text(each) for each in advice.details)
@@ -193,7 +192,7 @@ def _answer(advice: Advice) -> Iterator[Any]:
     head, *rows = ([row[0], row[2], *row[4:]] for row in (advice.HEADINGS, *advice.rows()))
     yield table(head, rows)
     missing = "Simulate to confirm the peaks, and to measure the latencies and the waits."
-    yield dmc.Text(" ".join([*advice.remarks, missing * (not advice)]), c="dimmed", size="sm")
+    yield note(" ".join([*advice.remarks, missing * (not advice)]))
 
 
 def _bar(advice: Advice, design: Design, most_rps: float) -> Any:
@@ -204,12 +203,12 @@ def _bar(advice: Advice, design: Design, most_rps: float) -> Any:
     source = "simulated" if design.simulated_rps else "computed"
     lesson = {"lesson": 2, "protocols": ",".join(dict.fromkeys(["raft", protocol]))}
     link = urlencode({"lesson": "mencius"} if protocol == "mencius" else lesson)
-    note = f"excluded: {why}" if why else design.limit
+    limit = f"excluded: {why}" if why else design.limit
     return html.Div(
         [
             dcc.Link(design.name, href=f"/playground?{link}", className="link"),
             html.Div(html.Div(style=look, className=source), className="track"),
-            html.Span([html.B(design.peak), f" requests/s, {source}; {note}"]),
+            html.Span([html.B(design.peak), f" requests/s, {source}; {limit}"]),
         ],
         className="recommended" * (design is advice.recommended),
     )

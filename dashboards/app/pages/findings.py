@@ -14,18 +14,20 @@ from dashboards.app.components import (
     graph,
     missing_folders,
     no_results,
+    note,
     open_chosen_folder,
     report_link,
+    select,
     warnings_alert,
 )
 from dashboards.app.export import figure_code
 from dashboards.app.pages import paper
 from dashboards.app.pages.runs.url_state import PROTOCOL, RunsState, filter_by
 from dashboards.app.result_index import ResultIndex
-from dashboards.findings import Comparison, Fact, Findings, compared_runs
+from dashboards.findings import Comparison, Fact, compared_runs
+from dashboards.findings.comparison import protocols_of
 from dashboards.playground.lessons import REQUEST_BYTES
-from dashboards.plots.curves import distinguishing_settings
-from dashboards.plots.scatter import KEYS
+from dashboards.plots.curves import KEYS, distinguishing_settings
 from dashboards.report import figures
 from dashboards.report.reproduction_report import judged
 from dashboards.style import theme
@@ -39,18 +41,13 @@ _FOLDERS_MAX = 20
 
 def layout(results: ResultIndex, query: str) -> Any:
     """Return the page for the `folder` in the query of a link, or for the latest comparison."""
-    names = [folder.name for folder in results.folders() if not folder.problem]
+    names = results.readable()
     if not names:
         return no_results("No results yet", results.root)
     requested = parse_qs(query).get("folder", [""])[-1]
-    name, findings = _latest_comparison(
-        results, [requested] if requested in names else names[:_FOLDERS_MAX]
-    )
-    return dmc.Stack(
-        [*missing_folders([requested], names), *_page(results, names, name, findings)],
-        maw=1180,
-        mx="auto",
-    )
+    name = requested if requested in names else _latest_comparison(results, names)
+    page = [*missing_folders([requested], names), *_page(results, names, name)]
+    return dmc.Stack(page, maw=1180, mx="auto")
 
 
 def connect(app: Dash, _results: ResultIndex) -> None:
@@ -66,58 +63,36 @@ def connect(app: Dash, _results: ResultIndex) -> None:
     )
 
 
-def _latest_comparison(results: ResultIndex, names: Sequence[str]) -> tuple[str, Findings]:
-    """Return the latest folder that compares protocols under load, or the latest, with findings."""
-    latest = None
-    for name in names:
+def _latest_comparison(results: ResultIndex, names: Sequence[str]) -> str:
+    """Return the latest folder that compares protocols under load, or else the latest."""
+    for name in names[:_FOLDERS_MAX]:
         findings = results.findings(name)
-        latest = latest or (name, findings)
         compared = findings.comparison
         is_by_clients = compared and compared.is_under_load and compared.along == "clients"
         if is_by_clients and not findings.plot:
-            return name, findings
-    assert latest
-    return latest
+            return name
+    return names[0]
 
 
-def _page(results: ResultIndex, names: list[str], name: str, findings: Findings) -> Iterator[Any]:
+def _page(results: ResultIndex, names: list[str], name: str) -> Iterator[Any]:
+    findings = results.findings(name)
     title = [
         html.Span(part, style={"color": colour, "whiteSpace": "nowrap"}) if colour else part
         for part, colour in theme.split_by_protocol(findings.sentence)
     ]
     shown = {} if findings.plot else _settings(results.points([name]), findings.comparison)
     heading = dmc.Title(title, order=1, fz={"base": 24, "sm": 32}, maw="38ch", textWrap="balance")
-    yield dmc.Group(
-        [
-            dcc.Link(heading, href=_runs_link(name, shown), style=_PLAIN_LINK),
-            dmc.Select(
-                id="findings-folder",
-                label="Results",
-                data=names,
-                value=name,
-                allowDeselect=False,
-                searchable=True,
-                w=300,
-            ),
-        ],
-        justify="space-between",
-        align="flex-start",
-    )
+    to_runs, folders = _runs_link(name, shown), {each: each for each in names}
+    choice = select("findings-folder", "Results", folders, name, searchable=True, w=300)
+    headline = dcc.Link(heading, href=to_runs, style=_PLAIN_LINK)
+    yield dmc.Group([headline, choice], justify="space-between", align="flex-start")
     if findings.reason:
         yield dmc.Text(findings.reason, c="dimmed", size="lg")
-    yield dmc.Group(
-        [
-            _watch_button(findings.comparison),
-            _button("See the runs", _runs_link(name, shown), variant="default"),
-            report_link(name),
-        ]
-    )
+    see_runs = _button("See the runs", to_runs, variant="default")
+    yield dmc.Group([_watch_button(findings.comparison), see_runs, report_link(name)])
     if findings.comparison or findings.plot:
-        columns = 1 if findings.plot else 2
-        yield dmc.SimpleGrid(
-            results.cached("findings", [name], lambda: [*_draw(results, name)]),
-            cols={"base": 1, "md": columns},
-        )
+        drawn = results.cached("findings", [name], lambda: [*_draw(results, name)])
+        yield dmc.SimpleGrid(drawn, cols={"base": 1, "md": 1 if findings.plot else 2})
     claims = [*_claims(results)]
     facts = [
         _fact(fact, _runs_link(name, {**shown, **fact.settings}))
@@ -125,7 +100,7 @@ def _page(results: ResultIndex, names: list[str], name: str, findings: Findings)
     ]
     if cards := facts + claims:
         yield dmc.SimpleGrid(cards, cols={"base": 1, "xs": 2, "md": len(cards)})
-    yield dmc.Text(findings.conditions, id="conditions", c="dimmed", size="sm")
+    yield note(findings.conditions, id="conditions")
     if alert := warnings_alert(_warnings(results, name, findings.comparison)):
         yield alert
 
@@ -145,7 +120,7 @@ def _draw(results: ResultIndex, name: str) -> Iterator[Any]:
             shown_as = "findings" if findings.plot else plot.__name__.replace("host_usage", "hosts")
             yield graph(shown_as, drawn, figure_code({folder: ""}, plot.__name__))
         if findings.plot:
-            yield dmc.Text(findings.plot.description, c="dimmed", size="sm")
+            yield note(findings.plot.description)
     except ResultsError as error:
         yield error_alert("A table of these runs cannot be read", str(error))
 
@@ -169,20 +144,10 @@ def _button(text: str, href: str, variant: str = "filled") -> Any:
 
 
 def _fact(fact: Fact, href: str) -> Any:
-    return dcc.Link(
-        dmc.Paper(
-            [
-                dmc.Text(fact.title, c="dimmed", size="sm"),
-                dmc.Text(fact.value, fw=650, fz=20, lh=1.3, my=4),
-                dmc.Text(fact.text, size="sm"),
-            ],
-            withBorder=True,
-            p="md",
-            h="100%",
-        ),
-        href=href,
-        style=_PLAIN_LINK,
-    )
+    value = dmc.Text(fact.value, fw=650, fz=20, lh=1.3, my=4)
+    lines = [note(fact.title), value, dmc.Text(fact.text, size="sm")]
+    card = dmc.Paper(lines, withBorder=True, p="md", h="100%")
+    return dcc.Link(card, href=href, style=_PLAIN_LINK)
 
 
 def _settings(points: pd.DataFrame, comparison: Comparison | None) -> dict[str, Any]:
@@ -202,13 +167,13 @@ def _runs_link(name: str, settings: Mapping[str, Any]) -> str:
 
 def _watch_button(comparison: Comparison | None) -> Any:
     """Return a link to a lesson with the compared protocols, if the playground has both."""
-    lesson, protocols = 2, ""
-    if comparison is not None:
-        pair = comparison.slower["protocol"], comparison.faster["protocol"]
-        if not theme.PROTOCOLS.keys() >= {*pair}:
-            return None
-        lesson, protocols = 3 if comparison.slower["faults"] else 2, f"&protocols={','.join(pair)}"
     text = "Watch it happen"
-    if comparison is not None and comparison.slower["request_bytes"] != REQUEST_BYTES:
+    if comparison is None:
+        return _button(text, "/playground?lesson=2")
+    pair = protocols_of(comparison)
+    if not theme.PROTOCOLS.keys() >= {*pair}:
+        return None
+    if comparison.slower["request_bytes"] != REQUEST_BYTES:
         text += f", with requests of {REQUEST_BYTES:,} bytes"
-    return _button(text, f"/playground?lesson={lesson}{protocols}")
+    lesson = 3 if comparison.slower["faults"] else 2
+    return _button(text, f"/playground?lesson={lesson}&protocols={','.join(pair)}")

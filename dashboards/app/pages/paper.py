@@ -16,8 +16,10 @@ from dashboards.app.components import (
     error_alert,
     graph,
     missing_folders,
+    note,
     open_chosen_folder,
     report_link,
+    select,
     warning_badge,
     warnings_for_column,
 )
@@ -25,6 +27,7 @@ from dashboards.app.export import figure_code
 from dashboards.app.result_index import ResultIndex
 from dashboards.report import reproduction_report
 from dashboards.report.reproduction_report import evaluation_of, is_quick, missing_results_command
+from dashboards.style import theme
 from experiments.analysis.result_checks import TOO_SHORT
 from experiments.reproduction.claims import CLAIMS
 from experiments.reproduction.figures import FIGURES, Figure
@@ -49,11 +52,8 @@ def layout(results: ResultIndex, query: str) -> Any:
         return empty_state("Nothing to show yet", text, "paxoscope reproduce --quick")
     requested = parse_qs(query).get("folder", [""])[-1]
     name = requested if requested in names else names[0]
-    choice = dmc.Select(
-        id="paper-folder", label="Reproduction", data=names, value=name, allowDeselect=False
-    )
-    missing = missing_folders([requested], names)
-    return dmc.Stack([*missing, *_page(results, name, choice)])
+    choice = select("paper-folder", "Reproduction", {each: each for each in names}, name)
+    return dmc.Stack([*missing_folders([requested], names), *_page(results, name, choice)])
 
 
 def connect(app: Dash, results: ResultIndex) -> None:
@@ -109,26 +109,17 @@ def _card(score: Mapping[str, str], warnings: pd.DataFrame, available: set[str])
     has_figure = FIGURE_BY_CLAIM.get(score["id"]) in available
     parts = {part: {"claim": score["id"], "part": part} for part in ("figure", "seen")}
     figure = html.Div(id=parts["figure"], style={"minHeight": _FIGURE_PIXELS})
-    colour = VERDICT_COLOURS[score["verdict"]]
-    numbers = [("Paper", score["paper"]), ("Here", score["ours"])]
+    verdict = dmc.Badge(score["verdict"], color=VERDICT_COLOURS[score["verdict"]], variant="light")
+    numbers = [
+        dmc.Box([note(title), dmc.Text(score[key])])
+        for title, key in (("Paper", "paper"), ("Here", "ours"))
+    ]
     return dmc.Paper(
         [
-            dmc.Group(
-                [
-                    dmc.Badge(score["verdict"], color=colour, variant="light"),
-                    *warning_badge(warnings),
-                ]
-            ),
+            dmc.Group([verdict, *warning_badge(warnings)]),
             dmc.Text(score["claim"], fw=650, my="xs"),
-            dmc.Group(
-                [
-                    dmc.Box([dmc.Text(title, c="dimmed", size="sm"), dmc.Text(value)])
-                    for title, value in numbers
-                ],
-                gap="xl",
-                align="flex-start",
-            ),
-            dmc.Text(score["reason"], size="sm", c="dimmed", mt="xs"),
+            dmc.Group(numbers, gap="xl", align="flex-start"),
+            note(score["reason"], mt="xs"),
             *([figure, dcc.Store(id=parts["seen"])] if has_figure else []),
         ],
         withBorder=True,
@@ -156,10 +147,8 @@ def _draw(folder: Path, figure: Figure) -> go.Figure | None:
     if drawn is None:
         return None
     is_tall = drawn.layout.height > 2 * _FIGURE_PIXELS
-    drawn.update_layout(
-        height=drawn.layout.height if is_tall else _FIGURE_PIXELS,
-        legend={"orientation": "h", "x": 0, "y": 0, "yanchor": "bottom", "yref": "container"},
-    )
+    height = drawn.layout.height if is_tall else _FIGURE_PIXELS
+    drawn.update_layout(height=height, legend=theme.LEGEND_BELOW)
     if "xaxis2" in drawn.layout:  # On one line, titles of neighbouring panels would overlap.
         for axis in drawn.select_xaxes():
             axis.title.text = (axis.title.text or "").replace(" (", "<br>(")

@@ -1,22 +1,21 @@
 """Shows one run: its bottleneck, metrics, plots and configuration."""
 
 import html
-import math
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 from urllib.parse import parse_qs, urlencode
 
 import dash_mantine_components as dmc
 import msgspec
-import numpy as np
 import pandas as pd
 
 from dashboards.app.components import (
     error_alert,
     graph,
     link,
+    note,
     table,
     tile,
     warning_badge,
@@ -26,20 +25,20 @@ from dashboards.app.components import (
 from dashboards.app.export import figure_code
 from dashboards.app.result_index import ResultIndex
 from dashboards.findings import bottleneck
-from dashboards.plots.curves import cpu_per_request
+from dashboards.plots.curves import cpu_per_request, matching
 from dashboards.plots.distribution import latency_distribution
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.time_series.events import events_in_window, has_faults
 from dashboards.plots.time_series.run import run_over_time
 from dashboards.report.provenance import BACKENDS
 from dashboards.style import theme
-from dashboards.style.setting_labels import repeat_name
+from dashboards.style.setting_labels import point_name, repeat_name
 from experiments.analysis.result_checks import PERCENTILE, RULES, at_percentile, check_results
 from experiments.results import limits, statistics, store
 from experiments.results.estimate import in_words
+from experiments.results.limits import Row
 from experiments.results.measures import MEASURES, THROUGHPUT, WAIT
 from experiments.results.store import ResultsError
-from experiments.results.variants import variant_of
 from experiments.suite.run_config import DECLARED, RunConfig, format_value
 
 _TABLES = ("timeline", "latency", "counters", "events")
@@ -51,21 +50,13 @@ _VERDICT = (
 _PROVENANCE = ("started_at", "wall_s", "backend", "seed", "run_id", "suite", "commit")
 
 
-class MetricTile(NamedTuple):
-    """A number of a run, with its unit."""
-
-    title: str
-    text: str
-    column: str
-    """The column of the table of runs whose warnings are shown here; empty for none."""
-
-
 def layout(results: ResultIndex, query: str) -> Any:
     """Return the page for the query of a link: `folder` and `run`."""
     parameters = parse_qs(query, keep_blank_values=True)
     folder, run_id = (parameters.get(key, [""])[-1] for key in ("folder", "run"))
     if not folder and not run_id:
-        return _choose_run_prompt()
+        text = ["Click a point in ", link("Runs", "/runs"), " to open one of its runs."]
+        return dmc.Alert(dmc.Text(text, size="sm"), title="Choose a run", color="blue")
     try:
         return dmc.Stack(list(_page(results, folder, run_id)))
     except ResultsError as error:
@@ -75,11 +66,6 @@ def layout(results: ResultIndex, query: str) -> Any:
 def run_link(folder: str, run_id: str) -> str:
     """Return the address of the page of a run."""
     return f"/run?{urlencode({'folder': folder, 'run': run_id})}"
-
-
-def _choose_run_prompt() -> Any:
-    text = ["Click a point in ", link("Runs", "/runs"), " to open one of its runs."]
-    return dmc.Alert(dmc.Text(text, size="sm"), title="Choose a run", color="blue")
 
 
 def _page(results: ResultIndex, folder: str, run_id: str) -> Iterator[Any]:
@@ -100,7 +86,7 @@ def _page(results: ResultIndex, folder: str, run_id: str) -> Iterator[Any]:
     warnings = results.cached(
         "run-warnings", [folder], lambda: check_results(results.runs([folder]))
     )
-    yield from _numbers(run, warnings[warnings["run_id"] == run_id])
+    yield from _numbers(run.to_dict(), warnings[warnings["run_id"] == run_id])
     if measured:
         yield from _figures(path, found, measured)
     yield _configuration(run)
@@ -110,28 +96,17 @@ def _page(results: ResultIndex, folder: str, run_id: str) -> Iterator[Any]:
 
 
 def _head(run: "pd.Series[Any]", folder: str) -> Any:
-    title = f"{theme.label(variant_of(run.to_dict()))}, n = {run['replicas']}, {_load(run)}"
     case = f"{run['case']}, " if run["case"] else ""
     where = BACKENDS.get(run["backend"], run["backend"])
-    return dmc.Group(
-        [
-            dmc.Title(html.unescape(title), order=2),
-            dmc.Text(f"{case}{repeat_name(run['repeat'])}, {where}, of {folder}", c="dimmed"),
-        ],
-        align="baseline",
-    )
-
-
-def _load(run: "pd.Series[Any]") -> str:
-    if run["arrival_rate_rps"]:
-        return f"{theme.format_si(run['arrival_rate_rps'], 'requests/s')} offered"
-    return f"{run['clients']:,} client{'s' if run['clients'] != 1 else ''}"
+    about = dmc.Text(f"{case}{repeat_name(run['repeat'])}, {where}, of {folder}", c="dimmed")
+    return dmc.Group([dmc.Title(point_name(run.to_dict()), order=2), about], align="baseline")
 
 
 def _links(runs: pd.DataFrame, run: "pd.Series[Any]", folder: str) -> Any:
-    repeats = runs_of_same_point(runs, run).sort_values("repeat")["run_id"].tolist()
+    own = run.to_frame().T
+    repeats = matching(runs, own).sort_values("repeat")["run_id"].tolist()
     place = repeats.index(run["run_id"])
-    others = runs_of_same_point(runs, run, apart_from="protocol")
+    others = matching(runs, own, [key for key in statistics.POINT if key != "protocol"])
     nearest = others.assign(away=(others["repeat"] - run["repeat"]).abs()).sort_values("away")
     found = [
         *([("Previous repeat", repeats[place - 1])] if place else []),
@@ -149,15 +124,6 @@ def _links(runs: pd.DataFrame, run: "pd.Series[Any]", folder: str) -> Any:
         ],
         gap="lg",
     )
-
-
-def runs_of_same_point(
-    runs: pd.DataFrame, run: "pd.Series[Any]", apart_from: str = ""
-) -> pd.DataFrame:
-    """Return the runs with the settings of `run`, apart from the seed and `apart_from`."""
-    keys = [key for key in statistics.POINT if key != apart_from]
-    # Comparing column by column is faster than comparing all at once.
-    return runs[np.logical_and.reduce([runs[key] == run[key] for key in keys])]
 
 
 # --- Bottleneck and metrics ---------------------------------------------------------------------
@@ -178,38 +144,25 @@ def _verdict(found: pd.DataFrame, measured: Mapping[str, pd.DataFrame]) -> Itera
         yield dmc.Alert(lines, title=summary.headline, color="blue", variant="light")
 
 
-def _numbers(run: "pd.Series[Any]", warnings: pd.DataFrame) -> Iterator[Any]:
-    numbers = _metric_tiles(run)
-    yield dmc.SimpleGrid(
-        [
-            tile(each.title, each.text, *warning_badge(_tile_warnings(each, warnings)))
-            for each in numbers
-        ],
-        cols={"base": 2, "sm": 3, "lg": len(numbers) if len(numbers) <= 6 else 4},
-        spacing="sm",
-    )
+def _numbers(run: Row, warnings: pd.DataFrame) -> Iterator[Any]:
+    shown = [*_TILES, *([WAIT, "recovery_s"] if run["faults"] else [])]
+    texts = {key: in_words(run, key) for key in shown} | {_TILES[-1]: cpu_per_request(run)}
+    tiles = [tile(MEASURES[key].label, text, *_badge(warnings, key)) for key, text in texts.items()]
+    safety = {"ok": "passed", "": "not checked"}.get(run["safety"], "broken")
+    if safety == "passed" and limits.is_undecided(run):
+        safety = "undecided"
+    tiles.append(tile("Safety", safety))
+    columns = {"base": 2, "sm": 3, "lg": len(tiles) if len(tiles) <= 6 else 4}
+    yield dmc.SimpleGrid(tiles, cols=columns, spacing="sm")
     if alert := warnings_alert(at_percentile(warnings)):
         yield alert
 
 
-def _tile_warnings(number: MetricTile, warnings: pd.DataFrame) -> pd.DataFrame:
-    """Return the warnings about a number. Those about the whole run would mark all numbers."""
+def _badge(warnings: pd.DataFrame, column: str) -> Iterator[Any]:
+    """Yield the badge of a number. Warnings about the whole run would mark all numbers."""
     warnings = warnings[warnings["rule"].isin([rule for rule in RULES if RULES[rule].is_specific])]
-    if not number.column:
-        return warnings.head(0)
-    percentile = number.column if number.column in statistics.PERCENTILES else PERCENTILE
-    return warnings_for_column(at_percentile(warnings, percentile), number.column)
-
-
-def _metric_tiles(run: "pd.Series[Any]") -> list[MetricTile]:
-    row = run.to_dict()
-    shown = [*_TILES, *([WAIT, "recovery_s"] if run["faults"] else [])]
-    texts = {key: in_words(row, key) for key in shown} | {_TILES[-1]: cpu_per_request(row)}
-    found = [MetricTile(MEASURES[key].label, text, key) for key, text in texts.items()]
-    safety = {"ok": "passed", "": "not checked"}.get(run["safety"], "broken")
-    if safety == "passed" and limits.is_undecided(run.to_dict()):
-        safety = "undecided"
-    return [*found, MetricTile("Safety", safety, "")]
+    percentile = column if column in statistics.PERCENTILES else PERCENTILE
+    return warning_badge(warnings_for_column(at_percentile(warnings, percentile), column))
 
 
 # --- Figures ------------------------------------------------------------------------------------
@@ -220,7 +173,7 @@ def _figures(path: Path, found: pd.DataFrame, tables: Mapping[str, pd.DataFrame]
     code = partial(figure_code, {path: ""}, run_ids=[run["run_id"]])
     timeline, latency, counters, events = tables.values()
     if len(timeline):
-        yield dmc.Text(run_over_time.description, c="dimmed", size="sm")
+        yield note(run_over_time.description)
         drawn = run_over_time(run, timeline, latency, counters, events)
         yield graph("over-time", drawn, code(run_over_time.__name__))
         if has_faults(found).any():
@@ -229,7 +182,7 @@ def _figures(path: Path, found: pd.DataFrame, tables: Mapping[str, pd.DataFrame]
         drawn = usage_of_hosts(found, counters)
         yield graph("hosts", drawn, code(usage_of_hosts.__name__))
     if len(latency):
-        yield dmc.Text(latency_distribution.description, c="dimmed", size="sm")
+        yield note(latency_distribution.description)
         drawn = latency_distribution(run, latency, timeline)
         yield graph("distribution", drawn, code(latency_distribution.__name__))
 
@@ -254,41 +207,23 @@ def _configuration(run: "pd.Series[Any]") -> Any:
         else:
             changed.append([key, value, format_value(default), DECLARED[key].description])
     versions = [key for key in run.index if str(key).endswith("_version")]
-    facts = {
-        "Verdict": [key for key in _VERDICT if key in run],
-        "Provenance": [*_PROVENANCE, *store.MACHINE_COLUMNS, *versions],
-        "Everything that was recorded": [*run.index],
+    first = "Configuration: changed settings"
+    tables = {
+        first: table(["setting", "value", "default", "description"], changed),
+        "Configuration: settings with their default values": table(
+            ["setting", "value", "description"], others
+        ),
+        "Verdict": _facts(run, [key for key in _VERDICT if key in run]),
+        "Provenance": _facts(run, [*_PROVENANCE, *store.MACHINE_COLUMNS, *versions]),
+        "Everything that was recorded": _facts(run, [*run.index]),
     }
-    return dmc.Accordion(
-        [
-            _collapsible(
-                "Configuration: changed settings",
-                ["setting", "value", "default", "description"],
-                changed,
-            ),
-            _collapsible(
-                "Configuration: settings with their default values",
-                ["setting", "value", "description"],
-                others,
-            ),
-            *(
-                _collapsible(title, ["name", "value"], [[key, _fact(run[key])] for key in keys])
-                for title, keys in facts.items()
-            ),
-        ],
-        multiple=True,
-        value=["Configuration: changed settings"],
-    )
+    items = [
+        dmc.AccordionItem([dmc.AccordionControl(title), dmc.AccordionPanel(each)], value=title)
+        for title, each in tables.items()
+    ]
+    return dmc.Accordion(items, multiple=True, value=[first])
 
 
-def _fact(value: object) -> str:
-    return (
-        theme.MISSING_VALUE
-        if isinstance(value, float) and math.isnan(value)
-        else format_value(value)
-    )
-
-
-def _collapsible(title: str, head: Sequence[str], rows: Any) -> Any:
-    panel = dmc.AccordionPanel(table(head, rows))
-    return dmc.AccordionItem([dmc.AccordionControl(title), panel], value=title)
+def _facts(run: "pd.Series[Any]", keys: Sequence[str]) -> Any:
+    rows = [[k, theme.MISSING_VALUE if pd.isna(run[k]) else format_value(run[k])] for k in keys]
+    return table(["name", "value"], rows)

@@ -81,8 +81,7 @@ def runs_with_faults(
         heads += _heading(run, found, left)
     figure.add_traces([*_legend([*chain(*all_events)])])
     # Beside the panels, it would take the width that the labels of events need.
-    below = {"orientation": "h", "x": 0, "y": 0, "yref": "container", "yanchor": "bottom"}
-    figure.update_layout(legend=below, height=figure.layout.height + _LEGEND_PIXELS)
+    figure.update_layout(legend=theme.LEGEND_BELOW, height=figure.layout.height + _LEGEND_PIXELS)
     # Added together, because Plotly takes quadratic time to add them one by one.
     return figure.update_layout(shapes=shapes, annotations=heads)
 

@@ -66,8 +66,11 @@ def run_in_progress(run: CurrentRun) -> go.Figure:
     """Plot a run so far. `new_data` returns the updates of the figure."""
     figure = _grid()
     times_s = [moment.time_s for moment in run.moments]
-    for line in _lines(run, run.moments):
-        figure.add_trace(_trace(line, times_s), line.panel.row, line.panel.column)
+    for name, panel, look, values in _lines(run, run.moments):
+        # Plotly cannot extend lines without points.
+        line = line_over_time([0.0, *times_s], [None, *values], name, look)
+        line.update(legendgroup=name, showlegend=bool(panel.legend), legend=panel.legend)
+        figure.add_trace(line, panel.row, panel.column)
     figure.update_xaxes(range=[0, run.config.load_s])
     events = fault_events(run)[-MAX_EVENTS:]
     columns = [{"xref": axis, "yref": "paper", "y0": 0, "y1": 1} for axis in ("x", "x2")]
@@ -126,13 +129,6 @@ def _grid() -> go.Figure:
         if legend:
             figure.update_layout({legend: legend_above(figure, row, column)})
     return figure.update_layout(height=_HEIGHT_PIXELS, margin={"t": 64, "b": 48})
-
-
-def _trace(line: _Line, times_s: Sequence[float]) -> go.Scatter:
-    # Plotly cannot extend lines without points.
-    drawn = line_over_time([0.0, *times_s], [None, *line.values], line.name, line.look)
-    legend = line.panel.legend
-    return drawn.update(legendgroup=line.name, showlegend=bool(legend), legend=legend)
 
 
 def _mark(event: Event) -> dict[str, Any]:

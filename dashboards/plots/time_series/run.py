@@ -9,6 +9,7 @@ import plotly.graph_objects as go
 from numpy.typing import NDArray
 
 from dashboards.plots.builders import Axis
+from dashboards.plots.curves import guide
 from dashboards.plots.host_usage import NEAR_SHARE
 from dashboards.plots.time_series.events import events_in_window
 from dashboards.plots.time_series.faults import (
@@ -230,8 +231,9 @@ def _add_panel(figure: go.Figure, panel: Panel, row: int, column: int, end_s: fl
     values = np.concatenate([[0.0], *(np.asarray(line.y, np.float64) for line in panel.lines)])
     peak = float(np.nanmax(values))
     if peak >= NEAR_SHARE * panel.capacity:
-        line = _capacity_line(panel, end_s).update(legend=legend)
-        figure.add_trace(line, row=row, col=column)
+        name, dashed = f"limit: {theme.format_si(panel.capacity)}", {"dash": "dash", "width": 1}
+        limit = guide([0, end_s], [panel.capacity] * 2, name, line=dashed)
+        figure.add_trace(limit.update(legend=legend, showlegend=True), row=row, col=column)
         peak = max(peak, panel.capacity)
     figure.update_yaxes(_axis(panel, values[values > 0], peak), row=row, col=column)
     figure.update_layout({legend: legend_above(figure, row, column)})
@@ -246,18 +248,6 @@ def _axis(panel: Panel, above_0: _Floats, peak: float) -> dict[str, Any]:
     return axis | {"range": [0, 1.18 * peak]}
 
 
-def _capacity_line(panel: Panel, end_s: float) -> go.Scatter:
-    return go.Scatter(
-        x=[0, end_s],
-        y=[panel.capacity] * 2,
-        mode="lines",
-        name=f"limit: {theme.format_si(panel.capacity)}",
-        line={"color": theme.MUTED, "dash": "dash", "width": 1},
-        hoverinfo="skip",
-        showlegend=True,
-    )
-
-
 def _host_lines(
     run: "pd.Series[Any]", leads: dict[int, bool], found: dict[int, "pd.Series[float]"]
 ) -> list[go.Scatter]:
@@ -267,15 +257,13 @@ def _host_lines(
     rest = "other hosts" if any(leads.values()) else "each host"
     lines = []
     for host in [*others, *(host for host in found if leads.get(host))]:  # Draws the leader on top.
-        name = f"host {host}" if host not in others else rest
-        line = _line(found[host].index, found[host], protocol, f"host {host}")
-        line.update(
-            name=f"{name} (leader)" if host not in others else name,
-            legendgroup=name,
-            showlegend=host not in others or host == others[0],
-        )
+        name = f"host {host}"
+        line = _line(found[host].index, found[host], protocol, name)
         if host in others:
+            line.update(name=rest, legendgroup=rest, showlegend=host == others[0])
             line.line.update(color=theme.MUTED, width=1)
+        else:
+            line.update(name=f"{name} (leader)", legendgroup=name, showlegend=True)
         lines.append(line)
     return lines
 

@@ -106,7 +106,7 @@ def grouped(points: pd.DataFrame) -> pd.DataFrame:
 
 
 def test_a_bar_refers_to_the_row_of_its_point(points: pd.DataFrame, grouped: pd.DataFrame) -> None:
-    for bar in list(grouped_bars(grouped, "throughput_rps", [""] * len(grouped)))[::2]:
+    for bar in list(grouped_bars(grouped, "throughput_rps"))[::2]:
         assert points.loc[list(bar.customdata), "throughput_rps"].tolist() == list(bar.y)
 
 
@@ -116,7 +116,7 @@ def test_groups_keep_the_given_order(grouped: pd.DataFrame) -> None:
 
 def test_a_bar_has_an_error_bar_and_its_number_above(grouped: pd.DataFrame) -> None:
     numbers = [f"number {index}" for index in range(len(grouped))]
-    traces = list(grouped_bars(grouped, "throughput_rps", numbers))
+    traces = list(grouped_bars(grouped.assign(number=numbers), "throughput_rps"))
     assert [trace.name for trace in traces] == ["JPaxos", "JPaxos", "S-Paxos", "S-Paxos"]
     for bar, text, protocol in zip(traces[::2], traces[1::2], ("jpaxos", "spaxos"), strict=True):
         rows = grouped[grouped["protocol"] == protocol]
@@ -137,7 +137,7 @@ def test_the_axis_ends_above_the_highest_error_bar(grouped: pd.DataFrame) -> Non
 
 def test_a_hover_label_names_the_protocol_and_the_group(grouped: pd.DataFrame) -> None:
     broken = grouped.assign(group=grouped["group"] + "<br>votes to all")
-    trace = next(grouped_bars(broken, "throughput_rps", [""] * len(broken)))
+    trace = next(grouped_bars(broken, "throughput_rps"))
     assert trace.hovertext[0].startswith("<b>JPaxos, n = 5, votes to all</b>")
 
 

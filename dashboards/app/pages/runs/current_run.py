@@ -12,7 +12,7 @@ import dash_mantine_components as dmc
 import pandas as pd
 from dash import Dash, Input, Output, State, dcc, html, no_update
 
-from dashboards.app.components import error_alert, graph, tile
+from dashboards.app.components import error_alert, graph, note, tile
 from dashboards.app.result_index import ResultIndex, SweepWatcher, WatchedSweep
 from dashboards.plots.time_series.progress import fault_events, new_data, run_in_progress
 from experiments.results.estimate import in_words
@@ -27,20 +27,14 @@ EVENTS_LISTED = 6
 
 def view(folder: str) -> Any:
     """Return the view of the sweep in a folder."""
+    figure = [graph("current"), note(run_in_progress.description)]
     return dmc.Stack(
         [
             dcc.Interval(id="current-clock", interval=PERIOD_MS),
             dcc.Store(id="current-folder", data=folder),
             dcc.Store(id="current-drawn", data={}),
             html.Div(id="current-head"),
-            html.Div(
-                [
-                    graph("current"),
-                    dmc.Text(run_in_progress.description, c="dimmed", size="sm"),
-                ],
-                id="current-run",
-                hidden=True,
-            ),
+            html.Div(figure, id="current-run", hidden=True),
         ]
     )
 
@@ -141,10 +135,9 @@ def _current(progress: Progress) -> Iterator[Any]:
     others = f" and {progress.other_running} more" if progress.other_running else ""
     yield dmc.Text([dmc.Text("Now: ", span=True, c="dimmed"), run.name + others])
     if not run.is_live:
-        text = "A simulated run shows its results when it has ended."
-        yield dmc.Text(text, c="dimmed", size="sm")
+        yield note("A simulated run shows its results when it has ended.")
     elif not run.moments:
-        yield dmc.Text("Its actors are starting.", c="dimmed", size="sm")
+        yield note("Its actors are starting.")
     else:
         yield dmc.SimpleGrid(_tiles(run, run.moments[-1]), cols={"base": 2, "sm": 4})
         yield from _recent_events(run)

@@ -30,36 +30,29 @@ from dashboards.app.components import (
     link,
     missing_folders,
     no_results,
+    note,
     report_link,
+    select,
     sync_url,
     warnings_alert,
 )
 from dashboards.app.components import table as plain_table
 from dashboards.app.pages import run
-from dashboards.app.pages.run import run_link
-from dashboards.app.pages.runs import current_run, table
+from dashboards.app.pages.runs import current_run, plot_catalog, table
 from dashboards.app.pages.runs.metrics import METRICS, SETTINGS
-from dashboards.app.pages.runs.plot_catalog import (
-    CUSTOM,
-    Selection,
-    can_draw,
-    code,
-    draw,
-    limit_lines,
-    missing,
-    select_plot,
-)
+from dashboards.app.pages.runs.plot_catalog import CUSTOM, Selection, can_draw, select_plot
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import Folder, ResultIndex, SweepWatcher
 from dashboards.findings import conditions
 from dashboards.plots.catalogue import CATALOGUE
 from dashboards.plots.curves import (
+    KEYS,
     LATENCIES,
     PERCENTILES,
     distinguishing_settings,
     varying_settings,
 )
-from dashboards.plots.scatter import KEYS, usual_x
+from dashboards.plots.scatter import usual_x
 from dashboards.style import theme
 from dashboards.style.setting_labels import label
 from experiments.analysis.result_checks import PERCENTILE
@@ -113,8 +106,8 @@ def layout(results: ResultIndex, query: str) -> Any:
             ),
             dmc.Text(first["notice"], id="runs-notice", fw=600, size="sm"),
             graph("runs", first["figure"], first["code"]),
-            dmc.Text(first["see"], id="runs-see", c="dimmed", size="sm"),
-            dmc.Text(first["conditions"], id="conditions", c="dimmed", size="sm"),
+            note(first["see"], id="runs-see"),
+            note(first["conditions"], id="conditions"),
             html.Div(first["comparison"], id="runs-comparison"),
             _toolbar(first["command"]),
             html.Div(table.grid(results, state, rows), id="runs-rows"),
@@ -236,8 +229,7 @@ def _connect_folders(app: Dash, results: ResultIndex) -> None:
     )
     def await_results(_ticks: int, running: list[str]) -> Any:
         """Show the page again if there are results or a sweep has started or ended."""
-        has_results = any(not folder.problem for folder in results.folders())
-        if list(watcher.sweeps()) == running and not has_results:
+        if list(watcher.sweeps()) == running and not results.readable():
             raise PreventUpdate
         return layout(results, "")
 
@@ -306,7 +298,7 @@ def _connect_figure(app: Dash, results: ResultIndex) -> None:
         found = _find_run(results, folders, name)
         if found is None:
             return "No valid run", "The runs of this point have failed, or were removed."
-        address = run_link(*found)
+        address = run.run_link(*found)
         shown = run.layout(results, address.partition("?")[2])
         return link("Open as a page", address, loads=True), shown
 
@@ -377,15 +369,9 @@ def _axes_style(figure: str) -> dict[str, str]:
 
 
 def _select(key: str, label: str, names: Mapping[str, str], value: str, width: int = 170) -> Any:
-    return dmc.Select(
-        id={"choice": key},
-        label=label,
-        data=[{"value": each, "label": name} for each, name in names.items()],
-        value=value,
-        allowDeselect=False,
-        searchable=True,
-        w=width,
-        comboboxProps={"width": 340, "position": "bottom-start"},
+    menu = {"width": 340, "position": "bottom-start"}
+    return select(
+        {"choice": key}, label, names, value, searchable=True, w=width, comboboxProps=menu
     )
 
 
@@ -395,28 +381,16 @@ def _toolbar(command: str) -> Any:
         "Filter with the menu of a column. Numbers are medians, with the range of the repeats or "
         "their 95% confidence interval."
     )
-    return dmc.Group(
-        [
-            dmc.Text(hint, c="dimmed", size="sm"),
-            dmc.Group(
-                [
-                    dmc.CopyButton(
-                        "Copy the command",
-                        id="runs-command",
-                        value=command,
-                        copiedChildren="Copied",
-                        variant="default",
-                        size="xs",
-                    ),
-                    dmc.Button("CSV", id={"export": "csv"}, variant="default", size="xs"),
-                    dmc.Button("LaTeX", id={"export": "tex"}, variant="default", size="xs"),
-                    dcc.Download(id="runs-file"),
-                ],
-                gap="xs",
-            ),
-        ],
-        justify="space-between",
-    )
+    look: dict[str, Any] = {"variant": "default", "size": "xs"}
+    buttons = [
+        dmc.CopyButton(
+            "Copy the command", id="runs-command", value=command, copiedChildren="Copied", **look
+        ),
+        dmc.Button("CSV", id={"export": "csv"}, **look),
+        dmc.Button("LaTeX", id={"export": "tex"}, **look),
+        dcc.Download(id="runs-file"),
+    ]
+    return dmc.Group([note(hint), dmc.Group(buttons, gap="xs")], justify="space-between")
 
 
 # --- Content ------------------------------------------------------------------------------------
@@ -429,15 +403,15 @@ def _drawn(chosen: Selection) -> dict[str, Any]:
     if chosen.points.empty:
         return _nothing_drawn("No valid run passes these filters. Remove one of them.")
     name = select_plot(chosen.state, chosen.points)
-    drawn, hint = limit_lines(chosen, name)
+    drawn, hint = plot_catalog.limit_lines(chosen, name)
     try:
-        figure = draw(drawn, name)
+        figure = plot_catalog.draw(drawn, name)
     except ResultsError as error:
         return _nothing_drawn(f"This figure cannot be drawn: {error}.")
-    lacking = missing(drawn) if name == CUSTOM else []
+    lacking = plot_catalog.missing(drawn) if name == CUSTOM else []
     return {
         "figure": figure,
-        "code": code(drawn, name),
+        "code": plot_catalog.code(drawn, name),
         "notice": " ".join([*lacking, hint]),  # A text, because components are slow to replace.
         "see": CATALOGUE[name].plot.description,
         "conditions": conditions(chosen.points),
@@ -486,13 +460,9 @@ def _warnings(chosen: Selection) -> pd.DataFrame:
 
 
 def _folder_choices(results: ResultIndex) -> list[dict[str, str]]:
-    names = [folder.name for folder in results.folders() if not folder.problem]
-    return [{"value": name, "label": _folder_label(results, name)} for name in names]
-
-
-def _folder_label(results: ResultIndex, name: str) -> str:
-    """Return the name of a folder. The root itself has its own name."""
-    return results.root.absolute().name if name == "." else name
+    """Return the options of the choice of folders. The root itself has its own name."""
+    root = results.root.absolute().name
+    return [{"value": name, "label": root if name == "." else name} for name in results.readable()]
 
 
 def _unreadable_folders(folders: Sequence[Folder]) -> list[Any]:

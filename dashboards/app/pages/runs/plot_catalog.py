@@ -15,8 +15,8 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.findings import accepted_p99_ms
 from dashboards.findings.questions import QUESTIONS
 from dashboards.plots.catalogue import CATALOGUE, current_name
-from dashboards.plots.curves import rows_of, varies, varying_settings
-from dashboards.plots.scatter import KEYS, NUMBERS, axis_of, label_by_folder, short_names, usual_x
+from dashboards.plots.curves import KEYS, rows_of, varies, varying_settings
+from dashboards.plots.scatter import NUMBERS, axis_of, label_by_folder, short_names, usual_x
 
 CUSTOM = "custom"
 """The name of the figure with custom axes."""

@@ -14,8 +14,7 @@ from dashboards.app.pages.runs.metrics import SETTINGS
 from dashboards.app.pages.runs.url_state import PROTOCOL, RunsState
 from dashboards.app.result_index import ResultIndex, WatchedSweep
 from dashboards.paper.tables import intervals, to_latex
-from dashboards.plots.curves import distinguishing_settings
-from dashboards.plots.scatter import KEYS
+from dashboards.plots.curves import KEYS, distinguishing_settings
 from dashboards.style import theme
 from experiments.results.limits import limit_name
 from experiments.results.measures import MEASURES, in_tables

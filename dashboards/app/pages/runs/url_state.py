@@ -2,13 +2,12 @@
 
 import json
 from collections.abc import Mapping
-from dataclasses import dataclass, fields
+from dataclasses import asdict, dataclass
 from typing import Any
 from urllib.parse import parse_qs, urlencode
 
 from dashboards.app.pages.runs.metrics import METRICS, SETTINGS
-from dashboards.plots.curves import LATENCIES
-from dashboards.plots.scatter import KEYS
+from dashboards.plots.curves import KEYS, LATENCIES
 
 PROTOCOL = "protocol"
 
@@ -31,9 +30,8 @@ class RunsState:
 
     def to_query(self) -> str:
         """Return the query of a link, from `?` on. It holds the choices that are not defaults."""
-        default = RunsState()
-        values = {each.name: getattr(self, each.name) for each in fields(self)}
-        chosen = {key: value for key, value in values.items() if value != getattr(default, key)}
+        default = asdict(RunsState())
+        chosen = {key: value for key, value in asdict(self).items() if value != default[key]}
         return f"?{urlencode(chosen, doseq=True)}" if chosen else ""
 
     @classmethod
@@ -69,12 +67,8 @@ class RunsState:
 
 def filter_by(settings: Mapping[str, Any]) -> str:
     """Return the filters that leave only the points with these settings."""
-    model = {
-        key: (
-            {"filterType": "text", "type": "equals", "filter": value}
-            if isinstance(value, str)
-            else {"filterType": "number", "type": "equals", "filter": float(value)}
-        )
-        for key, value in settings.items()
-    }
+    model = {}
+    for key, value in settings.items():
+        kind, wanted = ("text", value) if isinstance(value, str) else ("number", float(value))
+        model[key] = {"filterType": kind, "type": "equals", "filter": wanted}
     return json.dumps(model) if model else ""
