@@ -25,7 +25,7 @@ STALLS = {
     "quorum of all": ("Accept|PrepareOk", r"which are a majority\. Replicas? .* crashed"),
     "no return": ("Accept", r"instance 0\. .* votes of replicas 0, 1 and 2, "),
     "only higher views": ("Propose", r"Propose reaches replicas 1 and 2, but no answer"),
-    "never leads": ("PrepareOk", r"never leads it\. .* promises of replicas .* majority"),
+    "never leads": ("PrepareOk", r"never leads it\. .* promises of replicas .* majority\.$"),
     "no Prepare": ("", r"never leads it\. Nobody sends Prepare to"),
 }
 """The message at which the replay of each mistake opens, and the facts of its feedback."""
