@@ -6,12 +6,14 @@ PYTHON ?= $(shell for each in /usr/bin/python3 python3; do \
 	$$each -c 'import ensurepip, sys; sys.exit(not (3, 11) <= sys.version_info < (3, 15))' 2> /dev/null && break; \
 	done; echo $$each)
 BIN := .venv/bin
+# Without a fresh environment, Sphinx would report a broken link only once.
+SPHINX := $(BIN)/sphinx-build --conf-dir docs --quiet --fail-on-warning --fresh-env
 
 # Runs and tests start many processes. Without bytecode, each would compile the code again.
 export PYTHONDONTWRITEBYTECODE =
 test test-long: export PATH := $(PATH):$(abspath $(BIN))
 
-.PHONY: demo test test-long test-fast check packages chromium etcd bytecode site bench clean
+.PHONY: demo test test-long test-fast check packages chromium etcd bytecode docs reference site bench clean
 
 demo: .venv/ready ## Sweep JPaxos and S-Paxos over the clients; print a table, write the report
 	$(BIN)/paxoscope run demo
@@ -27,11 +29,12 @@ test-fast: .venv/ready ## For daily work: without Ray, browser and long simulati
 	$(BIN)/ruff check .
 	$(BIN)/pytest --numprocesses=2 --hypothesis-profile=quick -m "not (ray or testbed or browser or slow)"
 
-check: .venv/ready ## Style, types, import directions
+check: .venv/ready ## Style, types, import directions, and the links of the manual
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy
 	$(BIN)/lint-imports
+	$(SPHINX) --builder dummy . build/links
 
 packages: chromium .venv/ready ## etcd comes last, because apt has one lock
 	@$(MAKE) --no-print-directory etcd
@@ -55,6 +58,14 @@ etcd: .venv/ready ## For the tests of real systems: etcd, and nft to cut links
 bytecode: .venv/ready ## Of all that tests import, while mypy leaves a core idle
 	@$(BIN)/pytest --collect-only > /dev/null 2>&1 || true # The tests themselves report errors.
 
+docs: .venv/ready ## The manual as a web site, with a search
+	rm -rf build/manual
+	$(SPHINX) --doctree-dir build/doctrees . build/manual
+	@echo "Open build/manual/index.html"
+
+reference: .venv/ready ## Write docs/reference from the declarations in the code
+	$(BIN)/python -m docs.generator
+
 site: .venv/ready ## The playground as a web site, in the folder site
 	$(BIN)/paxoscope site site
 
@@ -62,7 +73,7 @@ bench: .venv/ready ## What the protocols reach on this machine
 	$(BIN)/paxoscope bench
 
 clean: ## Remove the virtual environment and what the tools left
-	rm -rf .venv .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache *.egg-info
+	rm -rf .venv .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache build *.egg-info
 
 .venv/ready: pyproject.toml constraints.txt
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \

@@ -1,10 +1,15 @@
 """Errors that users see as one line without a stack trace, and the exit codes."""
 
 EXIT_FAILED = 1
+"""A run failed or violated safety, a result became worse, or a cluster does not answer."""
 EXIT_USAGE = 2
+"""The input is invalid, or the port of a server is in use."""
 EXIT_UNDECIDED = 3
+"""`judge` could not decide."""
 EXIT_INTERRUPTED = 130
+"""Ctrl-C stopped the command."""
 EXIT_TERMINATED = 143
+"""SIGTERM stopped the command, or its terminal was closed."""
 
 _LINE_MAX = 300
 
@@ -33,7 +38,7 @@ class InputError(OneLine, ValueError):
 
 
 class ArgumentError(InputError):
-    """An invalid argument of a function. The command line shows it as the option of that name."""
+    """An invalid argument, with `name`, `value` and `reason`. Commands show it as an option."""
 
     def __init__(self, name: str, value: object, reason: str) -> None:
         super().__init__(name, value, reason)
@@ -48,11 +53,11 @@ class ConnectionFailed(OneLine, Exception):  # noqa: N818 # The world's state, n
 
 
 class RunFailed(OneLine, Exception):  # noqa: N818 # Part of a sweep's life, not an error of the program.
-    """A run failed; the message says why."""
+    """A run failed, or none can start; the message says why."""
 
 
 class WorkerLost(RunFailed):
-    """The process or the machine that carried out a call was lost."""
+    """The process or the machine of a call was lost; for `check`, thrice on the same cases."""
 
 
 class Interrupted(OneLine, KeyboardInterrupt):
@@ -62,6 +67,6 @@ class Interrupted(OneLine, KeyboardInterrupt):
 
 
 class Terminated(Interrupted):
-    """This process received SIGTERM, or its terminal was closed."""
+    """This process received SIGTERM, or SIGHUP from a closed terminal."""
 
     exit_code = EXIT_TERMINATED

@@ -1,4 +1,4 @@
-"""All that a protocol or a service of your own imports. See docs/python.md and docs/tutorials.
+"""All that a protocol or a service of your own imports.
 
 It needs neither pandas nor Ray, so it also works in a browser.
 """

@@ -1,4 +1,4 @@
-"""All that the file of a real system imports. See docs/tutorials/measure_your_system.md."""
+"""All that the file of a real system imports."""
 
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.presentation import Paper

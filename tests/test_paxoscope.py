@@ -6,7 +6,6 @@ It finds its packages beside others of the same names, or names the others.
 import ast
 import inspect
 import os
-import re
 import subprocess
 import sys
 import sysconfig
@@ -162,12 +161,6 @@ def test_an_import_loads_no_slow_package_that_it_does_not_need(
     loaded = run(tmp_path, f"import sys; {statement}; print(*sys.modules)").stdout.split()
     assert "paxoscope" in loaded
     assert not {*loaded} & {*unwanted.split()}
-
-
-def test_the_manual_describes_every_public_name() -> None:
-    page = (Path(__file__).parents[1] / "docs" / "python.md").read_text()
-    names = [*paxoscope.__all__, *paxoscope.protocol.__all__]
-    assert [name for name in names if not re.search(rf"[`.]{name}\b", page)] == []
 
 
 # --- Stored results -----------------------------------------------------------------------------

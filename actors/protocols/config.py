@@ -188,7 +188,7 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
     ] = 1.0
     cores_per_host: Annotated[
         int,
-        Meta(ge=0, le=1024, description="cores that each host is pinned to; 0 = all"),
+        Meta(ge=0, le=1024, description="real cores that each host is pinned to; 0 = all"),
     ] = 0
 
     @property
@@ -237,7 +237,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The settings of one replicated system."""
 
     protocol: Annotated[
-        str, Meta(title="Protocol", description="protocol that orders the requests")
+        str, Meta(title="Protocol", description="a shipped protocol, your own, or a real system")
     ] = "jpaxos"
     protocol_options: Annotated[
         str,
@@ -246,7 +246,13 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     ] = ""
     replicas: Annotated[
         int,
-        Meta(ge=1, le=201, title="Replicas (count)", description="number of replicas n; odd"),
+        Meta(
+            ge=1,
+            le=201,
+            title="Replicas (count)",
+            description="number of replicas n; odd, except for a real system; tolerates "
+            "(n - 1) / 2 crashes, compartmentalized fewer",
+        ),
         Trait.CAPACITY,
     ] = 3
     groups: Annotated[
@@ -261,7 +267,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     ] = 1
     group_replicas: Annotated[
         int,
-        Meta(ge=0, le=201, description="replicas of each group; odd; 0 = all hosts"),
+        Meta(ge=0, le=201, description="replicas of each group; odd, from 3; 0 = all hosts"),
         Trait.CAPACITY,
     ] = 0
     group_leaders: Annotated[
@@ -276,7 +282,9 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Meta(ge=1, le=CLIENTS_MAX, title="Clients (count)", description="total number of clients"),
         Trait.TUNED | Trait.THROTTLE,
     ] = 1000
-    service: Annotated[str, Meta(description="the replicated state machine"), Trait.RANDOM] = "null"
+    service: Annotated[
+        str, Meta(description="the replicated state machine: null, kv, or your own"), Trait.RANDOM
+    ] = "null"
     accept_to: Annotated[
         AcceptTo,
         Meta(description="who receives Accept (phase 2b): all replicas, or the leader"),
@@ -305,7 +313,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             ge=1,
             le=8 << 20,
             title="Batch size (bytes)",
-            description="maximum size of a proposed batch",
+            description="maximum size of a proposed batch; a larger request is proposed alone",
         ),
         Trait.CAPACITY | Trait.TUNED | Trait.SHOWN | Trait.THROTTLE,
     ] = 65_507
@@ -314,7 +322,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Meta(
             ge=0,
             le=10_000,
-            description="maximum wait for a batch to fill (not S-Paxos)",
+            description="maximum wait for a batch to fill; 0 = only for the window (not S-Paxos)",
         ),
         Trait.TUNED | Trait.SHOWN | Trait.THROTTLE,
     ] = 0.0
@@ -371,14 +379,16 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Meta(
             ge=1,
             le=1 << 22,
-            description="unanswered requests at which a host applies backpressure to clients",
+            description="unanswered requests that cause backpressure, until half are left",
         ),
         Trait.TUNED | Trait.THROTTLE,
     ] = 65_536
     requests_per_frame_max: Annotated[
         int,
         Meta(
-            ge=0, le=1 << 20, description="requests that may share a frame; 0 = all that are ready"
+            ge=0,
+            le=1 << 20,
+            description="requests that may share a frame of clients; 0 = all that are ready",
         ),
         Trait.CAPACITY,
     ] = 0
@@ -530,7 +540,7 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
             ge=0,
             le=REQUEST_BYTES_MAX,
             title="Request size (bytes)",
-            description="payload size of a request",
+            description="payload size of a request; with the kv service, size of a value",
         ),
         Trait.CAPACITY,
     ] = 20
@@ -546,7 +556,11 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     ] = 0.0
     client_timeout_ms: Annotated[
         Milliseconds,
-        Meta(ge=10, le=600_000, description="time without a reply until a client retransmits"),
+        Meta(
+            ge=10,
+            le=600_000,
+            description="silence until a client tries another host; longer if replies are slow",
+        ),
         Trait.TUNED,
     ] = 2000.0
     kv_keys: Annotated[int, Meta(ge=1, le=1 << 32, description="distinct keys (kv service)")] = (
@@ -565,8 +579,9 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     kv_writes: Annotated[
         Writes,
         Meta(
-            description="write operations: puts, compare-and-sets and deletes on an empty store "
-            "(mixed), or a single operation on a preloaded store (kv service)"
+            description="80% puts, 10% compare-and-sets and 10% deletes on an empty store (mixed), "
+            "or one operation on a preloaded store: exchange returns the former value, insert puts "
+            "a new key, and update replaces a tenth of a value (kv service)"
         ),
         Trait.CAPACITY,
     ] = "mixed"
@@ -596,7 +611,9 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     kv_trace: Annotated[
         str, Meta(description="CSV trace to replay; empty = random requests (kv service)")
     ] = ""
-    seed: Annotated[int, Meta(ge=0, le=(1 << 63) - 1, description="seed of all randomness")] = 1
+    seed: Annotated[
+        int, Meta(ge=0, le=(1 << 63) - 1, description="seed of all randomness; repeat i adds i")
+    ] = 1
 
     @property
     def value_bytes_max(self) -> int:

@@ -75,7 +75,7 @@ class Accept(Message, frozen=True, tag=4):
 
 
 class Votes(Message, frozen=True, tag=52):
-    """The `voters` have accepted the leader's value of `view` in `instance`."""
+    """A relay or a proxy reports that the `voters` have accepted the value in `instance`."""
 
     view: View
     instance: Instance
@@ -90,7 +90,7 @@ class Decide(Message, frozen=True, tag=5):
 
 
 class Alive(Message, frozen=True, tag=6):
-    """Heartbeat, with the sender's first undecided and first unexecuted instance.
+    """Heartbeat to all replicas, with the sender's first undecided and first unexecuted instance.
 
     `has_leader` is false if the sender suspects the leader of `view`, or is this leader and has
     lost its quorum. The sender suspects the `silent` replicas.
@@ -320,26 +320,26 @@ class ReadIndex(Message, frozen=True, tag=16):
 
 
 class Requests(Message, frozen=True, tag=10):
-    """Requests of clients that share a frame. With `are_copies` they are retransmissions."""
+    """Requests of a client actor to a host. With `are_copies` they are retransmissions."""
 
     requests: bytes
     are_copies: bool = False
 
 
 class Reads(Message, frozen=True, tag=17):
-    """Requests that only read, and are answered without being ordered."""
+    """Requests of a client actor that only read. A replica answers without ordering them."""
 
     requests: bytes
 
 
 class Replies(Message, frozen=True, tag=11):
-    """Replies to clients that share a frame."""
+    """Replies of a host to a client actor, which share a frame."""
 
     replies: bytes
 
 
 class Redirect(Message, frozen=True, tag=12):
-    """The replica does not lead. `leader` does, as far as it knows."""
+    """To a client actor: the replica does not lead. `leader` does, as far as it knows."""
 
     leader: ReplicaId
 

@@ -153,7 +153,7 @@ def has_curves_by_clients(points: pd.DataFrame) -> bool:
 
 
 def has_few_settings(points: pd.DataFrame) -> bool:
-    """Return whether there are so few combinations of settings that each can have a line."""
+    """Return whether there are at most 12 curves, so that each can have a line."""
     return len(split_into_curves(points)) <= 12
 
 

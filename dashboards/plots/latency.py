@@ -197,6 +197,7 @@ def is_about_latency(points: pd.DataFrame) -> bool:
 
 
 def _has_few_delays(points: pd.DataFrame) -> bool:
+    """Return whether no other figure compares 3 to 24 faults, or 2 to 24 points of light load."""
     if faulty := int((points["faults"] != "").sum()):
         return 2 < faulty <= _BARS_MAX and not has_partitions(points)
     has_other_figure = has_regions(points) or has_offered_loads(points)
@@ -228,7 +229,7 @@ _FAILOVER_TIMES = "leaderless_s", WAIT
 
 
 def has_trials(points: pd.DataFrame) -> bool:
-    """Return whether a point with faults has enough repeats for a distribution."""
+    """Return whether a point with faults has at least 20 repeats, enough for a distribution."""
     return bool(((points["faults"] != "") & (points["repeats"] >= TRIALS_MIN)).any())
 
 

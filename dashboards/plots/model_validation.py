@@ -56,6 +56,11 @@ def has_both_backends(points: pd.DataFrame) -> bool:
     )
 
 
+def _compares_backends(points: pd.DataFrame) -> bool:
+    """Return whether modelled hosts ran on both backends, without a sweep of clients."""
+    return has_both_backends(points) and not has_curves_by_clients(points)
+
+
 @theme.plot(
     "Computed limit, virtual time and Ray",
     "Each protocol has three bars: the computed limit of the hosts, the throughput in virtual "
@@ -64,7 +69,7 @@ def has_both_backends(points: pd.DataFrame) -> bool:
     f"{theme.ERROR_BARS}",
     caption="Computed capacity of the hosts, and the highest throughput in the simulator and on "
     "Ray.",
-    suits=lambda points: has_both_backends(points) and not has_curves_by_clients(points),
+    suits=_compares_backends,
 )
 def capacity_and_throughput(points: pd.DataFrame) -> go.Figure:
     """Plot capacity, simulation and live throughput by protocol and number of replicas."""

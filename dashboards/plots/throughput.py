@@ -23,16 +23,26 @@ def throughput_by_clients(points: pd.DataFrame) -> go.Figure:
     return _against(Axis.of("clients"), throughput_by_clients.title, points)
 
 
+def _has_several_replicas(points: pd.DataFrame) -> bool:
+    """Return whether `replicas` varies."""
+    return varies(points["replicas"])
+
+
 @theme.plot(
     "Throughput against the number of replicas",
     "More replicas do not help if the leader serves all clients. If each replica serves a share, "
     "throughput rises until execution saturates the CPU of every host. Dotted lines show the "
     f"computed limit of modelled hosts. {theme.ERROR_BARS}",
-    suits=lambda points: varies(points["replicas"]),
+    suits=_has_several_replicas,
 )
 def throughput_by_replicas(points: pd.DataFrame) -> go.Figure:
     """Plot the median throughput and the computed limit against the number of replicas."""
     return _against(Axis.of("replicas"), throughput_by_replicas.title, points)
+
+
+def _has_several_sizes(points: pd.DataFrame) -> bool:
+    """Return whether `request_bytes` varies."""
+    return varies(points["request_bytes"])
 
 
 @theme.plot(
@@ -41,7 +51,7 @@ def throughput_by_replicas(points: pd.DataFrame) -> go.Figure:
     "saturate the network, first at a leader that sends each request to every follower. Dotted "
     f"lines show the computed limit of modelled hosts. {theme.ERROR_BARS}",
     caption="Throughput against the {size}.",
-    suits=lambda points: varies(points["request_bytes"]),
+    suits=_has_several_sizes,
 )
 def throughput_by_request_size(points: pd.DataFrame) -> go.Figure:
     """Plot the median throughput and the computed limit against the size of a request."""

@@ -35,7 +35,7 @@ _LATENCY = "latency_ms_p99"
 
 
 def has_many_settings(points: pd.DataFrame) -> bool:
-    """Return whether there are too many combinations of settings to draw a line for each."""
+    """Return whether there are more than 12 curves, as after `paxoscope tune`."""
     return not has_few_settings(points)
 
 

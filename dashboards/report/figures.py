@@ -16,7 +16,7 @@ from experiments.errors import InputError
 from experiments.results import statistics, store
 from experiments.suite.run_config import one_of
 
-_BY_NAME_ONLY = ("custom", "run_over_time", "latency_distribution")
+BY_NAME_ONLY = ("custom", "run_over_time", "latency_distribution")
 """Figures that can be drawn from any runs, so that they are not listed."""
 
 
@@ -38,7 +38,7 @@ def figure(
     """
     runs = store.runs(folder) if runs is None else runs
     suitable = _suitable(folder, runs)
-    if suitable and name in _BY_NAME_ONLY:
+    if suitable and name in BY_NAME_ONLY:
         suitable = {name: (CATALOGUE[name].plot, runs)}
     if not suitable:
         raise InputError(f"{folder}: no run is valid, so there is nothing to draw")

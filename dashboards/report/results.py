@@ -42,7 +42,7 @@ class Results:
         self.folder = folder.absolute()
         """The result folder. It stays the same if the working directory changes."""
         self.runs = runs
-        """One row per run. docs/results.md describes the columns."""
+        """One row per run. `paxoscope list columns` describes the columns."""
         self.is_complete = is_complete
         """Whether no run of the suite is missing, as after its protocol was edited meanwhile."""
 
@@ -87,7 +87,7 @@ class Results:
     def figure(self, name: str = "", **options: object) -> go.Figure:
         """Draw one of the `figures` with Plotly, by default that of the main finding.
 
-        docs/figures.md lists the `options` that some have, and further figures.
+        The reference of figures lists the `options` that some have, and further figures.
         """
         return figures.figure(self.folder, name, self.runs, **options)
 

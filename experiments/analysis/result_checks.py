@@ -53,6 +53,8 @@ MIXED_FRAMES = "mixed-frames"
 class Rule(NamedTuple):
     """A reason why numbers may mislead, and what to do."""
 
+    condition: str
+    """When it applies, for the manual."""
     words: str
     """What was observed, and what that means for the result: a template of `wording`."""
     advice: str
@@ -82,6 +84,7 @@ _OFFER_LESS = "To measure latency, lower the offered rate with --set arrival_rat
 
 RULES: Mapping[str, Rule] = {
     "invalid-run": Rule(
+        "The run failed.",
         "{runs} failed, so {count:its|their} numbers do not count. The {count:|first }error was: "
         "{outcome.first}",
         "Fix the cause, then run the same command again. It repeats only the failed runs.",
@@ -89,6 +92,7 @@ RULES: Mapping[str, Rule] = {
         severity="error",
     ),
     "unsafe-run": Rule(
+        "The run violated safety. It is not repeated, because it proves a bug.",
         "{runs} violated safety, so {count:its|their} numbers do not count. The {count:|first "
         "}violation was: {safety.first}",
         "Fix the bug in the protocol, system or service, then run the command again with another "
@@ -97,6 +101,7 @@ RULES: Mapping[str, Rule] = {
         severity="error",
     ),
     "machine-too-slow": Rule(
+        "The machine was too slow to model the hosts, or stalled for 5% of the measured window.",
         "This machine was too slow for {runs}, so {count:its|their} numbers do not count. The "
         "{count:|first }error was: {outcome.first}",
         "Close other programs and run the same command again, or add --set backend=simulation.",
@@ -104,22 +109,26 @@ RULES: Mapping[str, Rule] = {
         severity="error",
     ),
     "outage": Rule(
+        "After a fault, the service was down.",
         "The service was down in {runs}: {outage.first}",
         "Read its numbers as those of an outage, not of a working service.",
         lambda runs: runs["outage"] != "",
     ),
     "short-timeout": Rule(
+        "A round trip, a sync or both together take at least `suspect_timeout_ms`.",
         "Hosts may suspect each other although none has failed: {timeout_conflict.first}",
         "Raise the timeout with --set suspect_timeout_ms=NUMBER.",
         lambda runs: runs["timeout_conflict"] != "",
     ),
     "skipped-fault": Rule(
+        "A fault was to hit the leader while nobody led.",
         "Nobody led when a fault was due to hit the leader, so {skipped_faults:.0f} "
         "{skipped_faults:event was|events were} skipped",
         "Inject the fault later, or name a host by its number.",
         lambda runs: runs["skipped_faults"] > 0,
     ),
     "lagging-follower": Rule(
+        "The column `limited_by` is `lagging follower`.",
         "A follower received {follower_lag_share:.0%} less than it needed, so it fell ever "
         "further behind. This throughput cannot last, and is no peak",
         "Use fewer clients.",
@@ -127,6 +136,7 @@ RULES: Mapping[str, Rule] = {
         ("throughput",),
     ),
     "lag": Rule(
+        "On hosts with limits, the lag exceeds 10% of the median latency.",
         "This machine delivered messages {lag_ms:.2f} ms late on average, which inflates a median "
         "latency of {latency_ms_p50:.2f} ms",
         "Use --set backend=simulation, or slow down time with --set dilation=10.",
@@ -134,6 +144,8 @@ RULES: Mapping[str, Rule] = {
         ("latency",),
     ),
     "no-warmup": Rule(
+        "The warm-up is shorter than 3 mean latencies of a run that is not overloaded, or ended "
+        "before the store was loaded.",
         "The warm-up of {warmup_s:g} s may have ended before the system reached a steady state, so "
         "the results may include its start-up",
         "Warm up longer with --set warmup_s=SECONDS.",
@@ -146,6 +158,8 @@ RULES: Mapping[str, Rule] = {
         ),
     ),
     TOO_SHORT: Rule(
+        "The measured window has fewer than 10 bins or 10 samples above the percentile, or is "
+        "shorter than 10 times the percentile.",
         "Only {samples:.0f} independent {samples:sample lies|samples lie} above the "
         "{percentile_name}, so it may be noise. Collecting 10 takes at least {needed_s.max:,.0f} s",
         "Measure longer with --set duration_s=SECONDS, or use a lower percentile.",
@@ -153,6 +167,7 @@ RULES: Mapping[str, Rule] = {
         ("latency",),
     ),
     "few-batches": Rule(
+        "One batch holds more than 10% of the measured requests.",
         "A single batch holds up to {burst.max:.0%} of the measured requests, so the throughput "
         "may be off by as much",
         "Measure longer with --set duration_s=SECONDS.",
@@ -160,6 +175,7 @@ RULES: Mapping[str, Rule] = {
         ("throughput", "cpu"),
     ),
     "few-repeats": Rule(
+        "The point has fewer than 3 valid runs, unless it is simulated and nothing is random.",
         "{points} {count:has|have} only {repeats} {repeats:repeat|repeats}, so {count:its|their} "
         "differences from other points may be noise",
         "Use --set repeats=3.",
@@ -167,6 +183,7 @@ RULES: Mapping[str, Rule] = {
         severity="note",
     ),
     "saturated-client-actor": Rule(
+        "A client actor used at least 85% of a core.",
         "A client actor used {cpu_cores_busiest_client_actor:.0%} of a core, so the results show "
         "the clients and not the protocol",
         "Spread the clients over more cores with --set client_actors=NUMBER, or use fewer clients.",
@@ -175,6 +192,7 @@ RULES: Mapping[str, Rule] = {
         ("throughput", "latency"),
     ),
     "busy-machine": Rule(
+        "Other programs used more than 10% of a machine's CPU, on Ray without a modelled CPU.",
         "Other programs used {background_cpu_share:.0%} of the CPU during {runs}, which may have "
         "lowered the throughput",
         "Close other programs, then run the command again with another --out folder.",
@@ -183,6 +201,7 @@ RULES: Mapping[str, Rule] = {
         ("throughput", "latency"),
     ),
     "missed-reads": Rule(
+        "More than 1% of the reads missed, in a loaded store or one without writes.",
         "{missed_read_share:.0%} of the reads found no value. Their replies are short, which "
         "inflates the throughput",
         "Use clients that are equally fast, or load the store first with --set kv_writes=put.",
@@ -195,6 +214,7 @@ RULES: Mapping[str, Rule] = {
         ("throughput", "latency"),
     ),
     "filling-store": Rule(
+        "More than 3% of the requests missed because the store was still filling.",
         "The store was still filling when the measurement began, so about {filling_share:.0%} of "
         "the requests found no value. Their replies are short, which inflates the throughput. "
         "Filling the store takes about {filling_rounded:,.0f} requests, or at least "
@@ -205,6 +225,7 @@ RULES: Mapping[str, Rule] = {
         ("throughput", "latency"),
     ),
     "unanswered-requests": Rule(
+        "So many requests were outstanding at the end that a percentile is only a lower bound.",
         "When the load ended, {unanswered:,.0f} {unanswered:request was|requests were} still "
         "unanswered, so the latencies from p{lower_bound_percentile.min:g} up are only lower "
         "bounds",
@@ -213,6 +234,7 @@ RULES: Mapping[str, Rule] = {
         ("latency",),
     ),
     offered_load.RATE_MISSED: Rule(
+        "Significantly less than 97% of the open-loop requests were answered.",
         "The throughput was only {answered:.1%} of the offered {arrival_rate_rps:,.0f} requests/s. "
         "The system is overloaded, so its latency grows with the length of the run",
         _OFFER_LESS,
@@ -220,6 +242,8 @@ RULES: Mapping[str, Rule] = {
         ("latency",),
     ),
     offered_load.GROWING_QUEUE: Rule(
+        "The offered rate was met, but the requests in flight grew by significantly more than 20% "
+        "from the first third of the measured window to the last.",
         "The number of requests in flight grew from {in_flight_first_third.min:,.0f} to "
         "{in_flight_last_third.max:,.0f} during the measurement, so the latency has no steady "
         "state",
@@ -228,6 +252,7 @@ RULES: Mapping[str, Rule] = {
         ("latency",),
     ),
     offered_load.ABOVE_CAPACITY: Rule(
+        "The offered rate exceeds the computed capacity, but was met without a growing queue.",
         "The offered {arrival_rate_rps:,.0f} requests/s exceed the computed capacity of "
         "{capacity_rps:,.0f} requests/s. The system is overloaded, so its latency grows with the "
         "length of the run",
@@ -236,6 +261,7 @@ RULES: Mapping[str, Rule] = {
         ("latency",),
     ),
     "lost-messages": Rule(
+        "Requests were retransmitted, or messages dropped, without faults.",
         "Although no fault was injected, hosts dropped {dropped:,.0f} {dropped:message|messages} "
         "and clients retransmitted {retried:,.0f} {retried:request|requests}. The tail latency "
         "therefore includes timeouts",
@@ -249,6 +275,7 @@ RULES: Mapping[str, Rule] = {
         ("latency_ms_p9",),
     ),
     "lost-operations": Rule(
+        "Operations of a real system failed or timed out without faults.",
         "Although no fault was injected, {lost_operations:,.0f} "
         "{lost_operations:operation|operations} failed or timed out. The tail latency therefore "
         "includes retries. The most frequent error was {frequent_error.first}",
@@ -257,6 +284,7 @@ RULES: Mapping[str, Rule] = {
         ("throughput", "latency"),
     ),
     "weak-verdict": Rule(
+        "The check of linearizability is undecided.",
         "Whether the replies are linearizable is {verdict.first}",
         "The check needs --set service=kv, and is quickest with --set kv_writes=put.",
         lambda runs: runs["verdict"] != "",
@@ -264,6 +292,7 @@ RULES: Mapping[str, Rule] = {
         severity="note",
     ),
     "changing-leader": Rule(
+        "The leader changed without faults.",
         "The leader changed {leader_changes:.0f} {leader_changes:time|times}, although no fault "
         "was injected. Each change stalls requests and lowers the throughput",
         "Raise the timeout with --set suspect_timeout_ms=8000, or reduce the load.",
@@ -271,6 +300,7 @@ RULES: Mapping[str, Rule] = {
         ("throughput", "latency"),
     ),
     "rejected-connections": Rule(
+        "More than 30 connections/s were rejected.",
         "Another program tried to connect {rejected_per_s:,.0f} times/s. Rejecting these "
         "connections took CPU time from the run",
         "Stop that program, then run the command again with another --out folder.",
@@ -278,6 +308,7 @@ RULES: Mapping[str, Rule] = {
         lambda runs: runs["rejected_per_s"] > 30,
     ),
     "full-window": Rule(
+        "A window or backpressure limited the run with the most clients of a curve.",
         "Requests queued because of {limiting_setting}, so a setting limited the throughput, and "
         "not the protocol. It needed only {busiest_share:.0%} of the busiest resource",
         "Use --peak to tune this setting. If the suite sets it, add --set NAME=auto.",
@@ -287,6 +318,7 @@ RULES: Mapping[str, Rule] = {
         ("throughput", "latency"),
     ),
     "window-between-regions": Rule(
+        "Between regions, the window was full for two thirds of the time, but was not the limit.",
         "The window was full for {window_full_share:.0%} of the time, so requests waited for up to "
         "a round trip between regions. The latency depends on this setting",
         "Use --set window=64 --set dissemination_window=64.",
@@ -298,6 +330,7 @@ RULES: Mapping[str, Rule] = {
         ("latency",),
     ),
     "small-batches": Rule(
+        "The size or the delay of batches limited the run with the most clients of a curve.",
         "The {busiest_resource} was saturated, but small batches wasted {batch_loss_share:.0%} of "
         "its capacity, so the throughput is below the peak",
         "Use --peak to tune the batches. If the suite sets them, add --set NAME=auto.",
@@ -307,6 +340,9 @@ RULES: Mapping[str, Rule] = {
         ("throughput",),
     ),
     "client-bound": Rule(
+        "The clients limited the run with the most clients of a curve. Runs with regions or at "
+        "most one client per host measure latency, and are exempt. So are runs with less than 1.33 "
+        "times the throughput of half as many clients.",
         "The throughput with {clients:,} clients is below the peak, and more clients may raise it. "
         "It needed {busiest_share:.0%} of the busiest resource",
         "Use --peak. If the suite sets the number of clients, add --set clients=auto.",
@@ -320,6 +356,7 @@ RULES: Mapping[str, Rule] = {
         severity="note",
     ),
     "peak-not-reached": Rule(
+        "A search for the peak ended at a run that a setting limited.",
         "The search ended before it reached the peak, at the limit of {limiting_setting}. The "
         "throughput is only a lower bound",
         "If the suite sets this limit or the duration, add --set NAME=auto. Otherwise raise it.",
@@ -331,6 +368,7 @@ RULES: Mapping[str, Rule] = {
         ("throughput",),
     ),
     "unmodelled-disk": Rule(
+        "Simulated replicas wrote to disks without limits, in a run without faults.",
         "The simulated disks synced any amount of data within 2 ms, so real disks may give a lower "
         "throughput",
         "Model a real disk with --set disk=ssd or --set disk=cloud-volume.",
@@ -344,18 +382,21 @@ RULES: Mapping[str, Rule] = {
         severity="note",
     ),
     MIXED_FRAMES: Rule(
+        "Compared runs differ in `requests_per_frame_max`.",
         "The limit of requests per frame differs ({frames}), so the results of {runs} are not "
         "comparable with others",
         "Run all of them with the same --set requests_per_frame_max=NUMBER.",
         lambda runs: runs["frames"] != "",
     ),
     "mixed-code": Rule(
+        "Other runs in the folder used a later commit of Paxoscope.",
         "{runs} used commit {code:.9} and the latest run used {latest_code:.9}, so their results "
         "are not comparable",
         "Run the suite again with another --out folder.",
         lambda runs: runs["code"] != runs["latest_code"],
     ),
     "mixed-placement": Rule(
+        "The hosts ran on fewer nodes than in other runs with the same `replicas` and placement.",
         "{runs} had only {nodes} of the {nodes_max} Ray nodes that other runs had, so their "
         "results are not comparable",
         "Restart the lost nodes and run the suite again, or add --set placement=strict_spread.",

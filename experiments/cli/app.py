@@ -222,12 +222,19 @@ def check(
 
 @app.command("list", rich_help_panel=_RUN)
 def list_all(
+    what: Annotated[
+        Literal["settings", "columns"] | None,
+        typer.Argument(help="Describe the settings of suites, or the columns of results."),
+    ] = None,
     everything: Annotated[bool, typer.Option("--all", help="Describe every suite.")] = False,
 ) -> None:
-    """List suites, protocols and services."""
+    """List suites, protocols and services, or settings, or columns."""
     from experiments.cli import listing
 
-    listing.show(everything=everything)
+    if what:
+        {"settings": listing.show_settings, "columns": listing.show_columns}[what]()
+    else:
+        listing.show(everything=everything)
 
 
 @app.command(rich_help_panel=_RUN)

@@ -1,8 +1,4 @@
-"""What all commands share: how help is shown, and how errors become one line and an exit code.
-
-Exit codes: 0 success, 1 a run failed, was unsafe or got worse, or a cluster did not answer,
-2 invalid input, 3 a history is undecided, 130 Ctrl-C, 143 SIGTERM.
-"""
+"""What all commands share: how help is shown, and how errors become one line and an exit code."""
 
 import sys
 from typing import Any, NoReturn

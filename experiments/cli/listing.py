@@ -1,7 +1,8 @@
-"""`paxoscope list`: print the suites, protocols and services that can be run."""
+"""`paxoscope list`: print the suites, protocols and services, the settings, or the columns."""
 
 from typing import Any
 
+from rich.padding import Padding
 from rich.table import Column
 from rich.text import Text
 
@@ -12,6 +13,7 @@ from actors.systems.registry import SYSTEMS
 from experiments.runner.time_estimate import expected_s, format_duration
 from experiments.suite import expand, load_suite, shipped_suites
 from experiments.suite.definition import split_description
+from experiments.suite.run_config import DECLARED, KINDS, RunConfig, describe_type, format_value
 from experiments.terminal import Terminal, titled_table
 
 _FIRST_STEPS = {
@@ -53,7 +55,10 @@ def show(*, everything: bool = False) -> None:
             "In this folder": {
                 name: text for e in kinds.values() for name, text in _own(e).items()
             },
-            "More": {"paxoscope list --all": "Describe each of these, and the suites of papers"},
+            "More": {
+                "paxoscope list --all": "Describe each of these, and the suites of papers",
+                "paxoscope list settings": "Describe the settings; columns: those of results",
+            },
         }
     console = Terminal()
     for title, descriptions in tables.items():
@@ -62,6 +67,32 @@ def show(*, everything: bool = False) -> None:
             table.add_row(name, Text(description))
         if descriptions:
             console.print(table)
+
+
+def show_settings() -> None:
+    """Print each setting that users choose, with its default, its meaning and its values."""
+    console = Terminal(highlight=False)
+    for key in sorted(KINDS):
+        default = format_value(getattr(RunConfig(), key))
+        _define(console, f"{key} = {default}", f"{DECLARED[key].description}\n{describe_type(key)}")
+
+
+def show_columns() -> None:
+    """Print the tables of a result folder, and each column with its unit and its meaning."""
+    from experiments.results.columns import described_tables  # noqa: PLC0415 # It imports pandas.
+
+    console = Terminal(highlight=False)
+    for name, table in described_tables().items():
+        console.rule(f"Table {name}")
+        console.print(table.about, end="\n\n")
+        for names, column in table.columns.items():
+            details = "; ".join(filter(None, (column.unit, column.actors)))
+            _define(console, f"{names} ({details})" if details else names, column.meaning)
+
+
+def _define(console: Terminal, term: str, meaning: str) -> None:
+    console.print(term, style="bold")
+    console.print(Padding.indent(meaning, 4))
 
 
 def _describe_suite(name: str) -> str:

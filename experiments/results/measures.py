@@ -1,7 +1,7 @@
 """Declares the measured columns of the table of runs: what each means, and how it is shown.
 
 A new column needs an entry here, beside the code that computes it. Older results then get nan, and
-a `Measure` has a median over repeats and can be on an axis.
+a `Measure` has a median over repeats and can be on an axis. columns.toml describes all others.
 """
 
 from collections.abc import Mapping
@@ -44,7 +44,7 @@ def _latency(q: str, name: str, *, is_shown: bool = False) -> Measure:
 def _of_operation(kind: str, q: str) -> Measure:
     """Return the measure of a percentile of the latency of reads or of writes."""
     heading = f"{kind.title()}s, p{q} (ms)" if q in ("50", "99") else ""
-    meaning = f"{q}% of the {kind}s took at most so long"
+    meaning = f"{q}% took at most so long once sent; nan unless replies can be checked"
     column = f"{kind}_ms_p{q.replace('.', '')}"
     return Measure(column, f"latency of {kind}s, p{q}", "ms", meaning, heading)
 
@@ -62,34 +62,39 @@ _USAGE = (
 _ALL = (
     Measure("throughput_rps", "throughput", "requests/s", "answered in the measured window",
             "Requests/s", "req/s"),
-    Measure("latency_ms_mean", "mean latency", "ms", "from the first attempt to the reply"),
+    Measure("latency_ms_mean", "mean latency", "ms",
+            "from the first attempt, or an open-loop arrival, to the reply; exact"),
     _latency("50", "median latency", is_shown=True),
     _latency("95", "95th percentile latency"),
     _latency("99", "99th percentile latency", is_shown=True),
     _latency("99.9", "99.9th percentile latency"),
-    Measure("service_ms_p50", "service time, p50", "ms", "open loop, from when a request was sent"),
-    Measure("service_ms_p99", "service time, p99", "ms", "open loop, from when a request was sent"),
+    Measure("service_ms_p50", "service time, p50", "ms", "since sending; nan in a closed loop"),
+    Measure("service_ms_p99", "service time, p99", "ms", "since sending; nan in a closed loop"),
     *_BY_OPERATION,
-    Measure("missed_read_share", "missed reads", "share", "reads that found no value"),
-    Measure("loading_share", "loading requests", "share", "requests that still loaded the store"),
+    Measure("missed_read_share", "missed reads", "share", "found no value; nan if unchecked"),
+    Measure("loading_share", "loading requests", "share", "still loaded the store; older results"),
     Measure("cpu_us_per_request", "CPU of all hosts", "µs/request", "without that of the clients",
             "CPU per request (µs)", "CPU µs/req"),
     Measure("in_flight", "requests in flight", "count", "arrived and not answered, on average"),
     Measure("lag_ms", "lag of the modelled hosts", "ms", "mean lateness of the latest actor"),
-    Measure("leaderless_s", "time without a leader", "s", "from a fault until another replica led",
-            "Without a leader (s)"),
+    Measure("leaderless_s", "time without a leader", "s",
+            "longest from a fault that stopped or isolated the leader until another replica led; "
+            "nan if that never happened", "Without a leader (s)"),
     Measure("unavailability_s", "longest wait", "s", "of a client for a reply",
             "Longest wait (s)", "wait s"),
     *(
         Measure(f"{kind}_unavailability_s", f"longest wait of {kind}s", "s",
-                f"until a {kind} succeeded", f"Longest wait, {kind}s (s)")
+                f"until a {kind} succeeded; nan if the workload has one kind of request",
+                f"Longest wait, {kind}s (s)")
         for kind in ("read", "write")
     ),
-    Measure("failed", "failed operations", "count", "they surely had no effect", "Failed"),
-    Measure("unknown", "unknown operations", "count", "they may have had an effect", "Unknown"),
-    Measure("recovery_s", "recovery", "s", "from a fault until the throughput was back",
-            brief="recovery s"),
-    Measure("leader_changes", "leader changes", "count", "how often a replica became leader"),
+    Measure("failed", "failed operations", "count", "of a real system, without effect", "Failed"),
+    Measure("unknown", "unknown operations", "count", "of a real system; may have had an effect",
+            "Unknown"),
+    Measure("recovery_s", "recovery", "s", "longest from a fault until the throughput was back; "
+            "nan without faults or without recovery", brief="recovery s"),
+    Measure("leader_changes", "leader changes", "count", "how often a replica became leader in the "
+            "measured window; lost elections do not count; nan without a log"),
     *(
         Measure(f"{column}_{whose}", f"{name} {host}", unit, meaning)
         for column, name, unit, meaning in _USAGE
@@ -119,7 +124,7 @@ DIAGNOSTICS = (
     "link_mbit_s", "cpu_cores_busiest_client_actor", "cpu_us_per_request_leader_host",
     "cpu_us_per_request_other_hosts", "batch_bytes_mean", "follower_lag_share",
 )  # fmt: skip
-"""Further numbers of a run, by which it is judged. docs/results.md describes them."""
+"""Further numbers of a run, by which it is judged."""
 
 
 def has_own_latencies(table: pd.DataFrame) -> bool:

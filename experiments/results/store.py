@@ -9,9 +9,9 @@
     counters/<run_id>.parquet    counters by actor and bin
     events/<run_id>.parquet      faults that took effect, and their consequences
     unsafe/<run_id>/             of an unsafe run: its history, and the logs of real hosts
-
-During a sweep there are also progress.json (`experiments.results.progress_file`) and runs.journal,
-which has the latest rows (`experiments.results.journal`).
+    report.html, paper/          what `paxoscope report` and `paxoscope paper` write
+    runs.journal                 the latest rows of a sweep, at most 1 in 9, until they are moved
+    progress.json                the progress of a sweep; a stale one belongs to a killed sweep
 
 A run's tables are on disk before its row is written. So a run has a row and all its measurements,
 or none of them, even after a power cut. The row has the digest of each table. Others are refused.

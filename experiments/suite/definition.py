@@ -35,15 +35,15 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """A sweep: each combination of the values of `axes`, over `base`, for each of the `cases`."""
 
     name: str
+    """It names the result folder. By default it is the name of the file."""
     description: str = ""
     """One line. Further lines are an introduction for readers of its output and its report."""
     repeats: int = 1
+    """The number of runs of each point."""
     precision: float = 0.0
-    """How far the 95% intervals of a point may reach from its medians, in percent; 0 = any width.
-
-    Then `repeats` is the least number of runs of a point, and `repeats_max` the most.
-    """
+    """How far the 95% intervals of a point may reach from its medians, in percent; 0 = any."""
     repeats_max: int = 30
+    """With a `precision`, the most runs of a point. `repeats` is then the least."""
     peak: bool = False
     """Whether each point runs at its peak, for which all settings but those given are chosen."""
     loads_below_peak: int = 4
@@ -53,8 +53,11 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     revision: int = REVISION
     """What its settings mean. Only suites in older result folders have another revision."""
     base: dict[str, Value] = {}
+    """The settings of all runs."""
     axes: dict[str, list[Value]] = {}
+    """The values to sweep, in all combinations."""
     cases: dict[str, dict[str, Value]] = {}
+    """Named sets of settings that change together."""
 
     def __post_init__(self) -> None:
         is_line = len(self.name.splitlines()) == 1 and "\0" not in self.name

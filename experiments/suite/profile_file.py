@@ -81,7 +81,7 @@ def expand(setting: str) -> str:
 def _checked(name: str, values: dict[str, Any]) -> Profile:
     for key in values:
         if key not in (*LIMITS, _ERROR):
-            hint = did_you_mean(key, LIMITS) or "; docs/model.md lists the limits"
+            hint = did_you_mean(key, LIMITS) or "; `paxoscope list settings` lists the limits"
             raise ValueError(f"{key} is not a limit of a host{hint}")
     try:
         error = msgspec.convert(values.pop(_ERROR, None), float | None, strict=False)

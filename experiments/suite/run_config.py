@@ -84,7 +84,8 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
         Literal["fixed", "as_needed"],
         Meta(
             description="use warmup_s and duration_s in full (fixed), or as upper bounds: end "
-            "them at steady state and when the results have converged (as_needed)"
+            "them at steady state and when the results have converged (as_needed, the default with "
+            "a precision of at least 5%)"
         ),
     ] = "fixed"
     placement: Annotated[
@@ -97,10 +98,12 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
     client_labels: Annotated[str, Meta(description="node labels for client actors")] = (
         "paxoscope!=host"
     )
-    case: Annotated[str, Meta(title="Case", description="name of the case of the suite")] = ""
+    case: Annotated[
+        str, Meta(title="Case", description="name of the case; set by [cases] only")
+    ] = ""
     faults: Annotated[
         str,
-        Meta(description="fault schedule, as docs/suites.md describes; empty = none"),
+        Meta(description="fault schedule, such as 2 kill host leader; empty = none"),
     ] = ""
     backend: Annotated[
         Literal["ray", "simulation", "null_actor"],
@@ -118,7 +121,9 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
     ] = ""
     peak_role: Annotated[
         Literal["", "trial", "below", "at"],
-        Meta(description="role of the run in the peak search; set by Paxoscope"),
+        Meta(
+            description="trial of a peak search, or load below or at the peak; set by Paxoscope"
+        ),
     ] = ""
 
     @property
@@ -255,13 +260,13 @@ def in_range(key: str, value: Value) -> Value:
 def check_setting(key: str, value: object) -> Value:
     """Return the normal form of a value of a setting, however it is written; raises InputError."""
     if key not in KINDS:
-        hint = did_you_mean(key, KINDS) or "; docs/suites.md lists all settings"
+        hint = did_you_mean(key, KINDS) or "; `paxoscope list settings` lists all"
         raise InputError(f"{key!r}: no such setting{hint}")
     try:
         checked = getattr(msgspec.convert({key: _read(key, value)}, RunConfig), key)
         return _normal_form(key, checked)
     except msgspec.ValidationError as error:
-        right = f"must be {_describe_type(key)}{_how_to_sweep(key, value)}"
+        right = f"must be {describe_type(key)}{_how_to_sweep(key, value)}"
         raise InputError(f"{key} = {value!r}: {right}") from error
     except (ValueError, LookupError) as error:
         raise InputError(f"{key} = {value!r}: {error}{_how_to_sweep(key, value)}") from error
@@ -344,7 +349,8 @@ def _how_to_sweep(key: str, value: object) -> str:
     return f"; to run several values, write [{value}]" if is_several else ""
 
 
-def _describe_type(key: str) -> str:
+def describe_type(key: str) -> str:
+    """Return which values a setting that users choose can have."""
     match KINDS[key]:
         case IntType(ge=low, le=high):
             return f"a whole number from {low:,} to {high:,}"

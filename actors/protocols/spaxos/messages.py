@@ -5,7 +5,7 @@ from actors.protocols.types import ReplicaId
 
 
 class BatchPayload(Message, frozen=True, tag=20):
-    """The requests of batch (`origin`, `sequence`)."""
+    """From a coordinator or a replica to replicas: the requests of (`origin`, `sequence`)."""
 
     origin: ReplicaId
     sequence: int

@@ -43,6 +43,11 @@ class Label(NamedTuple):
     is_left_of_mark: bool
 
 
+def _has_any_fault(points: pd.DataFrame) -> bool:
+    """Return whether there are faults."""
+    return bool(points["faults"].any())
+
+
 @theme.plot(
     "Runs with faults",
     "Each row is the repeat with the longest wait, in bins of 100 ms from the start of the "
@@ -50,7 +55,7 @@ class Label(NamedTuple):
     "reply. The background is grey while a fault lasts. Point at a triangle for details.",
     caption=f"Throughput and latency over time, in bins of {1000 * BIN_S:g} ms. "
     "{faults} Vertical lines mark events. {worst_runs}",
-    suits=lambda points: bool(points["faults"].any()),
+    suits=_has_any_fault,
 )
 def runs_with_faults(
     runs: pd.DataFrame, timeline: pd.DataFrame, latency: pd.DataFrame, events: pd.DataFrame

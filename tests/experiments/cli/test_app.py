@@ -19,12 +19,13 @@ from experiments.cli import listing, run
 from experiments.cli.app import app
 from experiments.errors import ConnectionFailed, RunFailed
 from experiments.results import environment, store
+from experiments.results.columns import described_tables
 from experiments.results.statistics import aggregate_repeats
 from experiments.results.store import ResultsWriter
 from experiments.results.tables import RunResult
 from experiments.runner.sweep import RunEvent
 from experiments.suite import RunSpec, Suite, shipped_suites
-from experiments.suite.run_config import RunConfig
+from experiments.suite.run_config import DECLARED, KINDS, RunConfig
 from tests.support.fake_backend import FakeBackend, measured
 
 SUITE = """
@@ -461,6 +462,20 @@ def test_the_list_shows_suites_protocols_and_services() -> None:
     assert "demo" in listed.stdout
     assert re.search(r"\bspaxos +S-Paxos", listed.stdout)
     assert re.search(r"\bkv +key-value store", listed.stdout)
+
+
+def test_the_list_of_settings_has_each_default_meaning_and_range() -> None:
+    listed = " ".join(_invoke("list", "settings").stdout.split())
+    assert all(f"{key} = " in listed for key in KINDS)
+    assert f" window = 2 {DECLARED['window'].description} a whole number from 1 to 65,536" in listed
+
+
+def test_the_list_of_columns_has_each_unit_and_meaning() -> None:
+    listed = " ".join(_invoke("list", "columns").stdout.split())
+    for table in described_tables().values():
+        for names, column in table.columns.items():
+            assert (f"{names} ({column.unit}" if column.unit else names) in listed
+            assert " ".join(column.meaning.split()) in listed
 
 
 @pytest.mark.parametrize("argument", ["list", "--help"])

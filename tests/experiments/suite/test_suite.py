@@ -1,4 +1,3 @@
-import re
 import subprocess
 import sys
 from pathlib import Path
@@ -141,26 +140,14 @@ def test_shipped_suites_are_valid_and_have_a_description(name: str) -> None:
     assert suite.description
 
 
-def test_the_documentation_lists_all_shipped_suites_with_faults() -> None:
-    page = (Path(__file__).parents[3] / "docs" / "suites.md").read_text()
-    _, _, table = page.partition("## Shipped suites")
-    suites = {name: load_suite(name) for name in shipped_suites()}
-    with_faults = {
-        name
-        for name, suite in suites.items()
-        if any("faults" in settings for settings in (suite.base, *suite.cases.values()))
-    }
-    assert set(re.findall(r"^\| `(\w+)`", table, re.MULTILINE)) == with_faults
-
-
 FILE_ERRORS = {
     "[base]\nreplicas = 4": "replicas = 4: must be odd (1, 3, 5, 7, ...)",
     "[base]\nreplicas = 0": "replicas = 0: must be a whole number from 1 to 201",
     "[base]\nreplicas = true": "replicas = True: must be a whole number from 1 to 201",
     "[base]\nreplica = 3": "'replica': no such setting; did you mean replicas?",
-    "[base]\nxyz = 3": "'xyz': no such setting; docs/suites.md lists all settings",
+    "[base]\nxyz = 3": "'xyz': no such setting; `paxoscope list settings` lists all",
     '[base]\n"two\\nlines" = 3': (
-        "'two\\nlines': no such setting; docs/suites.md lists all settings"
+        "'two\\nlines': no such setting; `paxoscope list settings` lists all"
     ),
     '[base]\naccept_to = "some"': "accept_to = 'some': must be all or leader",
     '[base]\nprotocol = "JPaxo"': (

@@ -1,0 +1,70 @@
+"""The pages of columns and of warnings."""
+
+import inspect
+import re
+from collections.abc import Iterator
+from typing import get_args
+
+from docs.generator.markdown import code, facts, fence, prose, sentence, table
+from experiments.analysis.result_checks import RULES, Severity
+from experiments.results import store
+from experiments.results.columns import described_tables
+
+_COLUMNS = """\
+`paxoscope list columns` prints these descriptions. A name ends in its unit: `_s`, `_ms`, `_us`,
+`_bytes`, `_rps` (requests per second), `_mbit_s` (10^6 bits per second) or `_cores` (CPU seconds
+per second). Results of an earlier release have nan, or an empty text, in columns that it lacked."""
+
+_WARNINGS = """\
+Warnings appear in the terminal, the reports and the dashboard. An *error* means that the numbers do
+not count, a *warning* that they may mislead, and a *note* that they may be incomplete."""
+
+
+def columns_page() -> Iterator[str]:
+    """Yield the files of a result folder, and the columns of each table."""
+    yield "# Columns"
+    yield _COLUMNS
+    yield "## Files of a result folder"
+    files = inspect.cleandoc(store.__doc__ or "").split("\n\n")[1]
+    yield fence("text", re.sub(r"^ +", "", files, flags=re.MULTILINE))
+    tables = described_tables()
+    runs = tables.pop("runs")
+    yield "## runs.parquet"
+    yield runs.about
+    yield (
+        f"The table begins with {code(*store.FIRST_COLUMNS)}. Programs may rely on this order, on "
+        "the names of the [settings](settings.md), and on `run_id`."
+    )
+    for names, column in runs.columns.items():
+        for name in names.split():
+            yield from (f"### `{name}`", sentence(column.meaning), facts(unit=column.unit))
+    for name, each in tables.items():
+        yield from (f"## {name}", each.about)
+        rows = (
+            (code(*names.split()), column.unit, column.meaning, column.actors)
+            for names, column in each.columns.items()
+        )
+        yield table(("column", "unit", "meaning", "only for"), rows)
+
+
+def warnings_page() -> Iterator[str]:
+    """Yield each rule with its condition, its message and its advice, the most severe first."""
+    yield "# Warnings"
+    yield _WARNINGS
+    for severity in get_args(Severity):
+        yield f"## Severity {severity}"
+        for name, rule in RULES.items():
+            if rule.severity == severity:
+                yield from (f"### `{name}`", rule.condition, f"> {_without_values(rule.words)}")
+                yield f"**What to do.** {_with_code(rule.advice)}"
+
+
+def _without_values(template: str) -> str:
+    """Return the message about several runs, with dots in place of its values."""
+    text = re.sub(r"\{\w+:[^|}]*\|([^}]*)\}", r"\1", template)
+    text = re.sub(r"\{(runs|points)\}", r"… \1", text)
+    return re.sub(r"\{[^}]*\}", "…", text) + ("" if text.endswith("}") else ".")
+
+
+def _with_code(advice: str) -> str:
+    return prose(re.sub(r"--set \w+=[\w-]+", r"`\g<0>`", advice))

@@ -1,0 +1,98 @@
+"""The page of settings, from the fields of `RunConfig` and of the options of protocols."""
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+import msgspec
+import tomli_w
+from msgspec.inspect import LiteralType, StrType
+
+from actors.host_limits.profiles import NONE
+from actors.protocols import traits
+from actors.protocols.config import Config, HostLimits, WorkloadConfig
+from actors.protocols.registry import PROTOCOLS
+from docs.generator.markdown import code, facts, sentence, table
+from experiments.suite.run_config import (
+    DECLARED,
+    IMPLIED,
+    KINDS,
+    RunConfig,
+    describe_type,
+    setting_unit,
+)
+
+_INTRODUCTION = """\
+These are the keys of a [suite](suites.md) and of `--set`, and columns of `runs.parquet`.
+`paxoscope list settings` prints them. Settings marked *S-Paxos* also apply to `mandator` and
+`sraft`. A delay of 0 means no waiting. Impossible combinations are refused before the first run."""
+
+_SECTIONS: Mapping[type[msgspec.Struct], str] = {
+    Config: "Protocol and system",
+    WorkloadConfig: "Clients and requests",
+    RunConfig: "Measurement and backend",
+    HostLimits: "Limits of modelled hosts",
+}
+
+_UNITS = {"us": "µs", "mbit": "Mbit/s", "mb": "MB/s", "rps": "requests/s", "fraction": ""}
+"""The units that the name of a setting abbreviates."""
+
+
+def page() -> Iterator[str]:
+    """Yield each setting with its default, its values and its unit."""
+    yield "# Settings"
+    yield _INTRODUCTION
+    for kind, title in _SECTIONS.items():
+        yield f"## {title}"
+        inherited = getattr(kind.__mro__[1], "__struct_fields__", ())
+        for key in kind.__struct_fields__:
+            if key not in inherited:
+                yield from _setting(key)
+
+
+def _setting(key: str) -> Iterator[str]:
+    unit = _UNITS.get(setting_unit(key), setting_unit(key))
+    yield f"### `{key}`"
+    yield sentence(DECLARED[key].description)
+    yield facts(default=_value(getattr(RunConfig(), key)), values=_values(key), unit=unit)
+    if key in IMPLIED:
+        yield _implied(key)
+    if key == "protocol":
+        shipped = PROTOCOLS.shipped().items()
+        yield table(
+            ("protocol", "meaning"), ((code(n), sentence(e.description)) for n, e in shipped)
+        )
+    if key == "protocol_options":
+        yield table(("option", "protocols", "default", "meaning"), _options())
+
+
+def _value(value: object) -> str:
+    """Return a value as a suite has it."""
+    return code(tomli_w.dumps({"key": value}).removeprefix("key = ").strip())
+
+
+def _values(key: str) -> str:
+    match KINDS.get(key):
+        case None | StrType():
+            return ""
+        case LiteralType(values=values):
+            return code(*sorted(map(str, values)))
+    return describe_type(key)
+
+
+def _implied(key: str) -> str:
+    """Return the table of the settings that each name stands for."""
+    named = {name: settings for name, settings in IMPLIED[key].items() if name != NONE}
+    keys = dict.fromkeys(each for settings in named.values() for each in settings)
+    defaults = msgspec.structs.asdict(RunConfig())
+    rows = ([code(e), *(code((defaults | {**s})[e]) for s in named.values())] for e in keys)
+    return table(["setting", *map(code, named)], rows)
+
+
+def _options() -> Iterator[list[str]]:
+    owners: dict[tuple[str, Any, str], list[str]] = {}
+    for name, protocol in PROTOCOLS.shipped().items():
+        for key, declared in traits.declared(protocol.options).items():
+            default = getattr(protocol.options(), key)
+            owners.setdefault((key, default, declared.description), []).append(name)
+    for (key, default, description), names in owners.items():
+        yield [code(key), code(*names), code(default), sentence(description)]

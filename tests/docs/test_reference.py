@@ -1,0 +1,10 @@
+"""The committed reference is the one that the declarations in the code give."""
+
+from docs.generator.pages import FOLDER, pages
+
+
+def test_the_reference_is_up_to_date() -> None:
+    committed = {page.name: page.read_text(encoding="utf-8") for page in FOLDER.iterdir()}
+    written = pages()
+    stale = [name for name in committed | written if committed.get(name) != written.get(name)]
+    assert stale == [], "run `make reference`"
