@@ -8,7 +8,7 @@ from dashboards.plots.curves import guide, shaded_area
 from dashboards.style import theme
 from dashboards.style.markup import figure_text
 from experiments.results.calibration_file import Calibration
-from experiments.results.model_errors import CLOSE_SHARE, FITTED, Point, format_error
+from experiments.results.model_errors import CLOSE_SHARE, UNCOUNTED, Point, format_error
 
 _SYMBOLS = ("circle", "square", "diamond", "triangle-up", "triangle-down", "pentagon", "hexagon")
 _MARGIN = 1.5
@@ -35,20 +35,20 @@ def predicted_against_measured(groups: Mapping[str, Sequence[Point]]) -> go.Figu
     for rank, (name, group) in enumerate(groups.items()):
         symbol = _SYMBOLS[rank % len(_SYMBOLS)]
         colour = theme.COLOURS[rank % len(theme.COLOURS)]
-        for is_fitted in (False, True):
-            shown = [each for each in group if (each.role == FITTED) == is_fitted]
+        for is_hollow in (False, True):
+            shown = [each for each in group if (each.role in UNCOUNTED) == is_hollow]
             figure.add_scatter(
                 x=[each.measured_rps for each in shown],
                 y=[each.model_rps for each in shown],
                 mode="markers",
                 name=figure_text(name),
                 legendgroup=name,
-                showlegend=not is_fitted or len(shown) == len(group),
+                showlegend=not is_hollow or len(shown) == len(group),
                 marker={
                     "color": colour,
-                    "symbol": f"{symbol}-open" if is_fitted else symbol,
+                    "symbol": f"{symbol}-open" if is_hollow else symbol,
                     "size": 10,
-                    "line": {"width": 1.5 * is_fitted},
+                    "line": {"width": 1.5 * is_hollow},
                 },
                 text=[figure_text(f"{each.name}: {format_error(each.error)}") for each in shown],
                 hoverinfo="text+name",

@@ -16,6 +16,7 @@ from experiments.results.model_errors import (
     FITTED,
     HELD_OUT,
     NOT_FITTED,
+    POST_HOC,
     VALIDATION_FILE,
     Point,
     Study,
@@ -48,6 +49,8 @@ class Source(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     measurements: list[Measurement]
     cores: float = 1.0
     """The CPU quota of a host."""
+    post_hoc: bool = False
+    """Whether the fitted measurements were chosen after a miss was seen."""
 
 
 def sources() -> list[Source]:
@@ -68,7 +71,8 @@ def validate(out: Path | None, console: Terminal, address: str | None = None) ->
     peaks = simulate_peaks(points, folder, console, address)
     scored = []
     for study in studies:
-        other = HELD_OUT if any(each.fitted for each in study.measurements) else NOT_FITTED
+        held_out = POST_HOC if study.post_hoc else HELD_OUT
+        other = held_out if any(each.fitted for each in study.measurements) else NOT_FITTED
         rows = [
             Point(
                 each.name,

@@ -15,6 +15,12 @@ ROLES = "fitted", "held out", "nothing fitted", "predicted"
 FITTED, HELD_OUT, NOT_FITTED, PREDICTED = ROLES
 """The model was fitted to a point, to other points or to none; or the point was not measured."""
 
+POST_HOC = "post hoc"
+"""The role of a point that was held out only after a miss had been seen."""
+
+UNCOUNTED = (FITTED, POST_HOC)
+"""The roles of points that are no evidence for the model."""
+
 CLOSE_SHARE = 0.15
 """The error up to which the model counts as right."""
 
@@ -69,7 +75,7 @@ class Validation(msgspec.Struct, frozen=True):
 
     @property
     def details(self) -> list[str]:
-        """The errors by the resource that limits the model. Fitted points do not count."""
+        """The errors by the resource that limits the model. Only predictions count."""
         of_cpu = [each for each in self._tests if each.limit.startswith("CPU")]
         others = [each for each in self._tests if each not in of_cpu]
         limits = {"a link": others, "a CPU": of_cpu}
@@ -81,7 +87,8 @@ class Validation(msgspec.Struct, frozen=True):
 
     @property
     def _tests(self) -> list[Point]:
-        return [each for study in self.studies for each in study.points if each.role != FITTED]
+        points = [each for study in self.studies for each in study.points]
+        return [each for each in points if each.role not in UNCOUNTED]
 
 
 def _describe_errors(points: Sequence[Point]) -> str:

@@ -8,7 +8,7 @@ from experiments.calibration.prediction import config_with
 from experiments.reproduction import validation
 from experiments.reproduction.validation import Source, fitted_settings, sources
 from experiments.results.capacity import capacity
-from experiments.results.model_errors import FITTED, HELD_OUT, Point, Study, Validation
+from experiments.results.model_errors import FITTED, HELD_OUT, POST_HOC, Point, Study, Validation
 from experiments.suite.run_config import conflicts
 from experiments.terminal import Terminal
 
@@ -39,6 +39,19 @@ def test_fitted_points_do_not_count_and_misses_do() -> None:
     scorecard = Validation("", [Study("", "", "", points)])
     assert "1 of 2" in scorecard.sentence
     assert "+10% to +100%" in scorecard.details[0]
+
+
+def test_points_that_were_chosen_after_a_miss_are_shown_and_do_not_count(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(
+        validation, "simulate_peaks", lambda cases, *_: dict.fromkeys(cases, (400.0, "CPU"))
+    )
+    scorecard = validation.validate(tmp_path, Terminal(quiet=True))
+    roles = [each.role for study in scorecard.studies for each in study.points]
+    assert roles.count(POST_HOC) == 4
+    assert f" of {len(roles) - roles.count(FITTED) - 4} " in scorecard.sentence
+    assert POST_HOC in folder_report.write(tmp_path).read_text()
 
 
 def test_the_paxos_of_the_mencius_paper_is_predicted_without_a_fit(
