@@ -2,4 +2,4 @@
 
 from actors.plugins import old_imports as old_imports
 
-__version__ = "0.2.0"
+__version__ = "0.3.0"
