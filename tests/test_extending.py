@@ -1,4 +1,4 @@
-"""The example protocol of docs/tutorials/add_a_protocol.md works with every command."""
+"""The example protocol of docs/guides/protocol.md works with every command."""
 
 import os
 import re
@@ -32,7 +32,7 @@ NAME = "primary_backup"
 
 def example() -> str:
     """Return the example protocol."""
-    page = (ROOT / "docs" / "tutorials" / "add_a_protocol.md").read_text()
+    page = (ROOT / "docs" / "guides" / "protocol.md").read_text()
     found = re.search(r"^```python\n(.*?)^```", page, re.DOTALL | re.MULTILINE)
     assert found
     return found[1]

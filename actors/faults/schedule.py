@@ -2,7 +2,7 @@
 
     TIME [every PERIOD] VERB [TARGET] [ARGUMENTS]
 
-Semicolons or new lines separate events; docs/suites.md explains the language by example. The
+Semicolons or new lines separate events; docs/guides/failover.md has examples. The
 simulator and the cluster each inject faults in their own way, and ask a `FaultSchedule` what comes
 next. Times are in seconds since the measured window began.
 """

@@ -1,4 +1,4 @@
-"""How a protocol shows its own log and messages in the playground. See docs/protocols/display.md.
+"""How a protocol shows its own log and messages in the playground. See docs/guides/display.md.
 
 Each part is optional, and only used while a play is recorded:
 

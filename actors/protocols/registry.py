@@ -1,7 +1,7 @@
 """Finds protocols by name. All other code treats them alike.
 
 A protocol is a file that defines a `PROTOCOL`, in this package or in the current folder.
-docs/tutorials/add_a_protocol.md has an example.
+docs/guides/protocol.md has an example.
 """
 
 import math

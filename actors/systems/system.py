@@ -1,7 +1,7 @@
 """The interface of a real system: how a host starts, who leads, and how an operation is performed.
 
 Folders, ports, logs, signals, cuts, timeouts and clean-up are the platform's.
-docs/tutorials/measure_your_system.md has an example.
+docs/guides/own-system.md has an example.
 """
 
 from collections.abc import Awaitable, Callable, Sequence

@@ -328,7 +328,7 @@ def _knows_cpu(question: Question) -> bool:
 
 
 def _known_error(advice: Advice, design: Design) -> str:
-    """Return what the scorecard in docs/calibration.md says about the limit of a design."""
+    """Return what the scorecard in docs/internals/scorecard.md says about a design's limit."""
     question = advice.question
     calibrated = Profile.of(question.profile).error_percent if question.profile else None
     known = "The model was not compared with real systems for this design and limit."

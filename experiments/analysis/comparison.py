@@ -5,8 +5,8 @@ or within B are equal. Other settings may differ, and so may those that follow f
 case, a profile or a workload. `changes` lists these differences.
 
 A change is B's median divided by A's, less 1. Its 95% confidence interval is that of a ratio of
-means, by Welch's t on logarithms: docs/results.md gives the reasons. With a precision, it is wider,
-because repeats end when their variance happens to be low.
+means, by Welch's t on logarithms: docs/internals/statistics.md gives the reasons. With a precision,
+it is wider, because repeats end when their variance happens to be low.
 """
 
 import math

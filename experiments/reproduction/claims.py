@@ -1,6 +1,6 @@
 """The scorecard: compare the claims of papers, and of their critics, with measurements.
 
-docs/reproduction.md, "Claims", names the sources. The paper's numbers per figure are not
+docs/internals/claims.md names the sources. The paper's numbers per figure are not
 available, and the workload of 20-byte requests is our choice. A claim is judged only if its suite
 has been run, and only if no point that it needs is missing.
 """

@@ -1,4 +1,4 @@
-"""Measures how costs grow with actors, clients and runs, for docs/cluster. Run it by hand.
+"""Measures how costs grow with actors, clients and runs, for docs/internals. Run it by hand.
 
     python -m tests.benchmarks.scaling [actors collecting telemetry clients results simulator ...]
 

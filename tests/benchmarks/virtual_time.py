@@ -2,8 +2,8 @@
 
     python -m tests.benchmarks.virtual_time [--protocol P --replicas N --clients C --load-s S]
 
-Simulates one case, or all cases of docs/cluster/README.md, each in a new process, with the profile
-`srds12`. Prints one line for each case:
+Simulates one case, or all cases of docs/internals/benchmarks.md, each in a new process, with the
+profile `srds12`. Prints one line for each case:
 
 - requests per virtual second, and the computed capacity of the hosts
 - CPU time per virtual second and per message

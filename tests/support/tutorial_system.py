@@ -3,7 +3,7 @@
 import re
 from pathlib import Path
 
-PAGE = Path(__file__).parents[2] / "docs" / "tutorials" / "measure_your_system.md"
+PAGE = Path(__file__).parents[2] / "docs" / "guides" / "own-system.md"
 
 
 def write_files(folder: Path) -> None:

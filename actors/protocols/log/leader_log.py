@@ -325,7 +325,7 @@ class LeaderLog(Learner):
             self._lease.grant(sender, message, now)
 
     # --- Decisions of other replicas ---
-    # Enter their view first: "Why announced decisions are safe" in docs/protocols/log.md.
+    # Enter their view first: "Why announced decisions are safe" in docs/internals/log.md.
 
     def _on_catch_up_response(
         self, sender: ReplicaId, message: CatchUpResponse, now: float

@@ -41,7 +41,7 @@ class ReplicatedLog(LeaderLog):
 
     def learn(self, view: View, instance: Instance, value: bytes, now: float) -> None:
         """Record a value that was decided in `view`, which another replica has announced."""
-        # Enter the view first: "Why announced decisions are safe" in docs/protocols/log.md.
+        # Enter the view first: "Why announced decisions are safe" in docs/internals/log.md.
         self._consensus.observe_view(view)
         entry = self.log.find(instance)
         is_known = instance < self.log.first_undecided or (entry is not None and entry.decided)

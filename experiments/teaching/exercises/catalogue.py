@@ -50,7 +50,7 @@ TUTORIAL = Exercise(
     ),
     ("none", "none", "network", "crash"),
 )
-"""The first protocol of docs/tutorials, to play with. It works as long as nothing fails."""
+"""The protocol of docs/guides/protocol.md. It works as long as nothing fails."""
 
 EXERCISES = (
     Exercise(

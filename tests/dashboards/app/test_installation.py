@@ -153,8 +153,13 @@ def test_mypy_accepts_programs_that_use_the_wheel_and_finds_their_mistakes(home:
     folder.mkdir()
     right = f"import paxoscope.protocol\n{SCRIPT}"
     (folder / "script.py").write_text(right + "\n".join(MISTAKES))
-    for name in ("add_a_protocol", "survive_crashes", "take_turns"):
-        page = (ROOT / "docs" / "tutorials" / f"{name}.md").read_text()
+    pages = {
+        "add_a_protocol": "protocol.md",
+        "survive_crashes": "survive-crashes.md",
+        "take_turns": "take-turns.md",
+    }
+    for name, file in pages.items():
+        page = (ROOT / "docs" / "guides" / file).read_text()
         (folder / f"{name}.py").write_text(page.split("```python\n")[1].partition("```")[0])
     python = f"--python-executable={home}/new/bin/python"
     checked = subprocess.run(

@@ -182,7 +182,7 @@ def test_whatever_links_break_a_leader_that_can_decide_stays(
         assert run(system, 3 * SUSPECT_S)[0] == {system.replicas[leader].ordering.view}
 
 
-# --- The cost of one broken link, as in docs/findings.md ------------------------------------------
+# --- The cost of one broken link, as in docs/internals/claims.md ----------------------------------
 
 
 def cost_of_cut(
