@@ -25,8 +25,8 @@ def page() -> Iterator[str]:
         yield f"## `{name}`"
         yield prose(command.help)
         yield fence("text", " ".join(["paxoscope", name, *_usage(command)]))
-        rows = ((code(_spelling(e)), _meaning(e), _default(e)) for e in command.params)
-        yield table(("argument or option", "meaning", "default"), rows)
+        rows = ((code(_spelling(e)), _meaning(e)) for e in command.params)
+        yield table(("argument or option", "meaning"), rows)
     yield "## Exit codes"
     codes = {value: name for name, value in vars(errors).items() if name.startswith("EXIT_")}
     meanings = {value: source.find(errors.__name__, name).doc for value, name in codes.items()}
@@ -69,16 +69,16 @@ def _spelling(parameter: Any) -> str:
 
 def _meaning(parameter: Any) -> str:
     low, high = parameter.min, parameter.max
-    sentences = [prose(parameter.help)]
+    sentences = [prose(parameter.help), _default(parameter)]
     if low is not None:
         sentences.append(f"At least {low:,g}." if high is None else f"From {low:,g} to {high:,g}.")
     if parameter.envvar:
         sentences.append(f"The environment variable `{parameter.envvar}` can set it.")
-    return " ".join(sentences)
+    return " ".join(filter(None, sentences))
 
 
 def _default(parameter: Any) -> str:
     default = parameter.default
     if parameter.required or default is None or default is False or default == "":
         return ""
-    return code(parameter.opts[0] if default is True else default)
+    return f"Default: `{parameter.opts[0] if default is True else default}`."

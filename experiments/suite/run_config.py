@@ -121,9 +121,7 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
     ] = ""
     peak_role: Annotated[
         Literal["", "trial", "below", "at"],
-        Meta(
-            description="trial of a peak search, or load below or at the peak; set by Paxoscope"
-        ),
+        Meta(description="trial of a peak search, or load below or at the peak; set by Paxoscope"),
     ] = ""
 
     @property

@@ -1,4 +1,4 @@
-"""What docs/protocols/display.md promises to a protocol of your own."""
+"""What docs/guides/display.md promises to a protocol of your own."""
 
 from typing import Any
 
@@ -6,11 +6,11 @@ import pytest
 
 from experiments.errors import InputError
 from experiments.teaching.playground import play, read_script
-from tests.docs.test_docs import DOCS, blocks
+from tests.docs.pages import blocks, read
 from tests.support.captions import false_claims, told
 from tests.support.own_protocols import load
 
-(PARTS,) = blocks((DOCS / "protocols" / "display.md").read_text(), "python")
+(PARTS,) = blocks(read("guides/display.md"), "python")
 
 REST = """
     def replicate(self, number, batch):

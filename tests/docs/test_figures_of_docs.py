@@ -6,8 +6,9 @@ from pathlib import Path
 import pytest
 
 import paxoscope
+from tests.docs.pages import read
 
-FINDINGS_PAGE = (Path(__file__).parents[2] / "docs" / "findings.md").read_text()
+FINDINGS_PAGE = read("explanations/findings.md")
 GAIN_ROW = re.compile(
     r"^\| (\d+ Gbit/s) \| ([\d,]+) bytes \| (\w+) \| ([\d.]+) \| ([\d.]+) \|$", re.MULTILINE
 )

@@ -1,4 +1,4 @@
-"""The second protocol of docs/tutorials survives faults, and mistakes in it are found."""
+"""The protocol of docs/guides/survive-crashes.md survives faults, and mistakes in it are found."""
 
 import sys
 from collections.abc import Iterator
@@ -12,9 +12,9 @@ from actors.protocols.registry import PROTOCOLS
 from experiments.checking import message_counts
 from experiments.checking.seeds import scenario_of
 from experiments.cli.app import app
-from tests.docs.test_docs import ROOT, blocks, rows, section
+from tests.docs.pages import blocks, read, rows, section
 
-PAGE = (ROOT / "docs" / "tutorials" / "survive_crashes.md").read_text()
+PAGE = read("guides/survive-crashes.md")
 (EXAMPLE,) = blocks(PAGE, "python")
 FILE = Path("chain.py")
 

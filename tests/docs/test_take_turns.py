@@ -1,4 +1,4 @@
-"""The third protocol of docs/tutorials has no leader, and nothing pretends that it has one."""
+"""The protocol of docs/guides/take-turns.md has no leader, and nothing pretends that it has one."""
 
 import pytest
 
@@ -7,10 +7,10 @@ from actors.protocols.config import WorkloadConfig
 from actors.simulation.system import System
 from experiments.checking import message_counts
 from experiments.teaching.playground import play, read_script
-from tests.docs.test_docs import THIRD_TUTORIAL_PAGE, blocks
+from tests.docs.pages import blocks, read
 from tests.support.own_protocols import load
 
-(EXAMPLE,) = blocks(THIRD_TUTORIAL_PAGE, "python")
+(EXAMPLE,) = blocks(read("guides/take-turns.md"), "python")
 NAME = "turns"
 
 

@@ -1,0 +1,64 @@
+"""Finds the pages of the repository, and reads their Markdown."""
+
+import re
+from pathlib import Path
+from typing import NamedTuple
+
+ROOT = Path(__file__).parents[2]
+DOCS = ROOT / "docs"
+
+PAGES = [*sorted(ROOT.glob("*.md")), *sorted(DOCS.rglob("*.md"))]
+
+
+class Fence(NamedTuple):
+    """A block of code."""
+
+    language: str
+    text: str
+
+    @property
+    def file(self) -> str:
+        """The file that a comment in its first line names, or ""."""
+        named = re.match(r"# ([\w./-]+\.\w+)\n", self.text)
+        return named[1] if named and self.language not in ("sh", "console") else ""
+
+
+def read(name: str) -> str:
+    """Return the text of a page below docs."""
+    return (DOCS / name).read_text(encoding="utf-8")
+
+
+def name_of(page: Path) -> str:
+    """Return a unique name of a page, for the id of a test."""
+    return str(page.relative_to(DOCS if page.is_relative_to(DOCS) else ROOT))
+
+
+def fences(page: str) -> list[Fence]:
+    """Return the fenced blocks of code, in order."""
+    return [Fence(*each) for each in re.findall(r"^```(\w*)\n(.*?)^```", page, re.S | re.M)]
+
+
+def blocks(page: str, language: str) -> list[str]:
+    """Return the contents of the fenced blocks of code in a language."""
+    return [each.text for each in fences(page) if each.language == language]
+
+
+def section(page: str, heading: str) -> str:
+    """Return the text below a heading of the second level."""
+    _, found, rest = page.partition(f"\n## {heading}\n")
+    assert found, f"no section {heading}"
+    return rest.partition("\n## ")[0]
+
+
+def rows(text: str) -> list[list[str]]:
+    """Return the cells of each row of the tables in `text`, without header rows."""
+    lines = [line for line in text.splitlines() if line.startswith("|")]
+    cells = [[cell.strip() for cell in line.strip("|").split("|")] for line in lines]
+    rules = [index for index, row in enumerate(cells) if set("".join(row)) <= {"-"}]
+    heads = {index - 1 for index in rules} | set(rules)
+    return [row for index, row in enumerate(cells) if index not in heads]
+
+
+def names(text: str) -> list[str]:
+    """Return the inline code in the first column of the tables in `text`."""
+    return [name for row in rows(text) for name in re.findall(r"`([^`]+)`", row[0])]

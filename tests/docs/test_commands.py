@@ -1,0 +1,112 @@
+"""The commands on the pages work for a user, who has neither the checkout nor its tests.
+
+Blocks of `sh` run, after the blocks that name a file have been written to it. Blocks of `console`
+need a cluster, root or a server that stays, so their commands are only parsed.
+"""
+
+import os
+import re
+import shlex
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+import typer
+
+from experiments.cli.app import app
+from experiments.suite import load_suite, shipped_suites
+from tests.docs.pages import DOCS, PAGES, blocks, fences, name_of, read
+from tests.support.command import Command
+
+ROOT_COMMAND: Any = typer.main.get_command(app)
+
+USERS_PAGES = [*sorted(DOCS.glob("start/*.md")), *sorted(DOCS.glob("guides/*.md"))]
+
+OWN_PROTOCOLS = {
+    "primary_backup.py": "guides/protocol.md",
+    "chain.py": "guides/survive-crashes.md",
+    "turns.py": "guides/take-turns.md",
+}
+
+
+def pages_to_run() -> Iterator[Any]:
+    for page in USERS_PAGES:
+        if blocks(page.read_text(), "sh"):
+            is_short = page.parent.name == "start" or page.stem == "failover"
+            yield pytest.param(page, id=name_of(page), marks=() if is_short else pytest.mark.long)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("page", [*pages_to_run()])
+def test_the_commands_of_a_page_succeed_in_an_empty_folder(page: Path, tmp_path: Path) -> None:
+    path = os.pathsep.join([str(Path(sys.executable).parent), os.environ["PATH"]])
+    for fence in fences(page.read_text()):
+        if fence.file:
+            (tmp_path / fence.file).write_text(fence.text)
+        elif fence.language == "sh":
+            shell = ("sh", "-ec", fence.text)
+            command = Command(program=shell, folder=tmp_path, environment={"PATH": path})
+            try:
+                ended = command.ended()
+            finally:
+                command.kill()
+            assert ended.code == 0, f"{fence.text}\n{ended.out}\n{ended.err}"
+
+
+@pytest.mark.parametrize("page", USERS_PAGES, ids=name_of)
+def test_no_page_for_users_asks_them_to_run_our_tests(page: Path) -> None:
+    assert "-m tests." not in page.read_text()
+
+
+def commands_of(page: str) -> Iterator[list[str]]:
+    """Yield the arguments of each `paxoscope` in the blocks of a page, also behind `--`."""
+    for line in "".join([*blocks(page, "sh"), *blocks(page, "console")]).splitlines():
+        if "paxoscope " in line:
+            words = shlex.split(line, comments=True)
+            yield from (words[at + 1 :] for at, word in enumerate(words) if word == "paxoscope")
+
+
+def parse(arguments: list[str]) -> dict[str, Any]:
+    """Return the parameters of a command, without running it."""
+    command = ROOT_COMMAND
+    while hasattr(command, "commands"):
+        name, *arguments = arguments
+        command = command.commands[name]
+    return command.make_context(name, arguments).params
+
+
+@pytest.fixture
+def _files_of_all_pages(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Work in a folder with the files that readers have written."""
+    for fence in (each for page in USERS_PAGES for each in fences(page.read_text())):
+        if fence.file:
+            (tmp_path / fence.file).write_text(fence.text)
+    for file, page in OWN_PROTOCOLS.items():
+        (tmp_path / file).write_text(*blocks(read(page), "python"))
+    (tmp_path / "trace.csv").write_text("operation,key,size\nget,user1,0\n")
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("RAY_API_SERVER_ADDRESS", "http://HEAD:8265")  # As a test bed does.
+
+
+@pytest.mark.usefixtures("_files_of_all_pages")
+def test_every_command_in_a_block_parses_and_its_suite_is_valid() -> None:
+    parsed = [parse(each) for page in PAGES for each in commands_of(page.read_text())]
+    with_suite = [parameters for parameters in parsed if "suite" in parameters]
+    assert len(with_suite) > 20
+    for parameters in with_suite:
+        load_suite(parameters["suite"], parameters["settings"] or ())
+
+
+def test_every_command_in_a_sentence_exists_with_its_options_and_its_suite() -> None:
+    commands = {**ROOT_COMMAND.commands}
+    commands |= {f"testbed {name}": each for name, each in commands["testbed"].commands.items()}
+    text = "\n".join(page.read_text() for page in PAGES)
+    found = re.findall(r"`paxoscope (testbed \w+|\w+)((?:(?! -- )[^`])*)", text)
+    assert len(found) > 50
+    for name, rest in found:
+        options = {e for each in commands[name].params for e in (*each.opts, *each.secondary_opts)}
+        assert {*re.findall(r" (--[\w-]+)", rest)} <= {*options, "--help"}, (name, rest)
+        if name == "run" and (suite := re.match(r" ([a-z]\w+)(?![\w.])", rest)):
+            assert suite[1] in shipped_suites()

@@ -1,0 +1,85 @@
+"""The manual as a web site: it builds, needs no network, and its search finds the right page."""
+
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from playwright.sync_api import Browser, Page, expect
+
+from tests.dashboards.app.browsing import CHROMIUM, chromium
+from tests.docs.pages import DOCS, ROOT
+from tests.support import shared_browser
+
+TIMEOUT_MS = 60_000
+
+
+def build(source: Path, out: Path, builder: str = "html") -> subprocess.CompletedProcess[str]:
+    """Run Sphinx as the Makefile does."""
+    options = ["--conf-dir", source / "docs", "--builder", builder, "--quiet", "--fail-on-warning"]
+    command = [sys.executable, "-m", "sphinx", *options, source, out]
+    return subprocess.run(command, capture_output=True, text=True, check=False)
+
+
+@pytest.fixture(scope="module")
+def manual(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    out = tmp_path_factory.mktemp("manual")
+    ended = build(ROOT, out)
+    assert ended.returncode == 0, ended.stderr
+    return out
+
+
+@pytest.fixture(scope="module")
+def browser() -> Browser:
+    if CHROMIUM is None:
+        pytest.skip("there is no chromium on this machine")
+    return shared_browser.start(chromium)
+
+
+@pytest.fixture
+def page(browser: Browser, manual: Path) -> Iterator[Page]:
+    """Open the first page from its file. Fail if any page asks for something of the network."""
+    requested: list[str] = []
+    with browser.new_context(offline=True) as context:
+        context.set_default_timeout(TIMEOUT_MS)
+        context.on("request", lambda request: requested.append(request.url))
+        page = context.new_page()
+        page.goto((manual / "docs" / "index.html").as_uri())
+        yield page
+    assert [url for url in requested if not url.startswith(("file:", "data:"))] == []
+
+
+def open_first_hit(page: Page, words: str) -> None:
+    page.get_by_placeholder("Search").fill(words)
+    page.keyboard.press("Enter")
+    page.locator("ul.search li a").first.click()
+    page.wait_for_url(lambda url: "search.html" not in url)
+
+
+def test_a_search_for_failover_finds_its_guide_with_a_command(page: Page) -> None:
+    open_first_hit(page, "failover")
+    assert "/docs/guides/failover.html" in page.url
+    expect(page.locator(".highlight-sh").first).to_contain_text("paxoscope run")
+
+
+@pytest.mark.parametrize(
+    ("name", "found"), [("limited_by", "columns"), ("suspect_timeout_ms", "settings")]
+)
+def test_a_search_for_a_name_finds_its_reference(page: Page, name: str, found: str) -> None:
+    open_first_hit(page, name)
+    assert page.url.endswith(f"/docs/reference/{found}.html#{name.replace('_', '-')}")
+
+
+def test_a_link_to_a_missing_page_anchor_or_file_fails_the_build(tmp_path: Path) -> None:
+    shutil.copytree(DOCS / "site", tmp_path / "docs" / "site")
+    shutil.copy(DOCS / "conf.py", tmp_path / "docs")
+    for name in ("README", "CONTRIBUTING", "CHANGELOG"):
+        (tmp_path / f"{name}.md").write_text("# Title\n")
+    links = "[a](lost.md) [b](../README.md#gone) [c](../absent.py) [d](../README.md#title)"
+    (tmp_path / "docs" / "index.md").write_text(f"# Manual\n\n{links}\n")
+    ended = build(tmp_path, tmp_path / "build", "dummy")
+    assert ended.returncode == 1
+    assert len(ended.stderr.splitlines()) == 3
+    assert all(name in ended.stderr for name in ("lost", "gone", "absent"))
