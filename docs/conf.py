@@ -5,6 +5,7 @@ plain Markdown. The navigation comes from the lists of links in docs/index.md.
 """
 
 import re
+from pathlib import Path
 
 from pygments.lexers.special import TextLexer
 from sphinx.application import Sphinx
@@ -31,7 +32,7 @@ html_title = f"Paxoscope {release}"
 html_static_path = ["site/static"]
 html_css_files = ["manual.css"]
 html_extra_path = ["site/index.html"]
-html_search_scorer = "site/scorer.js"
+html_search_scorer = str(Path(__file__).parent / "site" / "scorer.js")
 html_copy_source = html_show_copyright = html_show_sphinx = html_use_index = False
 
 _OF_PROJECT = ("README", "CONTRIBUTING", "CHANGELOG")

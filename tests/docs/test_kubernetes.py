@@ -20,6 +20,7 @@ import yaml
 
 from experiments import __version__
 from experiments.suite import load_suite
+from tests.docs.pages import read
 
 FOLDER = Path(__file__).parents[2] / "docs" / "cluster" / "kubernetes"
 MANIFEST: dict[str, Any] = yaml.safe_load((FOLDER / "rayjob.yaml").read_text())
@@ -147,6 +148,6 @@ def test_no_two_pods_share_a_machine_not_even_with_the_head() -> None:
 
 def test_the_whole_log_of_the_job_is_shown() -> None:
     """With a selector, kubectl shows only the last 10 lines by default."""
-    commands = re.findall(r"kubectl logs .*--selector.*", FOLDER.with_suffix(".md").read_text())
+    commands = re.findall(r"kubectl logs .*--selector.*", read("guides/kubernetes.md"))
     assert commands
     assert all("--tail=-1" in command.split() for command in commands)
