@@ -35,6 +35,7 @@ MOVED = {
     "actors.protocols.paxos.replica": "actors.protocols.log.replica",
     "actors.protocols.paxos.stored_log": "actors.protocols.log.learner",
     "actors.protocols.raft.pigraft": "actors.protocols.relays.pigraft",
+    "actors.protocols.raft.published": "actors.protocols.raft.elections",
     "actors.simulation.history": "actors.checker.history",
     "actors.spelling": "actors.plugins.spelling",
     "actors.user_code": "actors.plugins.user_code",

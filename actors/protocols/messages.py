@@ -401,3 +401,9 @@ SHARED_MESSAGES = (
     Redirect,
 )
 """The messages that every protocol may use. `registry.Protocol` names its own."""
+
+RAFT_MESSAGES = (
+    *(AppendEntries, AppendOk, AppendRejected),
+    *(RequestVote, VoteGranted, VoteRefused, VoteWithEntries, PreVote, PreVoteOk),
+)
+"""A protocol that names `AppendEntries` may use all of these."""

@@ -7,7 +7,15 @@ from typing import Any
 
 import msgspec
 
-from actors.protocols.messages import SHARED_MESSAGES, Heartbeats, InGroup, Message, kind_of
+from actors.protocols.messages import (
+    RAFT_MESSAGES,
+    SHARED_MESSAGES,
+    AppendEntries,
+    Heartbeats,
+    InGroup,
+    Message,
+    kind_of,
+)
 from actors.protocols.types import LocalProtocolError, NodeId, RemoteProtocolError
 
 ARRAY_OF_ONE = 0x91
@@ -31,8 +39,10 @@ class FrameDecoder:
     """Decodes the messages that all protocols share, and those of one protocol, also in groups."""
 
     def __init__(self, messages: Sequence[type[Message]] = ()) -> None:
-        self._kinds = frozenset((*SHARED_MESSAGES, *messages, Heartbeats))
-        plain: Any = reduce(or_, (*SHARED_MESSAGES, *messages))
+        of_raft = RAFT_MESSAGES if AppendEntries in messages else ()
+        kinds = (*SHARED_MESSAGES, *messages, *of_raft)
+        self._kinds = frozenset((*kinds, Heartbeats))
+        plain: Any = reduce(or_, kinds)
         known: Any = plain | InGroup[plain] | Heartbeats
         self._only: msgspec.msgpack.Decoder[list[Message]] = msgspec.msgpack.Decoder(list[known])
         self._message: msgspec.msgpack.Decoder[Message] = msgspec.msgpack.Decoder(known)

@@ -140,7 +140,7 @@ def entries_renamed(self: Raft, now: float) -> None:
     entries_renamed.original(self, now)
 
 
-@mutant(Raft._count, "tight", "plots", "views", protocols=RAFT, replicas=(5, 3))
+@mutant(Raft._advance_commit_index, "tight", "plots", "views", protocols=RAFT, replicas=(5, 3))
 def earlier_view_counted(self: Raft, replica: ReplicaId, index: Instance, now: float) -> None:
     """A leader commits an entry of an earlier term by counting its replicas (figure 8)."""
     earlier_view_counted.original(self, replica, index, now)

@@ -27,7 +27,7 @@ class Leadership(Part):
         self.lease = LeaderLease(context)
         self.handlers: Handlers = {}
         """The messages of this rule."""
-        self.timers: dict[str, Callable[[float], None]] = {SUSPECT: self.on_suspect}
+        self.timers: dict[str, Callable[[float], None]] = {SUSPECT: self.on_election_timeout}
         self._learner = learner
         self._consensus = consensus
         self._failure_detector = FailureDetector(context)
@@ -43,7 +43,7 @@ class Leadership(Part):
         """Campaign at once, even against a live leader, unless this replica has granted a lease."""
         raise NotImplementedError
 
-    def on_suspect(self, now: float) -> None:
+    def on_election_timeout(self, now: float) -> None:
         """Handle the timer that waits for the leader."""
         raise NotImplementedError
 

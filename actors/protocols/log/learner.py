@@ -172,7 +172,11 @@ class Learner:
 
     def _on_snapshot_query(self, sender: ReplicaId, message: SnapshotQuery, _: float) -> None:
         start = self.log.first_retained
-        self._snapshots.on_query(sender, message, self._take_snapshot, self.view, start)
+        if sent := self._snapshots.on_query(sender, message, self._take_snapshot, self.view, start):
+            self._on_snapshot_sent(sender, sent.instance)
+
+    def _on_snapshot_sent(self, receiver: ReplicaId, instance: Instance) -> None:
+        """Continue with a replica that will next need `instance`. By default it asks for that."""
 
     def _on_snapshot_chunk(self, sender: ReplicaId, message: SnapshotChunk, now: float) -> None:
         self._snapshots.abandon(self.executed)

@@ -65,7 +65,7 @@ class Rotation(Leadership):
         if replica == self._consensus.leader and not self._learner.is_recovering:
             self._failure_detector.record_crash(replica, now)
 
-    def on_suspect(self, now: float) -> None:
+    def on_election_timeout(self, now: float) -> None:
         """Check whether the leader is lost."""
         self._failure_detector.schedule_suspicion(self._consensus.view, now)
         self.check(now)

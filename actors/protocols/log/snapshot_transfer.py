@@ -64,11 +64,12 @@ class SnapshotTransfer:
         take: Callable[[], StateSnapshot],
         view: View,
         start: Instance,
-    ) -> None:
+    ) -> StateSnapshot | None:
         """Send the requested chunk of a snapshot, or the first chunk of a new one.
 
         `take` takes a new snapshot. `view` is the current view. `start` is the first instance in
-        the log: a receiver could not continue from an older snapshot.
+        the log: a receiver could not continue from an older snapshot. Return the snapshot once its
+        last chunk is sent.
         """
         snapshot = self._outgoing.get(sender)
         if snapshot is None or snapshot.instance < start:
@@ -80,9 +81,10 @@ class SnapshotTransfer:
         part = whole[offset : offset + self._chunk_bytes_max]
         chunk = SnapshotChunk(view, snapshot.batches, snapshot.instance, offset, len(whole), part)
         self._out.send(NodeId("replica", sender), chunk)
-        if offset + len(part) >= len(whole):
-            del self._outgoing[sender]
-            self.sent_count += 1
+        if offset + len(part) < len(whole):
+            return None
+        self.sent_count += 1
+        return self._outgoing.pop(sender)
 
     def release(self, receiver: ReplicaId, executed: Instance) -> None:
         """Drop the snapshot of a receiver that has executed more, and so needs it no longer."""

@@ -88,7 +88,7 @@ class Elections(Leadership):
 
     # --- Rules for followers ---
 
-    def on_suspect(self, now: float) -> None:
+    def on_election_timeout(self, now: float) -> None:
         """If the election timeout elapses without a message of the leader: ask for pre-votes."""
         raft = self._raft
         if raft.leader_heard_at > self._timer_from:
@@ -110,7 +110,7 @@ class Elections(Leadership):
     def _finds_leader(self, now: float) -> bool:
         raft = self._raft
         is_recent = raft.knows_leader and now < raft.leader_heard_at + self._timeout_min_s
-        return raft.is_leader or is_recent or self.lease.is_granted(now)
+        return raft.is_leader or is_recent
 
     # --- Rules for candidates ---
 
@@ -135,8 +135,12 @@ class Elections(Leadership):
         raft = self._raft
         if raft.is_candidate and message.term == raft.current_term:
             raft.votes |= 1 << sender
-            if self._quorums.can_promise(raft.votes):
+            if self._elects(raft.votes):
                 raft.become_leader(now)
+
+    def _elects(self, voters: int) -> bool:
+        """Return whether voters are a majority. Of other quorums, two rows would not intersect."""
+        return self._quorums.can_promise(voters) and self._quorums.can_decide(voters)
 
     def on_vote_refused(self, sender: ReplicaId, message: VoteRefused, _now: float) -> None:
         """Do not ask the sender again. If the votes split, the election timeout elapses anew."""
@@ -149,7 +153,8 @@ class Elections(Leadership):
     def on_pre_vote(self, sender: ReplicaId, message: PreVote, now: float) -> None:
         """Answer if this replica would vote for the sender. That changes nothing in it."""
         is_later = message.term > self._raft.current_term
-        if is_later and self._is_up_to_date(message) and not self._finds_leader(now):
+        is_free = not self._finds_leader(now) and not self.lease.is_granted(now)
+        if is_later and is_free and self._is_up_to_date(message):
             self._out.send(NodeId("replica", sender), PreVoteOk(message.term))
 
     def on_pre_vote_ok(self, sender: ReplicaId, message: PreVoteOk, now: float) -> None:
@@ -157,7 +162,7 @@ class Elections(Leadership):
         is_next = message.term == self._raft.current_term + 1
         if self._pre_votes and is_next and not self._finds_leader(now):
             self._pre_votes |= 1 << sender
-            if self._quorums.can_promise(self._pre_votes):
+            if self._elects(self._pre_votes):
                 self._start_election(now, is_forced=False)
 
     # --- Heartbeats and CheckQuorum ---

@@ -8,6 +8,7 @@
 | log[], commitIndex        | `RaftEntries`, `commit_index`                           |
 | lastApplied               | `executed` of the replicated log, whose replica applies |
 | nextIndex[], matchIndex[] | `next_index`, `match_index` of each `Peer`              |
+| a term T > currentTerm    | `observe_view`: other protocols call a term a view      |
 
 Two things go beyond the figure:
 
@@ -139,7 +140,7 @@ class Raft(Consensus):
 
     def observe_view(self, view: Term, sender: ReplicaId) -> None:
         """If a message has a term T > currentTerm: set currentTerm = T, convert to follower."""
-        if view > self.view:
+        if view > self.current_term:
             self.view, self.voted_for = view, None
             self._journal.promise(self.persistent_state())
             self._last_new_index = self._leader_commit = -1
@@ -161,9 +162,9 @@ class Raft(Consensus):
 
     def follow(self, leader: ReplicaId, term: Term, now: float) -> bool:
         """Follow an elected leader, whoever has got the vote. Return false if its term is over."""
-        if term < self.view:
+        if term < self.current_term:
             return False
-        if term > self.view or not self.knows_leader:
+        if term > self.current_term or not self.knows_leader:
             self.observe_view(term, leader)
             self.convert_to_follower()  # Also a candidate of this term.
             self.leader, self.knows_leader = leader, True
@@ -186,7 +187,7 @@ class Raft(Consensus):
 
     def _propose(self, instance: Instance, value: bytes, now: float) -> None:
         """If a command is received from a client: append an entry, and send it to the followers."""
-        entry = encode_entry(self.view, value)
+        entry = encode_entry(self.current_term, value)
         self.append(instance, entry)
         self._next = instance + 1
         self.retransmitter.record_sent(instance, self._numbers, now)
@@ -201,12 +202,12 @@ class Raft(Consensus):
             else:  # As much as the others get, or its repair would never catch up.
                 self._send_entries(follower.number, len(entry))
         self._out.broadcast(up_to_date, self._append_entries(instance, [entry]))
-        self._count(self._me, instance, now)
+        self._advance_commit_index(self._me, instance, now)
 
     def _append_entries(self, first: Instance, entries: list[bytes]) -> AppendEntries:
         prev_log_term = self._log.term_at(first - 1)
         return AppendEntries(
-            self.view, self._me, first - 1, prev_log_term, entries, self.commit_index
+            self.current_term, self._me, first - 1, prev_log_term, entries, self.commit_index
         )
 
     def _send_entries(self, follower: ReplicaId, bytes_max: int) -> None:
@@ -221,6 +222,14 @@ class Raft(Consensus):
         if not peer.is_probing:
             peer.next_index += len(entries)
 
+    def on_snapshot_sent(self, follower: ReplicaId, next_index: Instance) -> None:
+        """Send the entries after a snapshot at once. A round trip later they may be dropped."""
+        peer = self._peers[follower]
+        if self.is_leader and peer.is_probing:
+            peer.is_probing, peer.next_index = False, next_index
+            self._send_entries(follower, self._config.response_bytes_max)
+            peer.awaited_index = peer.next_index - 1
+
     def on_append_ok(self, sender: ReplicaId, message: AppendOk, now: float) -> None:
         """If successful: update nextIndex and matchIndex for the follower."""
         if self._leads_in(message.term, sender):
@@ -232,7 +241,7 @@ class Raft(Consensus):
             raise RemoteProtocolError(f"replica {follower} has entries that its leader lacks")
         for index in range(max(peer.match_index + 1, self._log.first_undecided), match_index + 1):
             self.retransmitter.record_answer(index, follower, now)
-            self._count(follower, index, now)
+            self._advance_commit_index(follower, index, now)
         peer.match_index = max(peer.match_index, match_index)
         if peer.next_index < end and match_index >= peer.awaited_index:
             peer.is_probing, peer.next_index = False, max(peer.next_index, match_index + 1)
@@ -240,7 +249,7 @@ class Raft(Consensus):
                 self._send_entries(follower, self._config.response_bytes_max)
                 peer.awaited_index = max(peer.awaited_index, peer.next_index - 1)
         if follower == self.successor and match_index == end - 1:
-            self._out.send(NodeId("replica", follower), TimeoutNow(self.view))
+            self._out.send(NodeId("replica", follower), TimeoutNow(self.current_term))
 
     def on_append_rejected(self, sender: ReplicaId, message: AppendRejected, _now: float) -> None:
         """If AppendEntries fails because of log inconsistency: decrement nextIndex and retry."""
@@ -256,13 +265,18 @@ class Raft(Consensus):
     def _leads_in(self, term: Term, sender: ReplicaId) -> bool:
         """Return whether an answer of `term` is for this leader. A higher term deposes it."""
         self.observe_view(term, sender)
-        return self.is_leader and term == self.view
+        return self.is_leader and term == self.current_term
 
-    def _count(self, replica: ReplicaId, index: Instance, now: float) -> None:
-        """If a majority has matchIndex ≥ N and log[N].term == currentTerm: set commitIndex = N."""
+    def _advance_commit_index(self, replica: ReplicaId, index: Instance, now: float) -> None:
+        """If a majority has matchIndex ≥ N and log[N].term == currentTerm: set commitIndex = N.
+
+        `replica` has reached N = `index`. The entry's `votes` are all replicas that have.
+        """
         entry = self._log.entry(index)
-        entry.votes.add(self.view, replica)
-        if entry.accepted_view == self.view and self._quorums.can_decide(entry.votes.voters):
+        entry.votes.add(self.current_term, replica)
+        if entry.accepted_view == self.current_term and self._quorums.can_decide(
+            entry.votes.voters
+        ):
             self.retransmitter.complete(index, now)
             self._log.commit(index)
 

@@ -11,20 +11,15 @@ from actors.protocols.log.durable_state import TermRecord
 from actors.protocols.log.leader_log import LeaderLog
 from actors.protocols.log.snapshot_transfer import StateSnapshot
 from actors.protocols.messages import (
+    RAFT_MESSAGES,
     Accept,
     Alive,
     AppendEntries,
     AppendOk,
     AppendRejected,
     Decide,
-    PreVote,
-    PreVoteOk,
     Propose,
-    RequestVote,
     SnapshotChunk,
-    VoteGranted,
-    VoteRefused,
-    VoteWithEntries,
 )
 from actors.protocols.raft.elections import Elections
 from actors.protocols.raft.entries import RaftEntries, encode_entry, term_of, value_of
@@ -33,10 +28,7 @@ from actors.protocols.raft.options import options_of
 from actors.protocols.raft.raft import Raft
 from actors.protocols.types import Instance, NodeId, ReplicaId, Term
 
-MESSAGES = (
-    *(AppendEntries, AppendOk, AppendRejected),
-    *(RequestVote, VoteGranted, VoteRefused, VoteWithEntries, PreVote, PreVoteOk),
-)
+MESSAGES = RAFT_MESSAGES
 """What a protocol with this log sends, beside the shared messages."""
 
 ELECTIONS = {"published": Elections, "helped": HelpedElections}
@@ -133,6 +125,9 @@ class RaftLog(LeaderLog):
     def _install_snapshot(self, snapshot: StateSnapshot) -> None:
         self.log.continue_after(snapshot.instance - 1, term_of(snapshot.state))
         super()._install_snapshot(snapshot._replace(state=value_of(snapshot.state)))
+
+    def _on_snapshot_sent(self, receiver: ReplicaId, instance: Instance) -> None:
+        self._consensus.on_snapshot_sent(receiver, instance)
 
     def _on_snapshot_chunk(self, sender: ReplicaId, message: SnapshotChunk, now: float) -> None:
         """Acknowledge a complete snapshot, so that the leader continues after it."""

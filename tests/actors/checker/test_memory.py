@@ -9,6 +9,7 @@ from actors.protocols.clients.client_pool import ClientPool
 from actors.protocols.config import Config, WorkloadConfig
 from actors.protocols.jpaxos.replica import JPaxosReplica
 from actors.protocols.log.log import ENTRY_BYTES
+from actors.protocols.request_batch import EMPTY
 from actors.protocols.types import NodeId
 from actors.services.null import NullService
 from tests.actors.protocols.restartable_system import RestartableSystem
@@ -57,7 +58,7 @@ def test_a_deposed_leader_may_keep_its_open_instances_if_nobody_writes_any_more(
 def test_the_collections_of_a_node_and_its_parts_must_not_grow() -> None:
     replica = JPaxosReplica(1, WorkloadConfig(), NullService())
     assert memory({REPLICA: replica}, LIMITED) == []
-    replica.ordering.reads._arrived += [(REPLICA, b"")] * (COLLECTION_MAX + 3)
+    replica.ordering.reads._arrived += [(REPLICA, EMPTY.encode())] * (COLLECTION_MAX + 3)
     (violation,) = memory({REPLICA: replica}, LIMITED)
     assert violation == (
         f"memory: replica-1 has {COLLECTION_MAX + 3} entries in ordering.reads._arrived, "

@@ -72,7 +72,7 @@ def test_missing_progress_names_what_clients_and_replicas_wait_for(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(scenarios, "RECOVERY_DEADLINE_S", 1.0)
-    monkeypatch.setattr(Paxos, "_decide", lambda *_: None)
+    monkeypatch.setattr(Paxos, "_record_votes", lambda *_: None)
     problems = run_case(Case(1, "jpaxos", 3, "none")).problems
     stuck = [problem for problem in problems if "client 0 has 0 requests acknowledged" in problem]
     assert re.search(r": request 1 of client 0 and \d+ more unanswered; replica 0 in ", *stuck)

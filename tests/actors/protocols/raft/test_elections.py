@@ -1,6 +1,6 @@
 """Raft's elections: the rules in the docstring of `actors.protocols.raft.elections`."""
 
-from itertools import combinations
+from itertools import combinations, permutations
 from typing import Any
 
 import pytest
@@ -21,6 +21,7 @@ from actors.simulation.network import Network
 from actors.simulation.system import System
 from tests.actors.protocols.manual_network import replica
 from tests.actors.protocols.raft.test_raft import RaftCluster
+from tests.support.own_protocols import load
 
 R0, R1, R2, R3, R4 = map(replica, range(5))
 PROTOCOLS = ["raft", "pigraft", "sraft"]
@@ -255,3 +256,51 @@ def test_the_only_replica_that_reaches_a_majority_leads_only_if_others_help(
     assert system.replicas[2].ordering.is_leader == (elections == "helped")
     system.reconnect()
     assert system.settle(6 * TIMEOUT_S)
+
+
+def test_a_restarted_leader_that_waits_for_its_lease_delays_no_election() -> None:
+    settings = {"service": "kv", "reads_from": "leader", "protocol_options": "timeout_spread=0.2"}
+    config = WorkloadConfig(protocol="raft", crash_model="full", clients=1, **settings)
+    system = System(config, Network(0.003, 0.003))
+    system.world.run(0.25)
+    system.crash(0)
+    system.world.run(0.9 * TIMEOUT_S)
+    system.restart(0)
+    system.world.run(0.3 * TIMEOUT_S)
+    assert any(each.is_leader for each in system.statuses.values())
+
+
+# --- Own protocols --------------------------------------------------------------------------------
+
+GRID = """
+from actors.protocols.raft.replica import PROTOCOL as RAFT
+from paxoscope.protocol import Grid
+PROTOCOL = RAFT._replace(name="own", quorums=Grid)
+"""
+
+WITHOUT_ANSWERS = """
+from actors.protocols.messages import Append, PreVote, PreVoteOk, RequestVote
+from actors.protocols.raft.replica import PROTOCOL as RAFT
+PROTOCOL = RAFT._replace(name="own", messages=(Append, PreVote, PreVoteOk, RequestVote))
+"""
+
+
+def test_two_rows_of_a_grid_do_not_elect_two_leaders(monkeypatch: pytest.MonkeyPatch) -> None:
+    load(monkeypatch, "own", GRID)
+    system = System(WorkloadConfig(protocol="own", replicas=9, clients=1), Network(0.003, 0.003))
+    system.world.run(0.02)
+    for one, other in permutations(range(9), 2):
+        if one // 3 != other // 3:
+            system.slow(one, other, 0.004)
+    system.suspect(3)
+    system.suspect(6)
+    system.world.run(0.05)
+    led = [each.term for each in system.statuses.values() if each.is_leader]
+    assert len(led) == len(set(led))
+
+
+def test_a_protocol_need_not_name_the_answers_of_raft(monkeypatch: pytest.MonkeyPatch) -> None:
+    load(monkeypatch, "own", WITHOUT_ANSWERS)
+    system = System(WorkloadConfig(protocol="own", clients=1), Network(0.003, 0.003))
+    system.world.run(0.05)
+    assert all(each.decided for each in system.statuses.values())

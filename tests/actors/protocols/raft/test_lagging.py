@@ -1,6 +1,6 @@
 """Replicas of Raft that lag or have restarted keep a log without gaps."""
 
-from actors.protocols.config import Config
+from actors.protocols.config import Config, WorkloadConfig
 from actors.protocols.log.durable_state import DurableState
 from actors.protocols.messages import (
     AppendEntries,
@@ -13,6 +13,8 @@ from actors.protocols.messages import (
 from actors.protocols.node import EffectBuffer, ReplaceRecords, Store
 from actors.protocols.raft.entries import RaftEntries, encode_entry
 from actors.protocols.raft.replicated_log import RaftLog
+from actors.simulation.network import Network
+from actors.simulation.system import System
 from tests.actors.protocols.manual_network import OrderedValues, replica
 from tests.actors.protocols.raft.test_raft import RaftCluster, cluster
 
@@ -65,3 +67,18 @@ def test_a_crash_while_a_snapshot_is_stored_leaves_no_gap() -> None:
         log = restored(records)
         assert len(log) == log.end - log.first_retained
     assert log.last == (0, 2)
+
+
+def test_one_snapshot_serves_a_follower_whose_round_trip_outlasts_the_retained_log() -> None:
+    timers = {"suspect_timeout_ms": 200, "heartbeat_interval_ms": 20}
+    short = {"retained_log_bytes_max": 1500, "window": 8}
+    config = WorkloadConfig(protocol="raft", clients=4, crash_model="full", **timers, **short)
+    system = System(config, Network(0.002, 0.002))
+    for one, other in ((2, None), (0, 2), (1, 2)):
+        system.slow(one, other, 0.03)
+    system.world.run(0.1)
+    system.crash(2)
+    system.world.run(0.3)
+    system.restart(2)
+    system.world.run(1.0)
+    assert system.replicas[2].counts()["snapshots_installed"] == 1
