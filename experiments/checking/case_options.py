@@ -1,12 +1,14 @@
 """The options that select a test case, in commands and in links to the playground."""
 
+import shlex
 from collections.abc import Iterable, Mapping
 from typing import Annotated
+from urllib.parse import urlencode
 
 import msgspec
 from msgspec import Meta
 
-from actors.checker.scenarios import REQUESTS, SCENARIOS, Case
+from actors.checker.scenarios import REQUESTS, SCENARIOS, Case, Outcome, run_case
 from actors.checker.specifications import find_monitor
 from actors.protocols.registry import PROTOCOLS, replicated_protocols
 from actors.systems.registry import is_system
@@ -69,7 +71,19 @@ def check_replicas(replicas: Iterable[int], most: int) -> None:
             raise ArgumentError("replicas", number, f"must be odd, from 3 to {most}")
 
 
-# --- Links ---------------------------------------------------------------------------------------
+def replay(case: Case) -> Outcome:
+    """Run a case that a user has described. Raise InputError if there is no such case."""
+    check_names([case.protocol], [case.replicas], case.scenario)
+    if case.seed > SEED_MAX:
+        raise ArgumentError("seed", case.seed, f"must be at most {SEED_MAX}")
+    outcome = run_case(case)
+    if unknown := case.skipped_faults - set(range(len(outcome.faults))):
+        last = f"faults 0 to {len(outcome.faults) - 1}" if outcome.faults else "no faults"
+        raise ArgumentError("without", min(unknown), f"this case has {last}")
+    return outcome
+
+
+# --- Commands and links -------------------------------------------------------------------------
 
 
 class _CaseOptions(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -116,3 +130,30 @@ def case_settings(case: Case) -> dict[str, str]:
     if case.skipped_faults:
         settings["without"] = ",".join(map(str, sorted(case.skipped_faults)))
     return settings
+
+
+def describe(case: Case) -> str:
+    """Return the protocol, size, scenario and seed of a case."""
+    return f"{case.protocol} n = {case.replicas} faults {case.scenario} seed {case.seed}"
+
+
+def replay_command(case: Case) -> str:
+    """Return the command that replays a case."""
+    options = (each for name, value in case_settings(case).items() for each in (f"--{name}", value))
+    return shlex.join(["paxoscope", "check", *options])
+
+
+def playground_command(protocol: str) -> str:
+    """Return the command that serves the links to cases of a protocol."""
+    is_shipped = protocol in PROTOCOLS.shipped()
+    return "paxoscope playground" + ("" if is_shipped else f" --protocol {protocol}")
+
+
+def playground_link(case: Case) -> str:
+    """Return the address at which `paxoscope playground` shows a case."""
+    return playground_address(case_settings(case))
+
+
+def playground_address(settings: Mapping[str, str]) -> str:
+    """Return the address at which `paxoscope playground` shows what the settings select."""
+    return f"http://127.0.0.1:8050/playground?{urlencode(settings)}"

@@ -2,7 +2,7 @@
 
 import itertools
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from actors.checker.scenarios import (
@@ -16,13 +16,21 @@ from actors.checker.violations import severity
 from actors.plugins.spelling import counted
 from actors.protocols.registry import replicated_protocols
 from experiments.checking import workers
-from experiments.checking.case_options import SEED_MAX, check_names
-from experiments.checking.replaying import describe, replay_command
+from experiments.checking.case_options import SEED_MAX, check_names, describe, replay_command
 from experiments.errors import ArgumentError
 from experiments.terminal import Terminal
 
 CASES_PER_TASK = 20
 FAILURES_MAX = 20
+
+_EXPECTED = {
+    "crashes": ("crash", "crashes"),
+    "restarts": ("restart", "restarts"),
+    "views started": ("election", "elections"),
+    "snapshots installed": ("snapshot transfer", "snapshot transfers"),
+    "local reads": ("local read", "local reads"),
+}
+"""Keys of `Outcome.coverage` whose absence matters, with their singular and plural."""
 
 
 @dataclass(repr=False)
@@ -152,3 +160,16 @@ def run_cases(bundle: Sequence[Case]) -> CheckResult:
         if outcome.problems:
             result.failures[case] = outcome.problems
     return result
+
+
+def describe_coverage(coverage: Mapping[str, int]) -> list[str]:
+    """Return a line for what cases have exercised, and one for what they do not vouch for."""
+    nouns = {
+        "requests": ("answered request", "answered requests"),
+        **_EXPECTED,
+        "cases with groups": ("case with groups", "cases with groups"),
+    }
+    seen = [counted(coverage[key], *noun) for key, noun in nouns.items() if coverage.get(key)]
+    unseen = [many for key, (_, many) in _EXPECTED.items() if not coverage.get(key)]
+    lines = {"Tested with": seen, "Not tested, because none occurred:": unseen}
+    return [f"{start} {', '.join(parts)}." for start, parts in lines.items() if parts]

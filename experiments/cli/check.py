@@ -7,22 +7,20 @@ and its link to the playground.
 import time
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from contextlib import closing
 
 from rich.table import Table
 from rich.text import Text
 
+from actors.checker.mutant import DetectedMutant, find_failing_seed
 from actors.checker.mutants import MUTANTS
 from actors.checker.scenarios import Case, Outcome, run_case
 from actors.checker.violations import Severity, checker_of, proof_of, severity
 from actors.simulation.trace import Event
-from experiments.checking import replaying
-from experiments.checking.case_options import SEED_MAX
-from experiments.checking.coverage import describe_coverage
+from experiments.checking import case_options, workers
+from experiments.checking.case_options import SEED_MAX, describe, playground_link
 from experiments.checking.evidence import as_lines, with_causes
 from experiments.checking.minimizing import minimize
-from experiments.checking.mutation_testing import check_mutants
-from experiments.checking.seeds import CheckResult, check_seeds
+from experiments.checking.seeds import CheckResult, check_seeds, describe_coverage
 from experiments.errors import EXIT_FAILED, ArgumentError
 from experiments.terminal import Terminal
 
@@ -81,20 +79,20 @@ def _show(console: Terminal, total: CheckResult, seconds: float) -> None:
     console.print("\n".join(describe_coverage(total.coverage)))
     for number, (case, *others) in enumerate(_alike(total.worst_failures)):
         problem = total.failures[case][0]
-        console.print(f"\n{replaying.describe(case)}: {problem}", style="red")
+        console.print(f"\n{describe(case)}: {problem}", style="red")
         for line in as_lines(proof_of(problem)) if number == 0 else ():
             console.print(line, highlight=False)
-        console.print(f"  replay: {replaying.replay_command(case)}", soft_wrap=True)
+        console.print(f"  replay: {case_options.replay_command(case)}", soft_wrap=True)
         if not case.has_groups:
-            console.print(f"  watch:  {replaying.playground_link(case)}", soft_wrap=True)
+            console.print(f"  watch:  {playground_link(case)}", soft_wrap=True)
         if others:
-            cases = [replaying.describe(each).removeprefix(f"{case.protocol} ") for each in others]
+            cases = [describe(each).removeprefix(f"{case.protocol} ") for each in others]
             rest = ", ..." if len(cases) > ALIKE_MAX else ""
             console.print(f"  {len(cases)} more like this: {', '.join(cases[:ALIKE_MAX])}{rest}")
     if total.failures:
         console.print()
     watchable = (case for case in total.failures if not case.has_groups)
-    for server in sorted({replaying.playground_command(case.protocol) for case in watchable}):
+    for server in sorted({case_options.playground_command(case.protocol) for case in watchable}):
         console.print(f"To open these links, start `{server}`.")
     worst = Counter(severity(problems[0]) for problems in total.failures.values())
     for kind, count in sorted(worst.items()):
@@ -115,7 +113,7 @@ def _alike(failures: Mapping[Case, str]) -> Iterable[list[Case]]:
 
 def replay(case: Case, *, trace: bool) -> int:
     """Run one case, minimize it if it fails, and print the result. `trace` prints all events."""
-    console, outcome = Terminal(highlight=False, soft_wrap=True), replaying.replay(case)
+    console, outcome = Terminal(highlight=False, soft_wrap=True), case_options.replay(case)
     if outcome.problems:
         case, _ = minimize(case, outcome)
     events: list[Event] = []
@@ -123,20 +121,20 @@ def replay(case: Case, *, trace: bool) -> int:
     if trace:
         console.print("\n".join(map(str, events)))
     faults = {n: fault for n, fault in enumerate(outcome.faults) if n not in case.skipped_faults}
-    console.print(f"{replaying.describe(case)}: {len(faults)} of {len(outcome.faults)} faults")
+    console.print(f"{describe(case)}: {len(faults)} of {len(outcome.faults)} faults")
     for number, fault in faults.items():
         console.print(f"  {number:3} {fault}")
     if outcome.problems:
         _show_violations(console, outcome, events)
-        console.print(f"\nsmallest failing case: {replaying.replay_command(case)}")
+        console.print(f"\nsmallest failing case: {case_options.replay_command(case)}")
         if not trace:
             console.print(f"Add --trace to see all its {len(events):,} events.")
     else:
         console.print("\n".join(describe_coverage(outcome.coverage)))
         console.print("ok: no violations", style="green")
     if not case.has_groups:  # The playground shows one log.
-        server = replaying.playground_command(case.protocol)
-        console.print(f"To watch it, start `{server}` and open {replaying.playground_link(case)}")
+        server = case_options.playground_command(case.protocol)
+        console.print(f"To watch it, start `{server}` and open {playground_link(case)}")
     return EXIT_FAILED if outcome.problems else 0
 
 
@@ -164,16 +162,23 @@ def test_mutants(address: str | None) -> int:
     table = Table("mutant", "bug", "caught by", "seeds", "first case", box=None)
     survivors = 0
     try:
-        with closing(check_mutants(address, console)) as results:
-            for mutant, caught in results:
+        with workers.progress_bar(console, "mutants") as progress:
+            task = progress.add_task("mutants", total=len(MUTANTS), failed=0)
+            for number, caught in workers.results_of(_hunt, range(len(MUTANTS)), address):
                 survivors += caught is None
+                progress.update(task, advance=1, failed=survivors)
                 cells: tuple[Text | str, ...] = (Text("nothing", "red"), "", "")
                 if caught:
-                    cells = (caught.caught_by, str(caught.seeds), replaying.describe(caught.case))
-                table.add_row(mutant.name, mutant.what, *cells)
+                    cells = (caught.caught_by, str(caught.seeds), describe(caught.case))
+                table.add_row(MUTANTS[number].name, MUTANTS[number].what, *cells)
     finally:
         if tried := table.row_count:
             console.print(table)
             rest = "" if tried == len(MUTANTS) else f"; {len(MUTANTS) - tried} not tried"
             console.print(f"{tried - survivors} of {tried} mutants caught{rest}")
     return EXIT_FAILED if survivors else 0
+
+
+def _hunt(number: int) -> tuple[int, DetectedMutant | None]:
+    """Search a failing case. Workers receive only a number, because a mutant has functions."""
+    return number, find_failing_seed(MUTANTS[number])

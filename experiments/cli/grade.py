@@ -11,7 +11,7 @@ from rich.table import Table
 from rich.text import Text
 
 from actors.plugins.spelling import did_you_mean
-from experiments.checking.replaying import playground_address, playground_command
+from experiments.checking.case_options import playground_address, playground_command
 from experiments.errors import EXIT_FAILED, ArgumentError
 from experiments.results.atomic_files import make_folder, replace_file
 from experiments.teaching.exercises.catalogue import EXERCISES, Exercise, find_exercise

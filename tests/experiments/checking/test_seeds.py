@@ -5,9 +5,16 @@ import pytest
 from actors.checker.scenarios import SCENARIOS, SCENARIOS_IN_TURN, Case, extra_scenarios
 from actors.protocols.registry import replicated_protocols
 from experiments.checking import workers
-from experiments.checking.replaying import replay_command
-from experiments.checking.seeds import CheckResult, cases, check_seeds, scenario_of
+from experiments.checking.case_options import replay_command
+from experiments.checking.seeds import (
+    CheckResult,
+    cases,
+    check_seeds,
+    describe_coverage,
+    scenario_of,
+)
 from experiments.terminal import Terminal
+from tests.support.mentions import numbers
 
 
 def test_each_seed_is_checked_with_every_protocol_and_size() -> None:
@@ -83,3 +90,9 @@ def test_a_result_with_a_failure_is_false_and_shows_how_to_replay_it() -> None:
     assert summary == "20 cases, 1 failure"
     assert failure.endswith("seed 7: agreement: two values")
     assert replay.endswith(replay_command(case))
+
+
+def test_coverage_names_what_happened_and_what_never_did() -> None:
+    seen, unseen = describe_coverage({"requests": 120, "crashes": 1, "restarts": 0, "internal": 7})
+    assert numbers(seen) == [120, 1]
+    assert ("restarts" in unseen, "crashes" in unseen) == (True, False)

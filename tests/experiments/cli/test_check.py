@@ -11,7 +11,7 @@ from typer.testing import CliRunner
 from actors.checker.mutant import find_failing_seed
 from actors.checker.mutants import MUTANTS
 from actors.checker.scenarios import SCENARIOS, Case
-from experiments.checking import case_options, mutation_testing, workers
+from experiments.checking import case_options, workers
 from experiments.checking.seeds import CheckResult
 from experiments.cli import check
 from experiments.cli.app import app
@@ -119,7 +119,7 @@ def test_mutants_tested_so_far_are_shown_if_a_task_is_lost_repeatedly(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(workers, "worker_pool", LossyPool)
-    monkeypatch.setattr(mutation_testing, "_hunt", lambda number: (number, None))
+    monkeypatch.setattr(check, "_hunt", lambda number: (number, None))
     result = CliRunner().invoke(app, ["check", "--mutants"])
     assert (result.exit_code, result.stderr.count("\n")) == (1, 1)
     assert check.MUTANTS[0].name in result.stdout
