@@ -57,10 +57,13 @@ MOVED = {
     "experiments.analysis.recorded_play": "experiments.teaching.recorded_play",
     "experiments.analysis.regressions": "experiments.analysis.comparison",
     "experiments.analysis.warm_up": "experiments.results.statistics",
+    "experiments.cli.publish": "experiments.cli.app",
     "experiments.cli.remote_jobs": "experiments.jobs",
+    "experiments.cli.teach": "experiments.cli.app",
     "experiments.region_file": "experiments.suite.region_file",
     "experiments.reproduction.bundle": "experiments.results.bundle",
     "experiments.run_config": "experiments.suite.run_config",
+    "experiments.testbed.commands": "experiments.cli.testbed",
 }
 """The new name of each module that has moved. The modules of a package have moved with it."""
 

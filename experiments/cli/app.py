@@ -1,8 +1,8 @@
-"""Declares all commands, with their options and their help.
+"""Declares the commands, with their options and their help. Those of test beds are in `testbed`.
 
-A command here only reads its options. It calls a typed function of another package, directly or
-through the module of `experiments.cli` that prints its results. It imports these when it runs,
-because pandas, Plotly and Ray take seconds to import.
+A command here reads its options and calls typed functions of other packages. If it prints more than
+a few lines, it has a module in `experiments.cli`. It imports all these when it runs, because
+pandas, Plotly and Ray take seconds to import.
 """
 # ruff: noqa: PLC0415, PLR0917 # See above. Users name the options of a command.
 
@@ -12,12 +12,11 @@ from typing import Annotated, Any, Literal
 import typer
 
 from experiments import __version__
-from experiments.cli import options
+from experiments.cli import options, testbed
 from experiments.cli.groups import Group, RootGroup, exit_with_error
 from experiments.cli.options import argument, option
 from experiments.errors import EXIT_FAILED, EXIT_UNDECIDED, InputError
-from experiments.testbed.cgroups import CORES_MAX
-from experiments.testbed.network import RATE_MBIT_S_MAX
+from experiments.terminal import Terminal, visible
 
 # The headings of the commands in the help.
 _START = "Start here"
@@ -154,9 +153,12 @@ def playground(
     port: options.Port = 8050,
 ) -> None:
     """Step through the protocols message by message, and inject faults."""
-    from experiments.cli import teach
+    from dashboards.app import server
+    from experiments.checking.case_options import check_protocols
 
-    teach.playground(protocol or [], port)
+    check_protocols(protocol or [])
+    query = f"?lesson=4&protocols={','.join(protocol)}" if protocol else ""
+    server.serve(Path("results"), "127.0.0.1", port, page=f"playground{query}")
 
 
 @app.command(rich_help_panel=_START)
@@ -279,8 +281,7 @@ def calibrate(
 ) -> None:
     """Fit the model to runs of a real system, and predict what offloading would gain."""
     from experiments.calibration import calibrate as calibration
-    from experiments.cli.calibrate import show_calibration
-    from experiments.terminal import Terminal
+    from experiments.cli.scorecards import show_calibration
 
     console = Terminal()
     held: dict[str, list[Any]] = {}
@@ -365,9 +366,13 @@ def figure(
     ] = None,
 ) -> None:
     """Draw one figure at the column width of a paper."""
-    from experiments.cli import publish
+    from dashboards.paper import images
+    from dashboards.report import figures
 
-    publish.figure(folder, name, width, out)
+    width_cm = images.parse_width(width) if width else images.COLUMN_CM
+    path = out or Path(f"{name}.pdf")
+    images.save({path: figures.figure(folder, name)}, width_cm)
+    print(visible(f"figure: {path}"))
 
 
 @app.command(rich_help_panel=_PAPER)
@@ -377,9 +382,13 @@ def paper(
     out: Annotated[Path | None, option("DIR", "Folder to write. Default: DIR/paper.")] = None,
 ) -> None:
     """Write figures, a table, methods and references, in LaTeX and Markdown."""
-    from experiments.cli import publish
+    from dashboards.paper import document, images
+    from experiments.results.bundle import PAPER
 
-    publish.paper(folder, width, out)
+    path = out or folder / PAPER
+    width_cm = images.parse_width(width) if width else document.width_in(path)
+    document.write(folder, path, width_cm)
+    print(visible(f"paper: {path}"))
 
 
 @app.command(rich_help_panel=_PAPER)
@@ -390,9 +399,15 @@ def bundle(
     ] = None,
 ) -> None:
     """Pack results and code into one archive, for artifact evaluation."""
-    from experiments.cli import publish
+    from dashboards.paper import document
+    from dashboards.report import folder_report
+    from experiments.results import bundle as bundling
+    from experiments.results.store import RUNS_FILE
 
-    publish.bundle(folder, out)
+    if (folder / RUNS_FILE).is_file():  # The archive gets a current report.
+        document.update(folder)
+        folder_report.update(folder)
+    print(visible(f"bundle: {bundling.write(folder, out)}"))
 
 
 # --- Protocols ----------------------------------------------------------------------------------
@@ -404,7 +419,6 @@ def judge(
 ) -> int:
     """Check a history for linearizability. Exit with 1 for a violation, and 3 if undecided."""
     from experiments.checking.judging import judge_file
-    from experiments.terminal import visible
 
     verdict = judge_file(file)
     for line in repr(verdict).split("\n"):
@@ -482,9 +496,11 @@ def site(
     ] = False,
 ) -> None:
     """Write the playground and the exercises as a static web site."""
-    from experiments.cli import teach
+    from dashboards.playground.site import build
 
-    teach.site(folder, results or [], offline=offline)
+    size = build.write(folder, results=results or [], offline=offline)
+    print(visible(f"site: {folder / 'index.html'}, {size / 1e6:.1f} MB in all"))
+    print(visible(f"to try it: python3 -m http.server --bind 127.0.0.1 --directory {folder}"))
 
 
 # --- The S-Paxos paper --------------------------------------------------------------------------
@@ -522,13 +538,11 @@ def reproduce(
     address: options.Address = None,
 ) -> int:
     """Repeat the evaluation of S-Paxos and check its claims, or validate the model."""
-    from experiments.cli import reproduce as command
+    from experiments.cli.scorecards import show_reproduction, show_validation
     from experiments.reproduction import reproduce as reproduction
-    from experiments.terminal import Terminal
 
     console = Terminal()
     if evaluation == "validation":
-        from experiments.cli.calibrate import show_validation
         from experiments.reproduction.validation import validate
 
         given = {"figure": figure, "claim": claim, "quick": quick}
@@ -547,7 +561,8 @@ def reproduce(
         precision=precision,
         console=console,
     )
-    return command.show(ended, console)
+    show_reproduction(ended, console)
+    return 0 if ended.has_succeeded else EXIT_FAILED
 
 
 # --- Ray clusters -------------------------------------------------------------------------------
@@ -615,73 +630,4 @@ def stop(job: options.Job, address: options.Head) -> None:
     jobs.stop(job, address)
 
 
-# --- Test beds ----------------------------------------------------------------------------------
-
-testbed = typer.Typer(help="Emulate a Ray cluster of several hosts on this machine.")
-app.add_typer(testbed, name="testbed", cls=Group, rich_help_panel=_CLUSTER)
-
-_Hosts = Annotated[int, option("N", "Number of hosts, beside the head.", min=1, max=100)]
-_Rate = Annotated[
-    float,
-    option(
-        "MBIT",
-        "Bandwidth of a host in each direction. 0 means no limit.",
-        "--rate-mbit-s",
-        min=0,
-        max=RATE_MBIT_S_MAX,
-    ),
-]
-_Cores = Annotated[
-    float,
-    option(
-        "N",
-        "CPU quota of a host, if this machine has cgroups. 0 means no limit.",
-        min=0,
-        max=CORES_MAX,
-    ),
-]
-
-
-@testbed.command("up")
-def start_testbed(hosts: _Hosts = 3, rate: _Rate = 100.0, cores: _Cores = 1.0) -> None:
-    """Start a test bed with a Ray cluster. This needs root."""
-    from experiments.cli import testbed as commands
-
-    commands.up(hosts, rate, cores)
-
-
-@testbed.command("run", context_settings={"allow_interspersed_args": False})
-def run_on_testbed(
-    command: Annotated[list[str], argument("COMMAND", "Command to run.")],
-    on: Annotated[
-        int | None, option("N", "Number of the test bed. Default: a temporary one.")
-    ] = None,
-    hosts: _Hosts = 3,
-    rate: _Rate = 100.0,
-    cores: _Cores = 1.0,
-) -> int:
-    """Run a command on a test bed. It reaches Ray with `--address auto`."""
-    from experiments.cli import testbed as commands
-
-    return commands.run(command, on, hosts, rate, cores)
-
-
-@testbed.command("list")
-def list_testbeds() -> None:
-    """List the test beds, including incomplete ones."""
-    from experiments.cli import testbed as commands
-
-    commands.show()
-
-
-@testbed.command("down")
-def remove_testbeds(
-    numbers: Annotated[
-        list[int] | None, argument("N", "Numbers of the test beds. Default: the only one.")
-    ] = None,
-    everything: Annotated[bool, typer.Option("--all", help="Remove all test beds.")] = False,
-) -> None:
-    """Remove test beds, including incomplete ones."""
-    from experiments.cli import testbed as commands
-
-    commands.down(numbers or [], everything=everything)
+app.add_typer(testbed.app, name="testbed", cls=Group, rich_help_panel=_CLUSTER)

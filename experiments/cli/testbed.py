@@ -1,46 +1,104 @@
-"""`paxoscope testbed`: print the test beds that are started, used and removed."""
+"""`paxoscope testbed`: start, use, list and remove test beds."""
+# ruff: noqa: PLC0415 # As in `experiments.cli.app`.
 
+import shutil
 import time
-from collections.abc import Sequence
+from typing import Annotated
 
-from experiments.testbed import cgroups, commands, testbed
-from experiments.testbed.network import Limits
-from experiments.testbed.testbed import Testbed
+import typer
+
+from experiments.cli.options import argument, option
+from experiments.errors import InputError
+from experiments.testbed import cgroups
+from experiments.testbed.network import RATE_MBIT_S_MAX, Limits
+
+app = typer.Typer(help="Emulate a Ray cluster of several hosts on this machine.")
+
+_Hosts = Annotated[int, option("N", "Number of hosts, beside the head.", min=1, max=100)]
+_Rate = Annotated[
+    float,
+    option(
+        "MBIT",
+        "Bandwidth of a host in each direction. 0 means no limit.",
+        "--rate-mbit-s",
+        min=0,
+        max=RATE_MBIT_S_MAX,
+    ),
+]
+_Cores = Annotated[
+    float,
+    option(
+        "N",
+        "CPU quota of a host, if this machine has cgroups. 0 means no limit.",
+        min=0,
+        max=cgroups.CORES_MAX,
+    ),
+]
 
 
-def up(hosts: int, rate: float, cores: float) -> None:
-    """Start a test bed, and print how to use it."""
+@app.command()
+def up(hosts: _Hosts = 3, rate: _Rate = 100.0, cores: _Cores = 1.0) -> None:
+    """Start a test bed with a Ray cluster. This needs root."""
+    from experiments.testbed import testbed
+
     began_s = time.monotonic()
     bed = testbed.create(hosts, Limits(rate, cores))
-    print(f"{_describe(bed, hosts, rate, cores)}; up in {time.monotonic() - began_s:.0f} s")
+    took_s = time.monotonic() - began_s
+    print(f"{_describe(bed.number, hosts, rate, cores)}; up in {took_s:.0f} s")
     on_it = f"paxoscope testbed run --on {bed.number} --"
     print(f"  run a suite:  {on_it} paxoscope run demo --address auto")
     print(f"  submit a job: {on_it} paxoscope submit demo --follow")
     print(f"  take it down: paxoscope testbed down {bed.number}")
 
 
-def run(command: Sequence[str], on: int | None, hosts: int, rate: float, cores: float) -> int:
-    """Run a command on the test bed `on`, or on a temporary one; return its exit code."""
-    commands.check_exists(command)
+@app.command(context_settings={"allow_interspersed_args": False})
+def run(
+    command: Annotated[list[str], argument("COMMAND", "Command to run.")],
+    on: Annotated[
+        int | None, option("N", "Number of the test bed. Default: a temporary one.")
+    ] = None,
+    hosts: _Hosts = 3,
+    rate: _Rate = 100.0,
+    cores: _Cores = 1.0,
+) -> int:
+    """Run a command on a test bed. It reaches Ray with `--address auto`."""
+    from experiments.testbed import testbed
+
+    if shutil.which(command[0]) is None:  # A test bed has the files of the machine.
+        raise InputError(f"{command[0]}: there is no such command")
     if on is not None:
-        return commands.run(commands.find(on), command)
+        return testbed.find(on).run(command)
     bed = testbed.create(hosts, Limits(rate, cores))
     try:
-        print(_describe(bed, hosts, rate, cores), flush=True)
-        return commands.run(bed, command)
+        print(_describe(bed.number, hosts, rate, cores), flush=True)
+        return bed.run(command)
     finally:
         bed.remove()
 
 
+@app.command("list")
 def show() -> None:
-    """Print a line for each test bed."""
+    """List the test beds, including incomplete ones."""
+    from experiments.testbed import testbed
+
     for bed in testbed.list_testbeds():
         print(f"test bed {bed.number}: hosts = {len(bed.hosts)}")
 
 
-def down(numbers: Sequence[int], *, everything: bool) -> None:
-    """Remove these test beds, or all, or the only one."""
-    chosen = commands.choose(numbers, everything=everything)
+@app.command()
+def down(
+    numbers: Annotated[
+        list[int] | None, argument("N", "Numbers of the test beds. Default: the only one.")
+    ] = None,
+    everything: Annotated[bool, typer.Option("--all", help="Remove all test beds.")] = False,
+) -> None:
+    """Remove test beds, including incomplete ones."""
+    from experiments.testbed import testbed
+
+    chosen = [testbed.find(number) for number in numbers or ()] or testbed.list_testbeds()
+    if len(chosen) > 1 and not (numbers or everything):
+        names = ", ".join(str(bed.number) for bed in chosen)
+        raise InputError(f"test beds {names} are up; name one, or use --all")
     for bed in chosen:
         bed.remove()
         print(f"test bed {bed.number} is gone")
@@ -48,9 +106,9 @@ def down(numbers: Sequence[int], *, everything: bool) -> None:
         print("no test bed is up")
 
 
-def _describe(bed: Testbed, hosts: int, rate: float, cores: float) -> str:
+def _describe(number: int, hosts: int, rate: float, cores: float) -> str:
     rate_text = f"{rate:g} Mbit/s" if rate else "unlimited"
     cores_text = f"{cores:g}" if cores else "unlimited"
     if cores and cgroups.cgroup_root() is None:
         cores_text = "unlimited, because this machine or container has no cgroups for CPU quotas"
-    return f"test bed {bed.number}: hosts = {hosts}, rate = {rate_text}, cores = {cores_text}"
+    return f"test bed {number}: hosts = {hosts}, rate = {rate_text}, cores = {cores_text}"

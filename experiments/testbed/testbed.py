@@ -20,7 +20,7 @@ from pathlib import Path
 
 from actors.cluster.real_systems.host_node import CORES_VARIABLE, TESTBED_VARIABLE
 from actors.runtime.machine import LINK_VARIABLE
-from experiments.errors import InputError, RunFailed
+from experiments.errors import InputError, RunFailed, Terminated
 from experiments.runner.signals import signals_ignored
 from experiments.testbed import cgroups, network, ray_start
 from experiments.testbed.network import Limits, Network
@@ -120,6 +120,20 @@ class Testbed:
         addresses = {"RAY_ADDRESS": self.address, "RAY_API_SERVER_ADDRESS": jobs_address}
         return {**os.environ, **_ENVIRONMENT, **addresses}
 
+    def run(self, command: Sequence[str]) -> int:
+        """Run a command on the head, and wait for its end even after Ctrl-C."""
+        process = subprocess.Popen(  # noqa: S603 # The command of the user.
+            self.command(command), env=self.environment()
+        )
+        while True:
+            try:
+                code = process.wait()
+                return code if code >= 0 else 128 - code  # As a shell reports a signal.
+            except Terminated:
+                process.terminate()
+            except KeyboardInterrupt:
+                continue  # The terminal has sent it the same signal.
+
     def _begin_start(self, host: str) -> subprocess.Popen[bytes]:
         folder = self.folder / host
         folder.mkdir(exist_ok=True)
@@ -191,6 +205,15 @@ def list_testbeds() -> list[Testbed]:
     found = {path.name for path in FOLDERS.glob(f"{NAME}*")} | network.list_networks(NAME)
     numbers = {int(name.removeprefix(NAME)) for name in found if re.fullmatch(rf"{NAME}\d+", name)}
     return [Testbed(number) for number in sorted(numbers)]
+
+
+def find(number: int) -> Testbed:
+    """Return the test bed with this number. Raise InputError if there is none."""
+    existing = {bed.number: bed for bed in list_testbeds()}
+    if number not in existing:
+        numbers = ", ".join(map(str, existing)) or "none"
+        raise InputError(f"there is no test bed {number}; up: {numbers}")
+    return existing[number]
 
 
 def _is_successful(host: str, start: subprocess.Popen[bytes]) -> bool:

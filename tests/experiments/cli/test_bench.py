@@ -34,7 +34,7 @@ class Bench:
 @pytest.fixture
 def bench(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Bench:
     bench = Bench(tmp_path)
-    monkeypatch.setattr("experiments.runner.benchmark.RayBackend", bench.make_backend)
+    monkeypatch.setattr("experiments.cli.bench.RayBackend", bench.make_backend)
     return bench
 
 

@@ -9,8 +9,8 @@ import pytest
 from typer.testing import CliRunner, Result
 
 from experiments.cli.app import app
-from experiments.errors import RunFailed
-from experiments.testbed import cgroups, commands, network
+from experiments.errors import RunFailed, Terminated
+from experiments.testbed import cgroups, network
 from experiments.testbed import testbed as beds
 from experiments.testbed.network import Limits
 from experiments.testbed.testbed import Testbed
@@ -191,7 +191,7 @@ def test_after_ctrl_c_the_command_is_awaited(
 
     class Process:
         def __init__(self, *_: Any, **__: Any) -> None:
-            self._signals: list[type[BaseException]] = [KeyboardInterrupt, commands.Terminated]
+            self._signals: list[type[BaseException]] = [KeyboardInterrupt, Terminated]
             self.calls: list[str] = []
 
         def wait(self) -> int:
@@ -202,6 +202,6 @@ def test_after_ctrl_c_the_command_is_awaited(
         def terminate(self) -> None:
             self.calls.append("terminate")
 
-    monkeypatch.setattr(commands.subprocess, "Popen", Process)
+    monkeypatch.setattr(beds.subprocess, "Popen", Process)
     assert _invoke("run", "sleep", "9").exit_code == 130
     assert _numbers(there) == []

@@ -1,4 +1,4 @@
-"""`paxoscope calibrate` and `reproduce validation`: print the errors, and write a report."""
+"""`paxoscope calibrate` and `reproduce`: print how predictions and claims fare, and report it."""
 
 from pathlib import Path
 
@@ -8,9 +8,14 @@ from rich.text import Text
 from experiments.advice.answer import Advice
 from experiments.cli import advise
 from experiments.cli.run import conclude, write_report
+from experiments.reproduction.reproduce import Reproduction
 from experiments.results.calibration_file import ADVICE_FOLDER, Calibration
 from experiments.results.model_errors import Point, Validation, format_error
+from experiments.results.reproduction_files import VERDICT_COLOURS
 from experiments.terminal import Terminal, numbers, titled_table, visible
+
+MIN_WIDTH_FOR_REASONS = 120
+"""Width of a terminal, in columns, from which the reasons are shown."""
 
 
 def show_calibration(calibration: Calibration, console: Terminal) -> None:
@@ -42,6 +47,20 @@ def show_validation(validation: Validation, console: Terminal) -> None:
     console.print(table)
     conclude(console, validation.sentence, validation.details)
     write_report(Path(validation.folder))
+
+
+def show_reproduction(ended: Reproduction, console: Terminal) -> None:
+    """Print the scorecard of the claims, and write its report."""
+    has_room = console.width >= MIN_WIDTH_FOR_REASONS
+    caption = None if has_room else "The report gives the reasons."
+    columns = ["claim", "paper", "ours", "verdict", *(["reason"] if has_room else [])]
+    folded = (Column(each, overflow="fold") for each in columns)
+    table = titled_table("Scorecard", *folded, caption=caption)
+    for score in ended.scores:
+        style = VERDICT_COLOURS[score["verdict"]].replace("gray", "dim")
+        table.add_row(*(Text(score[each], style if each == "verdict" else "") for each in columns))
+    console.print(table)
+    write_report(ended.folder)
 
 
 def _table(*names: str) -> Table:
