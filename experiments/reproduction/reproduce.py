@@ -24,9 +24,9 @@ from experiments.results.atomic_files import link_out, replace_file
 from experiments.results.peaks import TRIAL
 from experiments.results.store import RUNS_FILE, ResultsWriter
 from experiments.runner.progress_display import warn_of_other_version
-from experiments.runner.suite_run import run_suite, this_command, time_left_s
+from experiments.runner.suite_run import run_suite, this_command
 from experiments.runner.sweep import pending_runs
-from experiments.runner.time_estimate import format_duration
+from experiments.runner.time_estimate import expected_s, format_duration
 from experiments.suite import RunSpec, Suite, load_suite
 from experiments.suite.overrides import from_texts
 from experiments.terminal import Terminal
@@ -84,7 +84,7 @@ def reproduce(
         with ResultsWriter(path, suite) as results:
             pending[path] = pending_runs(suite, results)
     missing = [run for of_suite in pending.values() for run in of_suite]
-    left_s = sum(time_left_s(suite, pending[path]) for path, suite in suites.items())
+    left_s = sum(expected_s(pending[path], suite=suite) for path, suite in suites.items())
     console.print(_announcement(len(wanted), missing, left_s))
     has_succeeded = True
     for path, suite in suites.items():

@@ -3,6 +3,7 @@
 import platform
 import shutil
 import subprocess
+from contextlib import suppress
 from hashlib import blake2b
 from importlib import metadata
 from pathlib import Path
@@ -96,10 +97,6 @@ def _installed_commit(root: Path) -> str:
 def _git(root: Path, *arguments: str) -> str:
     """Return the output of a git command in `root`; empty if it fails."""
     command = ["git", "-C", str(root), *arguments]
-    try:
-        done = subprocess.run(  # noqa: S603 # Fixed arguments, no shell.
-            command, capture_output=True, text=True, check=True
-        )
-    except (OSError, subprocess.CalledProcessError):
-        return ""
-    return done.stdout.strip()
+    with suppress(OSError, subprocess.CalledProcessError):
+        return subprocess.check_output(command, stderr=subprocess.DEVNULL, text=True).strip()  # noqa: S603 # Fixed arguments, no shell.
+    return ""

@@ -54,8 +54,6 @@ _BINS_MIN = 6
 _BINS_MIN_ON_RAY = 20
 """Fewest bins in a window. To start a run on Ray takes seconds, so longer ones are cheaper."""
 
-Floats = NDArray[np.float64]
-
 
 class Window(NamedTuple):
     """The measured part of a run, in seconds."""
@@ -161,7 +159,7 @@ def changes_without_a_part(parts: NDArray[np.int64]) -> tuple[float, float]:
     return float(change), max(0.0, float(change_of_p99))
 
 
-def steady_from(observations: Floats) -> int | None:
+def steady_from(observations: NDArray[np.float64]) -> int | None:
     """Return how many observations to leave out, by MSER; None if there are too few."""
     count, half = len(observations), len(observations) // 2
     if not half:

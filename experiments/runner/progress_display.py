@@ -8,7 +8,7 @@ from typing import Any, Self
 import pandas as pd
 from rich.progress import BarColumn, MofNCompleteColumn
 from rich.segment import Segment
-from rich.table import Table
+from rich.table import Column, Table
 from rich.text import Text
 
 from experiments.results import environment
@@ -30,9 +30,10 @@ from experiments.suite import (
     describe_point,
     describe_run,
     repeats,
+    run_of,
 )
 from experiments.suite.run_config import format_value
-from experiments.terminal import LiveProgress, PlainColumn, Terminal, titled_table
+from experiments.terminal import LiveProgress, PlainColumn, Terminal, numbers, titled_table
 
 _WITHOUT_FAULTS, _WITH_FAULTS = ("cpu_us_per_request",), ("unavailability_s", "recovery_s")
 _OPTIONAL = ("cpu_us_per_request", "limited_by", "latency_ms_p50")
@@ -171,7 +172,8 @@ def _points_table(suite: Suite, rows: Mapping[str, Row], omitted: Sequence[str])
         is_changed = any(getattr(each, key) != default for each in points)
         if is_changed and not is_of_cases and key not in swept:
             swept.append(key)
-    table = titled_table(Text(suite.name), caption_justify="left", padding=(0, 1, 0, 0))
+    first = Column("protocol", no_wrap=True), *numbers("n", "clients")
+    table = titled_table(Text(suite.name), *first, caption_justify="left", padding=(0, 1, 0, 0))
     plan = PrecisionPlan(suite, rows) if suite.precision else None
     reasons: dict[str, None] = {}
     shortfalls: list[str] = []
@@ -180,9 +182,6 @@ def _points_table(suite: Suite, rows: Mapping[str, Row], omitted: Sequence[str])
     shown = [key for key in measures if key not in omitted]
     headers = [MEASURES[key].brief.replace(" ", "\n") for key in shown]
     has_limit = not has_faults and "limited_by" not in omitted
-    table.add_column("protocol", no_wrap=True)
-    for header in ("n", "clients"):
-        table.add_column(header, justify="right", no_wrap=True)
     for key in swept:
         values = [getattr(each, key) for each in points]
         table.add_column(
@@ -196,18 +195,17 @@ def _points_table(suite: Suite, rows: Mapping[str, Row], omitted: Sequence[str])
     if has_limit:
         table.add_column("limited\nby", min_width=8, overflow="fold")
     table.add_column("runs", min_width=4, overflow="fold")
-    of_points = [(point, repeats(suite, point)) for point in points]
-    found = ([rows.get(run.run_id) for run in runs] for _, runs in of_points)
+    found = [[rows.get(run.run_id) for run in repeats(suite, point)] for point in points]
     counted = summarise([[row for row in ran if row and is_valid(row)] for ran in found])
-    for (point, runs), summary in zip(of_points, counted, strict=True):
+    for point, stored, summary in zip(points, found, counted, strict=True):
         settings = [format_value(getattr(point, key)) for key in (*DEFAULT_POINT_KEYS, *swept)]
-        ran = [rows.get(run.run_id) for run in runs]
+        ran = stored
         if plan:  # Their number was not known before.
-            ran = [row for row in ran if row] or [None]
+            ran = [row for row in stored if row] or [None]
         medians = [brief(summary, measure) for measure in shown]
         verdict = _verdict(ran, point.dilation)
         if plan:
-            known = plan.point_of(runs[0])
+            known = plan.point_of(run_of(suite, point))
             medians.append(known.exactness.percent)
             if all(map(is_valid, ran)):
                 verdict = Text.assemble((f"{len(ran)} ", "green"), verdict)

@@ -27,7 +27,7 @@ from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.progress_display import ProgressDisplay, warn_of_other_version
 from experiments.runner.signals import with_hint
 from experiments.runner.sweep import pending_runs, plan_of, rows_of, run_all
-from experiments.runner.time_estimate import Corrections, SweepProgress, format_duration
+from experiments.runner.time_estimate import Corrections, format_duration
 from experiments.suite import RunSpec, Suite, expand
 from experiments.suite.overrides import Overrides
 from experiments.suite.parsing import load_possible
@@ -90,9 +90,25 @@ def run_suite(
     the same time. KeyboardInterrupt, ConnectionFailed and OSError name the `command` that resumes
     the suite, by default that of this process.
     """
-    folder = folder or suite.default_folder
+    folder, cores = folder or suite.default_folder, available_cores()
+    # The cores of a cluster are not known before it is connected.
+    at_once = (parallel if address else min(parallel or cores, cores)) or cores
+    estimate: dict[str, Any] = {"at_once": at_once, "corrections": Corrections()}
+
+    def sweep(suite: Suite, runs: Sequence[RunSpec], plan: PeakPlan | PrecisionPlan | None) -> None:
+        """Carry out runs on the backends that they name, and those that the plan adds."""
+        display = ProgressDisplay(console, suite, runs, plan, **estimate)
+        console.print_progress(announcement(suite, runs, display.remaining_s()))
+        with ProgressWriter(results.folder, suite, runs, **estimate) as monitor, display:
+            shown = display, monitor
+            told = [*shown, *observers]
+            if plan:
+                plan.progress = shown
+            for backend, own in backends.backends_for(runs, address, monitor.telemetry, parallel):
+                with backend:
+                    run_all(suite, own, backend=backend, results=results, observers=told, plan=plan)
+
     with ResultsWriter(folder, suite) as results:
-        sweep = partial(_sweep, results, console, address, parallel, Corrections(), observers)
         hint = partial(_resume_hint, suite, results, command or this_command())
         trials: list[RunSpec] = []
         is_searching = False
@@ -117,44 +133,12 @@ def run_suite(
     return ended
 
 
-def _sweep(  # noqa: PLR0917 # The first six are the same for all sweeps of a suite.
-    results: ResultsWriter,
-    console: Terminal,
-    address: str | None,
-    parallel: int | None,
-    corrections: Corrections,
-    observers: Sequence[SweepObserver],
-    suite: Suite,
-    runs: Sequence[RunSpec],
-    plan: PeakPlan | PrecisionPlan | None,
-) -> None:
-    """Carry out runs on the backends that they name, and those that the plan adds."""
-    # The cores of a cluster are not known before it is connected.
-    at_once = parallel if address else min(parallel or available_cores(), available_cores())
-    estimate: dict[str, Any] = {"at_once": at_once or available_cores(), "corrections": corrections}
-    display = ProgressDisplay(console, suite, runs, plan, **estimate)
-    console.print_progress(announcement(suite, runs, display.remaining_s()))
-    with ProgressWriter(results.folder, suite, runs, **estimate) as monitor, display:
-        shown = display, monitor
-        if plan:
-            plan.progress = shown
-        for backend, own in backends.backends_for(runs, address, monitor.telemetry, parallel):
-            with backend:
-                told = [*shown, *observers]
-                run_all(suite, own, backend=backend, results=results, observers=told, plan=plan)
-
-
 def announcement(suite: Suite, runs: Sequence[RunSpec], left_s: float) -> str:
     """Return the line that says how many of the runs of a suite are left, and for how long."""
     what = counted(len(runs), "run") + " or more" * bool(suite.precision)
     if runs[0].config.peak_role == TRIAL:
         what = f"searching {counted(len(runs), 'peak')}"
     return f"{suite.name}: {what}, about {format_duration(left_s)}"
-
-
-def time_left_s(suite: Suite, runs: Sequence[RunSpec]) -> float:
-    """Return how long runs of a suite take, with all that follows on the trials among them."""
-    return SweepProgress(runs, lambda: 0.0, available_cores(), suite=suite).remaining_s()
 
 
 def _resume_hint(

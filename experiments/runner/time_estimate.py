@@ -61,12 +61,14 @@ class Corrections:
         return self._taken_s[known] / self._guessed_s[known] if self._guessed_s[known] else 1.0
 
 
-def expected_s(runs: Sequence[RunSpec], at_once: int | None = None) -> float:
-    """Return the time in seconds that `runs` take in all.
+def expected_s(
+    runs: Sequence[RunSpec], at_once: int | None = None, suite: Suite | None = None
+) -> float:
+    """Return the time in seconds that `runs` take in all; with their `suite`, also after trials.
 
     At most `at_once` simulated runs run at the same time, by default one on each core.
     """
-    return SweepProgress(runs, lambda: 0.0, at_once or available_cores()).remaining_s()
+    return SweepProgress(runs, lambda: 0.0, at_once or available_cores(), suite=suite).remaining_s()
 
 
 @dataclass

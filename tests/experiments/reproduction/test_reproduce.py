@@ -16,7 +16,6 @@ from experiments.results.peaks import TRIAL
 from experiments.results.store import ResultsWriter
 from experiments.results.tables import RunResult
 from experiments.runner import backends
-from experiments.runner.suite_run import time_left_s
 from experiments.runner.sweep import pending_runs
 from experiments.runner.time_estimate import expected_s
 from experiments.suite import RunSpec, load_suite
@@ -117,7 +116,7 @@ def test_the_announced_time_includes_all_that_a_search_for_a_peak_runs(tmp_path:
     with ResultsWriter(tmp_path, suite) as results:
         runs = pending_runs(suite, results)
     assert {run.config.peak_role for run in runs} == {TRIAL, ""}
-    assert time_left_s(suite, runs) > expected_s(runs)
+    assert expected_s(runs, suite=suite) > expected_s(runs)
 
 
 def test_the_command_is_saved_next_to_the_report(reproduced: Stage) -> None:
