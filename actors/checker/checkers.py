@@ -141,9 +141,8 @@ def validity(history: History) -> Iterator[str]:
         elif event.moment <= call.sent.moment:
             yield f"{event.request} gets a reply before it is sent"
     for order in history.orders:
-        for request, command, moment in zip(
-            order.requests, order.commands, order.moments, strict=True
-        ):
+        executions = zip(order.requests, order.commands, order.moments, strict=True)
+        for request, command, moment in executions:
             call = history.calls.get(request)
             if call is None:
                 how = ", which was never sent"
@@ -191,8 +190,7 @@ def _replied_too_early(history: History, acknowledged: list[Response]) -> Iterat
     for order in history.orders:
         undone = ((request_of(command), moment) for command, moment in order.undone)
         for request, moment in [*zip(order.requests, order.moments, strict=True), *undone]:
-            if moment < executed.get(request, moment + 1):
-                executed[request] = moment
+            executed[request] = min(moment, executed.get(request, moment))
     for replied in acknowledged:
         if replied.moment < executed.get(replied.request, 0):
             proof = proofs.call(history, replied.request)
@@ -313,11 +311,9 @@ def _answers(history: History, reads: Collection[bytes]) -> list[dict[bytes, byt
 def state(history: History) -> Iterator[str]:
     """Each settled replica's service has the state that its log leads to."""
     _, expected = history.replayed
+    longest = history.distinct_orders[0]
     for order in history.orders:
-        if (
-            order.state not in (None, expected)
-            and order.commands == history.distinct_orders[0].commands
-        ):
+        if order.state not in (None, expected) and order.commands == longest.commands:
             what = f"{order} has {_shown(order.state)}, but its log gives {_shown(expected)}"
             yield Violation(what, proofs.last_execution(order))
 

@@ -11,7 +11,7 @@ frame indices separate a cause from its effect when both happen at the same time
 import struct
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from functools import cached_property
+from functools import cached_property, partial
 from typing import NamedTuple, cast
 
 import msgspec
@@ -148,9 +148,7 @@ class ExecutionLog:
 
     def __str__(self) -> str:
         incarnation = f" in incarnation {self.incarnation}" if self.incarnation else ""
-        return f"replica {self.host}{incarnation}" + (
-            " before a snapshot" if self.is_replaced else ""
-        )
+        return f"replica {self.host}{incarnation}{' before a snapshot' * self.is_replaced}"
 
 
 @dataclass(frozen=True)
@@ -477,25 +475,16 @@ class Recorder:
         for host, incarnations in enumerate(self._replicas):
             for number, recorded in enumerate(incarnations):
                 is_settled = host in settled and recorded is incarnations[-1]
+                log_of = partial(ExecutionLog, host, number)
                 synced = None if is_settled else recorded.synced
                 order, moments = recorded.order[:synced], recorded.moments[:synced]
                 undone = list(zip(recorded.order, recorded.moments, strict=True))[len(order) :]
                 state = recorded.state() if is_settled else None
-                yield ExecutionLog(
-                    host,
-                    number,
-                    order,
-                    moments,
-                    is_settled and not may_lag,
-                    undone,
-                    state=state,
-                    times_s=recorded.times_s[:synced],
-                )
+                has_all, times_s = is_settled and not may_lag, recorded.times_s[:synced]
+                yield log_of(order, moments, has_all, undone, state=state, times_s=times_s)
                 # The replica was up, so unsynced commands count.
                 for order, moments, times_s in recorded.replaced:
-                    yield ExecutionLog(
-                        host, number, order, moments, is_replaced=True, times_s=times_s
-                    )
+                    yield log_of(order, moments, is_replaced=True, times_s=times_s)
 
 
 def _rows(frame: bytes) -> Iterator[tuple[Request, bytes]]:

@@ -77,10 +77,10 @@ class _Incarnation:
     """Earlier decisions are recorded."""
 
 
-class LogMonitor(Monitor):
-    """Records promises, votes, decisions, and the messages that local reads rely on."""
+class PaxosMonitor(Monitor):
+    """Holds promises, votes, decisions, and what local reads rely on to the rules of Paxos."""
 
-    _rules_type: type[ReplicatedLogSpecification]
+    _rules_type = ReplicatedLogSpecification
 
     def __init__(self, config: WorkloadConfig, clock: Callable[[], float]) -> None:
         super().__init__(config, clock)
@@ -122,9 +122,7 @@ class LogMonitor(Monitor):
 
     def rules(self) -> ReplicatedLogSpecification:
         """Return the specification in its initial state."""
-        config = self._config
-        lease_s = lease_length_s(config)
-        return self._rules_type(config.replicas, self.quorums, lease_s)
+        return self._rules_type(self._config.replicas, self.quorums, lease_length_s(self._config))
 
     # --- Steps ---
 
@@ -183,9 +181,8 @@ class LogMonitor(Monitor):
 
     def _note_proposal(self, leader: ReplicaId, message: Propose | AppendEntries) -> None:
         proposed = message.view, message.instance
-        if proposed in self._proposed or (
-            isinstance(message, AppendEntries) and not _is_new(message)
-        ):
+        is_old_entry = isinstance(message, AppendEntries) and not _is_new(message)
+        if is_old_entry or proposed in self._proposed:
             return  # A retransmission.
         self._proposed.add(proposed)
         is_entry = isinstance(message, AppendEntries)
@@ -214,13 +211,7 @@ def _is_new(message: AppendEntries) -> bool:
     return message.instance > message.leader_commit and term_of(message.value) == message.term
 
 
-class PaxosMonitor(LogMonitor):
-    """Holds a replicated log to the rules of Paxos."""
-
-    _rules_type = ReplicatedLogSpecification
-
-
-class RaftMonitor(LogMonitor):
+class RaftMonitor(PaxosMonitor):
     """Holds a replicated log to the rules of Raft."""
 
     _rules_type = RaftSpecification

@@ -287,8 +287,9 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks, OwnerAttacks):
             yield from self._separation()
             self.faults_s = self._rng.uniform(20.0, 60.0)
             return
+        system = self._system
         for turn in range(LEADERS):
-            yield Fault(turn * LEADER_S, "cut off the leader", self._cut_off_leader)
+            yield Fault(turn * LEADER_S, "cut off the leader", lambda: system.cut(system.leader))
             yield self._reconnection(turn * LEADER_S + 0.8 * LEADER_S)
         self.faults_s = LEADERS * LEADER_S
 
@@ -477,12 +478,12 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks, OwnerAttacks):
         host, candidate = self._rng.sample(self._hosts[1:], 2)
         at_s, cut = self._time() / 8, partial(self._system.cut, host)
         yield Fault(at_s, f"cut host {host} from all", cut)
-        yield Fault(at_s + 0.01, "heal all cuts", self._system.reconnect)
+        yield self._reconnection(at_s + 0.01)
         yield Fault(at_s + 0.01, f"cut host {host} from all one-way", partial(cut, one_way=True))
         lag = partial(self._system.cut, candidate)  # A promise covers what the candidate lacks.
         yield Fault(at_s + 0.01, f"cut host {candidate} from all", lag)
         self.faults_s = 2 * FAULTS_S
-        yield Fault(self.faults_s, "heal all cuts", self._system.reconnect)
+        yield self._reconnection(self.faults_s)
         yield self._suspicion(candidate, self.faults_s)
 
     def _separation(self) -> Iterator[Fault]:
@@ -494,9 +495,6 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks, OwnerAttacks):
             unreached = self._others(host, lagging)
             yield self._division([host], unreached, one_way=True, after_s=2 * at_s)
         yield self._suspicion(self._host(), 3 * at_s)
-
-    def _cut_off_leader(self) -> None:
-        self._system.cut(self._system.leader)
 
     # --- Links that stay cut ---
 
@@ -530,7 +528,7 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks, OwnerAttacks):
     def _cut(self) -> Iterator[Fault]:
         """Split the hosts or cut one link for a while. Clients reach all hosts."""
         at_s, host, one_way = self._time(), self._host(), self._rng.random() < 0.4
-        other = self._rng.choice([None, *(h for h in self._hosts if h != host)])
+        other = self._rng.choice([None, *self._others(host)])
         words = f"cut host {host} from {'all' if other is None else f'host {other}'}"
         words += " one-way" if one_way else ""
         yield Fault(at_s, words, partial(self._system.cut, host, other, one_way=one_way))

@@ -323,17 +323,14 @@ class _Run:
         crashes = self._crashes
         decided = 0
         while excess := memory(self._nodes(), self._config, crashes):
-            if (now_decided := self._decided()) > decided:
+            statuses = self._system.statuses.values()
+            if (now_decided := max((each.decided for each in statuses), default=0)) > decided:
                 # Repeated requests from the queue are still being ordered.
                 decided, end = now_decided, min(last, self._world.now + RECOVERY_DEADLINE_S)
             if self._world.now >= end:
                 break
             self._world.run(STEP_S)
         return excess
-
-    def _decided(self) -> int:
-        """Return the number of decided instances."""
-        return max((status.decided for status in self._system.statuses.values()), default=0)
 
     def _nodes(self) -> dict[NodeId, Node]:
         """Return all nodes on hosts that are up."""
@@ -376,7 +373,6 @@ class _Run:
         found["adversarial scenarios finished"] = int(finished)
         as_planned = finished and self._fault_scheduler.went_as_planned
         found["adversarial scenarios as planned"] = int(as_planned)
-        found["requests retried"] = int(
-            sum(clients.counts()["retried"] for clients in self._system.clients)
-        )
+        retried = sum(clients.counts()["retried"] for clients in self._system.clients)
+        found["requests retried"] = int(retried)
         return found

@@ -10,6 +10,7 @@ import signal
 import time
 from collections.abc import Collection, Iterable, Mapping
 from contextlib import ExitStack
+from functools import partial
 from typing import Any
 
 import ray
@@ -98,7 +99,7 @@ class ActorLifecycle:
 
     async def _launch(self, addresses: Collection[NodeId]) -> set[NodeId]:
         """Create actors; return those that have not been killed meanwhile."""
-        start_s = _start_timeout_s(addresses)
+        call_all = partial(self.group.call_all, work_s=_start_timeout_s(addresses))
         pool = None if self._kinds else self._pool  # A restart takes as long in every run.
         reused = {}
         for address in addresses:
@@ -113,13 +114,8 @@ class ActorLifecycle:
             self.group.members[address] = Member(handle, ray_node)
         if pool is not None:
             pool.trim()
-        await asyncio.gather(
-            *(
-                self.group.call_all([each], "reuse", *reused[each], work_s=start_s)
-                for each in reused
-            )
-        )
-        launched = await self.group.call_all(addresses, "launch", code_digest(), work_s=start_s)
+        await asyncio.gather(*(call_all([each], "reuse", *reused[each]) for each in reused))
+        launched = await call_all(addresses, "launch", code_digest())
         alive = launched.keys() & self.group.members.keys()
         for address in alive:
             member = self.group.members[address]

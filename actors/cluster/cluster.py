@@ -14,11 +14,7 @@ from typing import Any, Self
 import numpy as np
 from numpy.typing import NDArray
 
-from actors.cluster.actor_lifecycle import (
-    ACTOR_CLASSES,
-    ActorClasses,
-    ActorLifecycle,
-)
+from actors.cluster.actor_lifecycle import ACTOR_CLASSES, ActorClasses, ActorLifecycle
 from actors.cluster.actor_pool import ActorPool
 from actors.cluster.errors import ClusterError
 from actors.cluster.fault_injector import FaultInjector

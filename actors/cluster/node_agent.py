@@ -14,11 +14,11 @@ from typing import Any
 import psutil
 import ray
 from ray.exceptions import RayError
-from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
 from actors import operating_system
 from actors.cluster import ray_nodes
 from actors.cluster.actor_group import failure_reason, kill_actors, wait_for_exit
+from actors.cluster.actor_pool import SPARE_CONCURRENCY, ActorKind
 from actors.cluster.errors import ClusterError
 from actors.host_limits.resource_budget import BUDGET_SUFFIX
 
@@ -27,7 +27,6 @@ PREFIX = "paxoscope-node-agent-"
 
 REPLY_GRACE_S = 0.5
 """How long an agent outlives its node, so that its reply is sent."""
-
 
 STOP_TIMEOUT_S = 1.0
 """How long to wait for a process to stop. It may wait for a disk."""
@@ -104,9 +103,7 @@ class NodeAgents:
     async def call(self, node: str, method: str, *arguments: object) -> Any:
         """Call the agent of a node and return its answer; raise ClusterError if it has died."""
         if node not in self._actors:
-            there = NodeAffinitySchedulingStrategy(node, soft=False)
-            agent = ray.remote(NodeAgent).options(scheduling_strategy=there, num_cpus=0)
-            self._actors[node] = agent.remote()
+            self._actors[node] = ActorKind(ray.remote(NodeAgent), node, SPARE_CONCURRENCY).create()
         try:
             return await getattr(self._actors[node], method).remote(*arguments)
         except RayError as error:

@@ -183,10 +183,8 @@ class ActorLimits:
         self._requests.put(now, size, arrive)
 
     def _on_wire(self, size: float, piece: list[Part], *, is_reply: bool) -> float:
-        requests, of_frame = (
-            sum(each.requests for each in piece),
-            self._config.requests_per_frame_max,
-        )
+        requests = sum(each.requests for each in piece)
+        of_frame = self._config.requests_per_frame_max
         return client_bytes(self._config, size, requests, of_frame, is_reply=is_reply)
 
     def _reserve_send(self, at: float, size: float) -> float:

@@ -56,10 +56,7 @@ class Extensions(Generic[Kind]):
 
     def in_current_folder(self) -> list[str]:
         """Return the names of the files in the current folder that define one."""
-        files = sorted(Path.cwd().glob("*.py"))
-        readable = [path for path in files if path.is_file() and os.access(path, os.R_OK)]
-        sources = {path.stem: path.read_text(errors="replace") for path in readable}
-        return [name for name, source in sources.items() if _defines(source, self._attribute)]
+        return [path.stem for path in sorted(Path.cwd().glob("*.py")) if self._is_in(path)]
 
     def names(self) -> list[str]:
         """Return the names of those in the current folder, and of the shipped ones."""
@@ -67,9 +64,10 @@ class Extensions(Generic[Kind]):
 
     def has(self, name: str) -> bool:
         """Return whether a name means one of this kind, without importing a user's file."""
-        if name in self.known() or name.endswith(f":{self._attribute}"):
-            return True
-        path = Path(f"{name}.py")
+        is_named = name in self.known() or name.endswith(f":{self._attribute}")
+        return is_named or self._is_in(Path(f"{name}.py"))
+
+    def _is_in(self, path: Path) -> bool:
         is_file = os.path.isfile(path) and os.access(path, os.R_OK)
         return is_file and _defines(path.read_text(errors="replace"), self._attribute)
 

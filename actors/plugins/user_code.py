@@ -9,16 +9,14 @@ import importlib.util
 import os
 import sysconfig
 import warnings
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from functools import lru_cache
-from hashlib import blake2b
+from hashlib import blake2b, file_digest
 from importlib.machinery import ModuleSpec, PathFinder
+from pathlib import Path
 
 _PAXOSCOPE = ("actors", "experiments", "dashboards", "paxoscope")
-
-Import = tuple[str, Sequence[str]]
-"""A module, with a dot in front for each level if it is relative, and the names taken from it."""
 
 
 def digest_file(path: str) -> str:
@@ -62,9 +60,12 @@ def _digest_modules(name: str, path: str) -> dict[str, str]:
         is_users = path and (name.partition(".")[0] == top or not _is_installed(path))
         if not is_users or path in digests or name.partition(".")[0] in _PAXOSCOPE:
             continue
-        digests[path], imports = _read_module(path)
+        source = Path(path).read_bytes()
+        # The digest is the same whatever the line ends are.
+        digests[path] = _digest(line.rstrip().decode("latin-1") for line in source.splitlines())
         package = name if os.path.basename(path) == "__init__.py" else name.rpartition(".")[0]
-        left += [(each, "") for each in (package, *_modules(imports, package)) if each]
+        imported = _imports(source, package) if path.endswith(".py") else ()
+        left += [(each, "") for each in (package, *imported) if each]
     return digests
 
 
@@ -102,39 +103,22 @@ def _is_installed(path: str) -> bool:
 
 @lru_cache(maxsize=256)
 def _digest_file(path: str, _: tuple[int, int]) -> str:
-    digest = blake2b(digest_size=6)
     with open(path, "rb") as file:
-        while block := file.read(1 << 20):
-            digest.update(block)
-    return digest.hexdigest()
+        return file_digest(file, lambda: blake2b(digest_size=6)).hexdigest()
 
 
-def _read_module(path: str) -> tuple[str, Sequence[Import]]:
-    """Return the digest of a file, whatever its line ends are, and what it imports."""
-    with open(path, "rb") as file:
-        content = file.read()
-    digest = _digest(line.rstrip().decode("latin-1") for line in content.splitlines())
-    return digest, [*_imports(content)] if path.endswith(".py") else []
-
-
-def _imports(source: bytes) -> Iterator[Import]:
+def _imports(source: bytes, package: str) -> Iterator[str]:
+    """Yield the full names of what a module of a package imports, and what may be modules."""
     with suppress(SyntaxError), warnings.catch_warnings():
         warnings.simplefilter("ignore")  # The import shows them.
         for node in ast.walk(ast.parse(source)):
             if isinstance(node, ast.Import):
-                yield from ((each.name, ()) for each in node.names)
+                yield from (each.name for each in node.names)
             elif isinstance(node, ast.ImportFrom):
-                module = "." * node.level + (node.module or "")
-                yield module, [each.name for each in node.names]
-
-
-def _modules(imports: Iterable[Import], package: str) -> Iterator[str]:
-    """Yield the full names of what may be modules."""
-    for relative, names in imports:
-        with suppress(ImportError):  # It leads out of the package.
-            module = importlib.util.resolve_name(relative, package)
-            yield module
-            yield from (f"{module}.{name}" for name in names)
+                relative = "." * node.level + (node.module or "")
+                with suppress(ImportError):  # It leads out of the package.
+                    yield (module := importlib.util.resolve_name(relative, package))
+                    yield from (f"{module}.{each.name}" for each in node.names)
 
 
 def _digest(texts: Iterable[str]) -> str:

@@ -63,8 +63,8 @@ class Port:
         self.metrics = ActorMetrics(BIN_S, cpu_s=lambda: 0.0, rss_bytes=lambda: 0.0)
         self.outbox: list[Send] = []
         """Messages of the current drain."""
-        self.network = Traffic()
-        self.local = Traffic()
+        self.traffic = Traffic(), Traffic()
+        """The counts of messages that leave their host, and of those that stay on it."""
         self.bytes_leaving = [0, 0]
         """Bytes in flight to hosts, and to clients."""
         self.bytes_arriving = [0, 0]
@@ -78,15 +78,11 @@ class Port:
         """How many bytes wait for the network or the CPU."""
         return sum(self.bytes_leaving) + sum(self.bytes_arriving)
 
-    def traffic(self, *, is_local: bool) -> Traffic:
-        """Return the counts of messages that stay on their host, or that do not."""
-        return self.local if is_local else self.network
-
     def counts(self) -> dict[str, float]:
         """Return the counts that a transport has on Ray."""
         return {
-            **self.network.counts("network"),
-            **self.local.counts("local"),
+            **self.traffic[0].counts("network"),
+            **self.traffic[1].counts("local"),
             "frames_dropped": self.frames_dropped,
             "messages_cut": self.messages_cut,
             **(self.limits.counts() if self.limits else {"modelled_cpu_s": 0.0}),
@@ -146,19 +142,16 @@ class HostSimulator(Simulator):
 
     def crash(self, address: NodeId) -> None:
         """Crash a node if it is up. Its connections end behind what it has sent before."""
-        port = self._ports.get(address)
-        was_up = address in self.nodes
+        if address not in self.nodes:
+            return
         super().crash(address)
-        if was_up:
-            assert port is not None
-            port.crashed_at = self.now
-            for peer in self.nodes:
-                receiver, is_local = self.process(peer), is_host_local(address, peer)
-                end = _Frame(
-                    port, receiver, receiver.incarnation, (), 0, 0, is_local, self.now, False
-                )
-                arrives_at = self.now + self._delay_to_s(peer, is_local=is_local)
-                self._plan(arrives_at, self._itself, self._leave, end)
+        port = self._ports[address]
+        port.crashed_at = self.now
+        for peer in self.nodes:
+            receiver, is_local = self.process(peer), is_host_local(address, peer)
+            end = _Frame(port, receiver, receiver.incarnation, (), 0, 0, is_local, self.now, False)
+            arrives_at = self.now + self._delay_to_s(peer, is_local=is_local)
+            self._plan(arrives_at, self._itself, self._leave, end)
 
     def _delay_to_s(self, receiver: NodeId, *, is_local: bool) -> float:
         """Return the delay of what a host sends, without that of regions."""
@@ -299,7 +292,7 @@ class HostSimulator(Simulator):
             if not frame.messages:  # TCP repeats it.
                 self._plan(self.now + RETRANSMIT_S, self._itself, self._leave, frame)
             return
-        traffic = port.traffic(is_local=frame.is_local)
+        traffic = port.traffic[frame.is_local]
         traffic.frames_out += frame.frames
         traffic.bytes_out += frame.size + frame.frames * FRAME_BYTES_MIN
         if frame.is_local:
@@ -335,7 +328,7 @@ class HostSimulator(Simulator):
             return
         port = self._ports[receiver.address]
         from_clients = frame.port.process.address.role == "client_actor"
-        traffic = port.traffic(is_local=frame.is_local)
+        traffic = port.traffic[frame.is_local]
         traffic.frames_in += frame.frames
         traffic.bytes_in += frame.size + frame.frames * FRAME_BYTES_MIN
         limits = port.limits

@@ -246,14 +246,9 @@ class Simulator:
 
     def _mark_busy(self, process: Process) -> None:
         if process.node is not None and process.deferred_events is None:
-            process.deferred_events = deque()
-            self._plan(
-                self.now + process.event_s,
-                self._itself,
-                self._run_deferred,
-                process,
-                process.deferred_events,
-            )
+            held: deque[Step] = deque()
+            process.deferred_events = held
+            self._plan(self.now + process.event_s, self._itself, self._run_deferred, process, held)
 
     def _run_deferred(self, process: Process, held: deque[Step]) -> None:
         """Process the deferred events: all of them, or only the first if the node is slow."""

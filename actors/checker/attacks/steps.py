@@ -7,6 +7,7 @@ it has none. Its fault happens at once.
 import random
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
+from itertools import product
 from typing import cast
 
 from actors.checker.faults import FAULTS_S, Condition, Fault, Hosts, always
@@ -72,9 +73,8 @@ class AttackSteps:
         when: Condition = always,
     ) -> Fault:
         def act() -> None:
-            for host in hosts:
-                for other in others:
-                    self._system.cut(host, other, one_way=one_way)
+            for host, other in product(hosts, others):
+                self._system.cut(host, other, one_way=one_way)
 
         words = f"cut hosts {_listed(hosts)} from {_listed(others)}{' one-way' if one_way else ''}"
         return Fault(after_s, words, act, when)
@@ -133,8 +133,8 @@ class AttackSteps:
         yield self._division(side, self._others(*side))
 
     def _crash(self, who: ReplicaId | NodeId, after_s: float, when: Condition = always) -> Fault:
-        act = partial(self._take_out, who)
-        return Fault(after_s, f"crash {_named(who)}", act, when)
+        name = f"host {who}" if isinstance(who, int) else who
+        return Fault(after_s, f"crash {name}", partial(self._take_out, who), when)
 
     def _power_cut(self, host: ReplicaId, after_s: float) -> Fault:
         """Crash a replica that has a journal. None of its unsynced writes survives."""
@@ -272,10 +272,6 @@ def _rises(number: Callable[[], float | None]) -> Condition:
         return bool(seen) and seen[-1] > seen[0]
 
     return rises
-
-
-def _named(who: ReplicaId | NodeId) -> str:
-    return f"host {who}" if isinstance(who, int) else str(who)
 
 
 def _listed(hosts: Iterable[ReplicaId]) -> str:

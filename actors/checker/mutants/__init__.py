@@ -1,7 +1,5 @@
 """Deliberate bugs, by subject."""
 
-from itertools import chain
-
 from actors.checker.mutant import Mutant
 from actors.checker.mutants import (
     dissemination,
@@ -14,12 +12,9 @@ from actors.checker.mutants import (
     votes,
 )
 
+_MODULES = votes, restarts, dissemination, reads, relays, raft, mencius, groups
+
 MUTANTS = tuple(
-    each
-    for each in chain.from_iterable(
-        vars(module).values()
-        for module in (votes, restarts, dissemination, reads, relays, raft, mencius, groups)
-    )
-    if isinstance(each, Mutant)
+    each for module in _MODULES for each in vars(module).values() if isinstance(each, Mutant)
 )
 """All mutants."""

@@ -37,13 +37,9 @@ def vote_for_another_value(self: Entry, quorums: Quorums) -> bool:
 @mutant(VoteSet.add, "plots", "views", replicas=(5,))
 def vote_counted_twice(self: VoteSet, view: View, replica: ReplicaId) -> None:
     """A repeated vote counts as one more."""
-    if view > self.view:
-        self.view = view
-        self.voters = 0
-    if view == self.view:
-        while replica in self:
-            replica += 1
-        self.voters |= 1 << replica
+    while view == self.view and replica in self:
+        replica += 1
+    vote_counted_twice.original(self, view, replica)
 
 
 @mutant(Paxos.on_accept, "plots", "views", replicas=(5,))

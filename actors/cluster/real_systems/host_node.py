@@ -87,10 +87,7 @@ class Interface:
     def _totals(self) -> dict[str, float]:
         if (found := psutil.net_io_counters(pernic=True).get(self._name)) is None:
             return {}
-        return {
-            "network_bytes_out": found.bytes_sent,
-            "network_bytes_in": found.bytes_recv,
-        }
+        return {"network_bytes_out": found.bytes_sent, "network_bytes_in": found.bytes_recv}
 
 
 class SocketTraffic:

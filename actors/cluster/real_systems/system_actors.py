@@ -49,7 +49,8 @@ class HostActor(RunActor):
 
     _role = "replica"
     _runner: Supervisor
-    _process: HostProcess | None = None
+    _process: HostProcess
+    """From `reserve` on."""
     _blocked: frozenset[str] = frozenset()
 
     async def reserve(self, version: str, is_local: bool) -> Host:
@@ -71,7 +72,6 @@ class HostActor(RunActor):
 
     async def deploy(self, hosts: Sequence[Host]) -> None:
         """Learn the addresses of all hosts."""
-        assert self._process is not None
         self._hosts, ip = hosts, self._process.host.ip
         is_alone = ip != LOOPBACK and [host.ip for host in hosts].count(ip) == 1
         interface = host_node.Interface(ip) if is_alone else None
@@ -92,12 +92,10 @@ class HostActor(RunActor):
 
     async def end_of_log(self) -> str:
         """Return a clause with the last lines of the output of the process."""
-        assert self._process is not None
         return self._process.end_of_log()
 
     async def logs(self) -> bytes:
         """Return the end of the output of each incarnation of the process."""
-        assert self._process is not None
         return self._process.logs()
 
     async def is_leader(self) -> bool:
@@ -110,7 +108,6 @@ class HostActor(RunActor):
 
     async def set_paused(self, is_paused: bool) -> None:
         """Suspend or continue the process."""
-        assert self._process is not None
         self._process.signal(signal.SIGSTOP if is_paused else signal.SIGCONT)
 
     async def set_link_delays(self, delays_ms: dict[Link, float]) -> None:
@@ -127,13 +124,13 @@ class HostActor(RunActor):
 
     async def shut_down(self) -> None:
         """Remove the process, the folder and all cuts."""
-        if self._process is not None:
+        if hasattr(self, "_process"):
             self._process.remove()
         await self.set_link_delays({})
 
     def _cpu_used(self) -> CpuUsed:
         own = super()._cpu_used()
-        system_s = self._process.cpu_s() if self._process else 0.0
+        system_s = self._process.cpu_s() if hasattr(self, "_process") else 0.0
         return own._replace(process_s=own.process_s + system_s)
 
 
