@@ -100,7 +100,9 @@ class FaultInjector(Injector[Awaitable[bool]]):
         while self._left_s > 0:
             view = await self._group.call(replica, "wait_for_leadership", self._view, self._left_s)
             if view is not None:
-                self._on_leads(replica.number, view)
+                has_groups = self.config.group_count > 1  # Only then are there transfers.
+                is_successor = has_groups and await self._group.call(replica, "is_successor")
+                self._on_leads(replica.number, view, is_successor=is_successor)
 
     async def _is_led(self) -> bool:
         """Return whether the latest leader still leads. One that is paused cannot have noticed."""

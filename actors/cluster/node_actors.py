@@ -396,6 +396,10 @@ class ReplicaActor(NodeActor):
         status = status_of(self._node)
         return status.is_leader or status.leader is None
 
+    async def is_successor(self) -> bool:
+        """Return whether the leadership was transferred to this replica."""
+        return status_of(self._node).is_successor
+
 
 class CoordinatorActor(NodeActor):
     """The coordinator of a host."""

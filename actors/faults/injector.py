@@ -10,7 +10,7 @@ from collections.abc import Awaitable
 from functools import partial
 from typing import Generic, TypeVar
 
-from actors.faults.schedule import SKIPPED, Action, EventRow, ScheduledFault, Target
+from actors.faults.schedule import BY_TRANSFER, SKIPPED, Action, EventRow, ScheduledFault, Target
 from actors.protocols.config import Config
 from actors.protocols.registry import Protocol
 from actors.protocols.types import NodeId, ReplicaId, View
@@ -29,10 +29,11 @@ class Injector(ABC, Generic[Hit]):
         self._name_view = partial(protocol.name_view, config)
         self._has_coordinators = protocol.coordinator is not None
 
-    def _on_leads(self, host: ReplicaId, view: View) -> None:
+    def _on_leads(self, host: ReplicaId, view: View, *, is_successor: bool) -> None:
         """Record that a replica leads a view."""
         if view > self._view:
-            self._record_event("view", f"replica-{host}", self._name_view(view))
+            how = f" {BY_TRANSFER}" if is_successor else ""
+            self._record_event("view", f"replica-{host}", self._name_view(view) + how)
         if view >= self._view:
             self._leader, self._view = host, view
 

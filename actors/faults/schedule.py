@@ -152,6 +152,9 @@ NOBODY = -1
 SKIPPED = "skipped"
 """The event of a fault that had no leader to hit. Its detail is the verb."""
 
+BY_TRANSFER = "by transfer"
+"""Ends the detail of a view whose leader did not replace a lost one."""
+
 
 class ScheduledFault(NamedTuple):
     """An event that is due. Every target of its action is resolved to a number."""

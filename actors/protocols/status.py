@@ -25,6 +25,8 @@ class Status(NamedTuple):
     """The number of instances that it knows to be decided, up to the first gap."""
     can_split_votes: bool = False
     """Whether several candidates may compete in one view, and one with an older log loses."""
+    is_successor: bool = False
+    """Whether it has started its view because the leader transferred the leadership to it."""
 
     @property
     def term(self) -> int:

@@ -80,7 +80,7 @@ class FaultInjector(Injector[bool]):
     def _track_leader(self) -> None:
         for host, status in self._system.statuses.items():
             if status.is_leader:
-                self._on_leads(host, status.view)
+                self._on_leads(host, status.view, is_successor=status.is_successor)
 
     # --- Actions ---
 

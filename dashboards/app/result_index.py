@@ -31,6 +31,7 @@ from experiments.results.atomic_files import link_out
 from experiments.results.progress_file import PROGRESS_FILE, STALE_AFTER_S, Progress
 from experiments.results.reproduction_files import SCORECARD
 from experiments.results.store import RUNS_FILE, ResultsError
+from experiments.suite.revisions import former_leaders
 from experiments.suite.run_config import NEW_SETTINGS, RunConfig
 
 DEPTH_MAX = 3
@@ -256,13 +257,16 @@ def _point_ids(folder: str, table: pd.DataFrame) -> list[str]:
     """Return the id of the point of each row in a table of runs or points.
 
     It does not depend on the path of the root, so that links work on other machines. Links of the
-    first release work, too: newer settings count only if they are not the default.
+    first release work, too: newer settings count only if they differ from their former value.
     """
-    default = {(key, getattr(RunConfig(), key)) for key in NEW_SETTINGS}
+    default = {key: getattr(RunConfig(), key) for key in NEW_SETTINGS}
     keys = [key for key in statistics.POINT if key not in NEW_SETTINGS]
     names = []
     for settings, newer in zip(rows_of(table, keys), rows_of(table, NEW_SETTINGS), strict=True):
-        added = [pair for pair in zip(NEW_SETTINGS, newer, strict=True) if pair not in default]
+        values = dict(zip(NEW_SETTINGS, newer, strict=True))
+        leaders = former_leaders(values["groups"], settings[keys.index("faults")])
+        former = default | {"group_leaders": leaders}
+        added = [(key, value) for key, value in values.items() if value != former[key]]
         names.append(repr((folder, settings, *added)))
     return [blake2b(name.encode(), digest_size=8).hexdigest() for name in names]
 

@@ -16,7 +16,7 @@ from experiments.results.limits import DELAYS
 from experiments.results.peaks import CHOSEN, as_asked
 from experiments.results.statistics import POINT
 from experiments.suite import AUTO, Suite
-from experiments.suite.revisions import options_today
+from experiments.suite.revisions import BALANCED_SINCE, options_today
 from experiments.suite.run_config import NAMES, config_of, has_peak
 
 
@@ -59,6 +59,7 @@ def _values(suite: Suite, case: str, *names: str) -> Mapping[str, Sequence[objec
     chosen = [CHOSEN, AUTO] if suite.peak else []
     several = {key: values for key, values in suite.axes.items() if key not in cases[case]}
     unset = {key: [value, *chosen] for key, value in defaults(*names).items()}
+    unset["group_leaders"] += ["sticky"] * (suite.revision < BALANCED_SINCE)
     values = unset | {key: [value] for key, value in given.items()} | several
     values |= {
         key: [*values[key], *chosen] for key in DELAYS if 0 in values[key]

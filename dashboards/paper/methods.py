@@ -21,7 +21,7 @@ from dashboards.paper import (
 )
 from dashboards.paper.message_sizes import with_message_sizes
 from dashboards.paper.references import Language, cite
-from dashboards.paper.wording import protocol_names
+from dashboards.paper.wording import for_each, protocol_names
 from dashboards.style import theme
 from dashboards.style.phrases import count, values
 from dashboards.style.setting_labels import defaults
@@ -32,6 +32,11 @@ from experiments.suite.revisions import RAFT_PROTOCOLS
 
 _KEY_SETTINGS = ("window", "batch_bytes_max")
 """Settings that readers need even if they have their default."""
+
+_LEADERS = {
+    "balanced": "the leadership of a group returned to its first host once that host was up again",
+    "sticky": "the leadership of a group stayed with the host that was elected",
+}
 
 _DESCRIBED = {
     *("protocol", "replicas", "case", "own_files", *_KEY_SETTINGS),
@@ -80,6 +85,8 @@ def _groups(runs: pd.DataFrame) -> Iterator[str]:
             "With groups, independent logs shared the hosts and split the keys by hash, and their "
             "leaders were spread over the hosts."
         )
+        hit = runs[(runs["groups"] != 1) & (runs["faults"] != "")]
+        yield from for_each(hit, ["group_leaders"], lambda e: _LEADERS[e["group_leaders"].iloc[0]])
 
 
 def _former_elections(runs: pd.DataFrame) -> Iterator[str]:

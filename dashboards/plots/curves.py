@@ -23,6 +23,7 @@ from experiments.results.statistics import POINT, aggregate_repeats, medians
 from experiments.results.statistics import varying_settings as varying_settings  # noqa: PLC0414
 from experiments.results.store import CONFIGURATION_COLUMNS
 from experiments.suite import SHOWN_CHOICES
+from experiments.suite.revisions import former_leaders
 from experiments.suite.run_config import NAMES
 
 PERCENTILES = {
@@ -114,7 +115,10 @@ def _named_by_variants(table: pd.DataFrame) -> Sequence[str]:
         return ()
     pairs = len({*rows_of(table, ["case", "protocol"])})
     is_same = pairs == table["case"].nunique() == table["protocol"].nunique()
-    return (*variants.SETTINGS, "case") if is_same else variants.SETTINGS
+    # In older results, `group_leaders` only follows from the groups and the faults.
+    leaders = rows_of(table, ["groups", "faults", "group_leaders"])
+    is_implied = all(former_leaders(groups, faults) == each for groups, faults, each in leaders)
+    return (*variants.SETTINGS, *["case"] * is_same, *["group_leaders"] * is_implied)
 
 
 def points_with(runs: pd.DataFrame, column: str) -> pd.DataFrame:

@@ -299,6 +299,16 @@ RULES: Mapping[str, Rule] = {
         lambda runs: (runs["faults"] == "") & (runs["leader_changes"] > 0),
         ("throughput", "latency"),
     ),
+    "uneven-leaders": Rule(
+        "At the end, one host led at least two groups more than another.",
+        "The hosts ended up leading {uneven_leaders} groups. The host with the most groups was "
+        "then saturated, and the throughput was {imbalance_loss_share:.0%} lower than at the start",
+        "Leaders return only to a host that is up again, and only with the default, "
+        "--set group_leaders=balanced.",
+        lambda runs: runs["uneven_leaders"] != "",
+        ("throughput",),
+        severity="note",
+    ),
     "rejected-connections": Rule(
         "More than 30 connections/s were rejected.",
         "Another program tried to connect {rejected_per_s:,.0f} times/s. Rejecting these "

@@ -94,7 +94,8 @@ _ALL = (
     Measure("recovery_s", "recovery", "s", "longest from a fault until the throughput was back; "
             "nan without faults or without recovery", brief="recovery s"),
     Measure("leader_changes", "leader changes", "count", "how often a replica became leader in the "
-            "measured window; lost elections do not count; nan without a log"),
+            "measured window, in any group, also by transfer; lost elections do not count; nan "
+            "without a log"),
     *(
         Measure(f"{column}_{whose}", f"{name} {host}", unit, meaning)
         for column, name, unit, meaning in _USAGE
@@ -123,6 +124,7 @@ DIAGNOSTICS = (
     "window_full_share", "window_start_s", "window_s", "linearizability_checked", "host_cores",
     "link_mbit_s", "cpu_cores_busiest_client_actor", "cpu_us_per_request_leader_host",
     "cpu_us_per_request_other_hosts", "batch_bytes_mean", "follower_lag_share",
+    "imbalance_loss_share",
 )  # fmt: skip
 """Further numbers of a run, by which it is judged."""
 

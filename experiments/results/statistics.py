@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 import numpy as np
 import pandas as pd
 
-from actors.faults.schedule import SKIPPED
+from actors.faults.schedule import BY_TRANSFER, SKIPPED
 from actors.protocols.clients import latency_histogram
 from actors.protocols.clients.regions import parse
 from actors.services.kv_filling import filling_requests, filling_share
@@ -276,7 +276,10 @@ def _leader_changes(config: RunConfig, counters: pd.DataFrame, events: pd.DataFr
     latest = counters[counters["leads"] > 0].groupby("time_s")["view"].max().cummax()
     sampled = in_window(latest[latest.diff() > 0].reset_index(), *span)
     # Samples miss a leader that lasts less than a bin. Only runs with faults have events.
-    return float(max(len(sampled), (in_window(events, *span)["event"] == "view").sum()))
+    recorded = (in_window(events, *span)["event"] == "view").sum()
+    # Only this count covers all groups. Real systems and users' own logs do not have it.
+    won = in_window(counters, *span).reindex(columns=["views_won"]).sum().item()
+    return float(max(len(sampled), recorded, won))
 
 
 def _follower_lag_share(config: RunConfig, hosts: pd.DataFrame, written_bytes: float) -> float:
@@ -311,7 +314,8 @@ def leaderless_s(events: pd.DataFrame) -> float:
     is_isolated = (events["event"] == "cut") & ~events["detail"].str.startswith("from ")
     is_loss = (events["event"].isin(["kill", "pause"]) | is_isolated) & (replica == leader)
     lost_s = events["time_s"].where(is_loss).ffill()
-    return float((events["time_s"] - lost_s)[is_view].groupby(lost_s).min().max())
+    is_failover = is_view & ~events["detail"].str.endswith(BY_TRANSFER)
+    return float((events["time_s"] - lost_s)[is_failover].groupby(lost_s).min().max())
 
 
 def recovery_s(replies: Floats, faults_s: Floats, arrival_rate_rps: float = 0.0) -> float:

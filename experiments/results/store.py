@@ -41,9 +41,11 @@ from experiments.results.statistics import PERCENTILES, is_valid, varying
 from experiments.results.table_files import digest, parse, read_file, reading
 from experiments.suite import Suite
 from experiments.suite.revisions import (
+    BALANCED_SINCE,
     RAFT_PROTOCOLS,
     REVISION,
     SUITE_DIGEST,
+    former_leaders,
     options_today,
     unless_stated,
 )
@@ -107,7 +109,7 @@ ADDED_COLUMNS = {
     **{key: getattr(RunConfig(), key) for key in ADDED_SETTINGS},
     **{key: math.nan for key in (*MEASURES, *DIAGNOSTICS) if key not in _IN_EVERY_TABLE},
     **dict.fromkeys(("checksums", "own_digests", "system_version"), ""),
-    **dict.fromkeys(("outage", "frequent_error", "undecided"), ""),
+    **dict.fromkeys(("outage", "frequent_error", "undecided", "uneven_leaders"), ""),
     "precision": 0.0,
     "revision": 0,
 }
@@ -189,6 +191,8 @@ def all_runs(folder: str | Path) -> pd.DataFrame:
     _check_columns(table, RUNS_COLUMNS, path)
     if not table["run_id"].str.fullmatch("[A-Za-z0-9_-]+").all():  # It becomes a file's name.
         raise ResultsError(f"{path}: invalid run_id")
+    former = [*map(former_leaders, table["groups"], table["faults"])]
+    table["group_leaders"] = table["group_leaders"].mask(table["revision"] < BALANCED_SINCE, former)
     presentations.load(folder)
     return with_limits(_in_normal_form(table))
 

@@ -21,6 +21,7 @@ from actors.systems.registry import known_version
 from experiments.errors import RunFailed
 from experiments.results import environment, health, limits, statistics, tables
 from experiments.results.capacity import capacity
+from experiments.results.group_leaders import imbalance
 from experiments.results.store import (
     CONFIGURATION_COLUMNS,
     FIRST_COLUMNS,
@@ -249,7 +250,8 @@ def _measured_columns(config: RunConfig, measured: RunResult) -> Row:
 
 
 def _limit_columns(config: RunConfig, measured: RunResult, facts: Row) -> Row:
-    found = limits.evidence(measured.measured_config(config), measured.tables["counters"], facts)
+    timed, tables = measured.measured_config(config), measured.tables
+    found = limits.evidence(timed, tables["counters"], facts) | imbalance(timed, tables, facts)
     return found | {"limited_by": measured.limited_by or limits.limited_by(facts | found)}
 
 

@@ -11,7 +11,7 @@ import msgspec
 import tomli_w
 from msgspec.structs import replace
 
-from experiments.suite.revisions import REVISION, with_defaults_of
+from experiments.suite.revisions import BALANCED_SINCE, REVISION, former_leaders, with_defaults_of
 from experiments.suite.run_config import (
     WINDOW_ERROR_MAX,
     RunConfig,
@@ -97,6 +97,9 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
                     config = replace(config, run_length="as_needed")
                 options = with_defaults_of(self.revision, config.protocol, config.protocol_options)
                 config = replace(config, protocol_options=options)
+                if self.revision < BALANCED_SINCE and "group_leaders" not in settings:
+                    leaders = former_leaders(config.groups, config.faults)
+                    config = replace(config, group_leaders=leaders)
                 own_files = digest_own_files(config)
                 yield replace(config, own_files=own_files), frozenset(settings)
 

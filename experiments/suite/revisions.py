@@ -2,10 +2,17 @@
 
 In revision 0, Raft's replicas took turns by default. With `elections=published` they also took
 turns, but refused candidates with older logs. That rule no longer exists.
+
+Up to revision 1, the leadership of a group stayed with the host that was elected after a fault.
 """
 
-REVISION = 1
+from actors.protocols.config import GroupLeaders
+
+REVISION = 2
 """Changes when equal settings describe another run. Stored runs and suites carry it."""
+
+BALANCED_SINCE = 2
+"""The first revision with `group_leaders`."""
 
 SUITE_DIGEST = "# digest of all lines above: "
 """Begins the last line of the suite in a result folder."""
@@ -44,6 +51,11 @@ ADDED_BY_SECOND_RELEASE = (
 RAFT_PROTOCOLS = ("raft", "pigraft", "sraft")
 FORMER_PUBLISHED = "elections=refusing_in_turn"
 _HELPED, _PUBLISHED = "elections=helped", "elections=published"
+
+
+def former_leaders(groups: int, faults: str) -> GroupLeaders:
+    """Return the `group_leaders` of a run up to revision 1. Ids and links omit this value."""
+    return "sticky" if groups != 1 and faults else "balanced"
 
 
 def unless_stated(suite_text: str) -> dict[str, int]:

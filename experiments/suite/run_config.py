@@ -34,6 +34,7 @@ from experiments.suite.revisions import (
     ADDED_BY_FIRST_RELEASE,
     ADDED_BY_SECOND_RELEASE,
     IN_EVERY_RESULT,
+    former_leaders,
     identifying_options,
 )
 from experiments.suite.system_conflicts import system_conflicts
@@ -152,7 +153,10 @@ SET_BY_PAXOSCOPE = ("own_files", "tuned", "peak_role")
 """Settings that identify a run, but that no user chooses."""
 
 ADDED_SETTINGS = tuple(key for key in RunConfig.__struct_fields__ if key not in IN_EVERY_RESULT)
-"""Settings that older results of the same format do not have. All their runs had the default."""
+"""Settings that older results of the same format do not have. Their runs had the default.
+
+The exception is `group_leaders`: see `former_leaders`.
+"""
 
 NEW_SETTINGS = tuple(
     key
@@ -192,11 +196,11 @@ def _named(key: str, name: str) -> Mapping[str, Value]:
 
 
 def identity(config: RunConfig) -> dict[str, object]:
-    """Return the settings that identify a run: all but `ADDED_SETTINGS` with their default.
+    """Return the settings that identify a run: all but `ADDED_SETTINGS` with their former value.
 
     A trace counts by its content, wherever it is.
     """
-    default = RunConfig()
+    default = RunConfig(group_leaders=former_leaders(config.groups, config.faults))
     options = identifying_options(config.protocol, config.protocol_options)
     return {
         key: value

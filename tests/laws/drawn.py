@@ -131,6 +131,8 @@ def brief(draw: Draw) -> Settings:
     ):
         if draw.chance(0.3) and is_possible(settings | extra):
             settings |= extra
+    if "groups" in settings:
+        settings["group_leaders"] = draw.choice(("balanced", "sticky"))
     return settings
 
 

@@ -41,8 +41,8 @@ class Consensus(Part):
         """The replica for which this leader has stopped proposing, so that it can take over."""
         self.first_of_view: Instance = 0
         """The first instance that this leader has not taken over from earlier views."""
-        self.views_started = 0
-        """Views that this replica has started."""
+        self.views_started = self.views_won = 0
+        """Views that this replica has started, and those in which it was elected."""
         self.retransmitter = Retransmitter[Instance](
             RETRANSMIT, config.retransmit_timeout_ms, self._peers, self._out
         )

@@ -91,6 +91,7 @@ class LeaderLog(Learner):
         self.reads = LocalReads(context, self._consensus, self._lease, self.log, executor)
         self._answers_reads = config.reads_from != "log"
         self._preferred_leader: PreferredLeader | None = None
+        self._transferred_view: View | None = None
         self._last_persisted_commit: Instance = 0
         self._handlers |= {
             Alive: self._on_alive,
@@ -261,6 +262,7 @@ class LeaderLog(Learner):
             is_recovering=self._recovery.in_progress,
             decided=self.log.first_undecided,
             can_split_votes=self.can_split_votes,
+            is_successor=consensus.view == self._transferred_view,
         )
 
     def gauges(self) -> dict[str, float]:
@@ -273,8 +275,9 @@ class LeaderLog(Learner):
         }
 
     def counts(self) -> dict[str, float]:
-        """Return the numbers of decisions, started views and transferred snapshots."""
-        return {**super().counts(), "views_begun": self._consensus.views_started}
+        """Return the numbers of decisions, started and won views, and transferred snapshots."""
+        begun, won = self._consensus.views_started, self._consensus.views_won
+        return {**super().counts(), "views_begun": begun, "views_won": won}
 
     # --- Events ---
 
@@ -317,6 +320,7 @@ class LeaderLog(Learner):
     def _on_timeout_now(self, sender: ReplicaId, message: TimeoutNow, now: float) -> None:
         if message.view == self.view and sender == self.leader_of(message.view):
             self.suspect_leader(now)
+            self._transferred_view = self.view if self.view > message.view else None
 
     def _on_lease(self, sender: ReplicaId, message: Lease, now: float) -> None:
         if message.view == self.view and self.is_leader:

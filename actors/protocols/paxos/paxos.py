@@ -113,6 +113,7 @@ class Paxos(Consensus):
         self._promises = None
         self.retransmitter.cancel(PHASE_1)
         self.is_leader = True
+        self.views_won += 1
         self._take_over(promises, now)
         self.first_of_view = self._next
 

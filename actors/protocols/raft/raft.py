@@ -179,6 +179,7 @@ class Raft(Consensus):
         The no-op commits the entries of earlier terms, which counting never does (section 8).
         """
         self.is_leader, self.knows_leader, self.votes = True, True, 0
+        self.views_won += 1
         for peer in self._peers:
             peer.next_index, peer.match_index = self._log.end, -1
             peer.is_probing, peer.awaited_index, peer.stalled = False, -1, None

@@ -22,6 +22,7 @@ from dashboards.plots.time_series.faults import (
     whole_panel,
 )
 from dashboards.style import theme
+from experiments.results.group_leaders import groups_led
 from experiments.results.limits import own_capacities
 from experiments.results.measures import THROUGHPUT
 from experiments.results.statistics import (
@@ -39,7 +40,6 @@ _LEGEND_PIXELS = 22
 """Height of the legend above a panel."""
 
 _MBIT = 8e-6
-_ROWS = 4
 
 _Floats = NDArray[np.float64]
 
@@ -80,8 +80,9 @@ def run_over_time(
     end_s = float(timeline["time_s"].max())
     of_clients = _client_panels(run, timeline, latency, counters)
     of_hosts = _host_panels(run, counters, end_s)
-    figure = two_columns(run_over_time.title, _ROWS, gap_pixels=44, spacing=0.14)
-    for row, pair in enumerate(zip(of_clients, of_hosts, strict=True), start=1):
+    pairs = [*zip(of_clients, of_hosts, strict=True), *_group_panels(run, counters)]
+    figure = two_columns(run_over_time.title, len(pairs), gap_pixels=44, spacing=0.14)
+    for row, pair in enumerate(pairs, start=1):
         for column, panel in enumerate(pair, start=1):
             _add_panel(figure, panel, row, column, end_s)
     whole_run = {"run_id": run["run_id"], "warmup_s": 0.0, "duration_s": end_s}
@@ -89,13 +90,13 @@ def run_over_time(
     figure.add_trace(event_markers(found, figure.layout.yaxis.range[1]), row=1, col=1)
     for text in event_texts(found, end_s, gap_pixels=_LEGEND_PIXELS):
         figure.add_annotation(text)
-    whole = map(whole_panel, range(1, 2 * _ROWS + 1))
+    whole = map(whole_panel, range(1, 2 * len(pairs) + 1))
     start_s, length_s = measured_window(run.to_dict())
     window_s = start_s, start_s + length_s
     # Added together, because Plotly takes quadratic time to add them one by one.
     figure.update_layout(shapes=list(phase_shapes(whole, window_s, end_s, found)))
     figure.update_xaxes(range=[0, end_s])
-    return figure.update_xaxes(title_text="Time since the clients started (s)", row=_ROWS)
+    return figure.update_xaxes(title_text="Time since the clients started (s)", row=len(pairs))
 
 
 # --- Panels -------------------------------------------------------------------------------------
@@ -191,6 +192,15 @@ def _host_panels(run: "pd.Series[Any]", counters: pd.DataFrame, end_s: float) ->
         for line in panel.lines:
             line.showlegend = False  # The first panel with lines has the legend for all.
     return panels
+
+
+def _group_panels(run: "pd.Series[Any]", counters: pd.DataFrame) -> Iterator[tuple[Panel, Panel]]:
+    """Yield a row with the groups that have a leader, and those of each host, if there are any."""
+    if run["groups"] != 1 and "leads" in counters:
+        led = groups_led(counters).rename(lambda number: number * BIN_S)
+        total = _dashed_lines(run, {"with a leader": led.sum(axis=1)})
+        by_host = _dashed_lines(run, {f"host {host}": led[host] for host in led})
+        yield Panel("Groups<br>(count)", "d", total), Panel("Groups led<br>(count)", "d", by_host)
 
 
 def _rates(

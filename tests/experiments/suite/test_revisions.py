@@ -1,15 +1,21 @@
-"""Stored runs of Raft keep the meaning that their options had."""
+"""Stored runs keep the meaning that their settings had."""
 
 import shutil
 from pathlib import Path
 
 import pandas as pd
+from msgspec.structs import replace
 
+from dashboards.app.result_index import _point_ids
+from dashboards.findings.last_suite import is_of_last_suite
+from dashboards.plots.curves import split_into_curves
 from experiments.results import store
+from experiments.runner.sweep import pending_runs
 from experiments.suite import load_suite
 from experiments.suite.expansion import expand, run_id_of
 from experiments.suite.revisions import FORMER_PUBLISHED, REVISION
 from tests import released
+from tests.laws import drawn
 
 FOLDER = Path(released.__file__).with_name("results-68e0449e")
 STORED = str(FOLDER / store.SUITE_FILE)
@@ -36,3 +42,27 @@ def test_older_runs_are_told_apart_from_newer_ones(tmp_path: Path) -> None:
     table.assign(revision=[0, 0, REVISION, REVISION]).to_parquet(folder / store.RUNS_FILE)
     options = [*store.all_runs(folder)["protocol_options"]]
     assert options == ["elections=helped", FORMER_PUBLISHED, "", "elections=published"]
+
+
+def test_older_runs_with_groups_and_faults_had_sticky_leaders(tmp_path: Path) -> None:
+    base = {"protocol": "raft", "network_delay_ms": 20, "clients": 3, "warmup_s": 0.2}
+    axes = {"groups": [1, 3], "faults": ["", "0.1 kill host 0"]}
+    suite, _ = drawn.stored(
+        tmp_path, base | {"duration_s": 3, "cooldown_s": 0.3}, axes=axes, name="older", revision=1
+    )
+    path = tmp_path / store.RUNS_FILE
+    pd.read_parquet(path).drop(columns="group_leaders").assign(revision=1).to_parquet(path)
+
+    runs = store.runs(tmp_path).sort_values(["groups", "faults"])
+    assert [*runs["group_leaders"]] == ["balanced", "balanced", "balanced", "sticky"]
+    # As release 0.2.0 has computed them.
+    assert [*runs["run_id"]] == ["4288fe28e23c", "6cffdb5e0218", "0a30a3c09836", "95faa297ebe6"]
+    links = ["751981cad9469efc", "4be04bb3fbe177e2", "49fd99cec3eb56e2", "fb103a61dbaf7ba2"]
+    assert _point_ids("older", runs) == links
+    assert not {links[-1]} & {*_point_ids("older", runs.assign(group_leaders="balanced"))}
+    assert len({curve.rank for curve in split_into_curves(runs)}) == 2, "only the faults differ"
+    assert is_of_last_suite(runs, tmp_path).all()
+    with store.ResultsWriter(tmp_path, suite) as writer:
+        assert pending_runs(suite, writer) == []
+        (again,) = pending_runs(replace(suite, revision=REVISION), writer)
+    assert (again.config.groups, again.config.group_leaders) == (3, "balanced")
