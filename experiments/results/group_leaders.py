@@ -38,7 +38,8 @@ def imbalance(config: RunConfig, tables: Tables, run: Mapping[str, Any]) -> dict
     if min(fault_s - config.warmup_s, end_s - since_s) >= 1:
         spans = (config.warmup_s, fault_s - config.warmup_s), (since_s, end_s - since_s)
         before, after = (replies_by_bin(tables["timeline"], *span).mean() for span in spans)
-        used = usage_by_host(counters, *spans[1]).set_index("host").loc[last.idxmax()]
+        hosts = usage_by_host(counters, *spans[1])
+        used = hosts[hosts["host"] == last.idxmax()].iloc[0]
         is_saturated = any(used[key] >= SATURATED_SHARE * at for key, at in capacities(run).items())
         if is_saturated and after < RECOVERED_SHARE * before:
             found["imbalance_loss_share"] = 1 - after / before
