@@ -28,6 +28,8 @@ class Lesson(NamedTuple):
     """What changes in its script if a reader chooses that many hosts."""
     added: tuple[str, ...] = ()
     """The settings of its script that released links lack, and must not get."""
+    renumbered: Mapping[str, Mapping[str, Any]] = {}
+    """For a `lose` of released links whose messages have changed: the settings of the same play."""
 
 
 _JPAXOS = {"protocols": "jpaxos"}
@@ -62,16 +64,21 @@ _THREE_BALLOTS = (
 )
 
 _FIGURE_8 = (
-    # (a) Host 0 leads term 2, and its entry reaches only host 1.
-    "6.5ms suspect replica 0",
+    # (a) Host 0 leads term 2, and its entry A reaches only host 1.
+    "0.5ms suspect replica 0",
     *(f"9ms cut host 0 from host {host}" for host in (2, 3, 4)),
     # (b) It crashes. Host 4 wins term 3, and its entry reaches nobody.
     "11ms kill host 0; 12ms heal; 13ms suspect replica 4; 15.5ms cut host 4; 17ms kill host 4",
-    # (c) Host 0 returns and wins term 4. Its old entry reaches host 2, and `lose` drops the rest.
-    "18ms heal; 18ms restart host 0; 28ms suspect replica 0",
-    # (d) It crashes again. Host 4 returns and wins term 5.
-    "34ms kill host 0; 34ms restart host 4; 38ms suspect replica 4",
+    # (c) Host 0 returns and wins term 4. It repairs the log of host 2, one entry at a time.
+    "18ms heal; 18ms restart host 0; 28ms suspect replica 0; 30.5ms cut host 0 from host 3",
 )
+
+
+def _figure_8(*faults: str) -> dict[str, Any]:
+    """Return the script of figure 8 of the Raft paper, with the faults of one of its two ends."""
+    script = {**_RAFT, "hosts": 5, "leader": 1, "requests": "8.5ms host 0", "small_repairs": True}
+    return {**script, "duration_ms": 50, "faults": "; ".join((*_FIGURE_8, *faults))}
+
 
 _PAXOS_LESSONS = (
     Lesson(
@@ -186,6 +193,20 @@ _RAFT_LESSONS = (
         },
     ),
     Lesson(
+        "log-repair",
+        "Log repair",
+        "How does a leader repair the log of a follower?",
+        "Each AppendEntries names the entry before its own. A follower that lacks it rejects the "
+        "message, and the leader lowers its nextIndex until the logs match. Watch host 0.",
+        {
+            **_RAFT,
+            "duration_ms": 30,
+            "faults": "0.5ms cut host 0; 2ms kill host 0; 3ms suspect replica 1; 16ms heal; "
+            "16ms restart host 0; 18ms suspect replica 2",
+            "requests": "0ms host 0, 11ms host 1",
+        },
+    ),
+    Lesson(
         "raft",
         "Raft and Paxos",
         "What does a new leader do with old entries?",
@@ -202,15 +223,28 @@ _RAFT_LESSONS = (
         "figure-8",
         "Figure 8",
         "Is an entry safe once a majority stores it?",
-        "Not if it is of an earlier term. This is figure 8 of the Raft paper, (a) to (d), with its "
-        "terms and indexes; S1 to S5 are hosts 0 to 4. Watch index 2.",
-        {
-            **_RAFT,
-            **_ONE_REQUEST,
-            "duration_ms": 50,
-            "faults": "; ".join(_FIGURE_8),
-            "lose": "raft 325, raft 327, raft 328, raft 329",
+        "Not if it is of an earlier term. This is figure 8 of the Raft paper, (a) to (d); S1 to S5 "
+        "are hosts 0 to 4. Watch A at index 2. Unlike in the paper, index 1 is of term 2.",
+        _figure_8(
+            "30.5ms cut host 0 from host 1",
+            # (d) Host 0 crashes before its own entry has spread. Host 4 returns and wins term 5.
+            "33.5ms kill host 0; 34ms restart host 4; 38ms suspect replica 4",
+        ),
+        added=("requests", "small_repairs"),
+        renumbered={
+            "raft 325, raft 327, raft 328, raft 329": {
+                "lose": "raft 329, raft 331",
+                "small_repairs": True,
+            }
         },
+    ),
+    Lesson(
+        "figure-8e",
+        "Figure 8, the other end",
+        "When is an entry of an earlier term safe?",
+        "Once a majority stores a later entry of the leader's own term. This is (e) of figure 8: "
+        "host 0 crashes a little later. Can host 4 still win, and overwrite A?",
+        _figure_8("35.5ms kill host 0; 37ms restart host 4; 47ms suspect replica 4"),
     ),
 )
 

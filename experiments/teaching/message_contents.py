@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from string import ascii_uppercase
 
 from actors.protocols.log.consensus import NO_OP
-from actors.protocols.messages import Accepted, Append, Message, Propose
-from actors.protocols.raft.entries import value_of, view_of
+from actors.protocols.messages import Accepted, AppendEntries, Message, Propose
+from actors.protocols.raft.entries import term_of, value_of
 from actors.protocols.request_batch import EMPTY
 from actors.protocols.types import Instance, View
 from actors.simulation.recording import LearnedInstance, OpenInstance, Recording, ReplicaState
@@ -21,7 +21,8 @@ NO_OP_NAME = "no-op"
 FIELD_LENGTH_MAX = 80
 
 _INSTANCES = {"instance", "first", "last", "undecided", "executed", "end", "next", "awaited"}
-_VIEWS = {"view", "last_view", "previous_view"}
+_INSTANCES |= {"prev_log_index", "last_log_index", "match_index", "conflict_index"}
+_INSTANCES |= {"leader_commit", "commit_index"}
 _FOR_CLIENTS = {"requests", "replies"}
 """These fields are no values of the log, but one may become a value as it is."""
 
@@ -110,31 +111,33 @@ class Contents:
         naming = self._naming
         for name in message.__struct_fields__:
             field = getattr(message, name)
-            if isinstance(field, Propose):
+            if isinstance(field, Propose | AppendEntries):
                 yield from self._fields(field)
             elif type(field) is int and name in _INSTANCES:
                 yield name, naming.instance(field)
             elif type(field) is int:
-                yield name, naming.view(field) if name in _VIEWS else field
+                yield name, naming.view(field) if name == "view" else field
             elif name in _FOR_CLIENTS and isinstance(field, bytes) and not naming.has_named(field):
                 yield name, f"{len(field):,} bytes"
             else:
-                is_entry = naming.is_raft and name in ("value", "values", "accepted")
+                is_entry = naming.is_raft and name in ("entries", "values")
                 text = self._text(field, is_entry=is_entry)
                 is_long = len(text) > FIELD_LENGTH_MAX
                 yield name, f"{text[:FIELD_LENGTH_MAX]}…" if is_long else text
-        if isinstance(message, Append):
-            yield "entry_term", naming.view(view_of(message.value))
+        if isinstance(message, AppendEntries):  # The picture shows its last entry.
+            yield "instance", naming.instance(message.instance)
+            yield "value", naming.value(value_of(message.value)) if message.entries else ""
+            yield "entry_term", term_of(message.value)
 
     def _text(self, field: object, *, is_entry: bool) -> str:
         naming = self._naming
         match field:
             case bytes():
-                return naming.value(value_of(field) if is_entry else field)
+                name = naming.value(value_of(field) if is_entry else field)
+                return f"{name} of term {term_of(field)}" if is_entry else name
             case Accepted(instance, view, value):
-                where = f"in instance {naming.instance(instance)}"
-                when = f"with {'term' if naming.is_raft else 'ballot'} {naming.view(view)}"
-                return f"{self._text(value, is_entry=is_entry)} {where} {when}"
+                where = f"in instance {naming.instance(instance)} with ballot {naming.view(view)}"
+                return f"{naming.value(value)} {where}"
             case list() | tuple():
                 shown = field[:FIELD_LENGTH_MAX]
                 return ", ".join(self._text(each, is_entry=is_entry) for each in shown) or "none"

@@ -64,7 +64,7 @@ _ORDER = ("faults", "arrivals", "states", "timers", "sends", "refusals", "replie
 _EFFECTS = {"view", "recovered"}
 """These stand among the faults, but are their effects."""
 
-_FOLLOWED = {"Requests", "PreVote", "PrepareOk"}
+_FOLLOWED = {"Requests", "PreVote", "PrepareOk", "VoteGranted", "AppendEntries", "AppendRejected"}
 """The messages that change a scene, or are narrated."""
 
 
@@ -82,7 +82,7 @@ def _events(play: Mapping[str, Any]) -> list[Event]:
         is_new = kind in untold and arrived is not None
         if is_new or kind in followed or place in refused:
             fields = dict(zip(play["kinds"][kind][0], play["contents"][row], strict=False))
-            view = fields.get("view", 0)
+            view = fields["view"] if "view" in fields else fields.get("term", 0)
             message = Sent(host_of(sender), host_of(receiver), kind, view, fields, arrived)
             if is_new or kind in followed:
                 events.append((sent, "sends", message))
@@ -182,6 +182,8 @@ class _Narrator(Topic):
             yield from self._elections.on_state(host, before)
             if self._in_detail and state.is_leader and before.is_leader:
                 yield from self._values.proposed(host, opened)
+            if state.is_leader and "repeated" in self.templates:
+                yield from self._values.repeated(host, opened)
             yield from self._values.learned(host)
             for instance, old in opened.items():
                 new = scene.logs[host].get(instance, old)
@@ -196,10 +198,13 @@ class _Narrator(Topic):
                 yield self._own_message(message)
             elif message.kind == "Requests":
                 self.scene.clients_at = message.receiver
-            elif message.kind == "PrepareOk":
+                if message.fields["are_copies"] == "yes":
+                    self._values.resent.add(message.fields["requests"])
+            elif message.kind == "VoteGranted":
                 self.scene.votes[message.sender, message.view] = message.receiver
-            elif self.scene.is_raft:
+            elif message.kind == "PreVote":
                 yield from self._elections.on_pre_vote(message)
+        yield from self._elections.on_retries(messages)
 
     def _own_message(self, message: Sent) -> Claim:
         """Describe the first message of a type that has a `caption`."""

@@ -22,6 +22,7 @@ from actors.protocols.clients.latency_histogram import LatencyTimeline
 from actors.protocols.config import AcceptTo, WorkloadConfig
 from actors.protocols.messages import Redirect
 from actors.protocols.quorums import Quorums
+from actors.protocols.raft.entries import TERM_BYTES
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import NodeId, describe_error
 from actors.simulation.fault_injector import FaultInjector
@@ -75,6 +76,8 @@ class Script(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     """The host that leads at first."""
     accept_to: AcceptTo = "all"
     """Who gets the votes. The picture is easier to follow if only the leader does."""
+    small_repairs: bool = False
+    """Whether a message to a lagging host carries one entry, instead of up to 256 KiB."""
     duration_ms: Annotated[float, Meta(ge=1, le=500)] = 60.0
     first_ms: Annotated[float, Meta(ge=0)] = 0.0
     """Return only so much of the play, without a verdict, because that is faster; 0 = all."""
@@ -317,7 +320,13 @@ def _config(protocol: str, script: Script) -> WorkloadConfig:
         "crash_model": PROTOCOLS.find(protocol).strongest_crash_model,
         "seed": script.seed,
     }
-    return msgspec.convert(settings, WorkloadConfig)
+    return msgspec.convert(settings, _SmallRepairs if script.small_repairs else WorkloadConfig)
+
+
+class _SmallRepairs(WorkloadConfig, frozen=True):
+    """Figure 8 of Raft needs an old entry to arrive without the later ones. A run's are large."""
+
+    response_bytes_max = TERM_BYTES  # Every entry has so many.
 
 
 def _late_s(protocol: str, script: Script) -> dict[int, float]:

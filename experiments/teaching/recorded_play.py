@@ -16,17 +16,20 @@
 """
 
 from bisect import bisect_left
+from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from actors.protocols.messages import (
     Accept,
+    AppendEntries,
+    AppendRejected,
     Prepare,
-    PrepareOk,
     PreVote,
     PreVoteOk,
     Propose,
     RequestVote,
+    VoteRefused,
 )
 from actors.protocols.types import NodeId, ReplicaId, View
 from actors.simulation.recording import MessageRecord, Recording, ReplicaState, StateChange
@@ -84,6 +87,7 @@ def cut_out(
         ),
     ]
     messages, contents = recording.messages[start.messages : end.messages], Contents(naming)
+    refused = (_refused_in_raft if recording.is_raft else _refused_in_paxos)(recording)
     answered = max(
         (each for time_s, each in recording.completed if time_s <= start.time_s), default=0
     )
@@ -93,7 +97,9 @@ def cut_out(
         "messages": [_row(record, ms, contents) for record in messages],
         "kinds": contents.kinds,
         "contents": contents.rows,
-        "refused": [start.messages + each for each in _refused(recording, messages, end.time_s)],
+        "refused": sorted(
+            each for each, at_s in refused if each >= start.messages and at_s <= end.time_s
+        ),
         "states": states,
         "timers": [
             (max(BEFORE_MS, ms(time_s)), host, expires_s and ms(expires_s))
@@ -168,39 +174,49 @@ def _end(address: NodeId) -> str:
 # --- Rejected messages --------------------------------------------------------------------------
 
 
-def _refused(
-    recording: Recording, messages: Sequence[MessageRecord], end_s: float
-) -> Iterator[int]:
-    """Yield the places of the messages whose receivers have rejected them."""
+def _refused_in_raft(recording: Recording) -> Iterator[tuple[int, float]]:
+    """Yield the number and the arrival of each rejected request. A pre-vote gets no refusal."""
+    records = recording.messages
+    granted = {
+        (each.sender, each.receiver, each.message.term)
+        for each in records
+        if isinstance(each.message, PreVoteOk)
+    }
+    asked: dict[tuple[Any, ...], list[tuple[float, int]]] = defaultdict(list)
+    for number, record in enumerate(records):
+        message, sender, receiver = _proposal(record), record.sender, record.receiver
+        index = getattr(message, "prev_log_index", None)
+        if isinstance(message, AppendRejected | VoteRefused):
+            requests = asked[receiver.number, sender, index]
+            if arrived := [each for each in requests if each[0] <= record.sent_s]:
+                requests.remove(latest := max(arrived))
+                yield latest[1], latest[0]
+        elif record.arrived_s is None:
+            continue
+        elif isinstance(message, AppendEntries | RequestVote):
+            asker = getattr(message, "leader_id", sender.number)
+            asked[asker, receiver, index].append((record.arrived_s, number))
+        elif isinstance(message, PreVote) and (receiver, sender, message.term) not in granted:
+            yield number, record.arrived_s
+
+
+def _refused_in_paxos(recording: Recording) -> Iterator[tuple[int, float]]:
+    """Yield the number and the arrival of each request of a past ballot. Paxos ignores these."""
     views = _views(recording)
     voted_at = {
         _vote(each, each.sender): each.sent_s
         for each in recording.messages
         if isinstance(each.message, Accept)
     }
-    granted = {
-        (_GRANTS[type(each.message)], each.sender, each.message.view)
-        for each in recording.messages
-        if isinstance(each.message, PrepareOk | PreVoteOk)
-    }
-    for place, record in enumerate(messages):
+    for number, record in enumerate(recording.messages):
         message, arrived_s = _proposal(record), record.arrived_s
-        if arrived_s is None or arrived_s > end_s:
-            continue
-        if isinstance(message, RequestVote | PreVote):
-            if (type(message), record.receiver, message.view) not in granted:
-                yield place
-        elif isinstance(message, Prepare | Propose):
+        if arrived_s is not None and isinstance(message, Prepare | Propose):
             times, joined = views[record.receiver.number]
             before = bisect_left(times, arrived_s)
             is_stale = before > 0 and message.view // recording.views_per_term < joined[before - 1]
             # A wrong protocol may vote all the same, and its disk may delay that vote.
             if is_stale and voted_at.get(_vote(record, record.receiver), -1.0) < arrived_s:
-                yield place
-
-
-_GRANTS: dict[type, type] = {PrepareOk: RequestVote, PreVoteOk: PreVote}
-"""What each answer grants in Raft. Refusals are not sent."""
+                yield number, arrived_s
 
 
 def _views(recording: Recording) -> dict[ReplicaId, tuple[list[float], list[View]]]:

@@ -173,12 +173,13 @@ class _Picture:
                 fields = dict(
                     zip(self.play["kinds"][kind][0], self.play["contents"][row], strict=True)
                 )
+                fields.setdefault("view", fields.get("term"))
                 is_here = arrived is not None and arrived <= self.now
                 found.append(SimpleNamespace(**its, **fields, is_here=is_here))
         return found
 
     def promisers(self, host: int, view: int) -> int:
-        promises = self.sent("PrepareOk", receiver=host)
+        promises = self.sent("PrepareOk", "VoteGranted", receiver=host)
         return len(
             {host} | {each.sender for each in promises if each.view == view and each.is_here}
         )
@@ -245,7 +246,7 @@ def _is_stale(p: _Picture, c: Any, *kinds: str) -> bool:
 
 
 def _has_voted(p: _Picture, c: Any) -> bool:
-    votes = {each.sender for each in p.sent("PrepareOk", receiver=c.host) if each.view == c.view}
+    votes = {each.sender for each in p.sent("VoteGranted", receiver=c.host) if each.view == c.view}
     own = {each.sender for each in p.sent("RequestVote", sender=c.host) if each.view == c.view}
     return c.host != c.other and p.are_in(c.hosts, c.view) and c.hosts <= votes | own
 
@@ -284,6 +285,27 @@ def _was_replaced(p: _Picture, c: Any) -> bool:
     )
     has_new = all(p.logs[host][c.instance][place] == new for host in c.hosts)
     return has_new and not p.quorum_accepted(c.instance, **old)
+
+
+def _lacks_previous_entry(p: _Picture, c: Any) -> bool:
+    rejections = p.sent("AppendRejected", receiver=c.other)
+    senders = {each.sender for each in rejections if each.prev_log_index == c.instance}
+    terms = {p.logs[host].get(c.instance, [None])[0] for host in c.hosts}
+    return c.hosts <= senders and c.other_view not in terms
+
+
+def _has_backed_up(p: _Picture, c: Any) -> bool:
+    rejections = [each for each in p.sent("AppendRejected", receiver=c.host) if each.is_here]
+    retries = p.sent("AppendEntries", sender=c.host)
+    senders = {each.sender for each in rejections if each.prev_log_index >= c.instance}
+    receivers = {each.receiver for each in retries if each.prev_log_index == c.instance - 1}
+    return bool(c.hosts <= senders & receivers)
+
+
+def _is_repeated(p: _Picture, c: Any) -> bool:
+    places = [{at for at, (_, value) in log.items() if value == c.value} for log in p.logs.values()]
+    was_resent = sum(each.requests == c.value for each in p.sent("Requests")) > 1
+    return was_resent and any({c.other_instance, c.instance} <= each for each in places)
 
 
 def _is_uncommitted(p: _Picture, c: Any) -> bool:
@@ -391,7 +413,7 @@ _TRUTHS: dict[str, Callable[[_Picture, Any], object]] = {
     "deposed": lambda p, c: p.are_in({c.host}, c.view) and not p.leads(c.host),
     "resigned": lambda p, c: not p.leads(c.host),
     "stale_proposal": lambda p, c: _is_stale(
-        p, c, "Propose", "Append", "Relay", "RelayEntry", "RelayedPropose", "RelayedAppend"
+        p, c, "Propose", "AppendEntries", "Relay", "RelayEntry", "RelayedPropose", "RelayedAppend"
     ),
     "stale_campaign": lambda p, c: _is_stale(p, c, "Prepare", "RequestVote"),
     "voted": _has_voted,
@@ -413,6 +435,9 @@ _TRUTHS: dict[str, Callable[[_Picture, Any], object]] = {
     "unlearned": _is_unlearned,
     "learned": lambda p, c: p.knows(c.host, c.instance) and p.quorum_accepted(c.instance),
     "uncommitted": _is_uncommitted,
+    "mismatch": _lacks_previous_entry,
+    "backs_up": _has_backed_up,
+    "repeated": _is_repeated,
     "replaced": _was_replaced,
 }
 """For each sentence, whether a picture bears out its fields."""

@@ -5,7 +5,10 @@ import { label } from "./host.js";
 import { bytes, describe, named } from "./words.js";
 
 const LARGE_BYTES = 300; // Larger messages carry requests, others ids and votes.
-const ELECTION = new Set(["Prepare", "PrepareOk", "RequestVote", "PreVote", "PreVoteOk"]);
+const ELECTION = new Set([
+    ...["Prepare", "PrepareOk", "PreVote", "PreVoteOk"],
+    ...["RequestVote", "VoteGranted", "VoteRefused", "VoteWithEntries"],
+]);
 
 // The name and the phase of each message in "Paxos Made Simple", and in the Raft paper.
 const PAXOS = {
@@ -18,9 +21,14 @@ const RAFT = {
     PreVote: ["PreVote", "before an election"],
     PreVoteOk: ["pre-vote granted", "before an election"],
     RequestVote: ["RequestVote", "leader election"],
-    PrepareOk: ["vote granted", "leader election"],
-    Append: ["AppendEntries", "log replication"],
-    Accept: ["AppendEntries succeeded", "log replication"],
+    VoteGranted: ["vote granted", "leader election"],
+    VoteRefused: ["vote refused", "leader election"],
+    VoteWithEntries: ["vote granted", "leader election"],
+    AppendEntries: ["AppendEntries", "log replication"],
+    AppendOk: ["AppendEntries succeeded", "log replication"],
+    AppendRejected: ["AppendEntries failed", "log replication"],
+    Accept: ["AppendEntries succeeded", "log replication"], // Through a relay.
+    TimeoutNow: ["TimeoutNow", "leadership transfer"],
 };
 const BOTH = {
     Alive: ["heartbeat", "failure detection"],
@@ -44,19 +52,20 @@ const PAXOS_FIELDS = {
 const RAFT_FIELDS = {
     view: "term",
     instance: "index",
-    value: "entry",
-    entry_term: "term of the entry",
-    previous_view: "prevLogTerm",
-    last_view: "lastLogTerm",
-    end: last("lastLogIndex"),
+    leader_id: "leaderId",
+    prev_log_index: "prevLogIndex",
+    prev_log_term: "prevLogTerm",
+    leader_commit: "leaderCommit",
+    match_index: "matchIndex",
+    conflict_index: "conflictIndex",
+    last_log_index: "lastLogIndex",
+    last_log_term: "lastLogTerm",
+    commit_index: "commitIndex",
+    is_forced: "forced",
     undecided: last("commitIndex"),
     executed: last("lastApplied"),
 };
-const RAFT_FIELDS_OF = {
-    RequestVote: { first: null },
-    PrepareOk: { undecided: null, accepted: null },
-    Append: { undecided: last("leaderCommit") },
-};
+const LAST_ENTRY = { instance: null, value: null, entry_term: null }; // For the mark, not on the wire.
 
 export class Mark {
     constructor(play, onClick) {
@@ -107,8 +116,8 @@ export function card(message, play) {
     );
 }
 
-function fieldsOf({ kind, fields }, play) {
-    const ofPaper = play.is_raft ? { ...RAFT_FIELDS, ...RAFT_FIELDS_OF[kind] } : PAXOS_FIELDS;
+function fieldsOf({ fields }, play) {
+    const ofPaper = play.is_raft ? { ...RAFT_FIELDS, ...("entry_term" in fields && LAST_ENTRY) } : PAXOS_FIELDS;
     const names = play.has_ballots ? { ...SHARED_FIELDS, ...ofPaper } : SHARED_FIELDS;
     return Object.entries(fields)
         .filter(([field]) => names[field] !== null)

@@ -17,7 +17,7 @@ export class Play {
         this.ordersIds = "BatchPayload" in content.kinds;
         this.captions = [...content.story, ...content.updates].sort(([one], [other]) => one - other);
         this.chosen = new Map(content.chosen.map(([at, instance, view, value]) => [instance, { at, view, value }]));
-        this.ballots = this.messages.filter(({ kind }) => kind === "PrepareOk" || kind === "RequestVote");
+        this.ballots = this.messages.filter(({ kind }) => ["RequestVote", "VoteGranted", "VoteWithEntries"].includes(kind));
         this.longestTimeout = content.timers.reduce((most, [at, , expires]) => Math.max(most, (expires ?? at) - at), 1);
         this.replayed = { time: Infinity };
     }
@@ -170,7 +170,7 @@ function readMessage(row, number, isRefused, { kinds, contents }) {
         size,
         fields,
         instance: fields.instance ?? null,
-        view: fields.view ?? null,
+        view: fields.view ?? fields.term ?? null,
         sent,
         left: leaves,
         arrived: arrives,

@@ -31,7 +31,8 @@ function scriptOf(lesson, hosts) {
 // Return the script of a link to a lesson. The lesson supplies the settings that the link omits.
 export function linkedScript(lesson, settings) {
     if (settings.lose || settings.delay) {
-        return settings; // Numbers of messages depend on all settings, so the link has them all.
+        // Numbers of messages depend on all settings, so the link has them all.
+        return { ...settings, ...lesson.renumbered[settings.lose] };
     }
     // A link with a duration repeats the script of its lesson, as that was at the time.
     const added = settings.duration_ms ? lesson.added : [];

@@ -25,6 +25,16 @@ export function terms(play) {
 
 const value = (m, play) => (m.value === "no-op" ? "a no-op" : `${m.value}${play.ordersIds ? " (only batch ids)" : ""}`);
 
+// Return what an AppendEntries carries.
+function entries(m, play) {
+    if (m.instance > m.prev_log_index + 1) {
+        return `entries ${m.prev_log_index + 1} to ${m.instance}`;
+    }
+    return m.value ? `${value(m, play)} as entry ${m.instance}` : "no entries";
+}
+
+const votes = (m) => `${m.from} ${m.are("votes", "vote")} for ${m.to} in term ${m.term}.`;
+
 const relays = (m, play) => `${m.from} sends ${value(m, play)} to ${m.to}, to be relayed: ${m.bytes}.`;
 
 const relayed = (m, play) => `${m.from} relays ${value(m, play)} to ${m.to}.`;
@@ -36,7 +46,9 @@ const SENTENCES = {
     BatchAck: (m) => `${m.from} ${m.are("acknowledges", "acknowledge")} the batch to ${m.to}.`,
     BatchStatus: (m) => `${m.from} ${m.are("reports", "report")} to ${m.to} which replicas store the batch.`,
     Propose: (m, play) => `Phase 2a: ${m.from} proposes ${value(m, play)} in instance ${m.instance} with ballot ${m.view} to ${m.to}, ${m.bytes}.`,
-    Append: (m, play) => `AppendEntries: ${m.from} sends ${value(m, play)} as entry ${m.instance} to ${m.to}, ${m.bytes}.`,
+    AppendEntries: (m, play) => `AppendEntries: ${m.from} sends ${entries(m, play)} to ${m.to}, ${m.bytes}.`,
+    AppendOk: (m) => `${m.from} ${m.are("acknowledges", "acknowledge")} entry ${m.match_index}.`,
+    AppendRejected: (m) => `${m.from} ${m.are("answers", "answer")} ${m.to} that AppendEntries has failed.`,
     Relay: relays,
     RelayEntry: relays,
     RelayedPropose: relayed,
@@ -51,14 +63,16 @@ const SENTENCES = {
     Decision: (m) => `${m.from} sends the chosen value of instance ${m.instance} to ${m.to}.`,
     Replies: (m) => `${m.from} ${m.are("has", "have")} executed the requests and ${m.are("replies", "reply")} to the clients.`,
     Prepare: (m) => `Phase 1a: ${m.from} sends Prepare with ballot ${m.view} to ${m.to}.`,
-    PreVote: (m) => `${m.from} has timed out, and asks ${m.to} for pre-votes for term ${m.view}.`,
-    PreVoteOk: (m) => `${m.from} ${m.are("grants", "grant")} ${m.to} a pre-vote for term ${m.view}.`,
-    RequestVote: (m) => `${m.from} sends RequestVote for term ${m.view} to ${m.to}.`,
-    PrepareOk: (m, play) =>
-        play.is_raft
-            ? `${m.from} ${m.are("votes", "vote")} for ${m.to} in term ${m.view}.`
-            : `Phase 1b: ${m.from} ${m.are("promises", "promise")} ballot ${m.view} to ${m.to}` +
-              (m.accepted === "none" ? "." : `, and ${m.are("reports", "report")} ${m.accepted}.`),
+    PreVote: (m) => `${m.from} has timed out, and asks ${m.to} for pre-votes for term ${m.term}.`,
+    PreVoteOk: (m) => `${m.from} ${m.are("grants", "grant")} ${m.to} a pre-vote for term ${m.term}.`,
+    RequestVote: (m) => `${m.from} sends RequestVote for term ${m.term} to ${m.to}.`,
+    VoteGranted: votes,
+    VoteWithEntries: votes,
+    VoteRefused: (m) => `${m.from} ${m.are("refuses", "refuse")} to vote for ${m.to}.`,
+    TimeoutNow: (m) => `${m.from} hands its leadership over to ${m.to}.`,
+    PrepareOk: (m) =>
+        `Phase 1b: ${m.from} ${m.are("promises", "promise")} ballot ${m.view} to ${m.to}` +
+        (m.accepted === "none" ? "." : `, and ${m.are("reports", "report")} ${m.accepted}.`),
     CatchUpQuery: (m) => `${m.from} ${m.are("lags", "lag")} behind and ${m.are("asks", "ask")} ${m.to} for missed decisions.`,
     CatchUpResponse: (m) => `${m.from} ${m.are("sends", "send")} missed decisions to ${m.to}.`,
     Probe: (m) => `${m.from} has no answer yet, and probes the link to ${m.to}.`,
@@ -70,13 +84,14 @@ const SENTENCES = {
 const SHARED = new Set([
     ...["BatchPayload", "BatchAck", "BatchStatus", "Accept", "Votes", "PrepareOk"],
     ...["PreVoteOk", "Replies", "CatchUpQuery", "CatchUpResponse", "ProbeReply"],
+    ...["AppendOk", "AppendRejected", "VoteGranted", "VoteRefused", "VoteWithEntries"],
 ]);
 
 // Describe the messages in transit that left their hosts last. Messages of the same kind share a sentence.
 // Those whose sentences go beyond so many `letters` are only counted.
 export function describeLatest(play, time, letters) {
     const alike = ({ kind, instance, view, size, sender, fields }) =>
-        [kind, instance, view, fields.accepted, SHARED.has(kind) || sender.host, kind === "BatchPayload" && bytes(size)].join();
+        [kind, instance, view, fields.accepted, fields.prev_log_index, fields.match_index, SHARED.has(kind) || sender.host, kind === "BatchPayload" && bytes(size)].join();
     let [text, untold] = ["", 0];
     for (const messages of Map.groupBy(play.latest(time), alike).values()) {
         const longer = `${text} ${describe(messages, play)}`.trim();

@@ -1,4 +1,4 @@
-"""Says why a host campaigns, why others refuse it or an old leader, and what a winner finds."""
+"""Says why a host campaigns, why others refuse it or a leader, and what a winner finds."""
 
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
@@ -8,7 +8,7 @@ from typing import Any
 
 from actors.protocols.log.peers import EARLY_S
 from actors.protocols.quorums import bits
-from actors.protocols.types import ReplicaId, View, leader_of
+from actors.protocols.types import Instance, ReplicaId, View, leader_of
 from actors.simulation.recording import ReplicaState
 from experiments.teaching.captions.scene import Scene
 from experiments.teaching.captions.topic import WAIT_MS, Claim, Sent, Topic
@@ -29,6 +29,7 @@ class Elections(Topic):
         self._attempts = 0  # Since then.
         self._promised: dict[tuple[ReplicaId, View], list[Sent]] = defaultdict(list)
         self._refused: dict[tuple[ReplicaId, View], set[ReplicaId]] = defaultdict(set)
+        self._conflicts: set[tuple[float, ReplicaId, ReplicaId, Instance]] = set()
 
     def on_state(self, host: ReplicaId, before: ReplicaState) -> Iterator[Claim]:
         """Describe that a host has changed its role, if it has."""
@@ -56,10 +57,13 @@ class Elections(Topic):
             yield self.claim("pre_vote", holds, host=host, view=view)
 
     def on_arrivals(self, messages: Sequence[Sent]) -> Sequence[Claim]:
-        """Record the promises and votes that have reached their candidates."""
+        """Record the promises that have reached candidates, and the rejections at leaders."""
         for message in messages:
             if message.kind == "PrepareOk":
                 self._promised[message.receiver, message.view].append(message)
+            elif message.kind == "AppendRejected" and self.scene.is_raft:
+                index = message.fields["conflict_index"]
+                self._conflicts.add((self.scene.now, message.receiver, message.sender, index))
         return ()
 
     def _campaign(self, host: ReplicaId, before: ReplicaState) -> Iterator[Claim]:
@@ -115,7 +119,7 @@ class Elections(Topic):
         """Describe which value a new leader must preserve."""
         scene, state = self.scene, self.scene.states[host]
         reported = [*before.accepted]
-        promises = [] if scene.is_raft else self._promised[host, state.view]
+        promises = self._promised[host, state.view]
         for other in {each.sender for each in promises} & scene.states.keys():
             reported += scene.states[other].accepted
         older = [each for each in reported if each.instance >= state.first_undecided]
@@ -160,8 +164,10 @@ class Elections(Topic):
         alike: dict[tuple[str, tuple[tuple[str, Any], ...]], set[ReplicaId]] = defaultdict(set)
         for message in messages:
             sender, receiver, kind, view, *_ = message
-            if receiver in scene.states and self.once(kind, sender, receiver, view):
-                key, fields = self._objection(message)
+            if receiver not in scene.states:
+                continue
+            key, fields = self._objection(message)
+            if self.once(kind, sender, receiver, view, key == "mismatch" and fields["instance"]):
                 alike[key, tuple(fields.items())].add(receiver)
                 if kind == "RequestVote":
                     self._refused[sender, view].add(receiver)
@@ -172,9 +178,23 @@ class Elections(Topic):
                 compares_logs = key in ("older_term", "shorter_log")
                 watched = hosts | {fields["other"]} if compares_logs else hosts
                 is_notable = key == "stale_proposal" or self._attempts < ATTEMPTS_NARRATED
-                yield Claim(text, self._stay(watched, with_logs=compares_logs), is_notable)
+                holds = self._stay(watched, with_logs=compares_logs or key == "mismatch")
+                yield Claim(text, holds, is_notable)
         for host, view in {(each.sender, each.view) for each in messages} & self._refused.keys():
             yield from self._defeat(host, view)
+
+    def on_retries(self, messages: Sequence[Sent]) -> Iterator[Claim]:
+        """Describe that a leader of Raft answers rejections with earlier entries."""
+        scene = self.scene
+        alike: dict[tuple[ReplicaId, Instance], set[ReplicaId]] = defaultdict(set)
+        for host, follower, kind, _, fields, _ in messages:
+            if kind == "AppendEntries" and scene.is_raft:  # An own protocol may use that name.
+                index = fields["prev_log_index"] + 1
+                if (scene.now, host, follower, index) in self._conflicts:
+                    alike[host, index].add(follower)
+        for (host, index), hosts in alike.items():
+            holds = self._stay({host, *hosts}, with_logs=True)
+            yield self.claim("backs_up", holds, host=host, hosts=hosts, instance=index)
 
     def _stay(self, hosts: set[ReplicaId], *, with_logs: bool) -> Callable[[], bool]:
         """Return a test of whether hosts are still in their views, and their logs end as now."""
@@ -198,11 +218,15 @@ class Elections(Topic):
             host = scene.votes[voter, view]
             key = "voted_itself" if host == voter else "voted"
             return key, {"other": other, "host": host, "view": view}
-        if kind in ("RequestVote", "PreVote"):
+        if "prev_log_index" in fields:
+            index, term = fields["prev_log_index"], fields["prev_log_term"]
+            cell = scene.logs[voter].get(index)
+            if cell is None or cell.view != term:  # Or else another message has just brought it.
+                return "mismatch", {"other": other, "instance": index, "other_view": term}
+        # If a request is late, the picture shows another log of its candidate.
+        elif scene.last_entry(other) == (fields.get("last_log_term"), fields.get("last_log_index")):
             term, index = scene.last_entry(voter)
-            other_term, other_index = fields["last_view"], fields["end"] - 1
-            if scene.last_entry(other) != (other_term, other_index):
-                return "", {}  # The request is late, and the picture shows another log.
+            other_term, other_index = scene.last_entry(other)
             if other_term < term:
                 return "older_term", {"other": other, "other_view": other_term, "view": term}
             if other_term == term and other_index < index:

@@ -38,7 +38,8 @@ class Faults(Topic):
                 key, lambda: hosts.isdisjoint(scene.states), hosts=hosts, host=min(hosts)
             )
             if is_leader and scene.counts_votes:
-                opened = [each.instance for each in scene.states[min(hosts)].accepted]
+                state = scene.states[min(hosts)]
+                opened = [each.instance for each in state.accepted if each.view == state.view]
                 yield from (self.chosen(each) for each in opened[:1] if each in scene.chosen)
         elif event == "restart":
             yield self.claim(event, lambda: hosts <= scene.states.keys(), hosts=hosts)

@@ -49,7 +49,7 @@ class Scene:
         self.timers: dict[ReplicaId, float | None] = {}
         """When each election timer expires."""
         self.votes: dict[tuple[ReplicaId, View], ReplicaId] = {}
-        """The candidate to which a host has promised a ballot, or given its vote of a term."""
+        """The candidate to which a host of Raft has given its vote of a term."""
         self.clients_at: ReplicaId | None = None
         """The host to which clients have last sent a request."""
         self.chosen: dict[Instance, tuple[float, Cell]] = {}

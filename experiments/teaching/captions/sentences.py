@@ -133,8 +133,13 @@ RAFT = _SHARED | {
     "all entries up to {instance} are committed.",
     "uncommitted": "A majority stores entry {instance} of term {other_view}, yet it is not "
     "committed: the leader of term {view} may count replicas only for entries of its own term.",
-    "replaced": "{hosts} [overwrites|overwrite] entry {instance} of term {other_view} with the "
-    "leader's entry of term {view}. The old one was never committed.",
+    "mismatch": "{hosts} [rejects|reject] host {other}'s AppendEntries: [it lacks|they lack] the "
+    "previous entry, index {instance} of term {other_view}.",
+    "backs_up": "Host {host} lowers nextIndex for {hosts}, and retries from index {instance}.",
+    "repeated": "Entry {instance} repeats {value} of entry {other_instance}: its client has resent "
+    "it. It is executed only once.",
+    "replaced": "{hosts} [overwrites|overwrite] {old}, entry {instance} of term {other_view}, with "
+    "the entry of term {view}. It was never committed.",
 }
 
 

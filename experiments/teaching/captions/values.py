@@ -16,6 +16,8 @@ class Values(Topic):
         super().__init__(scene)
         self.followed: set[Instance] = set()
         """The instances that are narrated until they are learned."""
+        self.resent: set[str] = set()
+        """The values that clients have sent more than once."""
         self._gap: Instance | None = None
 
     def proposed(self, host: ReplicaId, opened: Mapping[Instance, Cell]) -> Iterator[Claim]:
@@ -32,6 +34,16 @@ class Values(Topic):
                         fields = {"other": other, "old": old.value, "other_view": old.view}
                         yield self.claim("conflict", holds, **fields)
                 return
+
+    def repeated(self, host: ReplicaId, opened: Mapping[Instance, Cell]) -> Iterator[Claim]:
+        """Describe that a leader has appended a request that its log already has."""
+        log = self.scene.logs[host]
+        for instance, view, _, value in self.scene.states[host].accepted:
+            if value in self.resent and instance not in opened and view == self.scene.view(host):
+                first = min(at for at, cell in log.items() if cell.value == value)
+                if first < instance:
+                    fields = {"value": value, "instance": instance, "other_instance": first}
+                    yield self.claim("repeated", partial(self._is_open, host, instance), **fields)
 
     def _is_open(self, host: ReplicaId, instance: Instance) -> bool:
         return host in self.scene.states and not self.scene.has_learned(host, instance)

@@ -282,19 +282,48 @@ def test_a_log_of_the_same_length_loses_by_its_last_term_and_is_overwritten() ->
     assert [(each.hosts, each.instance) for _, each in told(a_play, "replaced")] == [({0}, 2)]
 
 
-def test_figure_8_has_the_logs_of_the_paper() -> None:
+def test_a_leader_lowers_next_index_after_each_rejection_until_the_logs_match() -> None:
+    a_play = lesson("log-repair", "raft")
+    rejected, lowered = told(a_play, "mismatch"), told(a_play, "backs_up")
+    assert [(each.hosts, each.instance) for _, each in rejected] == [({0}, 3), ({0}, 1)]
+    assert [(each.hosts, each.instance) for _, each in lowered] == [({0}, 2), ({0}, 1)]
+    ((replaced_ms, replaced),) = told(a_play, "replaced")
+    assert rejected[0][0] < lowered[0][0] < rejected[1][0] < lowered[1][0] < replaced_ms
+    assert (replaced.old, terms(a_play, lowered[1][0])[0]) == ("A", [0])
+    assert terms(a_play, replaced_ms) == [[1, 1, 1, 2]] * 3
+    assert "CatchUpQuery" not in a_play["kinds"]
+
+
+def test_a_request_that_stands_twice_in_the_log_of_raft_is_explained() -> None:
+    a_play = lesson("raft", "raft")
+    assert [value for *_, value in a_play["chosen"][1:5]] == ["A", "B", "no-op", "B"]
+    ((_, repeated),) = told(a_play, "repeated")
+    assert (repeated.value, repeated.other_instance, repeated.instance) == ("B", 2, 4)
+
+
+def test_figure_8_loses_a_request_that_a_majority_has_stored() -> None:
+    """The logs are those of the paper from index 2 on. Index 1 is the no-op of term 2."""
     a_play = lesson("figure-8", "raft")
     a, b, c = fault_ms(a_play, "kill")
-    assert terms(a_play, a) == [[1, 2], [1, 2], [1], [1], [1]]
-    assert terms(a_play, b) == [[1, 2], [1, 2], [1], [1], [1, 3]]
-    assert terms(a_play, c) == [[1, 2, 4], [1, 2], [1, 2], [1], [1, 3]]
-    assert terms(a_play, a_play["duration_ms"])[1:] == [[1, 3, 5]] * 4
-    ((stored_ms, stored),), ((lost_ms, lost),) = (
-        told(a_play, "uncommitted"),
-        told(a_play, "replaced"),
-    )
+    assert terms(a_play, a) == [[2, 2], [2, 2], [2], [2], [2]]
+    assert terms(a_play, b) == [[2, 2], [2, 2], [2], [2], [2, 3]]
+    assert terms(a_play, c) == [[2, 2, 4], [2, 2], [2, 2], [2], [2, 3]]
+    assert terms(a_play, a_play["duration_ms"])[1:] == [[2, 3, 5]] * 4
+    (stored_ms, stored), *_ = told(a_play, "uncommitted")
+    ((lost_ms, lost),) = told(a_play, "replaced")
     assert (stored.instance, stored.other_view) == (lost.instance, lost.other_view) == (2, 2)
     assert b < stored_ms < c < lost_ms
+    assert lost.old == "A"
+    assert "A" not in {value for *_, value in a_play["chosen"]}
+
+
+def test_in_figure_8e_an_entry_of_the_leaders_term_commits_the_request_and_bars_the_rival() -> None:
+    a_play = lesson("figure-8e", "raft")
+    *_, e = fault_ms(a_play, "kill")
+    assert terms(a_play, e) == [[2, 2, 4]] * 3 + [[2], [2, 3]]
+    assert [each[1:] for each in a_play["chosen"] if each[-1] == "A"] == [(2, 2, "A")]
+    assert [(each.host, each.view) for _, each in told(a_play, "lost")] == [(4, 5)]
+    assert told(a_play, "replaced") == []
 
 
 def test_the_crash_of_an_idle_owner_stalls_all_hosts_of_mencius_until_it_is_revoked() -> None:

@@ -12,7 +12,9 @@ from playwright.sync_api import Browser, Page
 from dashboards.playground import player
 from dashboards.playground.lessons import LESSONS
 from experiments.teaching.play_requests import answer_plays
+from experiments.teaching.playground import play, read_script
 from tests.dashboards.playground.released_links import TO_LESSONS
+from tests.dashboards.playground.test_lessons import terms
 from tests.support.static_site import served
 
 OPEN = """
@@ -93,6 +95,26 @@ def test_a_setting_that_a_lesson_has_gained_is_not_added_to_its_released_link(
     assert dict(parse_qsl(query)).keys() == dict(parse_qsl(link)).keys() - {"lesson", "t"}
 
 
+FIGURE_8 = (
+    "lesson=figure-8&protocols=raft&clients=1&hosts=5&leader=1&one_request=true&duration_ms=50"
+    "&faults=6.5ms suspect replica 0; 9ms cut host 0 from host 2; 9ms cut host 0 from host 3; "
+    "9ms cut host 0 from host 4; 11ms kill host 0; 12ms heal; 13ms suspect replica 4; "
+    "15.5ms cut host 4; 17ms kill host 4; 18ms heal; 18ms restart host 0; 28ms suspect replica 0; "
+    "34ms kill host 0; 34ms restart host 4; 38ms suspect replica 4"
+    "&lose=raft 325, raft 327, raft 328, raft 329"
+)
+"""The link of f0a051a2, whose Raft sent other messages."""
+
+
+def test_the_released_link_to_figure_8_has_the_logs_of_the_paper(page: Page) -> None:
+    *_, query = page.evaluate(OPEN, [FIGURE_8, [each._asdict() for each in LESSONS]])
+    a_play = play("raft", read_script(dict(parse_qsl(query))))
+    assert terms(a_play, 11) == [[1, 2], [1, 2], [1], [1], [1]]
+    assert terms(a_play, 17) == [[1, 2], [1, 2], [1], [1], [1, 3]]
+    assert terms(a_play, 34) == [[1, 2, 4], [1, 2], [1, 2], [1], [1, 3]]
+    assert terms(a_play, 50)[1:] == [[1, 3, 5]] * 4
+
+
 def injected(play: dict[str, Any]) -> list[Any]:
     """Return the faults of a play, without the elections and recoveries that follow from them."""
     return [each[:3] for each in play["faults"] if each[1] not in ("view", "recovered")]
@@ -102,7 +124,7 @@ def message(play: dict[str, Any], number: int) -> dict[str, Any]:
     sender, receiver, kind, _, sent_ms, _, arrived_ms, *_ = play["messages"][number - play["first"]]
     return {
         "number": number,
-        "type": kind,
+        "type": {"AppendEntries": "Append"}.get(kind, kind),  # Its name in that release.
         "hosts": [int(re.sub(r"\D", "", end)) for end in (sender, receiver)],
         "sent_ms": sent_ms,
         "arrived_ms": arrived_ms,

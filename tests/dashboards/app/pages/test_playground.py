@@ -174,7 +174,7 @@ def test_hosts_of_raft_show_their_terms_their_votes_and_logs_that_disagree(site:
     expect(page.locator(".host .ballot")).to_have_text(shown)
     expect(page.locator(".host .slot:nth-of-type(2) .value")).to_have_text(["B0", "∅1", "∅1"])
     page.locator(".message.refused").click()
-    expect(page.locator(".card dl")).to_have_text("term2lastLogTerm0lastLogIndex2")
+    expect(page.locator(".card dl")).to_have_text("term2lastLogIndex2lastLogTerm0forcedyes")
 
 
 def test_a_value_is_drawn_as_chosen_before_it_is_learned(site: Site) -> None:
