@@ -15,10 +15,7 @@ from dashboards.report.html import PLOTLY_CONFIG
 from experiments.analysis.result_checks import RULES, group_by_rule
 
 # The export menu replaces Plotly's own button for images.
-_GRAPH_CONFIG: Any = {
-    **PLOTLY_CONFIG,
-    "modeBarButtonsToRemove": ["select2d", "lasso2d", "toImage"],
-}
+_GRAPH_CONFIG: Any = {**PLOTLY_CONFIG, "modeBarButtonsToRemove": ["select2d", "lasso2d", "toImage"]}
 
 _WORD_MAX = 40
 """Most characters of a word that tables keep on one line. Longer words may be broken."""

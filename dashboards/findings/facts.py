@@ -65,10 +65,8 @@ def fastest(points: pd.DataFrame) -> str:
         f"{names} for {item}s of {listed(f'{size:,}' for size in sizes)} bytes"
         for names, sizes in _fastest_by_size(points).items()
     ]
-    if not choices:
-        return ""
-    hosts = points["replicas"].max()
-    return f"With {hosts} hosts, the fastest protocol is {', and '.join(choices)}."
+    hosts, names = points["replicas"].max(), ", and ".join(choices)
+    return names and f"With {hosts} hosts, the fastest protocol is {names}."
 
 
 def _fastest_by_size(points: pd.DataFrame) -> dict[str, list[Any]]:

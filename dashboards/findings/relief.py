@@ -48,15 +48,15 @@ def gain_from_offloading(study: Study) -> Findings:
         *(_fact(found, main, each, f"With {each} hosts") for each in counts if each != hosts),
         *(_fact(found, each, hosts, f"With {way(each)}") for each in others),
     ]
-    gain = _gain_in_words(_at(found, main, hosts))
-    point = _at(found, main, hosts).to_dict("records")[0]
+    gain = _gain_in_words(cells := _at(found, main, hosts))
+    point = cells.to_dict("records")[0]
     lost = given_up(point, {**point, "protocol": unrelieved(points)})
     sentence = (
         f"With {way(main)}, {plain} on {hosts} hosts reaches {gain}{lost and f', and {lost}'}."
     )
     reason, busy = _reason(points, found), with_most_clients(points).to_dict("records")
     if missed := [each for each in busy if not is_peak(each)]:
-        if not _at(found, main, hosts)[OF_PEAK].all():
+        if not cells[OF_PEAK].all():
             sentence = f"{plain} did not reach its peak, so the gain from {way(main)} is not known."
         example = what_limited(missed[:1])
         counted = f"Of {len(busy)} points, {len(missed)} did not reach a peak. At one, {example}"
@@ -121,13 +121,11 @@ def _fact(found: pd.DataFrame, protocol: str, hosts: int, title: str) -> Fact:
     cells = _at(found, protocol, hosts)
     gains_there = [*_by_network(cells)]
     most = max(each.times for each in gains_there)
-    value = f"Up to {format_ratio(most)} times the throughput" if most else "No gain"
+    is_bound = any(each.is_bound for each in gains_there)
+    times = f"{'At least' if is_bound else 'Up to'} {format_ratio(most)} times the throughput"
+    value = times if most else "No gain" + _SO_FAR * is_bound
     if not cells[OF_PEAK].all():
         value = NO_PEAK
-    elif any(each.is_bound for each in gains_there):
-        value = (
-            f"At least {format_ratio(most)} times the throughput" if most else f"No gain{_SO_FAR}"
-        )
     parts = [
         f"At {each.network}, the throughput grows {format_ratio(each.times)}-fold {each.sizes}."
         if each.times

@@ -78,8 +78,9 @@ def _find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None) -> Find
 
 def _of_broken(runs: pd.DataFrame) -> Findings:
     """Say what went wrong in runs none of which has a working service: first in an unsafe one."""
+    nothing = "No run is valid, so there is nothing to compare."
     if runs.empty:
-        return Findings("No run is valid, so there is nothing to compare.")
+        return Findings(nothing)
     run = max(
         runs.to_dict("records"), key=lambda e: (e["safety"] not in ("", OK), bool(e["outage"]))
     )
@@ -91,9 +92,7 @@ def _of_broken(runs: pd.DataFrame) -> Findings:
         return Findings(f"{name} was unsafe: {violation}.", reason.strip(), conditions=others)
     if told:
         return Findings(f"{name} was down: {told}.", conditions=others)
-    return Findings(
-        "No run is valid, so there is nothing to compare.", f"{name}: {run['outcome']}."
-    )
+    return Findings(nothing, f"{name}: {run['outcome']}.")
 
 
 def _conditions(main: Comparison, points: pd.DataFrame, sentence: str) -> str:

@@ -157,8 +157,7 @@ def cpu(runs: pd.DataFrame) -> Iterator[str]:
 
 def _costs(runs: pd.DataFrame, keys: Sequence[str]) -> str:
     """Return those of some settings that are above 0, in the words that they declare."""
-    costs = [DECLARED[key].words.format(values(runs[key])) for key in keys if runs[key].any()]
-    return listed(costs) if costs else ""
+    return listed(DECLARED[key].words.format(values(runs[key])) for key in keys if runs[key].any())
 
 
 def storage(runs: pd.DataFrame) -> Iterator[str]:

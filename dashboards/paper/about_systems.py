@@ -14,11 +14,10 @@ from experiments.results.limits import is_real
 
 def versions(runs: pd.DataFrame) -> str:
     """Return the real systems of some runs, each with its versions."""
-    names = [
+    return listed(
         f"{theme.protocol_name(str(name))}{cite(str(name))} (version {values(of_one)})"
         for name, of_one in runs[is_real(runs)].groupby("protocol")["system_version"]
-    ]
-    return listed(names) if names else ""
+    )
 
 
 def hosts(runs: pd.DataFrame) -> Iterator[str]:

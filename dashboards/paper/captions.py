@@ -40,10 +40,10 @@ def of_table(runs: pd.DataFrame) -> str:
     """
     valid = runs[is_valid(runs)]
     text = f"Throughput and latency of {protocol_names(valid)}. {_conditions(valid)}"
-    if kind := kind_of_intervals(aggregate_repeats(valid)):
+    if kind := kind_of_intervals(points := aggregate_repeats(valid)):
         text += f" Each number is the median of the repeats, with {kind} in parentheses."
-    points = aggregate_repeats(valid).to_dict("records")
-    cells = [Estimate.of(point, each.column) for point in points for each in in_tables(valid)]
+    rows = points.to_dict("records")
+    cells = [Estimate.of(point, each.column) for point in rows for each in in_tables(valid)]
     if any(each.is_lower_bound for each in cells):
         text += " A value is only a lower bound if requests were still waiting when the load ended."
     if any(each.is_overloaded for each in cells):
@@ -173,9 +173,7 @@ def _workload(runs: pd.DataFrame) -> str:
 def _round_trips(runs: pd.DataFrame) -> str:
     systems = runs[["regions", "replicas", "client_actors"]].drop_duplicates().to_numpy()
     far_ms = [ms for system in systems for ms in placement(*system).round_trips_ms]
-    near_ms = (
-        2 * runs.loc[(runs["regions"] == "") & (runs["network_delay_ms"] > 0)]["network_delay_ms"]
-    )
+    near_ms = 2 * runs.query("regions == '' and network_delay_ms > 0")["network_delay_ms"]
     near = [f"{values(near_ms)} ms"] if len(near_ms) else []
     far = [f"{span(far_ms)} ms between regions"] if far_ms else []
     return f"round trips of {either([*near, *far])}" if near or far else ""

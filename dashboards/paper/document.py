@@ -49,7 +49,7 @@ def write(folder: Path, out: Path, width_cm: float) -> None:
     """
     runs = store.runs(folder)
     points = statistics.aggregate_repeats(runs)
-    plots = [*of_paper(points, accepted_p99_ms(folder))]
+    plots = of_paper(points, accepted_p99_ms(folder))
     if not plots:
         raise InputError(f"{folder}: no run is valid, so there is nothing to write")
     make_folder(out)

@@ -5,8 +5,7 @@ and the height of the figure follows.
 """
 
 import math
-from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -81,16 +80,16 @@ def arrange(figure: go.Figure, width: float) -> None:
     left = [max(_left(each) for each in panels if each.column == at) for at in range(columns)]
     panel_width = (width - sum(left) - _RIGHT) / columns
     # A panel that is alone in its row fills it.
-    in_row = Counter(each.row for each in panels)
-    widths = [panel_width if in_row[each.row] > 1 else width - left[0] - _RIGHT for each in panels]
+    by_row = [[each for each in panels if each.row == at] for at in range(rows)]
+    widths = [panel_width if by_row[each.row][1:] else width - left[0] - _RIGHT for each in panels]
     for panel, own_width in zip(panels, widths, strict=True):
         _fit_labels(figure, panel, own_width)
         labels_max = min(height_max, _PANEL_HEIGHT_MIN) / SMALL_TEXT / 1.3
-        _thin_log_labels(panel.y, _values_on(figure, panel.y), labels_max)
+        _thin_log_labels(figure, panel.y, labels_max)
     for heading in figure.select_annotations({"xanchor": "left"}):  # Of a whole row.
         heading.text = wrap(heading.text, width - left[0] - _RIGHT, SMALL_TEXT)
-    above = [max(_above(figure, each) for each in panels if each.row == at) for at in range(rows)]
-    below = [max(_below(figure, each) for each in panels if each.row == at) for at in range(rows)]
+    above = [max(_height_of_notes(figure, each, "bottom") for each in row) for row in by_row]
+    below = [max(_below(figure, each) for each in row) for row in by_row]
     panel_height = _height(panels[0], panel_width, height_max)
     legend = _place_legend(figure, width)
     height = legend + sum(above) + sum(below) + rows * panel_height
@@ -209,20 +208,16 @@ def _notes(figure: go.Figure, panel: _Panel, anchor: str) -> list[Any]:
     return [*figure.select_annotations({"yref": f"{panel.y_name} domain", "yanchor": anchor})]
 
 
-def _height_of_notes(notes: Iterable[Any]) -> float:
-    return _GAP + max(
-        (float(note.yshift) + height_of(note.text, SMALL_TEXT) for note in notes), default=0.0
-    )
-
-
-def _above(figure: go.Figure, panel: _Panel) -> float:
-    return _height_of_notes(_notes(figure, panel, "bottom"))
+def _height_of_notes(figure: go.Figure, panel: _Panel, anchor: str) -> float:
+    notes = _notes(figure, panel, anchor)
+    heights = (float(note.yshift) + height_of(note.text, SMALL_TEXT) for note in notes)
+    return _GAP + max(heights, default=0.0)
 
 
 def _below(figure: go.Figure, panel: _Panel) -> float:
     axis = panel.x
     if axis.visible is False:
-        return _height_of_notes(_notes(figure, panel, "top"))
+        return _height_of_notes(figure, panel, "top")
     labels = 0.0
     if axis.showticklabels is not False:
         extent = width_of if axis.tickangle else height_of
@@ -281,7 +276,7 @@ def _fit_labels(figure: go.Figure, panel: _Panel, width: float) -> None:
     elif axis.tickvals is not None:
         _thin_labels(axis, width)
     elif axis.type == "log":
-        _thin_log_labels(axis, _values_on(figure, axis), width / _TICK_DISTANCE_MIN)
+        _thin_log_labels(figure, axis, width / _TICK_DISTANCE_MIN)
     elif axis.visible is not False:
         end = axis.range[1] if axis.range else max(_values_on(figure, axis), default=1.0)
         axis.dtick = _step(end, width, has_prefixes=axis.tickformat == theme.SI_TICKS)
@@ -302,8 +297,6 @@ def _values_on(figure: go.Figure, axis: Any) -> list[float]:
     def range_of(name: str) -> str:
         return str(figure.layout[name.replace(letter, f"{letter}axis")].matches or name)
 
-    if axis.type == "category":
-        return []
     own = range_of(axis.plotly_name.replace("axis", ""))
     traces = (trace for trace in figure.data if range_of(trace[f"{letter}axis"] or letter) == own)
     values = (value for trace in traces for value in plain_values(trace[letter]).astype(float))
@@ -329,10 +322,10 @@ def _tick_label(value: float, *, has_prefixes: bool) -> str:
     return f"{value / 1000**thousands:,g}{'k' if thousands else ''}"
 
 
-def _thin_log_labels(axis: Any, values: Sequence[float], labels_max: float) -> None:
+def _thin_log_labels(figure: go.Figure, axis: Any, labels_max: float) -> None:
     """Label only the powers of ten if there is no space for the 2 and the 5 between them."""
     if axis.type == "log" and axis.dtick == "D2":
-        ends = axis.range or np.log10(values or [1.0])
+        ends = axis.range or np.log10(_values_on(figure, axis) or [1.0])
         decades = np.ptp(ends) or 2  # Plotly adds one on each side of a single value.
         if 3 * decades > labels_max:
             axis.dtick = 1

@@ -18,6 +18,7 @@ SMALL_TEXT = 7 * _POINT
 _MARKER_SCALE, _LINE_SCALE = 0.7, 0.65
 """Sizes relative to those on a screen."""
 _THIN = 0.8
+_ERROR_BARS = {"thickness": _THIN, "width": 2}
 
 _SYMBOLS = (
     *("circle", "square-open", "triangle-up", "diamond-open", "x", "triangle-down-open"),
@@ -40,7 +41,8 @@ def style(figure: go.Figure) -> None:
         _distinguish_curves(_entries(figure, "scatter"))
         _distinguish_bars(_entries(figure, "bar"))
     figure.for_each_trace(_shrink_scatter, {"type": "scatter"})
-    figure.for_each_trace(_shrink_error_bars, lambda trace: trace.type in {"scatter", "bar"})
+    for kind in ("scatter", "bar"):
+        figure.update_traces(error_x=_ERROR_BARS, error_y=_ERROR_BARS, selector={"type": kind})
     figure.update_traces(textfont_size=SMALL_TEXT, showscale=False, selector={"type": "heatmap"})
     figure.update_traces(textfont_size=SMALL_TEXT, selector={"type": "bar"})
     for shape in figure.select_shapes({"type": "line"}):
@@ -106,8 +108,3 @@ def _shrink_scatter(trace: go.Scatter) -> None:
     trace.line.width = _LINE_SCALE * (2 if trace.line.width is None else trace.line.width)
     trace.line.dash = _SHORT_DASHES.get(trace.line.dash, trace.line.dash)
     trace.textfont.size = SMALL_TEXT
-
-
-def _shrink_error_bars(trace: Any) -> None:
-    for bars in (trace.error_x, trace.error_y):
-        bars.update(thickness=_THIN, width=2)

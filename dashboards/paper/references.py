@@ -80,8 +80,7 @@ def _split(text: str) -> list[str]:
 
 
 def _entries() -> dict[str, str]:
-    names = presentations.names()
-    papers = {_key(name): presentations.find(name).paper for name in names}
+    papers = {_key(name): presentations.find(name).paper for name in presentations.names()}
     return {key: _entry(key, paper) for key, paper in papers.items() if paper} | _ENTRIES
 
 

@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Iterable, Sequence
+from itertools import starmap
 from numbers import Real
 from typing import Any, NamedTuple
 
@@ -56,7 +57,7 @@ def to_latex(table: pd.DataFrame) -> str:
 
     Cells are texts, numbers or `Estimate`s. Missing values are empty.
     """
-    columns = [_read(title, table.iloc[:, at]) for at, title in enumerate(table)]
+    columns = [*starmap(_read, table.items())]
     layout = "".join(map(_latex_layout, columns))
     names, units = zip(*map(_split_title, columns), strict=True)
     rows = zip(*(_latex_cells(column) for column in columns), strict=True)
@@ -78,8 +79,7 @@ def to_latex(table: pd.DataFrame) -> str:
 def to_markdown(table: pd.DataFrame) -> str:
     """Return a table for Markdown, without its index. Cells are as for `to_latex`."""
     columns = []
-    for at, title in enumerate(table):
-        column = _read(title, table.iloc[:, at])
+    for column in starmap(_read, table.items()):
         cells = [markdown_text(column.title), *map(markdown_text, column.cells)]
         if column.is_number:
             ends = [f" {end}".rstrip() for end in column.intervals]
@@ -109,12 +109,9 @@ def _read(title: object, values: "pd.Series[Any]") -> _Column:
     cells = [Estimate(*each) if isinstance(each, Interval) else each for each in values.tolist()]
     known = [cell for cell in cells if not _is_missing(cell)]
     is_number = bool(known) and all(isinstance(cell, Estimate | Real) for cell in known)
-    return _Column(
-        str(title),
-        ["" if _is_missing(cell) else _number(cell) for cell in cells],
-        [cell.ends.replace(",", "") if isinstance(cell, Estimate) else "" for cell in cells],
-        is_number,
-    )
+    texts = ["" if _is_missing(cell) else _number(cell) for cell in cells]
+    ends = [cell.ends.replace(",", "") if isinstance(cell, Estimate) else "" for cell in cells]
+    return _Column(str(title), texts, ends, is_number)
 
 
 def _is_missing(cell: object) -> bool:

@@ -24,6 +24,9 @@ from experiments.suite.run_config import DECLARED
 
 CAPACITY_LABEL = "computed limit"
 
+Place = dict[str, int]
+"""The `row` and the `col` of a panel."""
+
 _THIN = {"dash": "dot", "width": 1.2}
 _LOGARITHMIC = ("clients", "request_bytes", "batch_bytes_max")
 _LARGE = (THROUGHPUT, "in_flight", "arrival_rate_rps", *_LOGARITHMIC)
@@ -138,7 +141,7 @@ def bars(title: str, panels: Sequence[Panel], **grid: Any) -> go.Figure:
 
 def _grid(
     title: str, panels: Sequence[Panel], columns: int = 1, **spacing: Any
-) -> tuple[go.Figure, list[dict[str, int]]]:
+) -> tuple[go.Figure, list[Place]]:
     """Return a figure with so many panels in a row, and the place of each.
 
     By default, the panels of a row share their scale. `spacing` is passed to `theme.panels`.
@@ -157,7 +160,7 @@ def _grid(
     ]
 
 
-def _with_outer_titles(figure: go.Figure, places: Sequence[dict[str, int]]) -> go.Figure:
+def _with_outer_titles(figure: go.Figure, places: Sequence[Place]) -> go.Figure:
     """Keep the titles of axes only on the left, and below the lowest panel of each column."""
     for place in places:
         is_lowest = place | {"row": place["row"] + 1} not in places

@@ -1,7 +1,7 @@
 """Splits tables into curves, and draws hover labels and grouped bars."""
 
 import math
-from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from itertools import chain, count
@@ -16,7 +16,7 @@ from dashboards.style import setting_labels, theme
 from dashboards.style.markup import figure_text, shorten
 from experiments.results import variants
 from experiments.results.estimate import Estimate
-from experiments.results.limits import limit_name
+from experiments.results.limits import Row, limit_name
 from experiments.results.measures import THROUGHPUT
 from experiments.results.peaks import as_asked, without_lower_loads
 from experiments.results.statistics import POINT, aggregate_repeats, medians
@@ -49,8 +49,6 @@ _CELLS = {"texttemplate": "%{text}", "hoverinfo": "text", "xgap": 2, "ygap": 2, 
 CELLS_AXIS = {**theme.CATEGORY_AXIS, "showline": False}
 """The values of heat maps grow by factors, so their axes use categories."""
 
-_NOTHING: Mapping[str, str] = MappingProxyType({})
-
 
 @dataclass(frozen=True)
 class Curve:
@@ -62,7 +60,7 @@ class Curve:
     rank: int
     """Number of the combination of settings, the same for all protocols."""
     rows: pd.DataFrame
-    records: Sequence[Mapping[Hashable, Any]]
+    records: Sequence[Row]
     """The same rows as dicts. To save time, `split_into_curves` converts all curves at once."""
     label: str = ""
     """Its own name, instead of that of its protocol and settings."""
@@ -100,7 +98,8 @@ def split_into_curves(table: pd.DataFrame, along: str = "clients", *ignored: str
     records = [dict(zip(names, row, strict=True)) for row in ordered.to_numpy(object).tolist()]
     combinations = rows_of(asked.iloc[order], swept)
     ranks = np.array([rank_of.setdefault(each, len(rank_of)) for each in combinations], int)
-    described = _curve_labels(swept, list(rank_of), {*table["service"]})
+    label = partial(setting_labels.label, services={*table["service"]})
+    described = _numbered(", ".join(filter(None, map(label, swept, each))) for each in rank_of)
     curves: Any = ordered.groupby([ordered["protocol"], ranks])  # The stubs lack the types of keys.
     at = curves.indices
     return [
@@ -247,9 +246,7 @@ def marker_attributes(points: pd.DataFrame, texts: Sequence[str]) -> dict[str, A
     return {"hovertext": texts, "hoverinfo": "text", "customdata": points.index.tolist()}
 
 
-def hover_text(
-    name: str, row: Mapping[Hashable, Any], further: Mapping[str, str] = _NOTHING
-) -> str:
+def hover_text(name: str, row: Row, further: Mapping[str, str] = {}) -> str:
     """Return the hover label of a point of `experiments.results.statistics.aggregate_repeats`.
 
     It lists the results, then the lines in `further`, then the settings that are not default.
@@ -271,7 +268,7 @@ def hover_text(
     return theme.hover(name, {**facts, **further, **setting_labels.hover_lines(row)})
 
 
-def _size(row: Mapping[Hashable, Any]) -> dict[str, str]:
+def _size(row: Row) -> dict[str, str]:
     size = f"{row['request_bytes']:,.0f} bytes"
     if row["service"] == "kv":
         return {} if row["kv_trace"] else {"Record size": size}
@@ -286,26 +283,18 @@ def size_name(points: pd.DataFrame) -> str:
     return f"{' or '.join(sorted(items, reverse=True)).capitalize()} size"
 
 
-def cpu_per_request(row: Mapping[Hashable, Any]) -> str:
+def cpu_per_request(row: Row) -> str:
     """Return the CPU time per request on all hosts, given the row of a run or point."""
     if row["throughput_rps"] > 0 and math.isnan(row["cpu_us_per_request"]):
         return theme.NOT_MODELLED
     return theme.measured(row, "cpu_us_per_request", "µs/request")
 
 
-def _capacity(row: Mapping[Hashable, Any]) -> dict[str, str]:
+def _capacity(row: Row) -> dict[str, str]:
     if not math.isfinite(row["capacity_rps"]):
         return {}
     capacity = theme.format_si(row["capacity_rps"], "requests/s")
     return {"Computed limit": f"{capacity} ({row['bottleneck']})"}
-
-
-def _curve_labels(
-    keys: Sequence[str], combinations: Sequence[tuple[object, ...]], services: set[str]
-) -> list[str]:
-    """Return a unique description of each combination of values of `keys`, as HTML."""
-    label = partial(setting_labels.label, services=services)
-    return _numbered(", ".join(filter(None, map(label, keys, values))) for values in combinations)
 
 
 def _numbered(texts: Iterable[str]) -> list[str]:
@@ -383,7 +372,7 @@ def bar_labels(bars: pd.DataFrame, measure: str) -> go.Scatter:
     )
 
 
-def bar_number(point: Mapping[Hashable, Any], measure: str) -> str:
+def bar_number(point: Row, measure: str) -> str:
     """Return the label of a bar: its median, with the mark of a lower bound."""
     found = Estimate.of(point, measure)
     return theme.format_si(found.value) if measure == THROUGHPUT else found.number

@@ -5,13 +5,12 @@ condition. The settings of a point say to which panel it belongs.
 """
 
 import math
-from collections.abc import Mapping
 from typing import NamedTuple
 
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.builders import Axis
+from dashboards.plots.builders import Axis, Place
 from dashboards.plots.curves import (
     Curve,
     bar_labels,
@@ -143,14 +142,14 @@ def designs(points: pd.DataFrame) -> go.Figure:
         horizontal_spacing=0.05,
         vertical_spacing=0.42 / rows,
     )
-    for at, panel in enumerate(grid):
-        if panel:
-            own = found[[each == panel for each in found["panel"]]]
-            place = {"row": at // columns + 1, "col": at % columns + 1}
-            if panel not in peaks:
-                _add_bars(figure, panel, own, [*found["design"].unique()], place)
-            else:
-                _add_lines(figure, panel, own, place)
+    for panel in panels:
+        own = found[[each == panel for each in found["panel"]]]
+        row, column = divmod(grid.index(panel), columns)
+        place = {"row": row + 1, "col": column + 1}
+        if panel in peaks:
+            _add_lines(figure, panel, own, place)
+        else:
+            _add_bars(figure, panel, own, [*found["design"].unique()], place)
     theme.deduplicate_legend(figure)
     figure.update_annotations(font_size=14)
     # The names of the bars already take the width that a legend on the right would need.
@@ -160,9 +159,7 @@ def designs(points: pd.DataFrame) -> go.Figure:
     return figure.update_layout(height=height, margin_t=top, legend=legend)
 
 
-def _add_lines(
-    figure: go.Figure, panel: Panel, points: pd.DataFrame, place: Mapping[str, int]
-) -> None:
+def _add_lines(figure: go.Figure, panel: Panel, points: pd.DataFrame, place: Place) -> None:
     for rank, (design, own) in enumerate(points.groupby("design", sort=False)):
         rows = own.to_dict("records")
         # Several designs reach the same ceiling, so their lines must differ in more than colour.
@@ -178,11 +175,7 @@ def _add_lines(
 
 
 def _add_bars(
-    figure: go.Figure,
-    panel: Panel,
-    points: pd.DataFrame,
-    order: list[str],
-    place: Mapping[str, int],
+    figure: go.Figure, panel: Panel, points: pd.DataFrame, order: list[str], place: Place
 ) -> None:
     rows, names = points.to_dict("records"), [*map(figure_text, points["design"])]
     ends = points[f"{panel.measure}_high"].fillna(points[panel.measure])

@@ -54,9 +54,7 @@ def at_highest_load(runs: pd.DataFrame) -> pd.DataFrame:
 )
 def latency_cdf(runs: pd.DataFrame, timeline: pd.DataFrame, latency: pd.DataFrame) -> go.Figure:
     """Plot the CDF and the CCDF of the latency, one line per curve. All runs must be valid."""
-    figure = theme.panels(
-        latency_cdf.title, rows=1, cols=2, shared_xaxes="all", horizontal_spacing=0.1
-    )
+    figure = theme.panels(latency_cdf.title, cols=2, shared_xaxes="all", horizontal_spacing=0.1)
     shown_ms, rarest = [], 0.1
     for curve in split_into_curves(at_highest_load(runs)):
         repeats = (
@@ -102,7 +100,7 @@ def latency_distribution(
 ) -> go.Figure:
     """Plot the latencies of one run. The tables contain only that run."""
     found = distribution(_in_window(run.to_dict(), timeline, latency))
-    figure = theme.panels(latency_distribution.title, rows=1, cols=2, horizontal_spacing=0.1)
+    figure = theme.panels(latency_distribution.title, cols=2, horizontal_spacing=0.1)
     line = theme.line(run["protocol"])
     figure.add_traces(_percentile_curve(found, line), rows=1, cols=1)
     figure.add_trace(_histogram(found, line), 1, 2)

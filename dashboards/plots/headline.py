@@ -25,10 +25,7 @@ _ROOM_FOR_RESOURCES = 1.6
 _WITHOUT_SCALE = {"showticklabels": False, "showgrid": False, "showline": False, "ticks": ""}
 
 
-@theme.plot(
-    "Throughput",
-    "Each line is a protocol. It flattens when a resource is saturated.",
-)
+@theme.plot("Throughput", "Each line is a protocol. It flattens when a resource is saturated.")
 def throughput(comparison: Comparison) -> go.Figure:
     """Plot the throughput of each protocol, with its name at the end of the line."""
     along = comparison.along

@@ -60,12 +60,8 @@ def usage_under_most_clients(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.D
 
 def _usage_by_role(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
     leads = usage_by_run(runs, counters)[["run_id", "host", "leads"]]
-    parts = [
-        usage_by_run(runs, counters[counters["role"] == role])
-        .assign(role=role)
-        .drop(columns="leads")
-        for role in _TINTS
-    ]
+    by_role = {role: usage_by_run(runs, counters[counters["role"] == role]) for role in _TINTS}
+    parts = [used.assign(role=role).drop(columns="leads") for role, used in by_role.items()]
     return pd.concat(parts, ignore_index=True).merge(leads, on=["run_id", "host"])
 
 
@@ -86,7 +82,7 @@ def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame) -> go.Figure:
     ]
     panels = {key: title for key, title in PANELS.items() if rows[key].notna().any()}
     figure = theme.panels(
-        usage_of_hosts.title, rows=1, cols=len(panels), shared_yaxes="all", horizontal_spacing=0.03
+        usage_of_hosts.title, cols=len(panels), shared_yaxes="all", horizontal_spacing=0.03
     )
     limits = pd.DataFrame(map(own_capacities, by_name.values()))
     for column, (measure, title) in enumerate(panels.items(), start=1):

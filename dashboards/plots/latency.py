@@ -153,10 +153,7 @@ def latency_without_load(points: pd.DataFrame) -> go.Figure:
     ordered = points.sort_values(["accept_to", "replicas", "protocol"])
     pairs = zip(ordered["replicas"], ordered["accept_to"], strict=True)
     drawn = ordered.assign(group=[f"n = {n}<br>{_VOTES[votes]}" for n, votes in pairs])
-    numbers = [
-        _unloaded_label(*pair)
-        for pair in zip(drawn[MEAN_LATENCY], relative_to_jpaxos(drawn), strict=True)
-    ]
+    numbers = [*map(_unloaded_label, drawn[MEAN_LATENCY], relative_to_jpaxos(drawn))]
     panel = Panel(drawn.assign(number=numbers), Axis.of(MEAN_LATENCY))
     legend = {"text": "% relative to JPaxos", "font": {"size": 13}}
     return bars(latency_without_load.title, [panel]).update_layout(legend_title=legend)
@@ -261,9 +258,8 @@ def waits_after_faults(trials: pd.DataFrame) -> go.Figure:
             line = step_line(curve, rows[measure], shares, hover, is_first=column == 1)
             figure.add_trace(line.update(customdata=[*rows.index], cliponaxis=False), 1, column)
         figure.update_xaxes(theme.linear_axis(title, theme.PLAIN_TICKS), col=column)
-    return figure.update_yaxes(tickformat=".0%").update_yaxes(
-        title_text="Share of trials (%)", col=1
-    )
+    figure.update_yaxes(tickformat=".0%")
+    return figure.update_yaxes(title_text="Share of trials (%)", col=1)
 
 
 # --- By region ----------------------------------------------------------------------------------
@@ -298,7 +294,6 @@ def latency_by_region(regions: pd.DataFrame) -> go.Figure:
     figure = theme.panels(
         latency_by_region.title,
         rows=len(sizes),
-        cols=1,
         shared_xaxes=True,
         shared_yaxes="all",
         subplot_titles=[f"{size} hosts" for size in sizes],

@@ -49,16 +49,11 @@ def validation_bars(points: pd.DataFrame) -> pd.DataFrame:
     return every.merge(found, how="left", on=[*every])
 
 
-def has_both_backends(points: pd.DataFrame) -> bool:
-    """Return whether hosts with limits were measured on Ray and in virtual time."""
-    return {"ray", "simulation"} <= {*points["backend"]} and bool(
-        np.isfinite(points["capacity_rps"]).any()
-    )
-
-
 def _compares_backends(points: pd.DataFrame) -> bool:
     """Return whether modelled hosts ran on both backends, without a sweep of clients."""
-    return has_both_backends(points) and not has_curves_by_clients(points)
+    has_limits = bool(np.isfinite(points["capacity_rps"]).any())
+    has_both = {"ray", "simulation"} <= {*points["backend"]}
+    return has_both and has_limits and not has_curves_by_clients(points)
 
 
 @theme.plot(
@@ -74,10 +69,7 @@ def _compares_backends(points: pd.DataFrame) -> bool:
 def capacity_and_throughput(points: pd.DataFrame) -> go.Figure:
     """Plot capacity, simulation and live throughput by protocol and number of replicas."""
     rows = validation_bars(points)
-    rows["group"] = [
-        f"{theme.label(str(protocol))}, n = {replicas}"
-        for protocol, replicas in zip(rows["protocol"], rows["replicas"], strict=True)
-    ]
+    rows["group"] = rows["protocol"].map(theme.label) + rows["replicas"].map(", n = {}".format)
     rows["number"] = [_bar_text(row) for row in rows.to_dict("records")]
     top = float(np.nanmax(rows[[*_RATES]].to_numpy(np.float64), initial=1.0))
     figure = theme.figure(

@@ -28,17 +28,9 @@ NUMBERS = (
 """The settings that are numbers. Those that are usually varied come first."""
 
 
-@theme.plot(
-    "Custom",
-    f"Each point is the median of its repeats. {theme.ERROR_BARS}",
-)
+@theme.plot("Custom", f"Each point is the median of its repeats. {theme.ERROR_BARS}")
 def scatter_plot(
-    points: pd.DataFrame,
-    x: Axis,
-    y: Axis,
-    *,
-    along: str = "clients",
-    facet: str = "",
+    points: pd.DataFrame, x: Axis, y: Axis, *, along: str = "clients", facet: str = ""
 ) -> go.Figure:
     """Plot `y` against `x`, with one line per curve.
 

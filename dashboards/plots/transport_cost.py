@@ -10,6 +10,7 @@ import plotly.graph_objects as go
 from dashboards.plots.builders import Axis, Panel, lines
 from dashboards.plots.curves import Curve, hover_text, measured_line, points_with
 from dashboards.style import theme
+from experiments.results.limits import Row
 from experiments.results.measures import MEASURES
 from experiments.results.statistics import host_us_per_message, ratio
 from experiments.results.store import CONFIGURATION_COLUMNS
@@ -49,15 +50,12 @@ def cost_per_curve(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
     per_message = host_us_per_message(runs, counters).rename(_PER_MESSAGE)
     measured = runs[runs["backend"] != "simulation"].join(per_message, on="run_id")
     points = points_with(measured, _PER_MESSAGE)
-    kinds = (points[key] for key in ("protocol", "backend", "transport"))
-    return points.assign(curve=[*map(_curve, *kinds)])
+    return points.assign(curve=[*map(_curve, points.to_dict("records"))])
 
 
-def _curve(protocol: Any, backend: Any, transport: Any) -> str:
-    carrier, _, _ = _STYLES[backend, transport]
-    if carrier == _NULL_ACTOR:
-        return carrier.capitalize()
-    return f"{theme.label(protocol)}, {carrier}"
+def _curve(point: Row) -> str:
+    way, _, _ = _STYLES[point["backend"], point["transport"]]
+    return way.capitalize() if way == _NULL_ACTOR else f"{theme.label(point['protocol'])}, {way}"
 
 
 def summary_sentences(table: pd.DataFrame) -> Iterator[str]:
@@ -113,8 +111,8 @@ def transport_costs(table: pd.DataFrame) -> go.Figure:
     }
     figure = lines(transport_costs.title, Axis.of("clients"), panels, line=_line, **grid)
     figure.update_xaxes(dtick=1).update_yaxes(title_text="")
-    figure.update_layout(height=500, legend=_BELOW, margin_t=_TOP)
-    return figure.update_layout(meta=list(summary_sentences(table)))
+    sentences = [*summary_sentences(table)]
+    return figure.update_layout(height=500, legend=_BELOW, margin_t=_TOP, meta=sentences)
 
 
 _TOP = 56 + theme.TITLE_PIXELS

@@ -119,7 +119,6 @@ def throughput_by_batch_and_window(points: pd.DataFrame) -> go.Figure:
     shown = [protocol for protocol in _HEAT_MAPS if (points["protocol"] == protocol).any()]
     figure = theme.panels(
         throughput_by_batch_and_window.title,
-        rows=1,
         cols=len(shown),
         subplot_titles=[theme.label(protocol) for protocol in shown],
         horizontal_spacing=_SPACING,

@@ -38,7 +38,7 @@ _ENVIRONMENT = Environment(
     trim_blocks=True,
     lstrip_blocks=True,
 )
-_ENVIRONMENT.filters["label"] = theme.protocol_name
+_ENVIRONMENT.filters |= {"label": theme.protocol_name, "by_protocol": theme.split_by_protocol}
 _ENVIRONMENT.globals |= {
     "embed": embed_figure,
     "font": Markup(theme.FONT),  # noqa: S704 - a constant.

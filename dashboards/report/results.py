@@ -15,7 +15,6 @@ from dashboards.paper.references import MARKDOWN
 from dashboards.paper.tables import result_table, to_latex
 from dashboards.plots.curves import varying_settings
 from dashboards.report import figures, folder_report, html
-from dashboards.style import theme
 from dashboards.style.phrases import count
 from experiments.analysis.result_checks import (
     RuleSummary,
@@ -128,9 +127,8 @@ class Results:
     def _ipython_display_(self) -> None:
         from IPython.display import display  # noqa: PLC0415 # Only notebooks have it.
 
-        sentence = theme.split_by_protocol(self.findings.sentence)
         rules = [(each, "") for each in self._rules]
-        text = html.render("notebook.html", found=self.findings, sentence=sentence, warnings=rules)
+        text = html.render("notebook.html", found=self.findings, warnings=rules)
         display({"text/plain": repr(self), "text/html": text}, raw=True)
         # On a terminal, IPython would open a browser for it.
         if Terminal().is_jupyter and self.figures:

@@ -120,4 +120,4 @@ def summary(folder: Path, runs: pd.DataFrame, points: pd.DataFrame) -> dict[str,
     with suppress(ResultsError):  # The figure of all hosts needs the same tables, and reports it.
         for _, figure in () if found.plot else of_headline(folder, runs, found):
             drawn.append(figure)
-    return {"found": found, "sentence": theme.split_by_protocol(found.sentence), "headline": drawn}
+    return {"found": found, "headline": drawn}

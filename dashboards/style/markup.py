@@ -80,6 +80,6 @@ def _in_one_line(text: str) -> str:
 
 
 def listed(words: Iterable[str], conjunction: str = "and") -> str:
-    """Join words by commas and a conjunction."""
-    *others, last = words
+    """Join words by commas and a conjunction. Return "" if there are none."""
+    *others, last = [*words] or [""]
     return f"{', '.join(others)} {conjunction} {last}" if others else last

@@ -15,10 +15,7 @@ from experiments.results.variants import variant_of
 from experiments.suite import AUTO, Suite
 from experiments.suite.run_config import DECLARED, IMPLIED, NAMES, RunConfig, format_value
 
-_NAMES = {
-    "replicas": "n",
-    "batch_bytes_max": "batch size",
-}
+_NAMES = {"replicas": "n", "batch_bytes_max": "batch size"}
 _UNITS = {"request_bytes": "bytes", "batch_bytes_max": "bytes"}
 """Units of settings that are shown without their own names, which end with the unit."""
 

@@ -8,7 +8,6 @@ import re
 import zlib
 from collections.abc import Callable, Iterable, Mapping
 from functools import update_wrapper
-from types import MappingProxyType
 from typing import Any, Generic, NamedTuple, ParamSpec
 
 import numpy as np
@@ -115,7 +114,6 @@ _SYMBOLS = ("circle", "square", "diamond", "triangle-up", "cross", "x", "star", 
 _DASHES = ("solid", "dash", "dot", "dashdot", "longdash", "longdashdot")
 _SPAN_OF_CLOSE_TICKS = 2000
 _LABELLED_VALUES = np.outer(10.0 ** np.arange(-6, 12), [1, 2, 5]).ravel()
-_NOTHING: Mapping[str, str] = MappingProxyType({})
 
 
 def label(protocol: str) -> str:
@@ -355,7 +353,7 @@ def interval(rows: pd.DataFrame, measure: str) -> dict[str, Any]:
     }
 
 
-def hover(title: str, facts: Mapping[str, str], values: Mapping[str, str] = _NOTHING) -> str:
+def hover(title: str, facts: Mapping[str, str], values: Mapping[str, str] = {}) -> str:
     """Return a hover label: a title (HTML), then one line for each fact (plain text).
 
     `values` come first. They contain placeholders of Plotly, such as %{y}.
