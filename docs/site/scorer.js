@@ -9,11 +9,16 @@ var Scorer = {
   term: 5,
   partialTerm: 2,
 
-  // A section comes before its page, the page named after the query before others, and pages for
-  // users before those for contributors.
-  score: ([page, , anchor, , score]) => {
+  // A page comes first if its title has many words of the query, or its file is named after it. A
+  // section comes before its page, and pages for users before those for contributors.
+  score: ([page, title, anchor, , score]) => {
     const query = new URLSearchParams(location.search).get("q").toLowerCase();
+    const stem = (word) => new Stemmer().stemWord(word);
+    const asked = splitQuery(query).filter((word) => !stopwords.has(word)).map(stem);
+    const inTitle = new Set(splitQuery(title.toLowerCase()).map(stem));
+    const matches = asked.filter((word) => inTitle.has(word)).length;
     const isNamed = !anchor && page.split("/").pop().startsWith(query);
-    return score + (anchor ? 1 : 0) + (isNamed ? 3 : 0) - (page.includes("/internals/") ? 4 : 0);
+    const audience = page.includes("/internals/") ? -4 : page.includes("/guides/") ? 0.5 : 0;
+    return score + 2 * matches + (anchor ? 1 : 0) + (isNamed ? 3 : 0) + audience;
   },
 };

@@ -13,6 +13,7 @@ import numpy as np
 import plotly.graph_objects as go
 import pytest
 
+from actors.checker.mutants import MUTANTS
 from actors.host_limits.profiles import PROFILES
 from actors.protocols.config import AcceptTo, CrashModel, ReadsFrom, WorkloadConfig
 from actors.protocols.execution.service import Service
@@ -34,6 +35,7 @@ from tests.docs.pages import DOCS, PAGES, ROOT, blocks, name_of, names, read, ro
 README = (ROOT / "README.md").read_text()
 PROTOCOLS_PAGE = read("explanations/protocols.md")
 MESSAGE_COUNTS_PAGE = read("internals/message-counts.md")
+RAFT_PAGE = read("internals/raft.md")
 CLAIMS_PAGE = read("internals/claims.md")
 
 WORDS_MAX = 28_000
@@ -167,6 +169,26 @@ def test_the_documented_messages_per_request_are_correct(
         clients.stop()
     system.world.run(seconds=1)  # Deliver the messages in transit.
     assert delivered.total() == system.completed * count, delivered
+
+
+def test_every_rule_of_figure_2_leads_to_a_member_of_a_class() -> None:
+    source = "\n".join(each.read_text() for each in (ROOT / "actors/protocols").rglob("*.py"))
+    bodies = dict(re.findall(r"^class (\w+)(.*?)(?=^class |\Z)", source, re.MULTILINE | re.DOTALL))
+    members = re.findall(r"`(\w+)\.(\w+)`", section(RAFT_PAGE, "Where each rule is"))
+    assert len(members) > 20
+    assert [
+        (c, m)
+        for c, m in members
+        if not re.search(rf"(def |self\.|^ +){m}\b", bodies[c], re.MULTILINE)
+    ] == []
+
+
+def test_the_deliberate_bugs_are_named_and_counted_correctly() -> None:
+    of_raft = [each.name for each in MUTANTS if each.faulty.__module__.endswith(".raft")]
+    assert {*names(section(RAFT_PAGE, "Deliberate bugs"))} <= {*of_raft}
+    assert f" {len(of_raft)} bugs" in RAFT_PAGE
+    counts = rf"has {len(MUTANTS)}\sdeliberate bugs, of which {len(of_raft)} "
+    assert re.search(counts, read("internals/checker.md"))
 
 
 def test_every_crash_model_is_explained() -> None:

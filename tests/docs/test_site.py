@@ -64,6 +64,29 @@ def test_a_search_for_failover_finds_its_guide_with_a_command(page: Page) -> Non
     expect(page.locator(".highlight-sh").first).to_contain_text("paxoscope run")
 
 
+QUESTIONS = {
+    "how do I crash the leader": "guides/failover",
+    "what does limited_by mean": "reference/columns",
+    "how do I use my own cluster": "guides/cluster",
+    "how do I add my own protocol": "guides/protocol",
+    "how do I export results to CSV": "guides/results",
+    "how do I simulate a network partition": "guides/failover",
+    "how do I benchmark etcd": "guides/real-system",
+    "how do I get confidence intervals": "guides/precision",
+    "how do I install it": "start/install",
+    "packet loss": "guides/hosts",
+}
+
+
+@pytest.mark.parametrize("question", QUESTIONS)
+def test_one_of_the_first_two_hits_answers_a_question(page: Page, question: str) -> None:
+    page.get_by_placeholder("Search").fill(question)
+    page.keyboard.press("Enter")
+    page.locator(".search-summary:not(:empty)").wait_for()
+    first = [each.get_attribute("href") or "" for each in page.locator("ul.search a").all()[:2]]
+    assert any(QUESTIONS[question] in each for each in first), first
+
+
 @pytest.mark.parametrize(
     ("name", "found"), [("limited_by", "columns"), ("suspect_timeout_ms", "settings")]
 )
