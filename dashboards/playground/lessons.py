@@ -203,7 +203,7 @@ _RAFT_LESSONS = (
             "duration_ms": 30,
             "faults": "0.5ms cut host 0; 2ms kill host 0; 3ms suspect replica 1; 16ms heal; "
             "16ms restart host 0; 18ms suspect replica 2",
-            "requests": "0ms host 0, 11ms host 1",
+            "requests": "0ms host 0",
         },
     ),
     Lesson(
@@ -243,7 +243,7 @@ _RAFT_LESSONS = (
         "Figure 8, the other end",
         "When is an entry of an earlier term safe?",
         "Once a majority stores a later entry of the leader's own term. This is (e) of figure 8: "
-        "host 0 crashes a little later. Can host 4 still win, and overwrite A?",
+        "host 0 gets that far before it crashes. Can host 4 still win, and overwrite A?",
         _figure_8("35.5ms kill host 0; 37ms restart host 4; 47ms suspect replica 4"),
     ),
 )

@@ -285,12 +285,12 @@ def test_a_log_of_the_same_length_loses_by_its_last_term_and_is_overwritten() ->
 def test_a_leader_lowers_next_index_after_each_rejection_until_the_logs_match() -> None:
     a_play = lesson("log-repair", "raft")
     rejected, lowered = told(a_play, "mismatch"), told(a_play, "backs_up")
-    assert [(each.hosts, each.instance) for _, each in rejected] == [({0}, 3), ({0}, 1)]
+    assert [(each.hosts, each.instance) for _, each in rejected] == [({0}, 2), ({0}, 1)]
     assert [(each.hosts, each.instance) for _, each in lowered] == [({0}, 2), ({0}, 1)]
     ((replaced_ms, replaced),) = told(a_play, "replaced")
     assert rejected[0][0] < lowered[0][0] < rejected[1][0] < lowered[1][0] < replaced_ms
     assert (replaced.old, terms(a_play, lowered[1][0])[0]) == ("A", [0])
-    assert terms(a_play, replaced_ms) == [[1, 1, 1, 2]] * 3
+    assert terms(a_play, replaced_ms) == [[1, 1, 2]] * 3
     assert "CatchUpQuery" not in a_play["kinds"]
 
 
