@@ -1,7 +1,7 @@
 """What users wrote against 25bb1a1, 68e0449e and f0a051a2, and stored with them, keeps working.
 
 `program` holds their programs and `check.sh`, which runs these on the stored results beside it.
-`modules.txt` lists the modules of 68e0449e.
+`modules.txt` lists the public modules of 68e0449e and f0a051a2.
 """
 
 import os
