@@ -61,7 +61,8 @@ bytecode: .venv/ready ## Of all that tests import, while mypy leaves a core idle
 docs: .venv/ready ## The manual as a web site, with a search
 	rm -rf build/manual
 	$(SPHINX) --doctree-dir build/doctrees . build/manual
-	@echo "Open build/manual/index.html"
+	@echo "Open build/manual/index.html. The search shows excerpts if you serve it:"
+	@echo "python3 -m http.server --bind 127.0.0.1 --directory build/manual"
 
 reference: .venv/ready ## Write docs/reference from the declarations in the code
 	$(BIN)/python -m docs.generator

@@ -27,7 +27,7 @@ from actors.transport.transport import DROP
 class FaultInjector(Injector[Awaitable[bool]]):
     """Injects the faults of a schedule, and appends them and their consequences to `events`.
 
-    The measured window begins `window_start_s` seconds after the load. `collect` collects the
+    The measurement window begins `window_start_s` seconds after the load. `collect` collects the
     measurements of actors that are about to be paused or killed.
     """
 

@@ -4,7 +4,7 @@
 
 Semicolons or new lines separate events; docs/guides/failover.md has examples. The
 simulator and the cluster each inject faults in their own way, and ask a `FaultSchedule` what comes
-next. Times are in seconds since the measured window began.
+next. Times are in seconds since the measurement window began.
 """
 
 import heapq
@@ -115,7 +115,7 @@ class Action(msgspec.Struct, frozen=True):
 class Event(msgspec.Struct, frozen=True):
     """An action and its time.
 
-    `time_s` counts from the start of the measured window. If the event `follows`, it counts from
+    `time_s` counts from the start of the measurement window. If the event `follows`, it counts from
     each time that the event before takes effect. With `until_s` it happens at a random time up to
     then. With `every_s` the event repeats until the window ends.
     """

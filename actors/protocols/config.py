@@ -397,7 +397,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Meta(
             ge=1,
             le=CLIENTS_MAX,
-            description="groups of clients that modelled hosts serve independently; more groups "
+            description="client pools that modelled hosts serve independently; more pools "
             "are more accurate, but slower to simulate",
         ),
     ] = 32

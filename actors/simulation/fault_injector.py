@@ -15,9 +15,9 @@ POLL_S = 0.001
 class FaultInjector(Injector[bool]):
     """Injects the faults of a schedule while the simulator runs.
 
-    The load begins when this object is created and lasts `load_s`, and the measured window begins
-    `window_start_s` later. When the load ends, paused nodes resume and all links are restored. A
-    restart that is not allowed raises RestartError when it is due.
+    The load begins when this object is created and lasts `load_s`, and the measurement window
+    begins `window_start_s` later. When the load ends, paused nodes resume and all links are
+    restored. A restart that is not allowed raises RestartError when it is due.
     """
 
     def __init__(

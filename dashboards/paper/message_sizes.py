@@ -17,7 +17,7 @@ _RECEIVED = "network_bytes_in.Replies"
 
 
 def with_message_sizes(runs: pd.DataFrame, folder: Path | None) -> pd.DataFrame:
-    """Return valid runs with the columns `SIZES`: means in the measured window, with headers.
+    """Return valid runs with the columns `SIZES`: means in the measurement window, with headers.
 
     Only the run with the highest throughput of each workload has them, so that few tables are read.
     They are nan for all others, and if the counters cannot be read.

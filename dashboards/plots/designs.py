@@ -117,7 +117,7 @@ def has_designs(points: pd.DataFrame) -> bool:
 
 
 @theme.plot(
-    "Ways to offload a leader, and their price",
+    "Ways to offload a leader, and their costs",
     "The first panels show the peak throughput for each size of requests, if possible against the "
     "number of hosts. A hollow marker is only a lower bound. The other panels show what each "
     f"design gives up. {theme.ERROR_BARS}",

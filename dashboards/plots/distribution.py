@@ -19,7 +19,7 @@ FEW_REQUESTS = 10
 def _in_window(
     run: Mapping[Any, Any], timeline: pd.DataFrame, latency: pd.DataFrame
 ) -> pd.DataFrame:
-    """Return the histograms of the measured window, with the requests that still wait at its end.
+    """Return the histograms of the measurement window, with the requests that wait at its end.
 
     The tables contain only that run.
     """
@@ -93,7 +93,7 @@ _RAREST = 10 * 1 / (1 - _LABELLED_SHARES[-1])
     "Latency distribution",
     "Left: the latency by percentile. The line is dotted where fewer than 10 samples lie above "
     "it, because such values are noisy. Right: the number of requests by latency. Both show the "
-    "measured window.",
+    "measurement window.",
 )
 def latency_distribution(
     run: "pd.Series[Any]", latency: pd.DataFrame, timeline: pd.DataFrame

@@ -17,7 +17,7 @@ _PARTS = {"client_actor": "client process", "node": "Ray node"}
 def describe_faults(faults: str) -> str:
     """Return the events of the setting `faults` as clauses, with semicolons between them.
 
-    Times count from the start of the measured window.
+    Times count from the start of the measurement window.
     """
     return "; ".join(_clauses(parse(faults)))
 

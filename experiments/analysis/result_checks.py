@@ -101,7 +101,7 @@ RULES: Mapping[str, Rule] = {
         severity="error",
     ),
     "machine-too-slow": Rule(
-        "The machine was too slow to model the hosts, or stalled for 5% of the measured window.",
+        "The machine was too slow to model the hosts, or stalled for 5% of the measurement window.",
         "This machine was too slow for {runs}, so {count:its|their} numbers do not count. The "
         "{count:|first }error was: {outcome.first}",
         "Close other programs and run the same command again, or add --set backend=simulation.",
@@ -158,7 +158,7 @@ RULES: Mapping[str, Rule] = {
         ),
     ),
     TOO_SHORT: Rule(
-        "The measured window has fewer than 10 bins or 10 samples above the percentile, or is "
+        "The measurement window has fewer than 10 bins or 10 samples above the percentile, or is "
         "shorter than 10 times the percentile.",
         "Only {samples:.0f} independent {samples:sample lies|samples lie} above the "
         "{percentile_name}, so it may be noise. Collecting 10 takes at least {needed_s.max:,.0f} s",
@@ -243,7 +243,7 @@ RULES: Mapping[str, Rule] = {
     ),
     offered_load.GROWING_QUEUE: Rule(
         "The offered rate was met, but the requests in flight grew by significantly more than 20% "
-        "from the first third of the measured window to the last.",
+        "from the first third of the measurement window to the last.",
         "The number of requests in flight grew from {in_flight_first_third.min:,.0f} to "
         "{in_flight_last_third.max:,.0f} during the measurement, so the latency has no steady "
         "state",

@@ -1,6 +1,6 @@
 """Decides whether the service of a run was up. That comes before any of its numbers.
 
-A gap is a stretch of the measured window in which something did not happen. Silence alone proves
+A gap is a stretch of the measurement window in which something did not happen. Silence alone proves
 nothing, since requests may be rare or slow. So each kind of gap needs evidence of trouble: errors,
 a missing leader, or a fault. The service was down if such a gap lasted until the end of the window,
 or if long gaps filled most of it.

@@ -229,7 +229,7 @@ def busiest(run: Row) -> Busiest:
 def evidence(config: RunConfig, counters: pd.DataFrame, run: Row) -> dict[str, Any]:
     """Return `busiest_resource` and `EVIDENCE` of a run, whose row has all other columns.
 
-    The times of `config` are those of the measured window.
+    The times of `config` are those of the measurement window.
     """
     if not run["throughput_rps"] > 0:
         return {"busiest_resource": "", **dict.fromkeys(EVIDENCE, math.nan)}

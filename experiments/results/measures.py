@@ -60,7 +60,7 @@ _USAGE = (
 )
 
 _ALL = (
-    Measure("throughput_rps", "throughput", "requests/s", "answered in the measured window",
+    Measure("throughput_rps", "throughput", "requests/s", "answered in the measurement window",
             "Requests/s", "req/s"),
     Measure("latency_ms_mean", "mean latency", "ms",
             "from the first attempt, or an open-loop arrival, to the reply; exact"),
@@ -94,7 +94,7 @@ _ALL = (
     Measure("recovery_s", "recovery", "s", "longest from a fault until the throughput was back; "
             "nan without faults or without recovery", brief="recovery s"),
     Measure("leader_changes", "leader changes", "count", "how often a replica became leader in the "
-            "measured window, in any group, also by transfer; lost elections do not count; nan "
+            "measurement window, in any group, also by transfer; lost elections do not count; nan "
             "without a log"),
     *(
         Measure(f"{column}_{whose}", f"{name} {host}", unit, meaning)

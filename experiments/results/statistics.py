@@ -1,4 +1,4 @@
-"""Compute the metrics of a run in its measured window, and of a point over its repeats.
+"""Compute the metrics of a run in its measurement window, and of a point over its repeats.
 
 The window of a run is every bin that ends in (warmup_s, warmup_s + duration_s]. Means come from
 exact sums and percentiles from merged histograms, so neither is averaged.
@@ -225,7 +225,7 @@ def _in_flight(config: RunConfig, timeline: pd.DataFrame) -> dict[str, float]:
 
 
 def measured_window(run: Mapping[Any, Any]) -> tuple[float, float]:
-    """Return when the measured window of a run began, and its length, in seconds under load.
+    """Return when the measurement window of a run began, and its length, in seconds under load.
 
     `run` is a row of the table of runs. A run that took as long as needed has its own window. One
     that loaded its store for longer than its warm-up has its own start.

@@ -56,9 +56,9 @@ class RunResult(NamedTuple):
     wall_s: float = 0.0
     """How long it took in all."""
     window_start_s: float = math.nan
-    """When the measured window began, in seconds under load; nan for `warmup_s`."""
+    """When the measurement window began, in seconds under load; nan for `warmup_s`."""
     window_s: float = math.nan
-    """How long the measured window was; nan for `duration_s`."""
+    """How long the measurement window was; nan for `duration_s`."""
     limited_by: str = ""
     """Its limit, if experiments have decided it. Otherwise that follows from the tables."""
     undecided: str = ""
@@ -69,7 +69,7 @@ class RunResult(NamedTuple):
     """The files that an unsafe run keeps, by their names."""
 
     def measured_config(self, config: RunConfig) -> RunConfig:
-        """Return the configuration of the run, with the times of its measured window."""
+        """Return the configuration of the run, with the times of its measurement window."""
         planned = {"warmup_s": config.warmup_s, "duration_s": config.duration_s}
         warmup_s, duration_s = measured_window(planned | self._asdict())
         return replace(config, warmup_s=warmup_s, duration_s=duration_s)

@@ -1,4 +1,4 @@
-"""Latency percentiles of a measured window, including the requests that still wait at its end.
+"""Latency percentiles of a measurement window, including the requests that still wait at its end.
 
 Replies alone would hide a stall that lasts until the end of the window. So requests that arrived
 before the end count with the latency that they had in the end. In a steady run they are few, and

@@ -54,7 +54,7 @@ NAMES = ("case", *IMPLIED)
 """Settings that stand for several others, the most general first."""
 
 BIN_S = 0.1
-"""Resolution of all tables over time; a measured window is a whole number of these."""
+"""Resolution of all tables over time; a measurement window is a whole number of these."""
 
 WINDOW_ERROR_MAX = 0.05
 """By how much the results of a window that is as long as needed may change without any third."""
@@ -64,21 +64,21 @@ ENVELOPE_BYTES = 4096
 
 
 class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """All settings of one run: the system, its load, and the measured window."""
+    """All settings of one run: the system, its load, and the measurement window."""
 
     warmup_s: Annotated[
         float,
-        Meta(ge=0, le=3600, description="time under load before the measured window"),
+        Meta(ge=0, le=3600, description="time under load before the measurement window"),
         Trait.TUNED | Trait.THROTTLE,
     ] = 2.0
     duration_s: Annotated[
         float,
-        Meta(ge=BIN_S, le=86_400, description="length of the measured window"),
+        Meta(ge=BIN_S, le=86_400, description="length of the measurement window"),
         Trait.TUNED | Trait.THROTTLE,
     ] = 5.0
     cooldown_s: Annotated[
         float,
-        Meta(ge=0, le=3600, description="time under load after the measured window"),
+        Meta(ge=0, le=3600, description="time under load after the measurement window"),
         Trait.TUNED,
     ] = 0.3
     run_length: Annotated[
@@ -131,7 +131,7 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
         return self.warmup_s + self.duration_s + self.cooldown_s
 
     def fault_schedule(self) -> schedule.FaultSchedule | None:
-        """Return the faults of a run, from its measured window on, or None."""
+        """Return the faults of a run, from its measurement window on, or None."""
         if not self.faults:
             return None
         events = schedule.parse(self.faults)

@@ -162,7 +162,7 @@ def main() -> None:
     parser.add_argument("--pairs", type=int, default=10)
     parser.add_argument("--clients", type=int, default=4000)
     parser.add_argument("--protocol", default="spaxos")
-    parser.add_argument("--seconds", type=float, default=5.0, help="measured window")
+    parser.add_argument("--seconds", type=float, default=5.0, help="measurement window")
     parser.add_argument("--rate", type=float, default=0.0, help="requests/s, open-loop")
     parser.add_argument("--look", action="store_true", help="with a dashboard and a browser")
     options = parser.parse_args()

@@ -1,7 +1,8 @@
 """The commands on the pages work for a user, who has neither the checkout nor its tests.
 
 Blocks of `sh` run, after the blocks that name a file have been written to it. Blocks of `console`
-need a cluster, root or a server that stays, so their commands are only parsed.
+need a cluster, root, a server that stays or minutes on Ray, or belong to a tutorial that has its
+own test. Their commands are only parsed.
 """
 
 import os

@@ -66,7 +66,7 @@ def test_a_search_for_failover_finds_its_guide_with_a_command(page: Page) -> Non
 
 QUESTIONS = {
     "how do I crash the leader": "guides/failover",
-    "what does limited_by mean": "reference/columns",
+    "what does limited_by mean": "explanations/limits",
     "how do I use my own cluster": "guides/cluster",
     "how do I add my own protocol": "guides/protocol",
     "how do I export results to CSV": "guides/results",
@@ -74,6 +74,9 @@ QUESTIONS = {
     "how do I benchmark etcd": "guides/real-system",
     "how do I get confidence intervals": "guides/precision",
     "how do I install it": "start/install",
+    "how do I debug a violation": "guides/check",
+    "how do I reproduce a run exactly": "guides/suites",
+    "how do I compare Raft and Paxos across regions": "guides/regions",
     "packet loss": "guides/hosts",
 }
 

@@ -1,4 +1,4 @@
-"""The first requests of some workloads load a store. The measured window begins after them.
+"""The first requests of some workloads load a store. The measurement window begins after them.
 
 Such a workload has the attribute `loading`, the number of these requests. Clients take turns, so
 request number `(sequence - 1) * clients + client` loads the store if it is below that. Loading ends

@@ -192,7 +192,7 @@ def _events(run: "pd.Series[Any]", events: pd.DataFrame) -> Any:
         [f"{time_s:.2f}", html.unescape(text), f"{end_s - time_s:.2f}" * (end_s > time_s)]
         for time_s, text, _, end_s in events_in_window(run.to_dict(), events)
     ]
-    return table(["time in the measured window (s)", "event", "duration (s)"], rows)
+    return table(["time in the measurement window (s)", "event", "duration (s)"], rows)
 
 
 # --- Configuration ------------------------------------------------------------------------------

@@ -37,7 +37,7 @@ class FaultyRun(NamedTuple):
 
 
 class Event(NamedTuple):
-    """An event in the measured window of a run."""
+    """An event in the measurement window of a run."""
 
     time_s: float
     """Time since the start of the window."""

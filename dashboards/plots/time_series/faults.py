@@ -51,7 +51,7 @@ def _has_any_fault(points: pd.DataFrame) -> bool:
 @theme.plot(
     "Runs with faults",
     "Each row is the repeat with the longest wait, in bins of 100 ms from the start of the "
-    "measured window. All rows have the same axes. The latency has gaps while no client gets a "
+    "measurement window. All rows have the same axes. The latency has gaps while no client gets a "
     "reply. The background is grey while a fault lasts. Point at a triangle for details.",
     caption=f"Throughput and latency over time, in bins of {1000 * BIN_S:g} ms. "
     "{faults} Vertical lines mark events. {worst_runs}",
@@ -60,7 +60,7 @@ def _has_any_fault(points: pd.DataFrame) -> bool:
 def runs_with_faults(
     runs: pd.DataFrame, timeline: pd.DataFrame, latency: pd.DataFrame, events: pd.DataFrame
 ) -> go.Figure:
-    """Plot the runs with faults over their measured window, with one row per run.
+    """Plot the runs with faults over their measurement window, with one row per run.
 
     At least one run must have faults. The other tables are those of `store`, and may contain more
     runs. The `customdata` of each trace has the row name of its run.

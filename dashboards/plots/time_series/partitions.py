@@ -15,7 +15,7 @@ from experiments.results.measures import WAIT
 from experiments.suite.run_config import BIN_S
 
 AFTER_S = 2.0
-"""The last part of the measured window, in which the throughput should have recovered."""
+"""The last part of the measurement window, in which the throughput should have recovered."""
 
 _RECOVERED = Axis("throughput_after", "Throughput<br>recovered (%)", ".0%")
 

@@ -516,7 +516,7 @@ def test_the_machine_does_not_stand_still_while_one_actor_works() -> None:
 
 
 def test_the_window_is_full_while_the_leader_can_open_no_instance() -> None:
-    """Followers and samples outside of the measured window do not count."""
+    """Followers and samples outside of the measurement window do not count."""
     counters = _counters(*((0, each, 0, 1, 0, 0) for each in range(6)), (1, 3, 0, 0, 0, 0))
     counters["open_instances"] = [2, 2, 2, 1, 2, 1, 0]
     numbers = _measure(CONFIG, _timeline([1] * 6), _latency(), counters, NO_EVENTS)
