@@ -198,7 +198,7 @@ def _group_panels(run: "pd.Series[Any]", counters: pd.DataFrame) -> Iterator[tup
     """Yield a row with the groups that have a leader, and those of each host, if there are any."""
     if run["groups"] != 1 and "leads" in counters:
         led = groups_led(counters).rename(lambda number: number * BIN_S)
-        total = _dashed_lines(run, {"with a leader": led.sum(axis=1)})
+        total = _dashed_lines(run, {"all hosts": led.sum(axis=1)})
         by_host = _dashed_lines(run, {f"host {host}": led[host] for host in led})
         yield Panel("Groups<br>(count)", "d", total), Panel("Groups led<br>(count)", "d", by_host)
 

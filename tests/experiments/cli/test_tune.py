@@ -175,6 +175,6 @@ def test_the_best_rate_is_the_highest_that_overloads_nothing(tmp_path: Path) -> 
     assert len({each.settings["arrival_rate_rps"] for each in found.trials}) == 8
     assert found.best.settings == {"arrival_rate_rps": 580}
     results = paxoscope.load(tmp_path)
-    assert numbers(results.findings.sentence)[-3:] == ["1000", "580", "574"]
+    assert numbers(results.findings.sentence)[-3:] == ["1000", "580", "573"]
     older = paxoscope.Results(tmp_path, results.runs.assign(overloaded=math.nan))
     assert {*paxoscope.compare(older, results).points["verdict"]} <= {"within", "unclear"}

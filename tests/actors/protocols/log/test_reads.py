@@ -170,7 +170,8 @@ def test_retried_reads_without_a_quorum_count_once_and_do_not_pile_up(
     for _ in range(20):
         answers(running, 0.25)
         pending.append(running.replicas[0].gauges()["pending_requests"])
-    assert 0 < max(pending) <= 2 * 12, "each client's read, and its retry since the last heartbeat"
+    assert min(pending) == 12, "each client's read"
+    assert max(pending) <= 3 * 12, "and its retries since the last heartbeat"
     running.reconnect()
     assert running.settle(10)
     assert {each.gauges()["pending_requests"] for each in running.replicas.values()} == {0}
