@@ -175,12 +175,18 @@ def test_a_slow_server_still_shows_the_current_run(
     expect(page.get_by_text("1.00 k requests/s")).to_be_visible()
 
 
+HAS_ITS_SCRIPTS = """() => ["async-graph", "async-datepicker"].every(
+    name => performance.getEntriesByType("resource").some(each => each.name.includes(name)))"""
+"""Dash loads these after the page, and does not try again if that fails."""
+
+
 @pytest.mark.long
 def test_pages_continue_when_the_server_answers_again(
     browser: Browser, tmp_path: Path, folder: Path
 ) -> None:
     with open_site(browser, tmp_path) as site:
         page = site.open("/runs")
+        page.wait_for_function(HAS_ITS_SCRIPTS)
         warning = page.locator("body.unreachable")
         with site.unreachable():  # While the page waits for the first sweep.
             expect(warning).to_be_visible()
