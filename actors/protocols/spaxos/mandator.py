@@ -18,9 +18,12 @@ Mandator does not support the crash model `epoch`.
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
-from actors.protocols.config import WorkloadConfig
+from actors.protocols.config import Config, WorkloadConfig
+from actors.protocols.log.durable_state import DurableState
+from actors.protocols.log.peers import Peers
+from actors.protocols.log.recovery import IncarnationVector
 from actors.protocols.messages import Message
-from actors.protocols.node import Effect
+from actors.protocols.node import Effect, EffectBuffer
 from actors.protocols.presentation import Paper
 from actors.protocols.registry import LEADER, NUMBER, Formula, Protocol, Round
 from actors.protocols.spaxos.batch_ids import SequenceSet, decode_ids
@@ -44,9 +47,18 @@ class LaneDissemination(Dissemination):
     Who stores the batches of a lane, only its host and the leader know at once.
     """
 
-    _leader: ReplicaId = 0
-    _unacknowledged: frozenset[ReplicaId] = frozenset()
-    """Hosts whose batches have arrived since the last acknowledgement."""
+    def __init__(
+        self,
+        peers: Peers,
+        config: Config,
+        journal: DurableState,
+        epochs: IncarnationVector,
+        out: EffectBuffer,
+    ) -> None:
+        super().__init__(peers, config, journal, epochs, out)
+        self._leader: ReplicaId = 0
+        self._unacknowledged: set[ReplicaId] = set()
+        """Hosts whose batches have arrived since the last acknowledgement."""
 
     def follow(self, leader: ReplicaId) -> None:
         """Report to a new leader which replicas store the batches of this host."""
@@ -57,18 +69,18 @@ class LaneDissemination(Dissemination):
     def on_payload(self, sender: NodeId, message: BatchPayload, now: float) -> None:
         """Store a payload, and schedule its acknowledgement."""
         super().on_payload(sender, message, now)
-        self._unacknowledged |= {host_of_origin(message.origin, self._replicas)}
+        self._unacknowledged.add(host_of_origin(message.origin, self._replicas))
 
     def on_heartbeat(self) -> None:
         """Repeat messages that may have been lost, to all replicas, and drop payloads."""
-        self._unacknowledged = frozenset(other.number for other in self._others)
+        self._unacknowledged.update(other.number for other in self._others)
         super().on_heartbeat()
 
     def _acknowledge(self) -> None:
         """Send the hosts whose batches have arrived what this replica stores."""
         self._ack_since = None
         hosts = [other for other in self._others if other.number in self._unacknowledged]
-        self._unacknowledged = frozenset()
+        self._unacknowledged.clear()
         self._out.broadcast(hosts, BatchAck(self.held_up_to(), self._epochs.vector()))
 
     def _send_status(self, status: BatchStatus) -> None:
