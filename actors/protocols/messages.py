@@ -136,10 +136,14 @@ class CatchUpResponse(Message, frozen=True, tag=8):
     values: list[bytes]
 
 
-class LogTruncated(Message, frozen=True, tag=9):
-    """The requested data was truncated. A replica that is behind `instance` needs a snapshot."""
+class LogTruncated(Message, frozen=True, omit_defaults=True, tag=9):
+    """The requested data was truncated. A replica that is behind `instance` needs a snapshot.
+
+    A leader of Raft names its term in `leader_term`.
+    """
 
     instance: Instance
+    leader_term: Term | None = None
 
 
 # --- Raft ---------------------------------------------------------------------------------------
@@ -253,11 +257,11 @@ class SnapshotQuery(Message, frozen=True, tag=40):
     offset: int
 
 
-class SnapshotChunk(Message, frozen=True, tag=41):
+class SnapshotChunk(Message, frozen=True, omit_defaults=True, tag=41):
     """A part of a snapshot of `total_bytes`, from byte `offset` on.
 
     The snapshot covers all instances below `instance`, and `batches` batches. Nothing in it was
-    decided in a view above `view`.
+    decided in a view above `view`. If it `is_from_leader`, its sender leads that view.
     """
 
     view: View
@@ -266,6 +270,7 @@ class SnapshotChunk(Message, frozen=True, tag=41):
     offset: int
     total_bytes: int
     part: bytes
+    is_from_leader: bool = False
 
 
 class RecoveryQuery(Message, frozen=True, tag=42):

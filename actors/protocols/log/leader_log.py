@@ -338,6 +338,9 @@ class LeaderLog(Learner):
         super()._on_catch_up_response(sender, message, now)
         self._on_fetched(now)
 
+    def _leads_view(self) -> bool:
+        return self._consensus.is_leader
+
     def _on_snapshot_chunk(self, sender: ReplicaId, message: SnapshotChunk, now: float) -> None:
         self._consensus.observe_view(message.view, sender)
         super()._on_snapshot_chunk(sender, message, now)

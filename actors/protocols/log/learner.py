@@ -172,8 +172,15 @@ class Learner:
 
     def _on_snapshot_query(self, sender: ReplicaId, message: SnapshotQuery, _: float) -> None:
         start = self.log.first_retained
-        if sent := self._snapshots.on_query(sender, message, self._take_snapshot, self.view, start):
+        sent = self._snapshots.on_query(
+            sender, message, self._take_snapshot, self.view, start, is_leader=self._leads_view()
+        )
+        if sent is not None:
             self._on_snapshot_sent(sender, sent.instance)
+
+    def _leads_view(self) -> bool:
+        """Return whether this replica is the elected leader of the current view."""
+        return False
 
     def _on_snapshot_sent(self, receiver: ReplicaId, instance: Instance) -> None:
         """Continue with a replica that will next need `instance`. By default it asks for that."""

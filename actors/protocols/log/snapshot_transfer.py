@@ -64,6 +64,8 @@ class SnapshotTransfer:
         take: Callable[[], StateSnapshot],
         view: View,
         start: Instance,
+        *,
+        is_leader: bool = False,
     ) -> StateSnapshot | None:
         """Send the requested chunk of a snapshot, or the first chunk of a new one.
 
@@ -79,7 +81,9 @@ class SnapshotTransfer:
         offset = message.offset if message.batches == snapshot.batches else 0
         whole = snapshot.state
         part = whole[offset : offset + self._chunk_bytes_max]
-        chunk = SnapshotChunk(view, snapshot.batches, snapshot.instance, offset, len(whole), part)
+        chunk = SnapshotChunk(
+            view, snapshot.batches, snapshot.instance, offset, len(whole), part, is_leader
+        )
         self._out.send(NodeId("replica", sender), chunk)
         if offset + len(part) < len(whole):
             return None

@@ -216,7 +216,7 @@ class Raft(Consensus):
         peer, address = self._peers[follower], NodeId("replica", follower)
         if peer.next_index < self._log.first_retained:
             peer.is_probing, peer.awaited_index = True, peer.next_index
-            self._out.send(address, LogTruncated(self._log.first_retained - 1))
+            self._out.send(address, LogTruncated(self._log.first_retained - 1, self.current_term))
             return
         entries = self._log.entries(peer.next_index, bytes_max)
         self._out.send(address, self._append_entries(peer.next_index, entries))
@@ -224,9 +224,12 @@ class Raft(Consensus):
             peer.next_index += len(entries)
 
     def on_snapshot_sent(self, follower: ReplicaId, next_index: Instance) -> None:
-        """Send the entries after a snapshot at once. A round trip later they may be dropped."""
+        """Send the entries after a snapshot at once, if the follower waits for that snapshot.
+
+        A late query also gets one, but must not move nextIndex back behind matchIndex.
+        """
         peer = self._peers[follower]
-        if self.is_leader and peer.is_probing:
+        if self.is_leader and peer.next_index < self._log.first_retained <= next_index:
             peer.is_probing, peer.next_index = False, next_index
             self._send_entries(follower, self._config.response_bytes_max)
             peer.awaited_index = peer.next_index - 1

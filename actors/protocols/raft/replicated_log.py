@@ -18,6 +18,7 @@ from actors.protocols.messages import (
     AppendOk,
     AppendRejected,
     Decide,
+    LogTruncated,
     Propose,
     SnapshotChunk,
 )
@@ -129,9 +130,20 @@ class RaftLog(LeaderLog):
     def _on_snapshot_sent(self, receiver: ReplicaId, instance: Instance) -> None:
         self._consensus.on_snapshot_sent(receiver, instance)
 
+    def _on_log_truncated(self, sender: ReplicaId, message: LogTruncated, now: float) -> None:
+        """Follow the leader that offers a snapshot, since it sends no entries meanwhile."""
+        if message.leader_term is not None:
+            self._consensus.follow(sender, message.leader_term, now)
+        super()._on_log_truncated(sender, message, now)
+
     def _on_snapshot_chunk(self, sender: ReplicaId, message: SnapshotChunk, now: float) -> None:
-        """Acknowledge a complete snapshot, so that the leader continues after it."""
+        """Follow a leader that sends a chunk, as for the paper's InstallSnapshot.
+
+        Acknowledge a complete snapshot, so that the leader continues after it.
+        """
         raft, before = self._consensus, self._consensus.commit_index
+        if message.is_from_leader:
+            raft.follow(sender, message.view, now)
         super()._on_snapshot_chunk(sender, message, now)
         if raft.commit_index > before and sender == self.leader_of(raft.view):
             self._out.send(NodeId("replica", sender), AppendOk(raft.view, raft.commit_index))

@@ -1,12 +1,18 @@
 """Replicas of Raft that lag or have restarted keep a log without gaps."""
 
+import pytest
+
 from actors.protocols.config import Config, WorkloadConfig
 from actors.protocols.log.durable_state import DurableState
+from actors.protocols.log.failure_detector import HEARTBEAT
 from actors.protocols.messages import (
     AppendEntries,
     AppendOk,
+    AppendRejected,
     CatchUpResponse,
     LogTruncated,
+    PreVote,
+    PreVoteOk,
     SnapshotChunk,
     SnapshotQuery,
 )
@@ -16,7 +22,7 @@ from actors.protocols.raft.replicated_log import RaftLog
 from actors.simulation.network import Network
 from actors.simulation.system import System
 from tests.actors.protocols.manual_network import OrderedValues, replica
-from tests.actors.protocols.raft.test_raft import RaftCluster, cluster
+from tests.actors.protocols.raft.test_raft import RaftCluster, cluster, without
 
 R0, R1, R2 = map(replica, range(3))
 FULL = Config(accept_to="leader", crash_model="full", window=8)
@@ -82,3 +88,62 @@ def test_one_snapshot_serves_a_follower_whose_round_trip_outlasts_the_retained_l
     system.restart(2)
     system.world.run(1.0)
     assert system.replicas[2].counts()["snapshots_installed"] == 1
+
+
+def offered_a_snapshot(n: int = 3, **settings: int) -> RaftCluster:
+    """Return replicas whose leader has dropped what replica 1 lacks, and has sent its offer."""
+    nodes = cluster(n, retained_log_bytes_max=1, **settings)
+    nodes.propose(0, b"a", b"b")
+    nodes.settle(without(R1))
+    nodes.expire(R0, HEARTBEAT)
+    nodes.lose()
+    nodes.propose(0, b"c")
+    nodes.deliver(AppendEntries, to=R1)
+    nodes.deliver(AppendRejected)
+    return nodes
+
+
+def test_a_late_query_for_a_snapshot_does_not_move_the_next_index_back() -> None:
+    """Behind matchIndex, the leader would offer snapshots for ever that the follower ignores."""
+    nodes = offered_a_snapshot(5, frame_bytes_max=3200)
+    nodes.deliver(LogTruncated)
+    late = nodes.on_wire(SnapshotQuery)
+    nodes.settle()
+    nodes.propose(0, *[b"x" * 200] * 3)
+    nodes.deliver(AppendEntries, to=R1)
+    nodes.deliver(AppendOk)
+    nodes.propose(0, b"lost")
+    nodes.lose()
+    nodes.propose(0, b"rejected")
+    nodes.deliver(AppendEntries, to=R1)
+    nodes.deliver(AppendRejected)
+    peer = nodes.replicas[0].ordering.peers[1]
+    before = peer.next_index
+    nodes.arrive(late)
+    assert peer.next_index == before > peer.match_index
+
+
+@pytest.mark.parametrize("kind", [LogTruncated, SnapshotChunk])
+def test_a_follower_that_gets_only_a_snapshot_does_not_help_to_depose_its_leader(
+    kind: type,
+) -> None:
+    nodes = offered_a_snapshot(frame_bytes_max=32)
+    if kind is SnapshotChunk:
+        nodes.deliver(LogTruncated)
+        nodes.deliver(SnapshotQuery)
+    follower = nodes.replicas[1].ordering
+    follower._consensus.convert_to_follower()  # As after a restart.
+    nodes.deliver(kind)
+    nodes.give(R2, R1, PreVote(1, 10, 0))
+    assert (follower.leader_of(0), nodes.on_wire(PreVoteOk)) == (0, [])
+
+
+def test_a_chunk_of_another_follower_names_no_leader() -> None:
+    nodes = cluster()
+    nodes.propose(0, b"a")
+    nodes.settle(without(R1))
+    follower = nodes.replicas[1].ordering
+    follower._consensus.convert_to_follower()
+    nodes.give(R2, R1, LogTruncated(0))
+    nodes.settle(without(R0))
+    assert (nodes.ordered(1), follower.leader_of(0)) == ([b"a"], None)
