@@ -1,14 +1,30 @@
 """Moves the leadership back to a preferred replica, as systems with many groups do.
 
-A leader waits until that replica has been fit to lead for `suspect_timeout_ms`, so that a flapping
-host does not get the leadership again and again. Then it lets its lease expire and transfers the
-leadership. If that takes another timeout, it gives up and waits anew.
+A transfer that fails may depose a healthy leader. So the leader is careful:
+
+1. It waits until that replica has been fit to lead for `suspect_timeout_ms`, so that a flapping
+   host does not get the leadership again and again.
+2. It probes that replica, and goes on only if the answer is quick.
+3. It lets its lease expire and transfers the leadership. After another timeout, it gives up.
+4. Each attempt doubles the wait of step 1, until the preferred replica has led for a while.
 """
 
 from actors.protocols.log.consensus import Consensus
 from actors.protocols.log.context import Context, Part
 from actors.protocols.log.reads import LeaderLease
 from actors.protocols.types import Instance, ReplicaId
+
+ROUND_TRIP_SHARE_MAX = 0.4
+"""The longest round trip to a successor, as a share of `suspect_timeout_ms`.
+
+A transfer takes two round trips, and must end before the leader gives up.
+"""
+
+WAIT_TIMEOUTS_MAX = 64
+"""The longest wait before another attempt, in multiples of `suspect_timeout_ms`."""
+
+SUCCESS_TIMEOUTS = 3
+"""A transfer has succeeded if the successor leads for so many timeouts. A lost election is over."""
 
 
 class PreferredLeader(Part):
@@ -21,24 +37,65 @@ class PreferredLeader(Part):
         self._consensus, self._lease, self._preferred = consensus, lease, preferred
         self._waiting_since = 0.0
         self._executed_then: Instance = 0
+        self._wait_timeouts = 1
+        self._attempt_began_at: float | None = None
+        self._other_led_at = 0.0
+        """When another replica than the preferred one was last seen as the leader."""
 
     def on_heartbeat(self, executed: Instance, now: float) -> None:
         """Take the next step. This replica has executed the instances below `executed`."""
-        timeout_s = self._peers.suspect_s
-        due_at = self._waiting_since + timeout_s
-        lags = now >= due_at and self._peers[self._preferred].executed < self._executed_then
-        has_failed = now > max(due_at, self._lease.requested_until) + timeout_s
-        if lags or has_failed or not (self._consensus.is_leader and self._could_lead(now)):
-            self._waiting_since, self._executed_then = now, executed
-            self._lease.is_renewed, self._consensus.successor = True, None
+        self._end_backoff_after_success(now)
+        due_at = self._waiting_since + self._wait_timeouts * self._peers.suspect_s
+        if not (self._consensus.is_leader and self._could_lead(now)):
+            self._wait_anew(executed, now)
+        elif self._attempt_began_at is not None:
+            self._continue_attempt(self._attempt_began_at, executed, now)
         elif now >= due_at:
+            self._consider_attempt(due_at, executed, now)
+
+    def _consider_attempt(self, due_at: float, executed: Instance, now: float) -> None:
+        """Begin a transfer if the preferred replica keeps up with the log and answers quickly."""
+        lags = self._peers[self._preferred].executed < self._executed_then
+        if lags or now > due_at + self._peers.suspect_s:
+            self._wait_anew(executed, now)
+        elif self._answers_quickly(now):
+            self._attempt_began_at = now
+            self._wait_timeouts = min(2 * self._wait_timeouts, WAIT_TIMEOUTS_MAX)
             self._lease.is_renewed = False
-            if now >= self._lease.requested_until:
-                self._consensus.transfer_leadership(self._preferred)
+            self._continue_attempt(now, executed, now)
+        else:
+            self._consensus.retransmitter.probe(self._preferred, now)
+
+    def _continue_attempt(self, began_at: float, executed: Instance, now: float) -> None:
+        if now > max(began_at, self._lease.requested_until) + self._peers.suspect_s:
+            self._wait_anew(executed, now)
+        elif now >= self._lease.requested_until:
+            self._consensus.transfer_leadership(self._preferred)
+
+    def _wait_anew(self, executed: Instance, now: float) -> None:
+        self._waiting_since = now
+        self._executed_then = executed
+        self._attempt_began_at = None
+        self._lease.is_renewed = True
+        self._consensus.successor = None
+
+    def _end_backoff_after_success(self, now: float) -> None:
+        if self._consensus.leader != self._preferred:
+            self._other_led_at = now
+        elif now >= self._other_led_at + SUCCESS_TIMEOUTS * self._peers.suspect_s:
+            self._wait_timeouts = 1
 
     def _could_lead(self, now: float) -> bool:
-        """Return whether the preferred replica is up, and connected to quorums of both kinds."""
+        """Return whether the preferred replica is up, and connected to this one and to quorums."""
         peer = self._peers[self._preferred]
         is_up = now < peer.heard_at + self._peers.busy_s and not peer.is_disconnected
+        if not (is_up and self._peers.is_connected(self._preferred, now)):
+            return False
         links = self._peers.connected_to(self._preferred)
-        return is_up and self._quorums.can_promise(links) and self._quorums.can_decide(links)
+        return self._quorums.can_promise(links) and self._quorums.can_decide(links)
+
+    def _answers_quickly(self, now: float) -> bool:
+        """Return whether the preferred replica has just answered a probe, and did so in time."""
+        peer = self._peers[self._preferred]
+        is_recent = now <= peer.confirmed_at + peer.probe_s + self._peers.busy_s
+        return is_recent and peer.probe_s <= ROUND_TRIP_SHARE_MAX * self._peers.suspect_s

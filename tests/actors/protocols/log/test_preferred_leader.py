@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 
 from actors.protocols.config import WorkloadConfig
+from actors.protocols.messages import TimeoutNow
 from actors.protocols.registry import PROTOCOLS
 from actors.simulation.network import Network
 from actors.simulation.system import System
@@ -82,3 +83,46 @@ def test_a_leader_whose_successor_crashes_during_the_transfer_goes_on() -> None:
     term = raft.current_term
     assert system.run_until(system.completed + 30, seconds=TIMEOUT_S * 2)
     assert (raft.is_leader, raft.current_term) == (True, term)
+
+
+def stand_in_of(system: System) -> Any:
+    """Return the log of the replica that leads group 0 in place of host 0."""
+    logs = [system.replicas[host].replicas[0].ordering for host in (1, 2)]
+    return next(log for log in logs if log.is_leader)
+
+
+@pytest.mark.parametrize("protocol", ["raft", "jpaxos"])
+@pytest.mark.parametrize(("round_trip_share", "leads"), [(0.3, True), (0.6, False)])
+def test_a_distant_host_gets_the_leadership_but_a_slow_one_deposes_nobody(
+    protocol: str, round_trip_share: float, leads: bool
+) -> None:
+    system = after_a_crash(protocol=protocol)
+    stand_in = stand_in_of(system)
+    view = stand_in.view
+    system.slow(0, None, round_trip_share * TIMEOUT_S)
+    system.restart(0)
+    system.world.run(8 * TIMEOUT_S)
+    assert (leaders(system)[0], stand_in.view > view) == (leads, leads)
+
+
+@pytest.mark.parametrize("options", ["", "elections=helped"])
+def test_a_leader_does_not_stop_for_a_host_that_cannot_receive_from_it(options: str) -> None:
+    system = after_a_crash(protocol="raft", protocol_options=options)
+    stand_in = stand_in_of(system)
+    system.cut(stand_in.leader, 0, one_way=True)
+    system.restart(0)
+    assert not system.world.wait(lambda: stand_in._consensus.successor == 0, 8 * TIMEOUT_S, STEP_S)
+
+
+def test_each_failed_transfer_doubles_the_wait() -> None:
+    system = after_a_crash(protocol="raft", clients=1, client_actors=1)
+    raft = stand_in_of(system)._consensus
+    system.restart(0)
+    system.replicas[0].replicas[0].ordering._handlers[TimeoutNow] = lambda *_: None
+    waits = []
+    for _ in range(3):
+        began_at = system.world.now
+        assert system.world.wait(lambda: raft.successor == 0, 6 * TIMEOUT_S, STEP_S)
+        waits.append(int((system.world.now - began_at) / TIMEOUT_S))
+        assert system.world.wait(lambda: raft.successor is None, 2 * TIMEOUT_S, STEP_S)
+    assert waits == [1, 2, 4]
