@@ -224,7 +224,6 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks, OwnerAttacks):
         batch_bytes_max=(20, 90),
         dissemination_batch_bytes_max=(50, 200),
         frame_bytes_max=(600, 600, 1000),
-        # The log must last until all chunks of a snapshot have arrived.
         retained_log_bytes_max=1 << 20,
         network=partial(any_network, back_pressure=True),
         is_encoded=True,

@@ -462,7 +462,8 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             ge=1,
             le=1 << 34,
             description="executed log and payloads retained for lagging replicas; replicas that "
-            "lag further fetch a snapshot",
+            "lag further fetch a snapshot, whose source retains twice its size and "
+            "frame_bytes_max more meanwhile",
         ),
         Trait.TUNED,
     ] = 64 << 20

@@ -121,19 +121,27 @@ class ProbeReply(Message, frozen=True, tag=45):
     sent_s: float
 
 
-class CatchUpQuery(Message, frozen=True, tag=7):
-    """A replica requests the decisions from `first` up to, not including, `last`."""
+class CatchUpQuery(Message, frozen=True, omit_defaults=True, tag=7):
+    """A replica requests the decisions from `first` up to, not including, `last`.
+
+    It takes up to so many `responses` at once.
+    """
 
     first: Instance
     last: Instance
+    responses: int = 1
 
 
-class CatchUpResponse(Message, frozen=True, tag=8):
-    """The decided values from `first` on. None was decided in a view above `view`."""
+class CatchUpResponse(Message, frozen=True, omit_defaults=True, tag=8):
+    """The decided values from `first` on. None was decided in a view above `view`.
+
+    If it `is_continued`, another response to the same query follows.
+    """
 
     view: View
     first: Instance
     values: list[bytes]
+    is_continued: bool = False
 
 
 class LogTruncated(Message, frozen=True, omit_defaults=True, tag=9):
@@ -250,11 +258,15 @@ class PreVoteOk(Message, frozen=True, tag=58):
 # --- Snapshots and recovery ---------------------------------------------------------------------
 
 
-class SnapshotQuery(Message, frozen=True, tag=40):
-    """Requests a snapshot from byte `offset` on: the one after `batches` batches, or any (0)."""
+class SnapshotQuery(Message, frozen=True, omit_defaults=True, tag=40):
+    """Requests so many `chunks` from byte `offset` on.
+
+    The snapshot is the one after `batches` batches, or any (0).
+    """
 
     batches: int
     offset: int
+    chunks: int = 1
 
 
 class SnapshotChunk(Message, frozen=True, omit_defaults=True, tag=41):

@@ -1,9 +1,11 @@
 """Fetches missed decisions from another replica, preferably not from the leader.
 
 Every replica is behind for short times. So it sends a query only if it has made no progress for
-`catch_up_delay_ms`, and the decisions are no longer in flight. At most one query is in flight.
+`catch_up_delay_ms`, and the decisions are no longer in flight. At most one query is in flight. It
+is answered by a `burst` of responses.
 """
 
+from actors.protocols.log.burst import Burst, responses_max
 from actors.protocols.log.context import Context, Part
 from actors.protocols.log.log import Log
 from actors.protocols.log.retransmission import Retransmitter
@@ -25,6 +27,9 @@ class CatchUp(Part):
         """The first undecided instance when this replica began to wait, or sent its last query."""
         self._target: Instance = 0
         """What others had decided when it began to wait. Later decisions may be in flight."""
+        self._burst = Burst(context.config)
+        self._early: dict[Instance, CatchUpResponse] = {}
+        """Responses of the current burst that have overtaken others, by their first instance."""
 
     def record_peer_progress(self, replica: ReplicaId, undecided: Instance, now: float) -> None:
         """Record that `replica` knows all decisions below `undecided`."""
@@ -37,6 +42,7 @@ class CatchUp(Part):
         self._missing = self._log.first_undecided
         self._target = max(peer.undecided for peer in self._peers)
         self._queries.cancel(CATCH_UP)
+        self._early.clear()
         if self._missing < self._target:
             self._queries.expect(CATCH_UP, now)
 
@@ -49,6 +55,7 @@ class CatchUp(Part):
             ahead = self._ahead(leader)
             # If only a busy replica has the decisions, its response would join the same queue.
             if self._queries.is_queried(CATCH_UP) or any(each in late for each in ahead):
+                self._burst.reset()
                 self._request(ahead, now)
 
     def _ahead(self, leader: ReplicaId) -> list[ReplicaId]:
@@ -60,19 +67,21 @@ class CatchUp(Part):
     def _request(self, holders: list[ReplicaId], now: float) -> None:
         self._missing = self._log.first_undecided
         receiver = self._queries.choose_receiver(CATCH_UP, holders, now)
-        self._out.send(
-            receiver, CatchUpQuery(self._missing, self._peers[receiver.number].undecided)
-        )
+        last = self._peers[receiver.number].undecided
+        self._early.clear()
+        self._burst.begin(now)
+        self._out.send(receiver, CatchUpQuery(self._missing, last, self._burst.responses))
 
     def request_now(self, replica: ReplicaId, now: float) -> None:
         """Send a query to `replica` without delay, unless one is in flight."""
         self._target = max(peer.undecided for peer in self._peers)
         is_ahead = self._peers[replica].undecided > self._log.first_undecided
         if is_ahead and not self._queries.is_queried(CATCH_UP):
+            self._burst.reset()
             self._request([replica], now)
 
     def on_query(self, sender: ReplicaId, message: CatchUpQuery, view: View) -> None:
-        """Send decided values, as many as fit one response, or refer the sender to a snapshot.
+        """Send decided values, as many as fit the burst, or refer the sender to a snapshot.
 
         `view` is the current view.
         """
@@ -81,28 +90,56 @@ class CatchUp(Part):
             dropped = self._log.first_retained - 1
             self._out.send(NodeId("replica", sender), LogTruncated(dropped))
         else:
-            bytes_max = self._config.response_bytes_max
-            values = self._log.decided_values(message.first, message.last, bytes_max)
-            if values:
-                self._out.send(
-                    NodeId("replica", sender), CatchUpResponse(view, message.first, values)
-                )
+            self._send_burst(NodeId("replica", sender), message, view)
+
+    def _send_burst(self, receiver: NodeId, query: CatchUpQuery, view: View) -> None:
+        first = query.first
+        end = min(query.last, self._log.first_undecided)
+        responses = min(query.responses, responses_max(self._config))
+        for number in range(1, responses + 1):
+            values = self._log.decided_values(first, query.last, self._config.response_bytes_max)
+            if not values:
+                return
+            is_continued = number < responses and first + len(values) < end
+            self._out.send(receiver, CatchUpResponse(view, first, values, is_continued))
+            first += len(values)
 
     def on_response(
         self, sender: ReplicaId, message: CatchUpResponse, leader: ReplicaId, now: float
     ) -> None:
-        """Record the decisions, and request more if the sender knows more."""
+        """Record the decisions. After a burst, request more if the sender knows more."""
         before = self._log.first_undecided
         if message.first > before:
-            return  # A former incarnation has requested them. Raft's log may have no gap.
+            # Raft's log may have no gap. Without a query, a former incarnation has requested them.
+            if self._queries.is_queried(CATCH_UP) and len(self._early) < self._burst.responses:
+                self._early[message.first] = message
+            return
+        self._learn(message)
+        while self._early and min(self._early) <= self._log.first_undecided:
+            message = self._early.pop(min(self._early))
+            self._learn(message)
+        is_queried = self._queries.is_queried(CATCH_UP)
+        if message.is_continued and is_queried and self._ahead(leader):
+            self._missing = self._log.first_undecided
+            self._queries.record_part(CATCH_UP, now)
+        elif before < self._log.first_undecided:
+            if is_queried:
+                self._queries.complete(CATCH_UP, now)
+                self._burst.end(now)
+            if not message.is_continued:
+                self.on_progress(sender, leader, now)
+
+    def _learn(self, message: CatchUpResponse) -> None:
         for instance, value in enumerate(message.values, message.first):
             if instance >= self._log.first_undecided:
                 self._log.decide(instance, value)
                 self._journal.learn(instance, value)
-        if before < self._log.first_undecided:
-            if self._queries.is_queried(CATCH_UP):
-                self._queries.complete(CATCH_UP, now)
-            self.on_progress(sender, leader, now)
+
+    def on_snapshot(self, sender: ReplicaId, leader: ReplicaId, now: float) -> None:
+        """Request from the source of a snapshot what was decided during the transfer."""
+        self._target = max(peer.undecided for peer in self._peers)
+        self._burst.reset()
+        self.on_progress(sender, leader, now)
 
     def on_progress(self, sender: ReplicaId, leader: ReplicaId, now: float) -> None:
         """Continue at once if this replica is still behind. `sender` has sent the last response."""

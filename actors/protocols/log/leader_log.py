@@ -351,6 +351,7 @@ class LeaderLog(Learner):
     def _on_recovery_query(self, sender: ReplicaId, message: RecoveryQuery, now: float) -> None:
         if self._epochs.learn(sender, message.epoch):
             return  # Sent by a former incarnation.
+        self._log_retention.record_contact(sender, now)
         if sender == self.leader:
             self._leadership.on_restart(sender, now)
         elif self.leader != self._me or self.is_leader:

@@ -4,7 +4,8 @@ It keeps the decisions, the executed state and the journal of one replica. It fe
 decisions from other replicas, by catch-up or as a snapshot, and answers their queries and probes.
 
 The log truncates instances that all replicas have executed. If a replica is down or lags, it keeps
-at most `retained_log_bytes_max` of executed instances. A snapshot covers the older ones.
+at most `retained_log_bytes_max` of executed instances. A snapshot covers the older ones. While
+it sends one, it keeps more (`retention`).
 """
 
 from collections.abc import Callable, Iterable, Iterator
@@ -22,6 +23,7 @@ from actors.protocols.log.durable_state import (
     PromiseRecord,
 )
 from actors.protocols.log.log import Log
+from actors.protocols.log.retention import RETENTION, Retention
 from actors.protocols.log.retransmission import on_probe_reply
 from actors.protocols.log.snapshot_transfer import SNAPSHOT, SnapshotTransfer, StateSnapshot
 from actors.protocols.messages import (
@@ -74,6 +76,7 @@ class Learner:
         self._has_restored = False
         self._snapshots = SnapshotTransfer(self.peers, config, self._out)
         self._snapshots_installed = 0
+        self._log_retention = Retention(context)
         self._handlers: Handlers = {
             Probe: self._on_probe,
             ProbeReply: self._on_probe_reply,
@@ -86,6 +89,7 @@ class Learner:
         self._timers: dict[str, Callable[[float], None]] = {
             CATCH_UP: lambda now: self.catch_up.on_timer(self.leader, now),
             SNAPSHOT: self._snapshots.on_timer,
+            RETENTION: self._log_retention.on_timer,
         }
 
     @property
@@ -148,6 +152,7 @@ class Learner:
         peer = self.peers[sender]
         peer.executed = max(peer.executed, message.executed)
         self._snapshots.release(sender, message.executed)
+        self._log_retention.record_progress(sender, message.executed, self.executed)
         self._truncate()
 
     def _on_probe(self, sender: ReplicaId, message: Probe, _: float) -> None:
@@ -167,14 +172,18 @@ class Learner:
         self.catch_up.on_response(sender, message, self.leader, now)
 
     def _on_log_truncated(self, sender: ReplicaId, message: LogTruncated, now: float) -> None:
-        if message.instance >= self.executed:
+        if message.instance < self.executed:
+            return
+        if not self._snapshots.is_offer_needless(sender, self.executed, now):
             self._snapshots.fetch(sender, now)
 
-    def _on_snapshot_query(self, sender: ReplicaId, message: SnapshotQuery, _: float) -> None:
+    def _on_snapshot_query(self, sender: ReplicaId, message: SnapshotQuery, now: float) -> None:
         start = self.log.first_retained
         sent = self._snapshots.on_query(
             sender, message, self._take_snapshot, self.view, start, is_leader=self._leads_view()
         )
+        snapshot_bytes = self._snapshots.outgoing_bytes(sender)
+        self._log_retention.reserve(sender, snapshot_bytes, self.executed, now)
         if sent is not None:
             self._on_snapshot_sent(sender, sent.instance)
 
@@ -193,7 +202,7 @@ class Learner:
             self._snapshots_installed += 1
             if self.journal.persists_votes:
                 self._write_checkpoint()  # Before later votes, which do not fit the old journal.
-            self.catch_up.on_progress(sender, self.leader, now)
+            self.catch_up.on_snapshot(sender, self.leader, now)
 
     def _take_snapshot(self) -> StateSnapshot:
         return StateSnapshot(self.executed, self._executor.batches, self._executor.snapshot())
@@ -211,7 +220,8 @@ class Learner:
         """Drop the instances that all replicas have executed, and old ones."""
         self.peers[self.peers.me].executed = self.executed
         self.log.truncate(min(peer.executed for peer in self.peers))
-        self.log.truncate_to_size(self._retained_log_bytes_max, self.executed)
+        bytes_max = self._retained_log_bytes_max + self.peers.reserved_bytes
+        self.log.truncate_to_size(bytes_max, self.executed)
 
     # --- The journal ---
 

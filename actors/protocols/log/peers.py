@@ -85,6 +85,8 @@ class Peers(list[Peer]):
         self.heartbeat_s = config.heartbeat_interval_ms / 1e3
         self.busy_s = MISSED_HEARTBEATS * self.heartbeat_s
         """How long a peer that is only busy may be silent."""
+        self.reserved_bytes = 0
+        """How much more than `retained_log_bytes_max` is retained for receivers of snapshots."""
         self.timers: set[str] = set()
         """The timers of retransmissions, which expire when a `Probe` is answered."""
 

@@ -135,6 +135,11 @@ class Retransmitter(Generic[Key]):
         if message and is_awaited and not message.retransmissions:
             self._peers[sender].record_round_trip(now - message.first_sent_at, now)
 
+    def record_part(self, key: Key, now: float) -> None:
+        """Record that a part of a long answer has arrived. The rest gets the full timeout."""
+        if (message := self.unanswered.get(key)) is not None:
+            message.sent_at = dict.fromkeys(message.sent_at, now)
+
     def complete(self, key: Key, now: float) -> None:
         """Record that a message has got all the answers that it needs."""
         message = self.unanswered.pop(key, None)

@@ -1,21 +1,25 @@
 """Transfers snapshots to replicas that need instances which others have truncated.
 
-- The source takes a snapshot on request and sends it in chunks. The receiver requests one chunk
-  after the other.
+- The source takes a snapshot on request and sends it in chunks. The receiver requests one
+  `burst` of chunks after the other.
 - Retransmitted queries for the first chunk go to the latest replica that has offered a snapshot.
   The first answer counts, however late.
 - When its backoff has reached `BACKOFF_MAX`, the receiver gives up on the source. It also does
   so if it suspects the source, and another replica offers a snapshot.
-- The source drops a snapshot with its last chunk. A query for a dropped one gets the first chunk of
-  a new one.
+- The source keeps a snapshot until the receiver has executed it, because any chunk may be lost. A
+  query for a dropped one gets the first chunk of a new one.
+- For a short time after a transfer, the receiver ignores the offers of other replicas. Only the
+  source has kept the log that follows the snapshot (`retention`).
 - Each receiver gets a snapshot of its own. With a shared one, a receiver would have to start again
   whenever another one needs a newer snapshot.
 """
 
 from collections.abc import Callable
+from math import inf
 from typing import NamedTuple
 
 from actors.protocols.config import Config
+from actors.protocols.log.burst import Burst, responses_max
 from actors.protocols.log.peers import Peers
 from actors.protocols.log.retransmission import BACKOFF_MAX, Retransmitter
 from actors.protocols.messages import SnapshotChunk, SnapshotQuery
@@ -44,12 +48,20 @@ class SnapshotTransfer:
         self._out = out
         self._peers = peers
         self._chunk_bytes_max = config.response_bytes_max
+        self._chunks_max = responses_max(config)
         self._outgoing: dict[ReplicaId, StateSnapshot] = {}
+        self._sent_last_chunk: set[ReplicaId] = set()
         self._source: ReplicaId | None = None
         self._incoming_id = 0  # Number of its batches; 0 = any snapshot.
         self._incoming_instance: Instance = 0
         self._parts: list[bytes] = []
+        self._early: dict[int, bytes] = {}  # Chunks that have overtaken others, by offset.
         self._received_bytes = 0
+        self._burst = Burst(config)
+        self._awaited_parts = 0  # With so many parts, the burst is complete.
+        self._last_source: ReplicaId | None = None
+        self._ignores_others_until = -inf
+        self._executed_at_last_offer: Instance = 0
         self._queries = Retransmitter[str](SNAPSHOT, config.retransmit_timeout_ms, peers, out)
         # Peers suspect a recovering replica. So only backoff keeps copies from filling its link.
         self._queries.direct.longest_s *= BACKOFF_MAX
@@ -67,34 +79,50 @@ class SnapshotTransfer:
         *,
         is_leader: bool = False,
     ) -> StateSnapshot | None:
-        """Send the requested chunk of a snapshot, or the first chunk of a new one.
+        """Send the requested chunks of a snapshot, or the first chunk of a new one.
 
-        `take` takes a new snapshot. `view` is the current view. `start` is the first instance in
-        the log: a receiver could not continue from an older snapshot. Return the snapshot once its
-        last chunk is sent.
+        `take` takes a new snapshot. `view` is the current view, of which this replica `is_leader`
+        or not. `start` is the first instance in the log: a receiver could not continue from an
+        older snapshot. Return the snapshot if its last chunk is sent.
         """
         snapshot = self._outgoing.get(sender)
-        if snapshot is None or snapshot.instance < start:
+        wants_another = message.offset == 0 and sender in self._sent_last_chunk
+        if snapshot is None or snapshot.instance < start or wants_another:
             snapshot = self._outgoing[sender] = take()
-        # A late query does not replace the snapshot. Otherwise two series of queries would do so in
-        # turn. Chunks of snapshots after equally many batches fit together.
-        offset = message.offset if message.batches == snapshot.batches else 0
+            self._sent_last_chunk.discard(sender)
+        # A late query does not replace a snapshot in transfer. Otherwise two series of queries
+        # would do so in turn. Chunks of snapshots after equally many batches fit together.
+        offset, chunks = 0, 1
+        if message.batches == snapshot.batches:
+            offset, chunks = message.offset, min(message.chunks, self._chunks_max)
         whole = snapshot.state
-        part = whole[offset : offset + self._chunk_bytes_max]
-        chunk = SnapshotChunk(
-            view, snapshot.batches, snapshot.instance, offset, len(whole), part, is_leader
-        )
-        self._out.send(NodeId("replica", sender), chunk)
-        if offset + len(part) < len(whole):
-            return None
-        self.sent_count += 1
-        return self._outgoing.pop(sender)
+        for _ in range(chunks):
+            part = whole[offset : offset + self._chunk_bytes_max]
+            chunk = SnapshotChunk(
+                view, snapshot.batches, snapshot.instance, offset, len(whole), part, is_leader
+            )
+            self._out.send(NodeId("replica", sender), chunk)
+            offset += len(part)
+            if offset >= len(whole):
+                if sender not in self._sent_last_chunk:
+                    self._sent_last_chunk.add(sender)
+                    self.sent_count += 1
+                return snapshot
+        return None
+
+    def outgoing_bytes(self, receiver: ReplicaId) -> int:
+        """Return the size of the snapshot that a replica has just queried."""
+        return len(self._outgoing[receiver].state)
 
     def release(self, receiver: ReplicaId, executed: Instance) -> None:
-        """Drop the snapshot of a receiver that has executed more, and so needs it no longer."""
+        """Drop the snapshot of a receiver that has installed it, or has executed more."""
         snapshot = self._outgoing.get(receiver)
-        if snapshot is not None and snapshot.instance < executed:
+        if snapshot is None:
+            return
+        is_installed = receiver in self._sent_last_chunk and snapshot.instance == executed
+        if is_installed or snapshot.instance < executed:
             del self._outgoing[receiver]
+            self._sent_last_chunk.discard(receiver)
 
     # --- Receiver ---
 
@@ -104,14 +132,30 @@ class SnapshotTransfer:
             self._stop()
         if self._source is None:
             self._source = source
-            self._request_chunk(source, now)
+            self._request_burst(source, now)
         elif not self._parts:
             self._source = source
+
+    def is_offer_needless(self, sender: ReplicaId, executed: Instance, now: float) -> bool:
+        """Return whether the source of the last snapshot still supplies the log that follows it.
+
+        This replica has executed the instances below `executed`.
+        """
+        if sender == self._last_source or now >= self._ignores_others_until:
+            return False
+        if executed > self._executed_at_last_offer:
+            self._rely_on(self._last_source, executed, now)
+        return True
+
+    def _rely_on(self, source: ReplicaId | None, executed: Instance, now: float) -> None:
+        self._last_source = source
+        self._executed_at_last_offer = executed
+        self._ignores_others_until = now + self._peers.suspect_s
 
     def on_chunk(
         self, sender: ReplicaId, message: SnapshotChunk, now: float
     ) -> StateSnapshot | None:
-        """Store a chunk and request the next one; return the snapshot if it is complete."""
+        """Store a chunk, and request more after a burst; return the snapshot if it is complete."""
         if not len(message.part) <= message.total_bytes <= SNAPSHOT_BYTES_MAX:
             raise RemoteProtocolError(f"invalid snapshot size: {message.total_bytes} bytes")
         if not self._parts and message.offset == 0 and sender in self._queried:
@@ -119,23 +163,43 @@ class SnapshotTransfer:
         if sender != self._source:
             return None
         if message.batches != self._incoming_id:
+            if message.offset > 0 or message.batches < self._incoming_id:
+                return None  # A late chunk of an earlier snapshot.
             self._reset(message.batches)
         if message.offset != self._received_bytes:
-            return None  # A repeated chunk, or one of another snapshot.
-        self._queries.complete(SNAPSHOT, now)
+            if self._parts and message.offset > self._received_bytes:
+                self._early[message.offset] = message.part
+            return None
         if not self._parts:
             # The source may take an equal snapshot after a no-op. Raft's begins with the
             # view of the last entry, which belongs to the instance in the same chunk.
             self._incoming_instance = message.instance
-        self._parts.append(message.part)
-        self._received_bytes += len(message.part)
+        self._append(message.part)
         if self._received_bytes < message.total_bytes:
-            self._request_chunk(sender, now)
+            self._continue(sender, now)
             return None
+        self._queries.complete(SNAPSHOT, now)
         state = b"".join(self._parts)
         snapshot = StateSnapshot(self._incoming_instance, message.batches, state)
+        self._rely_on(sender, snapshot.instance, now)
         self._finish()
         return snapshot
+
+    def _append(self, part: bytes | None) -> None:
+        """Append the next part, and those that have arrived before their turn."""
+        while part is not None:
+            self._parts.append(part)
+            self._received_bytes += len(part)
+            part = self._early.pop(self._received_bytes, None)
+
+    def _continue(self, source: ReplicaId, now: float) -> None:
+        """Wait for the rest of the burst, or request the next one."""
+        if len(self._parts) < self._awaited_parts:
+            self._queries.record_part(SNAPSHOT, now)
+            return
+        self._queries.complete(SNAPSHOT, now)
+        self._burst.end(now)
+        self._request_burst(source, now)
 
     def abandon(self, executed: Instance) -> None:
         """End the transfer if this replica has executed more without the snapshot."""
@@ -147,18 +211,23 @@ class SnapshotTransfer:
         if self._source is None or not self._queries.due(now):
             return
         if 2 ** self._queries.unanswered[SNAPSHOT].retransmissions < BACKOFF_MAX:
-            self._request_chunk(self._source, now)
+            self._burst.reset()
+            self._request_burst(self._source, now)
         else:
             self._stop()  # Catch-up continues and finds another source.
 
-    def _request_chunk(self, source: ReplicaId, now: float) -> None:
+    def _request_burst(self, source: ReplicaId, now: float) -> None:
         self._queried.add(source)
-        query = SnapshotQuery(self._incoming_id, self._received_bytes)
+        self._burst.begin(now)
+        self._awaited_parts = len(self._parts) + self._burst.responses
+        query = SnapshotQuery(self._incoming_id, self._received_bytes, self._burst.responses)
         self._out.send(self._queries.choose_receiver(SNAPSHOT, [source], now), query)
 
     def _reset(self, batches: int) -> None:
         self._incoming_id = batches
         self._parts.clear()
+        self._early.clear()
+        self._awaited_parts = 1
         self._received_bytes = 0
 
     def _finish(self) -> None:
@@ -167,5 +236,6 @@ class SnapshotTransfer:
 
     def _stop(self) -> None:
         self._source = None
+        self._burst.reset()
         self._queries.cancel(SNAPSHOT)
         self._reset(0)

@@ -13,11 +13,13 @@
 Two things go beyond the figure:
 
 - The leader pipelines. It advances `next_index` when it sends, and backs up on a rejection. Until
-  the follower accepts again, it *probes*: it has only one message in flight, as in etcd.
+  the follower accepts again, it *probes*: it has only one message in flight, as in etcd. Then the
+  repair goes on with one `burst` of messages after the other.
 - The periodic heartbeat is `Alive`, which all replicas send and groups share. An empty
   `AppendEntries` goes only to a follower whose heartbeats show that it is stuck.
 """
 
+from actors.protocols.log.burst import Burst
 from actors.protocols.log.consensus import NO_OP, Consensus
 from actors.protocols.log.context import Context
 from actors.protocols.log.durable_state import PromiseRecord, TermRecord
@@ -52,6 +54,7 @@ class Raft(Consensus):
         self._last_new_index: Instance = -1
         """Up to this entry, the log matches that of the leader of this term."""
         self._leader_commit: Instance = -1
+        self._repairs = {number: Burst(context.config) for number in self._numbers}
 
     @property
     def current_term(self) -> Term:
@@ -183,6 +186,8 @@ class Raft(Consensus):
         for peer in self._peers:
             peer.next_index, peer.match_index = self._log.end, -1
             peer.is_probing, peer.awaited_index, peer.stalled = False, -1, None
+        for burst in self._repairs.values():
+            burst.reset()
         self._propose(self._log.end, NO_OP, now)
         self.first_of_view = self._next
 
@@ -231,6 +236,7 @@ class Raft(Consensus):
         peer = self._peers[follower]
         if self.is_leader and peer.next_index < self._log.first_retained <= next_index:
             peer.is_probing, peer.next_index = False, next_index
+            self._repairs[follower].reset()
             self._send_entries(follower, self._config.response_bytes_max)
             peer.awaited_index = peer.next_index - 1
 
@@ -250,12 +256,22 @@ class Raft(Consensus):
         if peer.next_index < end and match_index >= peer.awaited_index:
             peer.is_probing, peer.next_index = False, max(peer.next_index, match_index + 1)
             if peer.next_index < end:
-                self._send_entries(follower, self._config.response_bytes_max)
-                peer.awaited_index = max(peer.awaited_index, peer.next_index - 1)
+                self._send_burst(follower, now)
         if follower == self.successor and match_index == end - 1:
             self._out.send(NodeId("replica", follower), TimeoutNow(self.current_term))
 
-    def on_append_rejected(self, sender: ReplicaId, message: AppendRejected, _now: float) -> None:
+    def _send_burst(self, follower: ReplicaId, now: float) -> None:
+        """Continue the repair of a follower that has acknowledged the last burst."""
+        peer, burst = self._peers[follower], self._repairs[follower]
+        burst.end(now)
+        burst.begin(now)
+        for _ in range(burst.responses):
+            self._send_entries(follower, self._config.response_bytes_max)
+            if peer.is_probing or peer.next_index == self._log.end:
+                break
+        peer.awaited_index = max(peer.awaited_index, peer.next_index - 1)
+
+    def on_append_rejected(self, sender: ReplicaId, message: AppendRejected, now: float) -> None:
         """If AppendEntries fails because of log inconsistency: decrement nextIndex and retry."""
         peer = self._peers[sender]
         # The entries that were in flight behind a rejected one are rejected, too.
@@ -264,6 +280,8 @@ class Raft(Consensus):
             peer.next_index = min(message.conflict_index, self._log.end - 1)
             peer.match_index = min(peer.match_index, peer.next_index - 1)
             peer.is_probing, peer.awaited_index = True, peer.next_index - 1
+            self._repairs[sender].reset()
+            self._repairs[sender].begin(now)
             self._send_entries(sender, self._config.response_bytes_max)
 
     def _leads_in(self, term: Term, sender: ReplicaId) -> bool:

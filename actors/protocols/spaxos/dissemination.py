@@ -46,7 +46,7 @@ class Dissemination:
         out: EffectBuffer,
     ) -> None:
         self.stability = Stability(peers.me, config)
-        self.payloads = Payloads(config, self.stability)
+        self.payloads = Payloads(config, self.stability, peers)
         self.fetcher = Fetcher(peers, config, self.payloads, self.stability, out)
         self._me = peers.me
         self._replicas = config.replicas

@@ -1,13 +1,16 @@
 """Fetches the payloads that a replica lacks from replicas that store them.
 
 A replica first waits for `fetch_delay_ms`, and while the payloads may be in flight. It does not
-wait if it is not connected to their coordinator's host. Each origin has at most one query.
+wait if it is not connected to their coordinator's host. Each origin has at most one `burst` of
+queries in flight.
 """
 
 from collections import defaultdict
+from functools import partial
 from typing import NamedTuple
 
 from actors.protocols.config import Config
+from actors.protocols.log.burst import Burst
 from actors.protocols.log.peers import Peers
 from actors.protocols.log.retransmission import Retransmitter
 from actors.protocols.node import EffectBuffer
@@ -53,6 +56,7 @@ class Fetcher:
         self._frame_bytes_max = config.frame_bytes_max
         self._known: defaultdict[int, int] = defaultdict(int)  # The highest sequence, by origin.
         self._gaps: dict[int, Gap] = {}  # By origin.
+        self._bursts: defaultdict[int, Burst] = defaultdict(partial(Burst, config))  # By origin.
         self._queries = Retransmitter[int](FETCH, config.fetch_delay_ms, peers, out)
 
     def on_decided(self, batch: BatchId, now: float) -> None:
@@ -73,10 +77,13 @@ class Fetcher:
             is_response = sender.role == "replica" and self._queries.is_queried(origin)
             if is_response:
                 self._queries.complete(origin, now)
+                self._bursts[origin].end(now)
             if is_response and self._held[origin] < gap.last:
                 self._fetch(origin, gap.last, now, first=sender.number)
             else:
                 self._wait(origin, now)
+        elif gap is not None and sender.role == "replica" and self._queries.is_queried(origin):
+            self._queries.record_part(origin, now)
         self.on_known(origin, sequence, now)
 
     def on_timer(self, now: float) -> None:
@@ -85,11 +92,13 @@ class Fetcher:
             if self._held[origin] >= gap.awaited:  # A snapshot covers it.
                 self._wait(origin, now)
         for origin, _ in self._queries.due(now):
+            self._bursts.pop(origin, None)
             self._fetch(origin, self._known[origin], now)
 
     def _wait(self, origin: int, now: float) -> None:
         self._queries.cancel(origin)
         self._gaps.pop(origin, None)
+        self._bursts.pop(origin, None)
         if self._held[origin] < self._known[origin] and len(self._peers) > 1:
             host = host_of_origin(origin, len(self._peers))
             if self._peers.is_connected(host, now):
@@ -99,7 +108,7 @@ class Fetcher:
                 self._fetch(origin, self._known[origin], now)
 
     def _fetch(self, origin: int, last: int, now: float, first: ReplicaId = -1) -> None:
-        """Request as many batches as fit a response. Their coordinator's host is asked last."""
+        """Request as many batches as fit a burst. Their coordinator's host is asked last."""
         start, held, replicas = (
             self._held[origin] + 1,
             self._stability.holders(origin),
@@ -111,12 +120,16 @@ class Fetcher:
         receiver = self._queries.choose_receiver(origin, holders, now)
         fitting = min(self._response_bytes_max // self._payloads.last_bytes, FETCH_BATCHES_MAX)
         available = min(last, held[receiver.number]) if held[receiver.number] >= start else last
-        end = min(available, start + max(1, fitting) - 1)
+        fitting = max(1, fitting)
+        burst = self._bursts[origin]
+        end = min(available, start + burst.responses * fitting - 1)
         sequences = [each for each in range(start, end + 1) if not self._payloads.has(origin, each)]
         assert sequences[0] == start, (origin, start, sequences)
         self._gaps[origin] = Gap(sequences[-1], last)
         self.fetched += len(sequences)
-        self._out.send(receiver, BatchQuery(origin, sequences))
+        burst.begin(now)
+        for at in range(0, len(sequences), fitting):
+            self._out.send(receiver, BatchQuery(origin, sequences[at : at + fitting]))
 
     def on_query(self, sender: ReplicaId, message: BatchQuery) -> bool:
         """Send the requested payloads that this replica stores, up to the size of a frame.

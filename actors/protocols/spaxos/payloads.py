@@ -2,6 +2,7 @@
 
 It keeps a payload until it has executed it, and then until all replicas store it. It also drops
 executed payloads that exceed `retained_log_bytes_max`. Lagging replicas then fetch a snapshot.
+While it sends one, it keeps more (`log.retention`).
 """
 
 from collections import defaultdict, deque
@@ -10,6 +11,7 @@ from collections.abc import Iterable, Iterator
 from actors.protocols.config import Config
 from actors.protocols.log.durable_state import PayloadRecord
 from actors.protocols.log.log import ENTRY_BYTES
+from actors.protocols.log.peers import Peers
 from actors.protocols.spaxos.batch_ids import SequenceSet
 from actors.protocols.spaxos.stability import Stability
 from actors.protocols.types import BatchId
@@ -18,12 +20,13 @@ from actors.protocols.types import BatchId
 class Payloads:
     """The requests of batches, by id, and which batches are executed."""
 
-    def __init__(self, config: Config, stability: Stability) -> None:
+    def __init__(self, config: Config, stability: Stability, peers: Peers | None = None) -> None:
         self.executed: defaultdict[int, SequenceSet] = defaultdict(SequenceSet)
         """For each origin, the batches that this replica has executed."""
         self.last_bytes = config.dissemination_batch_bytes_max
         """The size of the latest payload."""
         self._stability = stability
+        self._peers = peers or Peers(0, config)  # Without them, nothing is ever reserved.
         self._entries: dict[tuple[int, int], bytes] = {}
         self._executed_payloads: deque[BatchId] = deque()  # In order of execution.
         self._kept_bytes = 0
@@ -67,9 +70,8 @@ class Payloads:
     def prune(self) -> None:
         """Drop executed payloads that all replicas store, or that exceed the limit."""
         kept = self._executed_payloads
-        while kept and (
-            self._kept_bytes > self._kept_bytes_max or self._stability.is_everywhere(kept[0])
-        ):
+        bytes_max = self._kept_bytes_max + self._peers.reserved_bytes
+        while kept and (self._kept_bytes > bytes_max or self._stability.is_everywhere(kept[0])):
             self._kept_bytes -= len(self._entries.pop(kept.popleft())) + ENTRY_BYTES
 
     def restore(self, executed: Iterable[SequenceSet]) -> None:

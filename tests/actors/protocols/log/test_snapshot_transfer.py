@@ -1,6 +1,7 @@
 """Snapshots are sent in chunks to replicas that need dropped instances."""
 
 from collections import deque
+from typing import Any
 
 import msgspec
 import pytest
@@ -38,14 +39,20 @@ PART_BYTES = 100
 
 
 class Endpoint:
-    """One side of a transfer. As the source it sends `state`."""
+    """One side of a transfer. As the source it sends `state`, in bursts of up to `chunks`."""
 
-    def __init__(self, instance: Instance = 7, batches: int = 9, state: bytes = STATE) -> None:
+    def __init__(
+        self, instance: Instance = 7, batches: int = 9, state: bytes = STATE, chunks: int = 1
+    ) -> None:
         self.now = 0.0
         self.start: Instance = 0
         self.state = StateSnapshot(instance, batches, state)
         self.out = EffectBuffer()
-        config = Config(retransmit_timeout_ms=100, frame_bytes_max=16 * PART_BYTES)
+        config = Config(
+            retransmit_timeout_ms=100,
+            frame_bytes_max=16 * PART_BYTES,
+            queue_bytes_max=2 * chunks * PART_BYTES,
+        )
         self.snapshots = SnapshotTransfer(Peers(2, config), config, self.out)
         self.timer_at: float | None = None
 
@@ -162,6 +169,47 @@ def test_a_replica_can_receive_another_snapshot() -> None:
     transfer(source, target, *target.fetch())
     source.state = StateSnapshot(30, 40, b"another")
     assert transfer(source, target, *target.fetch()) == source.state
+
+
+# --- Bursts ---------------------------------------------------------------------------------------
+
+
+def burst(source: Endpoint, query: Any) -> list[Any]:
+    source.snapshots.on_query(2, query, lambda: source.state, 0, source.start)
+    return source.sent()
+
+
+def test_bursts_grow_and_their_chunks_may_be_reordered_and_repeated() -> None:
+    source, target = Endpoint(state=STATE * 10, chunks=9), Endpoint(chunks=9)
+    lengths, taken = [], []
+    queries = target.fetch()
+    while queries:
+        chunks = burst(source, *queries)
+        lengths.append(len(chunks))
+        taken += [target.take(chunk) for chunk in 2 * chunks[::-1]]
+        queries = target.sent()
+    assert lengths == [1, 4, 9, 9]
+    assert [each for each in taken if each] == [source.state]
+
+
+def test_a_loss_in_the_last_burst_does_not_restart_the_transfer() -> None:
+    source, target = Endpoint(chunks=9), Endpoint(chunks=9)
+    target.take(source.give(*target.fetch()))
+    _, last = burst(source, *target.sent())
+    target.take(last)
+    before, source.state = source.state, StateSnapshot(8, 10, bytes(500))
+    (query,) = target.expire() or target.expire()
+    assert target.take(source.give(query)) == before
+
+
+def test_offers_of_others_wait_while_the_log_after_a_snapshot_arrives() -> None:
+    source, target = Endpoint(instance=7), Endpoint()
+    transfer(source, target, *target.fetch(0))
+    is_needless = target.snapshots.is_offer_needless
+    assert not is_needless(0, executed=7, now=0.1)
+    assert is_needless(1, executed=8, now=0.9)
+    assert is_needless(1, executed=8, now=1.8)
+    assert not is_needless(1, executed=8, now=2.0)
 
 
 # --- Lost messages --------------------------------------------------------------------------------
@@ -433,6 +481,21 @@ def test_log_and_payloads_stay_bounded_while_a_replica_is_disconnected(protocol:
             batches = max(batches, gauges.get("stored_batches", 0))
     assert 1 < instances <= retained_log_bytes_max / ENTRY_BYTES + 2
     assert batches <= retained_log_bytes_max / ENTRY_BYTES + 2
+
+
+@BOTH
+def test_a_source_retains_more_until_its_receiver_is_silent(protocol: str) -> None:
+    nodes = RestartableSystem(protocol, retained_log_bytes_max=1)
+    nodes.crash(R2)
+    nodes.give(R2, R0, SnapshotQuery(0, 0))
+    for client in range(5):
+        nodes.serve(0, (client, 1))
+    nodes.pass_time(0.5)
+    gauges = nodes.replicas[0].gauges()
+    assert gauges["log_instances"] == gauges.get("stored_batches", 5) == 5
+    nodes.pass_time(1)
+    gauges = nodes.replicas[0].gauges()
+    assert gauges["log_instances"] == gauges.get("stored_batches", 0) == 0
 
 
 @BOTH

@@ -237,7 +237,7 @@ def test_a_long_repair_gains_on_the_leader_however_fast_that_appends() -> None:
         nodes.deliver(AppendEntries)
         gaps.append(nodes.replicas[0].ordering.log.end - nodes.replicas[2].ordering.log.end)
         nodes.deliver(to=R0)
-    assert gaps[2:] == sorted({*gaps[2:]}, reverse=True)
+    assert gaps[2] > gaps[3] >= gaps[-1] == 0
     nodes.settle()
     assert len(nodes.ordered(2)) == 38
 

@@ -1,0 +1,82 @@
+"""Keeps the log that the receiver of a snapshot needs next, within a bound of memory.
+
+Without this, the source truncates its log during a long transfer, and the receiver needs another
+snapshot, and so on for ever. etcd and TiKV had the same fault, and also pause truncation.
+
+- A source that sends a snapshot retains more than `retained_log_bytes_max`: twice the size of the
+  snapshot, and `frame_bytes_max` for the round trips. That suffices if the writes take up to half
+  of the receiver's link. Several receivers share the largest of these reserves.
+- The reserve ends when the receiver has caught up, or has been silent for `suspect_timeout_ms`.
+"""
+
+from dataclasses import dataclass
+
+from actors.protocols.log.context import Context, Part
+from actors.protocols.types import Instance, ReplicaId
+
+RETENTION = "retention"
+
+SNAPSHOTS_RESERVED = 2
+"""The size of a reserve, in snapshots."""
+
+
+@dataclass(slots=True)
+class _Reserve:
+    """The further log that is retained for one receiver."""
+
+    size_bytes: int
+    goal: Instance
+    """It has caught up if its next heartbeat reports that it has executed up to here."""
+    contact_at: float
+    """When its last query arrived. A recovering replica sends no heartbeats."""
+
+
+class Retention(Part):
+    """Sets `Peers.reserved_bytes`, which the log and the payloads add to their limits."""
+
+    def __init__(self, context: Context) -> None:
+        super().__init__(context)
+        self._reserves: dict[ReplicaId, _Reserve] = {}
+
+    def reserve(
+        self, receiver: ReplicaId, snapshot_bytes: int, executed: Instance, now: float
+    ) -> None:
+        """Retain more for a replica that fetches a snapshot. This one has reached `executed`."""
+        size_bytes = SNAPSHOTS_RESERVED * snapshot_bytes + self._config.frame_bytes_max
+        self._reserves[receiver] = _Reserve(size_bytes, executed, now)
+        self._update_reserved_bytes()
+        self._out.wake_by(RETENTION, now + self._peers.suspect_s)
+
+    def record_contact(self, receiver: ReplicaId, now: float) -> None:
+        """Record that a recovering replica is up."""
+        if receiver in self._reserves:
+            self._reserves[receiver].contact_at = now
+
+    def record_progress(self, receiver: ReplicaId, reported: Instance, executed: Instance) -> None:
+        """End the reserve if the receiver is no further behind than one heartbeat.
+
+        It has executed the instances below `reported`, and this replica those below `executed`.
+        """
+        reserve = self._reserves.get(receiver)
+        if reserve is None:
+            return
+        if reported >= reserve.goal:
+            del self._reserves[receiver]
+            self._update_reserved_bytes()
+        else:
+            reserve.goal = executed
+
+    def on_timer(self, now: float) -> None:
+        """End the reserves of silent receivers."""
+        for receiver, reserve in list(self._reserves.items()):
+            heard_at = max(reserve.contact_at, self._peers[receiver].heard_at)
+            ends_at = heard_at + self._peers.suspect_s
+            if now < ends_at:
+                self._out.wake_by(RETENTION, ends_at)
+            else:
+                del self._reserves[receiver]
+        self._update_reserved_bytes()
+
+    def _update_reserved_bytes(self) -> None:
+        sizes_bytes = (reserve.size_bytes for reserve in self._reserves.values())
+        self._peers.reserved_bytes = max(sizes_bytes, default=0)
