@@ -15,6 +15,7 @@ from actors.host_limits.timeouts import timeout_conflict
 from actors.protocols.verdict.history_verdict import NO_KEYS
 from actors.services.kv_filling import FILLING_SHARE_MAX
 from experiments.analysis import wording
+from experiments.analysis.advised_settings import advised, without_those_in_force
 from experiments.results import limits, offered_load
 from experiments.results.capacity import open_batches
 from experiments.results.peaks import AT, as_asked
@@ -58,7 +59,7 @@ class Rule(NamedTuple):
     words: str
     """What was observed, and what that means for the result: a template of `wording`."""
     advice: str
-    """What to do."""
+    """What to do. A setting that may be in force already has a sentence of its own."""
     finds: Callable[[pd.DataFrame], "pd.Series[bool]"]
     """Selects from valid runs with the columns of `_with_facts`, or for errors from all others."""
     concerns: tuple[str, ...] = ()
@@ -114,6 +115,14 @@ RULES: Mapping[str, Rule] = {
         "Read its numbers as those of an outage, not of a working service.",
         lambda runs: runs["outage"] != "",
     ),
+    "replica-behind": Rule(
+        "After a fault, a live replica had not caught up when the measurement window ended.",
+        "When the load ended, {replicas_behind} had not caught up with the others. The system was "
+        "less redundant than its throughput suggests, so a further crash could have stalled it",
+        "End the fault earlier, reduce the load, or measure longer with --set duration_s=SECONDS.",
+        lambda runs: runs["replicas_behind"] != "",
+        ("catch_up",),
+    ),
     "short-timeout": Rule(
         "A round trip, a sync or both together take at least `suspect_timeout_ms`.",
         "Hosts may suspect each other although none has failed: {timeout_conflict.first}",
@@ -139,7 +148,7 @@ RULES: Mapping[str, Rule] = {
         "On hosts with limits, the lag exceeds 10% of the median latency.",
         "This machine delivered messages {lag_ms:.2f} ms late on average, which inflates a median "
         "latency of {latency_ms_p50:.2f} ms",
-        "Use --set backend=simulation, or slow down time with --set dilation=10.",
+        "Use --set backend=simulation. Or slow down time with --set dilation=10.",
         lambda runs: runs["is_limited"] & (runs["lag_ms"] > 0.1 * runs["latency_ms_p50"]),
         ("latency",),
     ),
@@ -204,7 +213,7 @@ RULES: Mapping[str, Rule] = {
         "More than 1% of the reads missed, in a loaded store or one without writes.",
         "{missed_read_share:.0%} of the reads found no value. Their replies are short, which "
         "inflates the throughput",
-        "Use clients that are equally fast, or load the store first with --set kv_writes=put.",
+        "Use clients that are equally fast. Or load the store first with --set kv_writes=put.",
         lambda runs: (
             (runs["missed_read_share"] > 0.01)
             & (runs["kv_trace"] == "")  # The misses of a trace are recorded ones.
@@ -286,7 +295,8 @@ RULES: Mapping[str, Rule] = {
     "weak-verdict": Rule(
         "The check of linearizability is undecided.",
         "Whether the replies are linearizable is {verdict.first}",
-        "The check needs --set service=kv, and is quickest with --set kv_writes=put.",
+        "The check needs --set service=kv. Fewer clients for each key make it quicker. So does "
+        "--set kv_writes=put.",
         lambda runs: runs["verdict"] != "",
         ("safety",),
         severity="note",
@@ -295,7 +305,7 @@ RULES: Mapping[str, Rule] = {
         "The leader changed without faults.",
         "The leader changed {leader_changes:.0f} {leader_changes:time|times}, although no fault "
         "was injected. Each change stalls requests and lowers the throughput",
-        "Raise the timeout with --set suspect_timeout_ms=8000, or reduce the load.",
+        "Reduce the load. Or raise the timeout with --set suspect_timeout_ms=8000.",
         lambda runs: (runs["faults"] == "") & (runs["leader_changes"] > 0),
         ("throughput", "latency"),
     ),
@@ -303,8 +313,8 @@ RULES: Mapping[str, Rule] = {
         "At the end, one host led at least two groups more than another.",
         "The hosts ended up leading {uneven_leaders} groups. The host with the most groups was "
         "then saturated, and the throughput was {imbalance_loss_share:.0%} lower than at the start",
-        "Leaders return only to a host that is up again, and only with the default, "
-        "--set group_leaders=balanced.",
+        "Leaders return only to a host that is up again and answers quickly. Sticky leaders never "
+        "do, so use --set group_leaders=balanced.",
         lambda runs: runs["uneven_leaders"] != "",
         ("throughput",),
         severity="note",
@@ -331,7 +341,7 @@ RULES: Mapping[str, Rule] = {
         "Between regions, the window was full for two thirds of the time, but was not the limit.",
         "The window was full for {window_full_share:.0%} of the time, so requests waited for up to "
         "a round trip between regions. The latency depends on this setting",
-        "Use --set window=64 --set dissemination_window=64.",
+        "Use a larger window. Try --set window=64. For S-Paxos, add --set dissemination_window=64.",
         lambda runs: (
             (runs["regions"] != "")
             & (runs["window_full_share"] > limits.WINDOW_FULL_SHARE_MAX)
@@ -429,6 +439,7 @@ class RuleSummary(NamedTuple):
 
     name: str
     rule: Rule
+    """The rule, whose advice lacks the settings that these runs have already."""
     runs: int
     words: str
     """The warning about these runs together, without its last full stop."""
@@ -444,7 +455,8 @@ def check_results(runs: pd.DataFrame) -> pd.DataFrame:
     for name, rule in RULES.items():
         table = lost if rule.severity == "error" else valid
         table = by_percentile if name == TOO_SHORT else table
-        columns = ["run_id", "percentile", *wording.columns(rule.words)]
+        settings = [setting for setting, _ in advised(rule.advice)]
+        columns = sorted({"run_id", "percentile", *wording.columns(rule.words), *settings})
         for run in table.loc[rule.finds(table).astype(bool), columns].to_dict("records"):
             words = wording.of_run(rule.words, run)
             rows.append((run["run_id"], name, rule.severity, words, run["percentile"]))
@@ -474,10 +486,17 @@ def check_comparable(runs: pd.DataFrame) -> pd.DataFrame:
 def group_by_rule(warnings: pd.DataFrame) -> list[RuleSummary]:
     """Return the findings of `check_results` by rule: errors, then warnings, then notes."""
     summed = [
-        RuleSummary(str(name), RULES[str(name)], len(words), _together(RULES[str(name)], [*words]))
+        _summary(str(name), list(words))
         for name, words in warnings.groupby("rule", sort=False)["words"]
     ]
     return sorted(summed, key=lambda each: get_args(Severity).index(each.rule.severity))
+
+
+def _summary(name: str, warnings: Sequence[str]) -> RuleSummary:
+    rule = RULES[name]
+    facts = [each.facts for each in warnings if isinstance(each, wording.Words)]
+    advice = without_those_in_force(rule.advice, facts)
+    return RuleSummary(name, rule._replace(advice=advice), len(warnings), _together(rule, warnings))
 
 
 def _together(rule: Rule, warnings: Sequence[str]) -> str:
@@ -585,5 +604,5 @@ def _by_percentile(runs: pd.DataFrame) -> pd.DataFrame:
         needed_s = np.ceil(runs["duration_s"] * SAMPLES_MIN / samples).where(samples > ROUNDING)
         facts = {"percentile": percentile, "percentile_name": name}
         facts |= {"samples": samples // 1, "needed_s": needed_s}
-        tables.append(runs[["run_id"]].assign(**facts))
+        tables.append(runs[["run_id", "duration_s"]].assign(**facts))
     return pd.concat(tables)

@@ -93,6 +93,10 @@ _ALL = (
             "Unknown"),
     Measure("recovery_s", "recovery", "s", "longest from a fault until the throughput was back; "
             "nan without faults or without recovery", brief="recovery s"),
+    Measure("catch_up_s", "catch-up", "s", "longest from the end of a fault until a live replica "
+            "had caught up with the others; nan if one never did (`replicas_behind`), without "
+            "faults, for real systems, and with `group_replicas` below `replicas`",
+            "Catch-up (s)", "catch-up s"),
     Measure("leader_changes", "leader changes", "count", "how often a replica became leader in the "
             "measurement window, in any group, also by transfer; lost elections do not count; nan "
             "without a log"),
@@ -114,7 +118,7 @@ USUAL = (THROUGHPUT, "latency_ms_p50", "latency_ms_p99")
 WAITS = ("read_unavailability_s", "write_unavailability_s")
 """The longest wait of each kind of request, if the workload distinguishes them."""
 
-AFTER_FAULTS = ("leaderless_s", WAIT, "recovery_s")
+AFTER_FAULTS = ("leaderless_s", WAIT, "recovery_s", "catch_up_s")
 """The measures that only runs with faults show."""
 
 DIAGNOSTICS = (

@@ -20,6 +20,7 @@ from experiments.results import health, measures, precision, window_latency
 from experiments.results.capacity import open_batches
 from experiments.results.offered_load import NOISE_SIGMAS, overloaded
 from experiments.results.precision import Floats
+from experiments.results.redundancy import redundancy
 from experiments.results.steady_window import PARTS, changes_without_a_part, steady_from
 from experiments.results.window_latency import lower_bounds, percentiles_ms, waiting_at, window_bins
 from experiments.suite.run_config import BIN_S, RunConfig
@@ -111,6 +112,7 @@ def run_metrics(config: RunConfig, tables: Mapping[str, pd.DataFrame]) -> dict[s
         "follower_lag_share": _follower_lag_share(config, hosts, counts.get("written_bytes", 0)),
         "window_full_share": _window_full_share(config, samples),
         "recovery_s": recovery_s(replies, faults_s[faults_s >= 0], config.arrival_rate_rps),
+        "catch_up_s": redundancy(config, tables).catch_up_s,
         "cpu_us_per_request": float(hosts["cpu_cores"].sum(min_count=1)) * us_per_core,
         "cpu_us_per_request_leader_host": float(leader["cpu_cores"]) * us_per_core,
         "cpu_us_per_request_other_hosts": float(others["cpu_cores"]) * us_per_core,
@@ -279,6 +281,8 @@ def _leader_changes(config: RunConfig, counters: pd.DataFrame, events: pd.DataFr
     recorded = (in_window(events, *span)["event"] == "view").sum()
     # Only this count covers all groups. Real systems and users' own logs do not have it.
     won = in_window(counters, *span).reindex(columns=["views_won"]).sum().item()
+    if config.group_count > 1 and "views_won" in counters:
+        return float(max(recorded, won))  # A sample has the highest view of any group, led or not.
     return float(max(len(sampled), recorded, won))
 
 

@@ -110,6 +110,7 @@ ADDED_COLUMNS = {
     **{key: math.nan for key in (*MEASURES, *DIAGNOSTICS) if key not in _IN_EVERY_TABLE},
     **dict.fromkeys(("checksums", "own_digests", "system_version"), ""),
     **dict.fromkeys(("outage", "frequent_error", "undecided", "uneven_leaders"), ""),
+    "replicas_behind": "",
     "precision": 0.0,
     "revision": 0,
 }

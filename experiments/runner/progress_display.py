@@ -35,7 +35,8 @@ from experiments.suite import (
 from experiments.suite.run_config import format_value
 from experiments.terminal import LiveProgress, PlainColumn, Terminal, numbers, titled_table
 
-_WITHOUT_FAULTS, _WITH_FAULTS = ("cpu_us_per_request",), ("unavailability_s", "recovery_s")
+_WITHOUT_FAULTS = ("cpu_us_per_request",)
+_WITH_FAULTS = ("unavailability_s", "recovery_s", "catch_up_s")
 _OPTIONAL = ("cpu_us_per_request", "limited_by", "latency_ms_p50")
 """The columns that a narrow terminal does not show, the least important first."""
 _SHORT_LIMITS = {

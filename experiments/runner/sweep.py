@@ -22,6 +22,7 @@ from experiments.errors import RunFailed
 from experiments.results import environment, health, limits, statistics, tables
 from experiments.results.capacity import capacity
 from experiments.results.group_leaders import imbalance
+from experiments.results.redundancy import replicas_behind
 from experiments.results.store import (
     CONFIGURATION_COLUMNS,
     FIRST_COLUMNS,
@@ -246,6 +247,7 @@ def _measured_columns(config: RunConfig, measured: RunResult) -> Row:
         **_capacity_columns(config),
         **{key: value for key, value in measured._asdict().items() if key not in _FILES},
         "outage": outage,
+        "replicas_behind": replicas_behind(timed, measured.tables),
     }
 
 

@@ -146,7 +146,7 @@ def _verdict(found: pd.DataFrame, measured: Mapping[str, pd.DataFrame]) -> Itera
 
 
 def _numbers(run: Row, warnings: pd.DataFrame) -> Iterator[Any]:
-    shown = [*_TILES, *([WAIT, "recovery_s"] if run["faults"] else [])]
+    shown = [*_TILES, *([WAIT, "recovery_s", "catch_up_s"] if run["faults"] else [])]
     texts = {key: in_words(run, key) for key in shown} | {_TILES[-1]: cpu_per_request(run)}
     tiles = [tile(MEASURES[key].label, text, *_badge(warnings, key)) for key, text in texts.items()]
     safety = {"ok": "passed", "": "not checked"}.get(run["safety"], "broken")

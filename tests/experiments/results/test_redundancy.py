@@ -1,0 +1,71 @@
+"""A run says when its replicas had caught up after a fault, or which one never did."""
+
+import math
+from typing import Any
+
+import pandas as pd
+import pytest
+
+from actors.protocols.registry import replicated_protocols
+from experiments.analysis.result_checks import check_results
+from tests.benchmarks import catch_up
+from tests.laws.drawn import row
+from tests.support.simulated import point
+
+pytestmark = pytest.mark.slow
+
+LOAD = {"protocol": "raft", "network_delay_ms": 10, "clients": 3, "warmup_s": 0.5, "duration_s": 4}
+
+
+def run_with(faults: str, **settings: Any) -> dict[str, Any]:
+    provenance = {"commit": "", "paxoscope_version": "0", "ray_version": "0"}
+    return provenance | row(point(**LOAD | settings, faults=faults))
+
+
+def warnings(run: dict[str, Any]) -> list[str]:
+    found = check_results(pd.DataFrame([run]))
+    return list(found.loc[found["rule"] == "replica-behind", "words"])
+
+
+@pytest.mark.parametrize("protocol", replicated_protocols())
+def test_the_time_counts_from_the_heal(protocol: str) -> None:
+    run = run_with("0.5 cut host 2; +1.5 heal", protocol=protocol)
+    assert 0 < run["catch_up_s"] < 1
+    assert warnings(run) == []
+
+
+@pytest.mark.parametrize("crash_model", ["epoch", "full"])
+def test_a_restarted_replica_counts_its_batches_anew(crash_model: str) -> None:
+    faults = "1 kill host 2; +1.5 restart it"
+    run = run_with(faults, protocol="jpaxos", crash_model=crash_model)
+    assert 0 < run["catch_up_s"] < 1
+    assert warnings(run) == []
+
+
+def test_a_warning_names_the_replica_that_stays_behind() -> None:
+    run = run_with("0.5 cut host 2")
+    (warning,) = warnings(run)
+    assert math.isnan(run["catch_up_s"])
+    assert "replica 2" in warning
+
+
+def test_a_replica_that_is_down_does_not_count() -> None:
+    run = run_with("0.5 kill host 2")
+    assert (run["catch_up_s"], warnings(run)) == (0, [])
+
+
+def test_nothing_is_measured_without_faults() -> None:
+    run = run_with("", duration_s=0.5)
+    assert math.isnan(run["catch_up_s"])
+    assert warnings(run) == []
+
+
+@pytest.mark.sampled(every=3)
+@pytest.mark.parametrize("needs_snapshot", [True, False])
+@pytest.mark.parametrize("protocol", ["raft", "jpaxos", "spaxos", "mencius"])
+def test_a_distant_follower_catches_up_under_load_at_half_the_speed_of_its_link(
+    protocol: str, needs_snapshot: bool
+) -> None:
+    timing = catch_up.measure(protocol, needs_snapshot=needs_snapshot)
+    assert timing.snapshots == needs_snapshot
+    assert timing.catch_up_s <= 2 * timing.link_s + 4 * catch_up.ROUND_TRIP_S

@@ -1,0 +1,41 @@
+"""A warning never advises a setting that is in force already."""
+
+import re
+
+import pandas as pd
+import pytest
+
+from experiments.analysis import result_checks
+from experiments.analysis.advised_settings import advised
+from experiments.analysis.result_checks import RULES, check_results, group_by_rule
+from tests.experiments.analysis.test_result_checks import FAULTLESS
+from tests.laws.drawn import Draw, brief, row
+from tests.support.simulated import point
+
+PROVENANCE = {"commit": "", "paxoscope_version": "0", "ray_version": "0"}
+ADVISED = [
+    (name, setting, value)
+    for name, rule in RULES.items()
+    for setting, value in advised(rule.advice)
+    if rule.severity != "error" and not value.isupper() and value != "auto"
+]
+
+
+def test_advice_is_new(draw: Draw) -> None:
+    run = PROVENANCE | row(point(**brief(draw)))
+    for summary in group_by_rule(check_results(pd.DataFrame([run]))):
+        assert summary.rule.advice
+        for setting, value in re.findall(r"--set (\w+)=([\w-]+)", summary.rule.advice):
+            assert str(run.get(setting)).removesuffix(".0") != value, summary.name
+
+
+@pytest.mark.parametrize(("name", "setting", "value"), ADVISED)
+def test_no_rule_advises_what_is_in_force(
+    name: str, setting: str, value: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Drawn settings seldom meet both a rule and its advice. So here the rule finds all runs."""
+    always = RULES[name]._replace(finds=lambda runs: runs["run_id"] != "")
+    monkeypatch.setattr(result_checks, "RULES", {name: always})
+    runs = FAULTLESS.head(1).assign(**{setting: int(value) if value.isdigit() else value})
+    (summary,) = group_by_rule(check_results(runs))
+    assert f"{setting}={value}" not in summary.rule.advice
