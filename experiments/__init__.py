@@ -3,3 +3,4 @@
 from actors.plugins import old_imports as old_imports
 
 __version__ = "0.3.0"
+"""The version of Paxoscope. Each stored run records it."""

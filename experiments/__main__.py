@@ -12,7 +12,7 @@ GC_OBJECTS = 50_000
 
 
 def main() -> None:
-    """Run the command line; ends the process."""
+    """Run the command `paxoscope` with the arguments in `sys.argv`, and then end the process."""
     for each in (signal.SIGINT, signal.SIGTERM):
         if signal.getsignal(each) != signal.SIG_IGN:
             signal.signal(each, _exit)

@@ -32,13 +32,20 @@ class OneLine(BaseException):
 
 
 class InputError(OneLine, ValueError):
-    """Invalid input of the user; the message names it and says what would be right."""
+    """An argument, a setting or a file is invalid.
+
+    The message names the input, and says what would be right.
+    """
 
     exit_code = EXIT_USAGE
 
 
 class ArgumentError(InputError):
-    """An invalid argument, with `name`, `value` and `reason`. Commands show it as an option."""
+    """An argument of a function is invalid.
+
+    The attributes `name` and `value` identify the argument, and `reason` says what is wrong with
+    it. The command line reports the error under the name of the corresponding option.
+    """
 
     def __init__(self, name: str, value: object, reason: str) -> None:
         super().__init__(name, value, reason)
@@ -57,7 +64,10 @@ class RunFailed(OneLine, Exception):  # noqa: N818 # Part of a sweep's life, not
 
 
 class WorkerLost(RunFailed):
-    """The process or the machine of a call was lost; for `check`, thrice on the same cases."""
+    """A process or a machine that was doing a part of the work has died.
+
+    `paxoscope.check` tries again, and raises this only if the same cases are lost three times.
+    """
 
 
 class Interrupted(OneLine, KeyboardInterrupt):

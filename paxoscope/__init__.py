@@ -1,7 +1,7 @@
 """The Python API of Paxoscope: run suites, check protocols, and read and compare results.
 
-`paxoscope.protocol` has what a protocol or a service of your own needs, and `paxoscope.system` what
-the file of a real system needs.
+To write a protocol or a service of your own, import from `paxoscope.protocol`. To measure a real
+system of your own, import from `paxoscope.system`.
 """
 # ruff: noqa: I001 # The first import decides where the others are found.
 

@@ -21,14 +21,30 @@ def check(
     faults: str = "all",
     address: str | None = None,
 ) -> CheckResult:
-    """Test protocols by deterministic simulation. The result is false if a case fails.
+    """Test the safety and the liveness of protocols by deterministic simulation.
 
-    Each of `protocols` is a name, or the file of a protocol of your own; by default all that ship.
-    `replicas` are 3, 5 and 7 in turn, unless given. `faults` is one of the scenarios that
-    `paxoscope check --help` lists. `address` is that of a Ray cluster, as for `run`.
+    Each case is one simulated run, whose faults follow from its seed. The check stops early once 20
+    cases have failed.
 
-    The check stops after 20 failures. Raise InputError for invalid input. After Ctrl-C, the message
-    of Interrupted has the results so far.
+    Args:
+        *protocols: Names of protocols, or files of your own protocols. By default, all shipped
+            protocols that replicate.
+        seeds: The seeds to test. A single number is one seed, and not a number of seeds.
+        replicas: The numbers of replicas to test. By default, 3, 5 and 7 in turn.
+        faults: The kind of faults to inject, such as `"none"`, `"network"` or `"crash"`. `"all"`
+            uses all kinds in turn. `paxoscope check --help` lists them.
+        address: The address of a Ray cluster that runs the cases, as for `run`.
+
+    Returns:
+        A `CheckResult`. A case that fails raises no error, but the result then counts as false.
+
+    Raises:
+        InputError: An argument is invalid, or a protocol cannot be loaded.
+        Interrupted: You pressed Ctrl-C. The message has the results so far.
+
+    Example:
+        >>> paxoscope.check("raft", seeds=range(2), replicas=3, faults="network")
+        2 cases, no failure
     """
     for each in protocols:
         if not isinstance(each, str | PathLike):
@@ -46,15 +62,32 @@ def check(
 def judge(
     file: str | PathLike[str], *, initial: object = None, failed_cas: FailedCas = "ignored"
 ) -> HistoryVerdict:
-    """Check a history of registers, as Jepsen stores it. The result is true if it is linearizable.
+    """Check whether a history of operations on registers is linearizable.
 
-    `file` has EDN, JSON or the lines of Jepsen's log. `initial` is the first value of every
-    register, such as 0. A text is read as `--initial` reads it, so `'"0"'` is a string. With
-    `failed_cas="observed"`, a compare-and-set that fails without an error has found another value.
-    By default, it only had no effect.
+    Args:
+        file: The history as Jepsen stores it: in EDN, in JSON, or as the lines of its log.
+        initial: The value that every register has at first, such as 0. By default, it has none.
+            A text is read as EDN, like the option `--initial`. So `"0"` is the number 0, and
+            `'"0"'` is a string.
+        failed_cas: What it means if a compare-and-set fails without an error. With `"ignored"`,
+            it means only that the operation had no effect. With `"observed"`, it also means that
+            the register did not have the expected value.
 
-    The `decision` of the result is "linearizable", "not linearizable" with a `proof`, or
-    "undecided". Raise InputError for a file that is no such history.
+    Returns:
+        A `HistoryVerdict`, which counts as true only if the history is linearizable. Its
+        `decision` is `"linearizable"`, `"not linearizable"` with a `proof`, or `"undecided"`.
+
+    Raises:
+        InputError: The file cannot be read, or holds no such history.
+
+    Example:
+        >>> with open("stale.edn", "w") as file:
+        ...     print("{:process 0, :type :invoke, :f :write, :value 1}", file=file)
+        ...     print("{:process 0, :type :ok, :f :write, :value 1}", file=file)
+        ...     print("{:process 1, :type :invoke, :f :read, :value nil}", file=file)
+        ...     print("{:process 1, :type :ok, :f :read, :value 0}", file=file)
+        >>> paxoscope.judge("stale.edn", initial=0).decision
+        'not linearizable'
     """
     if not isinstance(file, str | PathLike):
         raise ArgumentError("file", file, "must be the path of a history")

@@ -33,12 +33,42 @@ def advise(
     out: str | PathLike[str] | None = None,
     **settings: Setting,
 ) -> Advice:
-    """Simulate the ways to offload a leader on some hosts, and recommend one.
+    """Simulate the designs that offload a leader on the hosts that you describe, and recommend one.
 
-    By default, hosts have 1 Gbit/s and one core, and requests 1,000 bytes. `one_order`, `crashes`
-    and `load_rps` are what you need; a guarantee of one leader that you do not mention is kept.
-    `settings` change all runs. The result has a `table` and a `sentence`, and its runs and report
-    go to `out`. Raise InputError for invalid input.
+    `one_order`, `crashes` and `load_rps` say what you need, and do not change the simulations. The
+    recommended design keeps every guarantee of a single leader that you do not give up with them.
+
+    Args:
+        replicas: The number of hosts, at least 3.
+        link_mbit_s: The bandwidth of each host in each direction, in Mbit/s or as a text such as
+            `"10 Gbit/s"`. By default, 1 Gbit/s.
+        request_bytes: The size of a request, in bytes or as a text such as `"2 kB"`. By default,
+            1,000 bytes.
+        cpu_us: The CPU time that a request costs the host that serves its client, in µs. By
+            default, 12.7 µs. A host has one core.
+        disk: `"ssd"` or `"cloud-volume"`, to sync requests to a disk. By default, none.
+        regions: The round trips between the regions of hosts and clients, such as `"aws-2020"`.
+            By default, all are in one region.
+        workload: A key-value workload, such as `"ycsb-a"`, or the path of a YCSB file.
+        profile: The limits of the hosts, such as the `profile` of a `Calibration`.
+        one_order: True if all requests must be in one total order. False allows designs that
+            split the keys over several logs.
+        crashes: How many crashed hosts the design must tolerate.
+        load_rps: The requests per second that you must serve. A design that serves this load with
+            a reserve of 25% is enough, even if another is faster.
+        out: The folder for the runs and their report. By default, a folder below `results`.
+        **settings: Further settings of the runs, each with a single value.
+
+    Returns:
+        An `Advice`. Its `table` compares the designs, and its `sentence` is the recommendation.
+
+    Raises:
+        InputError: An argument or a setting is invalid.
+
+    Example:
+        >>> advice = paxoscope.advise(replicas=5, request_bytes="2 kB")  # doctest: +SKIP
+        >>> advice.recommended.name  # doctest: +SKIP
+        'shared dissemination'
     """
     hosts = {"replicas": replicas, "link_mbit_s": link_mbit_s, "cpu_us": cpu_us, "disk": disk}
     load = {"request_bytes": request_bytes, "workload": workload, "regions": regions}
@@ -62,15 +92,31 @@ def calibrate(
     hold_out: Mapping[str, Setting] | None = None,
     **settings: Setting,
 ) -> Calibration:
-    """Fit a profile to the runs in a result folder, and predict what offloading would gain.
+    """Fit the model of hosts to a measured system, and predict what offloading would gain it.
 
-    `system` is the `protocol` of the runs to fit, by default the only real system. `like` is the
-    protocol that stands in for it in the simulator. Points with a setting in `hold_out`, such as
-    `{"replicas": 5}`, only test the fit. `settings` are further points to predict, such as
-    `egress_mbit_s=[100, 1000]`.
+    Args:
+        results: The measured runs, as `Results` or as the path of a result folder.
+        out: The folder for the fitted profile and the report. By default, the name of the result
+            folder with `-calibration` appended.
+        system: Whose runs to fit, as the setting `protocol` names it. By default, the only real
+            system in the results.
+        like: The protocol that the simulator runs in place of the system, such as `"raft"`. By
+            default, the one that the system resembles.
+        hold_out: Settings whose points are kept out of the fit, so that they can test it, such as
+            `{"replicas": 5}`.
+        **settings: Further settings for which to predict the peak, such as
+            `egress_mbit_s=[100, 1000]`.
 
-    The profile and a report go to `out`, by default beside the results. Raise InputError if the
-    runs cannot be fitted, and RunFailed if a simulation fails.
+    Returns:
+        A `Calibration`, with the fitted `profile`, its `error_percent`, and the predictions.
+
+    Raises:
+        InputError: An argument is invalid, or the runs cannot be fitted.
+        RunFailed: A simulation failed.
+
+    Example:
+        >>> fit = paxoscope.calibrate("results/etcd_peaks")  # doctest: +SKIP
+        >>> results = paxoscope.run("mine.toml", profile=fit.profile)  # doctest: +SKIP
     """
     with signals_as_exceptions():
         found = calibration.calibrate(

@@ -23,19 +23,39 @@ def run(
     parallel: int | None = None,
     **settings: Setting,
 ) -> Results:
-    """Run the unfinished runs of a suite, and return the results of all of its runs.
+    """Run a suite, and return its results.
 
-    `suite` is the name of a shipped suite, or the path of a TOML file. `settings` override its
-    settings, such as `backend="simulation"`. A list or an array is swept: `clients=[3, 500]`.
-    `peak=True` finds the peak throughput of each protocol, and chooses the settings not given.
+    Runs that the result folder already has are not repeated, so the same call resumes an
+    interrupted sweep. Progress is printed to standard error.
 
-    `out` is the result folder, by default `results/<suite>`. `address` is that of a Ray cluster, or
-    "local". By default, a script under `ray submit` or `ray job submit` uses its cluster, and any
-    other this machine. At most `parallel` simulated runs run at the same time.
+    Args:
+        suite: The name of a shipped suite, such as `"demo"`, or the path of a TOML file.
+        out: The result folder. By default, `results/<suite>`.
+        address: The address of a Ray cluster, or `"local"` for this machine. By default, the
+            cluster in `RAY_ADDRESS` or the one to which the script was submitted, and otherwise
+            this machine.
+        parallel: How many simulated runs may run at the same time. By default, one per core.
+        **settings: Settings that override those of the suite, such as `backend="simulation"`.
+            A list, a range or an array is swept: `clients=[3, 500]` makes runs with both values.
+            `peak=True` searches the peak throughput of each protocol, by choosing the clients,
+            windows and batch sizes that are not set.
 
-    A run that fails raises nothing, but makes the results false. Raise InputError for invalid
-    input, RunFailed if no run can start, and ConnectionFailed if the cluster is lost. After Ctrl-C,
-    all finished runs are saved.
+    Returns:
+        The `Results` of all runs of the suite, including those that were finished earlier. A run
+        that fails raises no error, but the results then count as false.
+
+    Raises:
+        InputError: The suite, a setting or an argument is invalid.
+        RunFailed: No run can start.
+        ConnectionFailed: The connection to the cluster was lost.
+        Interrupted: You pressed Ctrl-C. All finished runs are saved.
+
+    Example:
+        >>> results = paxoscope.run("demo", backend="simulation", case="100 Mbit/s hosts",
+        ...                         clients=24, duration_s=0.2)
+        >>> throughput = results.points.set_index("protocol")["throughput_rps"]
+        >>> print(throughput["spaxos"] > throughput["jpaxos"])
+        True
     """
     if parallel is not None and not (isinstance(parallel, Integral) and parallel > 0):
         raise ArgumentError("parallel", parallel, "must be a whole number from 1")
@@ -55,7 +75,21 @@ def run(
 
 
 def load(folder: str | PathLike[str]) -> Results:
-    """Return all results of a folder. Raise ResultsError if it has none that can be read."""
+    """Return the results that a folder holds, without running anything.
+
+    Args:
+        folder: A result folder, as `run` or `paxoscope run` has written it.
+
+    Returns:
+        The `Results` of the whole folder, including runs with earlier settings.
+
+    Raises:
+        ResultsError: The folder has no results that can be read.
+
+    Example:
+        >>> results = paxoscope.load("results/demo")
+        >>> results.points.to_csv("points.csv", index=False)
+    """
     path = store.result_folder(expand_home(folder))
     return Results(path, store.runs(path))
 
@@ -67,10 +101,30 @@ def compare(
     *,
     threshold: float = THRESHOLD_PERCENT,
 ) -> Comparison:
-    """Compare results or result folders point by point. The comparison is false if `b` is worse.
+    """Compare two sets of results point by point, to find out whether the second is worse.
 
-    `threshold` is the accepted loss of throughput and rise of the 99th percentile, in percent.
-    Raise InputError if the two have no point in common.
+    A setting that has a single value on each side, but not the same one, is taken as the change
+    under test. Two points match if they agree in all other settings.
+
+    Args:
+        a: The baseline, as `Results` or as the path of a result folder.
+        b: The results to compare with the baseline, in either form.
+        threshold: By how many percent the throughput may fall, and the 99th percentile of the
+            latency may rise, before a point counts as worse.
+
+    Returns:
+        A `Comparison`. It counts as false if a point is worse in `b`, or only failed there.
+
+    Raises:
+        InputError: The two have no point in common, or a folder cannot be read.
+
+    Example:
+        >>> after = paxoscope.run("demo", out="results/after", backend="simulation",
+        ...                       case="100 Mbit/s hosts", clients=24, duration_s=0.2,
+        ...                       request_bytes=12_000)
+        >>> comparison = paxoscope.compare("results/demo", after, threshold=10)
+        >>> comparison.points["verdict"].tolist()
+        ['worse', 'worse']
     """
     before, after = (each if isinstance(each, Results) else load(each) for each in (a, b))
     return Comparison.of(before.runs, after.runs, threshold)

@@ -12,9 +12,23 @@ from experiments.results import store
 
 
 def runs(folder: str | PathLike[str]) -> pd.DataFrame:
-    """Return the table of runs of a result folder, one row for each run.
+    """Return the table of the runs in a result folder.
 
-    Raise ResultsError if the folder has no results that can be read.
+    Args:
+        folder: A result folder.
+
+    Returns:
+        A DataFrame with one row for each run, which holds its settings and its measures.
+        `paxoscope list columns` describes the columns. The trials of a search for a peak are left
+        out.
+
+    Raises:
+        ResultsError: The folder has no results that can be read.
+
+    Example:
+        >>> table = paxoscope.runs("results/demo")
+        >>> set(table["safety"])
+        {'ok'}
     """
     return store.runs(expand_home(folder))
 
@@ -24,9 +38,28 @@ def measurements(
     table: Literal["timeline", "latency", "service", "counters", "events"],
     run_ids: Iterable[str] | None = None,
 ) -> pd.DataFrame:
-    """Return a time series of all runs of a result folder, or of those with `run_ids`.
+    """Return what was recorded during the runs of a result folder, over time.
 
-    Raise ResultsError if it cannot be read.
+    Args:
+        folder: A result folder.
+        table: Which measurements to read. `"timeline"` counts requests, `"latency"` has histograms
+            of their latencies, and `"counters"` has the counters of each actor, all by time bin.
+            `"service"` has the latencies of open-loop clients without the time before a request
+            was sent. `"events"` has the faults and their consequences.
+        run_ids: The runs to read, as the column `run_id` of `runs` names them. By default, all.
+
+    Returns:
+        A DataFrame with the rows of all these runs. Its column `run_id` tells them apart.
+
+    Raises:
+        InputError: There is no such table.
+        ResultsError: The table cannot be read.
+
+    Example:
+        >>> run_id = paxoscope.runs("results/demo")["run_id"].iloc[0]
+        >>> timeline = paxoscope.measurements("results/demo", "timeline", [run_id])
+        >>> timeline["run_id"].nunique()
+        1
     """
     if table not in store.TABLES:
         raise InputError(f"no table {table!r}: there are {', '.join(store.TABLES)}")

@@ -1,6 +1,6 @@
-"""All that a protocol or a service of your own imports.
+"""The classes and functions with which you write a protocol or a service of your own.
 
-It needs neither pandas nor Ray, so it also works in a browser.
+This module needs neither pandas nor Ray, so your protocol also works in a browser.
 """
 
 from actors.protocols.config import WorkloadConfig

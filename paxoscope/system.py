@@ -1,4 +1,4 @@
-"""All that the file of a real system imports."""
+"""The classes with which you describe a real system, so that Paxoscope can measure it."""
 
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.presentation import Paper

@@ -90,19 +90,24 @@ def sizes_in_turn(seed: int) -> tuple[int, int]:
 
 
 class Case(NamedTuple):
-    """One test case. Equal cases produce equal events."""
+    """One simulated run of the checker. Equal cases produce exactly the same events."""
 
     seed: int
+    """The seed from which all random choices follow, such as faults and delays."""
     protocol: str
+    """The name of the protocol under test."""
     replicas: int = 3
+    """The number of replicas."""
     scenario: str = "all"
+    """The kind of faults to inject, as `paxoscope check --faults` names it."""
     requests: int = REQUESTS
+    """The number of requests, as `paxoscope check --requests` gives it."""
     skipped_faults: frozenset[int] = frozenset()
-    """Numbers of the faults to skip."""
+    """The numbers of the faults that are left out, to find the fewest that cause a failure."""
 
     @property
     def has_groups(self) -> bool:
-        """Whether its system has several groups."""
+        """Whether the case runs several groups (Multi-Raft) instead of a single log."""
         draws_groups = self.scenario in CATALOGUE and "groups" in CATALOGUE[self.scenario].settings
         return draws_groups and PROTOCOLS.find(self.protocol).can_form_groups
 

@@ -12,15 +12,30 @@ from actors.protocols.types import ReplicaId
 
 
 def bits(replicas: Iterable[ReplicaId]) -> int:
-    """Return a set of replicas as an integer."""
+    """Return a set of replicas as an integer, in which bit i stands for replica i.
+
+    The methods of `Quorums` take sets in this form.
+
+    Args:
+        replicas: The numbers of the replicas, each at most once.
+
+    Example:
+        >>> from paxoscope.protocol import bits
+        >>> bin(bits({0, 2}))
+        '0b101'
+    """
     return sum(1 << replica for replica in replicas)
 
 
 class Quorums(Protocol):
-    """The quorums of a system."""
+    """Says which sets of replicas are enough for phase 1, and which for phase 2.
+
+    The methods take a set of replicas as `bits` returns it. Every phase 1 quorum must intersect
+    every phase 2 quorum. `Majority` and `Grid` implement this interface.
+    """
 
     crashes_tolerated: int
-    """However so many replicas crash, a quorum of each kind stays."""
+    """How many replicas may crash, whichever they are, so that a quorum of each kind remains."""
 
     def can_promise(self, replicas: int) -> bool:
         """Return whether a candidate may lead with the promises of these replicas."""
@@ -30,14 +45,25 @@ class Quorums(Protocol):
 
 
 class Majority:
-    """Every majority of the replicas may promise and decide."""
+    """Majority quorums: more than half of the replicas are enough for either phase.
+
+    Args:
+        replicas: The number of replicas.
+
+    Example:
+        >>> from paxoscope.protocol import Majority, bits
+        >>> Majority(5).can_decide(bits({0, 3}))
+        False
+        >>> Majority(5).can_decide(bits({0, 3, 4}))
+        True
+    """
 
     def __init__(self, replicas: int) -> None:
         self._majority = replicas // 2 + 1
         self.crashes_tolerated = replicas - self._majority
 
     def can_promise(self, replicas: int) -> bool:
-        """Return whether they are a majority."""
+        """Return whether these replicas are a majority."""
         return replicas.bit_count() >= self._majority
 
     can_decide = can_promise
@@ -48,6 +74,16 @@ class Grid:
 
     The grid is as square as possible. Replicas that do not fit into the grid only execute. Three
     replicas make no grid that tolerates a crash, so any two of them are a quorum.
+
+    Args:
+        replicas: The number of replicas. They fill the grid row by row.
+
+    Example:
+        >>> from paxoscope.protocol import Grid, bits
+        >>> Grid(9).can_promise(bits({0, 1, 2}))
+        True
+        >>> Grid(9).can_decide(bits({0, 3, 6}))
+        True
     """
 
     def __init__(self, replicas: int) -> None:
@@ -55,7 +91,7 @@ class Grid:
         width = replicas // height
         numbers = range(height * width)
         self.columns: list[Sequence[ReplicaId]] = [numbers[first::width] for first in range(width)]
-        """The sets that decide."""
+        """The replicas in each column. Each column is a phase 2 quorum."""
         rows: list[Sequence[ReplicaId]] = [numbers[i : i + width] for i in numbers[::width]]
         self.crashes_tolerated = height - 1
         if replicas == 3:
@@ -64,9 +100,9 @@ class Grid:
         self._columns, self._rows = [*map(bits, self.columns)], [*map(bits, rows)]
 
     def can_promise(self, replicas: int) -> bool:
-        """Return whether they include a row."""
+        """Return whether these replicas include a whole row."""
         return any(replicas & row == row for row in self._rows)
 
     def can_decide(self, replicas: int) -> bool:
-        """Return whether they include a column."""
+        """Return whether these replicas include a whole column."""
         return any(replicas & column == column for column in self._columns)

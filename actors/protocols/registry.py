@@ -31,6 +31,7 @@ from actors.protocols.status import Status, log_of
 from actors.protocols.types import ReplicaId, Role, View
 
 Records = Sequence[bytes]
+"""What a node wrote to its journal before it crashed. There are no records at its first start."""
 
 
 class ReplicaNode(Node, TypingProtocol):
@@ -78,10 +79,20 @@ def order(round_: Round, config: WorkloadConfig, value: bytes) -> None:
 
 
 class Formula(NamedTuple):
-    """The textbook's number of messages for a request with n replicas."""
+    """How many messages a request should take with n replicas, if nothing is batched.
+
+    `paxoscope messages` compares the formula with the messages that it counts.
+
+    Example:
+        >>> from paxoscope.protocol import Formula
+        >>> Formula("n + 2", lambda n: n + 2).value(5)
+        7
+    """
 
     text: str
+    """The formula as it is printed, such as "n + 2"."""
     value: Callable[[int], int]
+    """Returns the number of messages, given the number of replicas."""
 
 
 class NoOptions(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -89,13 +100,23 @@ class NoOptions(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Protocol(NamedTuple):
-    """A protocol: how to create its nodes, and what others may know about it.
+    """The declaration of a protocol: how to create its nodes, and what it supports.
+
+    The file of a protocol defines one as `PROTOCOL`. Only `name`, `description` and `replica` are
+    required, and `messages` if the protocol has messages of its own.
 
     Nodes are created with the journal records of their former incarnations. If hosts have
     coordinators, these receive the requests of clients.
 
-    Earlier releases had no fields `clients`, `specification` and `disseminates`. Only
-    `clients_go_to`, `specification_of` and `orders_ids` know what a protocol means that omits them.
+    The fields `clients`, `specification` and `disseminates` may be None, since protocols that were
+    written for earlier releases do not set them. To read them, use `clients_go_to`,
+    `specification_of` and `orders_ids`, which fill in the defaults.
+
+    Example:
+        >>> from paxoscope.protocol import JPaxosReplica, Protocol
+        >>> PROTOCOL = Protocol("mine", "JPaxos under another name", JPaxosReplica)
+        >>> PROTOCOL.clients_go_to
+        'leader'
     """
 
     name: str
@@ -103,7 +124,9 @@ class Protocol(NamedTuple):
     description: str
     """One line for users."""
     replica: Callable[[ReplicaId, WorkloadConfig, Service, Records], ReplicaNode]
+    """Creates a replica from its number, the settings, the service and its journal records."""
     coordinator: Callable[[ReplicaId, WorkloadConfig, Records], Node] | None = None
+    """Creates the coordinator of a host, if a second process serves its clients, as in S-Paxos."""
     messages: tuple[type[Message], ...] = ()
     """Its own messages, beside those that all protocols share."""
     is_replicated: bool = True
@@ -111,14 +134,18 @@ class Protocol(NamedTuple):
     batches_requests: bool = True
     """Whether an instance can hold several requests."""
     crash_models: tuple[CrashModel, ...] = get_args(CrashModel)
+    """The values of the setting `crash_model` that the protocol supports. By default, all."""
     quorums: Callable[[int], Quorums] = Majority
-    """Returns the quorums of so many replicas. Replicas and the checker both use them."""
+    """Returns the quorums for a number of replicas. The replicas and the checker both use them."""
     cost: Callable[[Round, WorkloadConfig], None] | None = None
-    """Sends the messages of a round of full batches. Without it no capacity is computed."""
+    """Describes the messages of one `Round`. Without it, `capacity_rps` is not computed."""
     formulas: Mapping[AcceptTo, Formula] = {}
-    """The number of messages for each request, if nothing is batched."""
+    """The expected messages per request, for each value of the setting `accept_to`."""
     reads_from: tuple[ReadsFrom, ...] = ("log",)
-    """Who may answer reads. Only a leader that alone answers its clients may do it by a lease."""
+    """The values of the setting `reads_from` that the protocol supports.
+
+    "leader" reads under a lease, which requires that only the leader replies to clients.
+    """
     options: type[msgspec.Struct] = NoOptions
     """Settings that only this protocol has. See `parse_options`."""
     checked_options: Sequence[str] = ("",)
@@ -136,11 +163,14 @@ class Protocol(NamedTuple):
     offloading: str = ""
     """How it offloads its leader, such as "relays"."""
     baseline: str = ""
-    """For shipped ones: the protocol whose leader it offloads, such as "jpaxos"."""
+    """The protocol whose leader it offloads, such as "jpaxos". For shipped protocols only."""
     rank: float = math.inf
-    """For shipped ones: its place in the palette and in menus. By default, the last."""
+    """Its place in the palette and in menus, by default the last. For shipped protocols only."""
     comparisons: tuple[tuple[str, ...], ...] = ()
-    """For shipped ones: what the playground shows side by side. By default, JPaxos and it."""
+    """The sets of protocols that the playground shows side by side. For shipped protocols only.
+
+    By default, the playground shows this protocol beside JPaxos.
+    """
     name_view: Callable[[Config, View], str] = lambda _, view: f"view {view}"
     """Returns what users call a view, such as "term 2"."""
     clients: Clients | None = None
@@ -155,12 +185,18 @@ class Protocol(NamedTuple):
 
     @property
     def clients_go_to(self) -> Clients:
-        """`clients`. By default the leader, or the nearest host if hosts have coordinators."""
+        """Where clients send their requests: the value of `clients`, if it is set.
+
+        Otherwise they go to the leader, or to the nearest host if hosts have coordinators.
+        """
         return self.clients or ("nearest" if self.coordinator else "leader")
 
     @property
     def orders_ids(self) -> bool:
-        """`disseminates`. By default, whether its replicas store payloads as those of S-Paxos."""
+        """Whether the log orders the ids of batches: the value of `disseminates`, if it is set.
+
+        Otherwise this is true if the replicas store payloads as those of S-Paxos do.
+        """
         if self.disseminates is None:
             return hasattr(self.replica, "has_payload")
         return self.disseminates
@@ -190,9 +226,22 @@ Options = TypeVar("Options", bound=msgspec.Struct)
 
 
 def parse_options(text: str, options: type[Options]) -> Options:
-    """Return the options in the setting `protocol_options`, such as "relay_groups=3".
+    """Return a protocol's own options, parsed from the setting `protocol_options`.
 
-    Raise ValueError.
+    Args:
+        text: Pairs of the form `name=value`, separated by spaces.
+        options: A `msgspec.Struct` with a field for each option.
+
+    Raises:
+        ValueError: An option is unknown, is given twice, or has an invalid value.
+
+    Example:
+        >>> import msgspec
+        >>> from paxoscope.protocol import parse_options
+        >>> class Options(msgspec.Struct):
+        ...     fan_out: int = 2
+        >>> parse_options("fan_out=3", Options)
+        Options(fan_out=3)
     """
     given: dict[str, str] = {}
     for pair in text.split():
@@ -235,7 +284,16 @@ PROTOCOLS = Extensions(Protocol, actors.protocols, "PROTOCOL", _check)
 
 
 def quorums_of(config: Config) -> Quorums:
-    """Return the quorums that the protocol of a run declares, within each group."""
+    """Return the quorums that the protocol of a run declares.
+
+    Args:
+        config: The settings of the run. If it has several groups, the quorums are those of one.
+
+    Example:
+        >>> from paxoscope.protocol import WorkloadConfig, quorums_of
+        >>> quorums_of(WorkloadConfig(protocol="jpaxos", replicas=5)).crashes_tolerated
+        2
+    """
     protocol = protocol_of(config)
     return (protocol.quorums if protocol else Majority)(config.group_size)
 

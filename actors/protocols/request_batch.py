@@ -53,7 +53,20 @@ Rows = NDArray[np.intp] | NDArray[np.bool_]
 
 
 class ByteStringArray:
-    """An array of byte strings in one buffer, with one `size` for all or with `sizes`."""
+    """Many byte strings in one numpy buffer, such as the commands or the replies of a batch.
+
+    A service works on the whole array at once, which is far faster than a loop over its strings.
+    The attribute `count` is the number of strings. Create an array with `from_matrix`, from a
+    `uint8` matrix with one string in each row, or more slowly with `from_bytes_list`.
+
+    Example:
+        >>> from paxoscope.protocol import ByteStringArray
+        >>> commands = ByteStringArray.from_bytes_list([b"ab", b"cd", b"ef"])
+        >>> commands.matrix.shape
+        (3, 2)
+        >>> list(commands.slice(1, 3).values())
+        [b'cd', b'ef']
+    """
 
     __slots__ = ("buffer", "count", "size", "sizes")
 

@@ -21,10 +21,13 @@ class Host(NamedTuple):
     """A host of a system. Its address, ports and folder stay the same if it restarts."""
 
     number: int
-    """From 0."""
+    """The number of the host, from 0."""
     ip: str
+    """The address on which its process must listen."""
     peer_port: int
+    """A free port for the connections of the other hosts."""
     client_port: int
+    """A free port for the connections of clients."""
     folder: Path
     """The working folder of its process, empty at first. It exists only on its machine."""
 
@@ -40,10 +43,12 @@ class Host(NamedTuple):
 
 
 class Deployment(NamedTuple):
-    """A system as one run has set it up."""
+    """The hosts and the settings of a real system in one run."""
 
     hosts: Sequence[Host]
+    """All hosts of the system, in the order of their numbers."""
     config: WorkloadConfig
+    """The settings of the run."""
     options: Any
     """The setting `protocol_options`, as an instance of `System.options`."""
 
@@ -57,7 +62,9 @@ class Operation(NamedTuple):
     kind: Literal["get", "put", "exchange", "compare_and_set", "delete", "scan"]
     """An exchange is a put that returns the former value."""
     key: bytes
+    """The key to read or write, or the first key of a scan."""
     value: bytes = b""
+    """The value to write, if the operation writes one."""
     expected: bytes = b""
     """A compare-and-set writes only if the key has this value."""
     end: bytes = b""

@@ -22,29 +22,37 @@ class Study(NamedTuple):
 
 
 class Fact(NamedTuple):
-    """A result, such as a ratio, with its conditions (`title`) and an explanation (`text`)."""
+    """One result beside the main finding, such as the ratio of two throughputs."""
 
     title: str
+    """What the fact is about, or the conditions under which it holds."""
     value: str
+    """The result itself, as text."""
     text: str
+    """An explanation of the result."""
     settings: Mapping[str, Any]
     """Settings of the runs that show this fact."""
 
 
 class Findings(NamedTuple):
-    """A summary of results, as plain text."""
+    """What a set of results shows, in words. Print it to see all its texts."""
 
     sentence: str
+    """The main finding."""
     reason: str = ""
+    """Why the main finding came about, such as the resource that was saturated. May be empty."""
     facts: Sequence[Fact] = ()
+    """Further results."""
     plot: theme.Plot[...] | None = None
-    """The figure of the sentence, unless it is `headline.throughput`."""
+    """The function that draws the figure of `sentence`. None selects the figure of throughput."""
     conditions: str = ""
+    """The conditions under which the runs were made, in words."""
     comparison: Comparison | None = None
+    """The comparison of protocols that `sentence` reports, if it reports one."""
     regions: pd.DataFrame | None = None
-    """The result of `statistics.latency_by_region`, if the sentence is about regions."""
+    """The latency in each region, if `sentence` is about regions."""
     runs: pd.DataFrame | None = None
-    """The runs that were compared, if others had earlier settings."""
+    """The runs that were compared, if the folder also has runs with earlier settings."""
 
     def __repr__(self) -> str:
         """Return the texts, one a line."""

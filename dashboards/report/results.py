@@ -32,19 +32,33 @@ _MEASURES = ("throughput_rps", "latency_ms_p50", "latency_ms_p99", "cpu_us_per_r
 
 
 class Results:
-    """Some or all runs of a result folder. A notebook displays their main finding and figure.
+    """The runs of a result folder, with their tables, their main finding and their figures.
 
-    Results are false if a run failed, violated safety or is missing, so `assert results` tests
-    them. The methods raise ResultsError if a table cannot be read.
+    `paxoscope.run` and `paxoscope.load` return this. A notebook displays the main finding and its
+    figure. Results count as false if a run failed, violated safety or is missing, so `assert
+    results` tests that all went well. The methods raise `ResultsError` if a stored table cannot be
+    read.
+
+    Example:
+        >>> results = paxoscope.run("demo", backend="simulation", case="100 Mbit/s hosts",
+        ...                         clients=24, duration_s=0.2)
+        >>> results.points["protocol"].tolist()
+        ['jpaxos', 'spaxos']
+        >>> results.failures.empty
+        True
+        >>> figure = results.figure()
     """
 
     def __init__(self, folder: Path, runs: pd.DataFrame, *, is_complete: bool = True) -> None:
         self.folder = folder.absolute()
-        """The result folder. It stays the same if the working directory changes."""
+        """The absolute path of the result folder."""
         self.runs = runs
-        """One row per run. `paxoscope list columns` describes the columns."""
+        """A DataFrame with one row per run. `paxoscope list columns` describes the columns."""
         self.is_complete = is_complete
-        """Whether no run of the suite is missing, as after its protocol was edited meanwhile."""
+        """Whether all runs of the suite are there.
+
+        Runs are missing if, for example, the file of your protocol was edited during the sweep.
+        """
 
     def __bool__(self) -> bool:
         return self.is_complete and self.failures.empty
@@ -56,10 +70,12 @@ class Results:
 
     @cached_property
     def points(self) -> pd.DataFrame:
-        """One row per point: medians of its valid runs, and the ends of their 95% intervals.
+        """One row per point, which is one combination of settings, over all its valid repeats.
 
-        The columns that differ and the main measures come first. `throughput_rps` is a median, and
-        `throughput_rps_low` and `throughput_rps_high` are the ends of its interval.
+        Each measure has three columns. For example, `throughput_rps` is the median, and
+        `throughput_rps_low` and `throughput_rps_high` are the ends of its interval. That is the 95%
+        confidence interval with six or more repeats or with a precision, and otherwise the range.
+        The settings that differ between points and the main measures come first.
         """
         points = statistics.aggregate_repeats(self.runs)
         varying = varying_settings(points, statistics.POINT) if len(points) else []
@@ -76,25 +92,32 @@ class Results:
 
     @cached_property
     def warnings(self) -> pd.DataFrame:
-        """Why numbers may mislead: a row for each run and rule, with `severity` and `words`."""
+        """The reasons why numbers may mislead, with one row for each run and each warning about it.
+
+        The column `severity` says how serious a warning is, and `words` holds its text.
+        """
         return at_percentile(check_results(self.runs))
 
     @property
     def figures(self) -> list[str]:
-        """The names of the figures that suit the runs, the main ones first."""
+        """The names of the figures that can be drawn from these runs, the main ones first."""
         return figures.names(self.folder, self.runs)
 
     def figure(self, name: str = "", **options: object) -> go.Figure:
-        """Draw one of the `figures` with Plotly, by default that of the main finding.
+        """Draw a figure, and return it as a Plotly figure.
 
-        The reference of figures lists the `options` that some have, and further figures.
+        `name` is one of `figures`. Without it, you get the figure of the main finding. Some figures
+        take `options`, such as `percentile`, which the reference of figures lists. Raise
+        `InputError` if the figure does not suit these runs, or does not have such an option.
         """
         return figures.figure(self.folder, name, self.runs, **options)
 
     def save_figure(self, file: str | PathLike[str], name: str = "", width: str = "8.4cm") -> Path:
-        """Draw one of the `figures` for a column of a paper into a PDF, SVG or PNG file.
+        """Draw a figure in the style of a paper, write it to a file, and return the file's path.
 
-        This needs Chrome or Chromium.
+        The ending of `file` selects PDF, SVG or PNG. `name` is one of `figures`, by default that of
+        the main finding. `width` is the width of the paper's column in cm, mm, in or pt. Drawing
+        needs Chrome or Chromium.
         """
         path = Path(expanduser(file))
         images.save({path: self.figure(name)}, images.parse_width(width))
@@ -105,7 +128,7 @@ class Results:
         return to_latex(result_table(self._described()))
 
     def methods(self) -> str:
-        """Return the paragraph that describes in a paper how the runs were made, as Markdown."""
+        """Return the methods paragraph for a paper, as Markdown. It says how the runs were made."""
         return methods(self._described(), MARKDOWN, self.folder)
 
     def _described(self) -> pd.DataFrame:

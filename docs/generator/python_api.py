@@ -8,11 +8,18 @@ from types import ModuleType
 import paxoscope
 import paxoscope.protocol
 import paxoscope.system
-from docs.generator import source
+from docs.generator import docstrings, source
 from docs.generator.markdown import code, facts, fence, prose, table
 from docs.generator.source import Definition
 
 _LINE_MAX = 80
+
+_INTRODUCTION = """\
+This page lists all [public](../explanations/public.md) names. The package is typed, so mypy and
+editors know its arguments and results. [The guide](../guides/python.md) shows how to begin.
+
+The examples assume `import paxoscope`. Those that read `results/demo` expect the results that the
+example of [`run`](#run) has stored there."""
 
 _OTHER_PAGES = {"WorkloadConfig": "Its attributes are the [settings](settings.md)."}
 """Classes whose members another page describes."""
@@ -21,7 +28,7 @@ _OTHER_PAGES = {"WorkloadConfig": "Its attributes are the [settings](settings.md
 def page() -> Iterator[str]:
     """Yield each public name with its signature, its docstring and its members."""
     yield "# Python API"
-    yield "The package is typed, so mypy and editors know its arguments and results."
+    yield _INTRODUCTION
     described: set[str] = set()
     for module in (paxoscope, paxoscope.protocol, paxoscope.system):
         yield from (f"## `{module.__name__}`", prose(module.__doc__))
@@ -38,7 +45,7 @@ def _describe(definition: Definition, module: ModuleType) -> Iterator[str]:
     yield f"### `{definition.name}`"
     value = getattr(module, definition.name)
     yield fence("python", _with_constants(_declaration(definition), value))
-    yield prose(definition.doc)
+    yield from docstrings.blocks(definition.doc)
     yield facts(**{"exit code if uncaught": str(getattr(value, "exit_code", ""))})
     if definition.name in _OTHER_PAGES:
         yield _OTHER_PAGES[definition.name]

@@ -105,7 +105,11 @@ class Design(msgspec.Struct, frozen=True):
 
 
 class Advice(msgspec.Struct, frozen=True):
-    """The answer to a question. It is false if a simulation has failed or is missing."""
+    """The designs that were compared for some hosts, and the one that is recommended.
+
+    `paxoscope.advise` returns this. Print it to see the table and the recommendation. It counts as
+    false if a simulation has failed or is missing.
+    """
 
     HEADINGS: ClassVar = (
         "design", "peak req/s", "gain", "limited by", "latency ms", "leader wait s",
@@ -113,13 +117,15 @@ class Advice(msgspec.Struct, frozen=True):
     )  # fmt: skip
 
     question: Question
+    """The hosts, the requests and the needs that were given."""
     hosts: str
     """The hosts and the requests in words."""
     designs: list[Design]
-    """The first has one leader."""
+    """The designs that were compared. The first is the baseline, which has a single leader."""
     notes: list[str] = []
     """Why a design or a number is missing."""
     folder: str = ""
+    """The result folder with the simulated runs and their report."""
 
     @classmethod
     def computed(cls, question: Question) -> Self:

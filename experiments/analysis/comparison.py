@@ -70,13 +70,22 @@ _Run = dict[Any, Any]
 
 @dataclass(frozen=True, eq=False, repr=False)
 class Comparison:
-    """Two result sets, A and B, point by point. It is false if a point is lost or worse in B."""
+    """The comparison of two result sets, A and B, point by point.
+
+    `paxoscope.compare` returns this. It counts as false if a point is worse in B, or is lost, which
+    means that A has valid runs of it and all runs of B failed.
+    """
 
     points: pd.DataFrame
-    """A row for each point, worst first: its `verdict`, and each measure with its change."""
+    """One row per point, the worst first, with its `verdict`.
+
+    Each measure has its median on both sides and its relative change, such as `throughput_rps_a`,
+    `throughput_rps_b` and `throughput_rps_change`. A change of 0.1 is a rise by 10%.
+    """
     changes: pd.DataFrame
     """The settings, code, versions and machine that differ between A and B."""
     threshold_percent: float
+    """The largest change for the worse that was accepted, in percent."""
 
     @classmethod
     def of(cls, runs_a: pd.DataFrame, runs_b: pd.DataFrame, threshold_percent: float) -> Self:
@@ -95,7 +104,7 @@ class Comparison:
 
     @property
     def summary(self) -> str:
-        """How many points have each verdict."""
+        """One sentence that says how many points have each verdict."""
         counts, total = self.points["verdict"].value_counts(), len(self.points)
         found = ", ".join(f"{counts[each]} {each}" for each in VERDICTS if each in counts)
         return f"{counted(total, 'point')}: {found} (threshold {self.threshold_percent:g}%)."

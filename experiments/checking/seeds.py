@@ -35,7 +35,11 @@ _EXPECTED = {
 
 @dataclass(repr=False)
 class CheckResult:
-    """The result of several cases. It is false if one of them failed."""
+    """The outcome of testing protocols by deterministic simulation.
+
+    `paxoscope.check` returns this. It counts as false if a case failed. Print it to see the worst
+    violation of each such case, and the command that replays it.
+    """
 
     cases: int = 0
     """How many cases have run."""

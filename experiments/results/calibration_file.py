@@ -55,19 +55,28 @@ class UsageRow(msgspec.Struct, frozen=True):
 
 
 class Calibration(msgspec.Struct, frozen=True):
-    """A profile that is fitted to a system, its errors, and its predictions."""
+    """A model of hosts that was fitted to a measured system, with its errors and its predictions.
+
+    `paxoscope.calibrate` returns this. Print it to see the main finding. To simulate further runs
+    on the fitted hosts, pass its `profile` as the setting of that name.
+    """
 
     folder: str
+    """The folder with the fitted profile, the report and the simulated runs."""
     system: str
+    """The name of the measured system, as in the setting `protocol`."""
     stand_in: str
     """The protocol that the simulator runs in place of the system."""
     main: str
     """The name of the point that `sentence` is about."""
     points: list[CalibratedPoint]
+    """The simulated peaks: those that were also measured, and those that are predictions."""
     costs: dict[str, Cost]
+    """The fitted settings by name, each with the range of values that fit equally well."""
     usage: list[UsageRow]
+    """The bytes and the CPU time that a request cost a host, as measured and in the model."""
     notes: list[str]
-    """What the runs leave open."""
+    """Sentences about what the measured runs could not determine."""
     has_syncs: bool = False
     """Whether the measured system synced its log to a disk."""
 

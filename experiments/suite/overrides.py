@@ -17,7 +17,7 @@ Overrides = Mapping[str, Value | list[Value]]
 
 _One = str | PathLike[str] | SupportsFloat
 Setting = _One | Iterable[_One]
-"""A value as a program gives it: a text, a path or a number, or several of them to sweep."""
+"""The value of a setting in Python: a text, a path or a number, or several of them to sweep."""
 
 
 def from_python(settings: Mapping[str, Setting]) -> Overrides:

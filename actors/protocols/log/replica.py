@@ -88,6 +88,7 @@ class BasicReplica(IdleLog):
         if records and config.crash_model == "crash_stop":
             raise RestartError("a replica cannot restart with crash_model = crash_stop")
         self.me = me
+        """The number of this replica, from 0."""
         self.others = other_replicas(me, config.replicas)
         """The addresses of all other replicas."""
         self.out = EffectBuffer()
@@ -172,4 +173,4 @@ class BasicReplica(IdleLog):
 
 
 FixedLeaderReplica = BasicReplica
-"""Its name in protocols whose clients go to the leader."""
+"""Another name for `BasicReplica`, for protocols in which replica 0 always leads."""

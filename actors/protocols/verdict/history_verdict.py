@@ -81,9 +81,14 @@ class History(NamedTuple):
 
 
 class HistoryVerdict(NamedTuple):
-    """Whether a history is linearizable. It is true only if that is certain."""
+    """Whether a history of operations is linearizable, and the proof if it is not.
+
+    `paxoscope.judge` returns this. It counts as true only if the history is certainly linearizable,
+    so an undecided verdict is false.
+    """
 
     decision: Literal["linearizable", "not linearizable", "undecided"]
+    """The verdict. It is "undecided" if the check could neither prove nor rule out a violation."""
     checked: float = 0.0
     """The share of the ok operations that were checked completely, 0 to 1.
 
