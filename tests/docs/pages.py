@@ -9,6 +9,8 @@ DOCS = ROOT / "docs"
 
 PAGES = [*sorted(ROOT.glob("*.md")), *sorted(DOCS.rglob("*.md"))]
 
+USERS_PAGES = [*sorted(DOCS.glob("start/*.md")), *sorted(DOCS.glob("guides/*.md"))]
+
 
 class Fence(NamedTuple):
     """A block of code."""

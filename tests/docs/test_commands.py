@@ -19,12 +19,10 @@ import typer
 from experiments.cli.app import app
 from experiments.jobs.submit_reproduction import EVALUATIONS
 from experiments.suite import load_suite, shipped_suites
-from tests.docs.pages import DOCS, PAGES, blocks, fences, name_of, read
+from tests.docs.pages import PAGES, USERS_PAGES, blocks, fences, name_of, read
 from tests.support.command import Command
 
 ROOT_COMMAND: Any = typer.main.get_command(app)
-
-USERS_PAGES = [*sorted(DOCS.glob("start/*.md")), *sorted(DOCS.glob("guides/*.md"))]
 
 OWN_PROTOCOLS = {
     "primary_backup.py": "guides/protocol.md",

@@ -30,7 +30,18 @@ from experiments.reproduction.figures import FIGURES
 from experiments.results.capacity import capacity
 from experiments.runner.monitor import METRICS
 from experiments.suite.run_config import RunConfig
-from tests.docs.pages import DOCS, PAGES, ROOT, blocks, name_of, names, read, rows, section
+from tests.docs.pages import (
+    DOCS,
+    PAGES,
+    ROOT,
+    USERS_PAGES,
+    blocks,
+    name_of,
+    names,
+    read,
+    rows,
+    section,
+)
 
 README = (ROOT / "README.md").read_text()
 PROTOCOLS_PAGE = read("explanations/protocols.md")
@@ -263,12 +274,18 @@ def test_the_examples_for_notebooks_run(tmp_path: Path, monkeypatch: pytest.Monk
         exec(cell.replace('"demo"', f'"demo", {short}'), notebook.__dict__)  # noqa: S102 - our own text.
     names = notebook.__dict__
     assert {*names["results"].points["clients"]} == {1, 4, 16, 64}
-    assert len(names["by_bin"]) == 3
+    assert names["throughput_rps"].max() > 0
     assert names["history"].data
-    assert {"JPaxos", "S-Paxos"} <= {*names["table"]["trace"]}
+    assert {"JPaxos", "S-Paxos"} <= {trace.name for trace in names["figure"].data}
 
 
 # --- Examples -----------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("page", USERS_PAGES, ids=name_of)
+def test_no_example_for_users_imports_an_internal_module(page: Path) -> None:
+    internal = r"^ *(?:from|import) (?:actors|experiments|dashboards)\b.*"
+    assert re.findall(internal, page.read_text(), re.MULTILINE) == []
 
 
 def test_the_example_service_counts_its_commands() -> None:
