@@ -5,17 +5,14 @@ Further settings go with them, such as the number of clients that keeps more hos
 """
 
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from typing import Any
 
 from experiments.errors import InputError
+from experiments.suite.overrides import as_list
 from experiments.suite.run_config import IMPLIED, check_setting, format_value, implied
 
 Cases = Mapping[str, Mapping[str, Any]]
 """The settings of each case, by its name."""
-
-_LENGTH = "dilation"
-"""A setting that changes how long runs take, not their results."""
 
 
 def override(cases: Cases, values: Mapping[str, Any]) -> tuple[dict[str, str], Cases]:
@@ -25,53 +22,76 @@ def override(cases: Cases, values: Mapping[str, Any]) -> tuple[dict[str, str], C
     if that still describes it. Otherwise it gets a name that lists its settings. If it now equals
     another case, both become one.
     """
-    own = {
-        name: {key: value for key, value in case.items() if key not in values}
-        for name, case in cases.items()
-    }
-    described = {name: _described(name, cases) for name in cases}
-    changed = {
-        name: [
-            key
-            for each in described[name]
-            if each not in values
-            for key, value in _implied_by(each, case[each]).items()
-            if key in values and not _is(key, value, values[key])
-        ]
-        for name, case in cases.items()
-    }
-    kept = [
-        name
-        for name, case in cases.items()
-        if not changed[name]
-        and all(key not in values or _is(key, case[key], values[key]) for key in described[name])
-    ]
-    names: dict[str, str] = {}
-    left: dict[str, Mapping[str, Any]] = {}
-    for name, case in cases.items():
-        names[name] = name
-        if name not in kept:
-            equal = (each for each in kept if _results(own[each]) == _results(own[name]))
-            now, keys = {**case, **values}, described[name]
-            alike = [own[each] for each, other in cases.items() if other.keys() >= {*keys}]
-            listed = dict.fromkeys([*keys, *changed[name], *_differing(own[name], alike)])
-            new_name = ", ".join(f"{key} = {_format(now[key])}" for key in listed)
-            names[name] = next(equal, new_name)
-        if name in kept or names[name] not in kept:
-            left[names[name]] = own[name]
-    return names, left
+    remaining = {name: _not_overridden(case, values) for name, case in cases.items()}
+    kept_names = [name for name in cases if _name_still_fits(name, cases, values)]
+    new_names: dict[str, str] = {}
+    new_cases: dict[str, Mapping[str, Any]] = {}
+    for name, settings in remaining.items():
+        if name in kept_names:
+            new_names[name] = name
+            new_cases[name] = settings
+            continue
+        equal = [other for other in kept_names if _give_equal_results(remaining[other], settings)]
+        new_name = equal[0] if equal else _name_from_settings(name, cases, values)
+        new_names[name] = new_name
+        if new_name not in kept_names:
+            new_cases[new_name] = settings
+    return new_names, new_cases
 
 
-def _implied_by(key: str, typed: object) -> Mapping[str, Any]:
+def _not_overridden(case: Mapping[str, Any], values: Mapping[str, Any]) -> dict[str, Any]:
+    return {key: value for key, value in case.items() if key not in values}
+
+
+def _name_still_fits(name: str, cases: Cases, values: Mapping[str, Any]) -> bool:
+    """Return whether the overrides leave all that the name of a case describes as it is."""
+    if _changed_implied_keys(name, cases, values):
+        return False
+    overridden = [key for key in _described_keys(name, cases) if key in values]
+    return all(_has_value(key, cases[name][key], values[key]) for key in overridden)
+
+
+def _name_from_settings(name: str, cases: Cases, values: Mapping[str, Any]) -> str:
+    """Return a new name for a case, such as "protocol = raft, clients = 100".
+
+    It lists what the old name described, and what distinguishes the case from similar ones.
+    """
+    described = _described_keys(name, cases)
+    similar_cases = [case for case in cases.values() if all(key in case for key in described)]
+    distinguishing = _differing_keys(_not_overridden(cases[name], values), similar_cases)
+    keys = dict.fromkeys([*described, *_changed_implied_keys(name, cases, values), *distinguishing])
+    settings = {**cases[name], **values}
+    return ", ".join(f"{key} = {_format(settings[key])}" for key in keys)
+
+
+def _changed_implied_keys(name: str, cases: Cases, values: Mapping[str, Any]) -> list[str]:
+    """Return the settings that the name of a case implies, and that the overrides change.
+
+    For example, the name describes a `profile`, and one limit of that profile is overridden.
+    """
+    changed = []
+    for described in _described_keys(name, cases):
+        if described in values:
+            continue
+        for key, value in _implied_by(described, cases[name][described]).items():
+            if key in values and not _has_value(key, value, values[key]):
+                changed.append(key)
+    return changed
+
+
+def _implied_by(key: str, written: object) -> Mapping[str, Any]:
     """Return the settings that a setting stands for; none if its value is invalid."""
-    with suppress(InputError):
-        return implied({key: check_setting(key, typed)}) if key in IMPLIED else {}
-    return {}
+    if key not in IMPLIED:
+        return {}
+    try:
+        return implied({key: check_setting(key, written)})
+    except InputError:
+        return {}
 
 
-def _described(name: str, cases: Cases) -> list[str]:
+def _described_keys(name: str, cases: Cases) -> list[str]:
     """Return the settings that the name of a case describes."""
-    others = [case for each, case in cases.items() if each != name]
+    others = [case for other_name, case in cases.items() if other_name != name]
     keys = []
     for key, value in cases[name].items():
         keys.append(key)
@@ -81,26 +101,31 @@ def _described(name: str, cases: Cases) -> list[str]:
     return keys
 
 
-def _differing(case: Mapping[str, Any], others: Sequence[Mapping[str, Any]]) -> list[str]:
+def _differing_keys(case: Mapping[str, Any], others: Sequence[Mapping[str, Any]]) -> list[str]:
     """Return the settings of a case that are different in some of the others."""
     return [
         key
-        for key, value in _results(case).items()
+        for key, value in _affecting_results(case).items()
         if any(other.get(key) != value for other in others)
     ]
 
 
-def _results(case: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the settings that change results."""
-    return {key: value for key, value in case.items() if key != _LENGTH}
+def _give_equal_results(case: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
+    return _affecting_results(case) == _affecting_results(other)
 
 
-def _is(key: str, typed: object, value: object) -> bool:
+def _affecting_results(case: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the settings of a case but `dilation`, which only changes how long runs take."""
+    return {key: value for key, value in case.items() if key != "dilation"}
+
+
+def _has_value(key: str, written: object, value: object) -> bool:
     """Return whether a setting of a suite has this value, however it is written."""
-    with suppress(InputError):
-        return check_setting(key, typed) == value
-    return False
+    try:
+        return check_setting(key, written) == value
+    except InputError:
+        return False
 
 
 def _format(value: object) -> str:
-    return " or ".join(map(format_value, value if isinstance(value, list) else [value]))
+    return " or ".join(map(format_value, as_list(value)))

@@ -60,8 +60,8 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Named sets of settings that change together."""
 
     def __post_init__(self) -> None:
-        is_line = len(self.name.splitlines()) == 1 and "\0" not in self.name
-        if self.name in (".", "..") or "/" in self.name or not is_line:
+        is_one_line = len(self.name.splitlines()) == 1 and "\0" not in self.name
+        if self.name in (".", "..") or "/" in self.name or not is_one_line:
             raise ValueError("`name` must be one line of text without a slash")
         if 0 < self.precision < 1:
             raise ValueError("`precision` must be at least 1%: latencies have an error of 0.9%")
@@ -79,7 +79,9 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     @property
     def varying_settings(self) -> list[str]:
         """The names of the settings that distinguish its points."""
-        return [*(["case"] if self.cases else []), *self.axes]
+        if self.cases:
+            return ["case", *self.axes]
+        return list(self.axes)
 
     def points(self) -> Iterator[RunConfig]:
         """Yield the configuration of each point; cases vary slowest, then the first axis."""
@@ -87,21 +89,24 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
     def asked(self) -> Iterator[tuple[RunConfig, frozenset[str]]]:
         """Yield each point as the suite describes it, and the names of the settings given."""
-        for case, settings_of_case in (self.cases or {"": {}}).items():
+        cases = self.cases or {"": {}}  # A suite without cases has one that sets nothing.
+        for case, settings_of_case in cases.items():
             axes = {key: self.axes[key] for key in self.axes if key not in settings_of_case}
             for values in itertools.product(*axes.values()):
                 settings = self.base | dict(zip(axes, values, strict=True)) | settings_of_case
-                config = msgspec.convert(implied(settings) | settings | {"case": case}, RunConfig)
-                may_end_early = self.precision >= 100 * WINDOW_ERROR_MAX and can_end_early(config)
-                if may_end_early and "run_length" not in settings:
-                    config = replace(config, run_length="as_needed")
-                options = with_defaults_of(self.revision, config.protocol, config.protocol_options)
-                config = replace(config, protocol_options=options)
-                if self.revision < BALANCED_SINCE and "group_leaders" not in settings:
-                    leaders = former_leaders(config.groups, config.faults)
-                    config = replace(config, group_leaders=leaders)
-                own_files = digest_own_files(config)
-                yield replace(config, own_files=own_files), frozenset(settings)
+                yield self._configure_point(case, settings), frozenset(settings)
+
+    def _configure_point(self, case: str, settings: dict[str, Value]) -> RunConfig:
+        """Return the given settings of a point, with the defaults that apply in this suite."""
+        config = msgspec.convert(implied(settings) | settings | {"case": case}, RunConfig)
+        tolerates_window_error = self.precision >= 100 * WINDOW_ERROR_MAX
+        if tolerates_window_error and can_end_early(config) and "run_length" not in settings:
+            config = replace(config, run_length="as_needed")
+        options = with_defaults_of(self.revision, config.protocol, config.protocol_options)
+        config = replace(config, protocol_options=options)
+        if self.revision < BALANCED_SINCE and "group_leaders" not in settings:
+            config = replace(config, group_leaders=former_leaders(config.groups, config.faults))
+        return replace(config, own_files=digest_own_files(config))
 
     def to_toml(self) -> str:
         """Return the suite as `load_suite` reads it."""

@@ -24,7 +24,7 @@ DEFAULT_POINT_KEYS = ("protocol", "replicas", "clients")
 """The settings that describe a run if its suite sweeps none."""
 
 SHOWN_CHOICES = settings_with(Trait.SHOWN)
-"""Of the settings that a search for the peak chooses beside the clients, those that shape it."""
+"""The settings that a search for the peak chooses, and that descriptions show beside `clients`."""
 
 
 class RunSpec(NamedTuple):
@@ -36,7 +36,7 @@ class RunSpec(NamedTuple):
     """The settings, with the seed of this run."""
     repeat: int
     earlier_ids: tuple[str, ...] = ()
-    """The same with a fixed length, and also without the user's files, as in older results."""
+    """The ids that older results may have for this run: with a fixed length, and without files."""
 
 
 def expand(suite: Suite) -> list[RunSpec]:
@@ -60,11 +60,11 @@ def repeats(suite: Suite, point: RunConfig) -> list[RunSpec]:
 def run_of(suite: Suite, point: RunConfig, repeat: int = 0) -> RunSpec:
     """Return one repeat of a point of `suite`."""
     config = replace(point, seed=(point.seed + repeat) % SEEDS)
-    # Longer runs, and those of unknown files, answer the same question.
+    # A stored run can stand for this one if it ran in full, or did not record the user's files.
     fixed = replace(config, run_length="fixed")
-    alike = dict.fromkeys((config, fixed, replace(fixed, own_files="")))
-    run_id, *earlier = (_digest([suite.name, identity(each), repeat]) for each in alike)
-    return RunSpec(run_id, config, repeat, tuple(earlier))
+    variants = dict.fromkeys((config, fixed, replace(fixed, own_files="")))
+    ids = [_digest([suite.name, identity(variant), repeat]) for variant in variants]
+    return RunSpec(ids[0], config, repeat, earlier_ids=tuple(ids[1:]))
 
 
 def run_id_of(row: Mapping[str, Any]) -> str:
@@ -83,11 +83,14 @@ def _digest(identity: list[object]) -> str:
 
 def describe_run(suite: Suite, run: RunSpec) -> str:
     """Return the settings that distinguish a run from the others of its suite."""
-    of_all = "" if suite.precision else f" of {suite.repeats}"
-    repeat = [f"repeat {run.repeat + 1}{of_all}"] if suite.runs_per_point > 1 else []
-    is_trial = run.config.peak_role == "trial"
-    point = describe_point(suite, run.config, with_choices=is_trial)
-    return " ".join([point, *([] if is_trial else repeat)])
+    if run.config.peak_role == "trial":
+        return describe_point(suite, run.config, with_choices=True)
+    point = describe_point(suite, run.config)
+    if suite.runs_per_point <= 1:
+        return point
+    if suite.precision:  # The number of repeats is not known in advance.
+        return f"{point} repeat {run.repeat + 1}"
+    return f"{point} repeat {run.repeat + 1} of {suite.repeats}"
 
 
 def describe_point(suite: Suite, point: RunConfig, *, with_choices: bool = False) -> str:
@@ -95,7 +98,9 @@ def describe_point(suite: Suite, point: RunConfig, *, with_choices: bool = False
 
     `with_choices` adds those of `SHOWN_CHOICES` that a search for the peak has changed.
     """
-    keys = [*(suite.varying_settings or DEFAULT_POINT_KEYS), *(["clients"] if point.tuned else [])]
+    keys = list(suite.varying_settings or DEFAULT_POINT_KEYS)
+    if point.tuned:
+        keys.append("clients")
     if with_choices:
         shown = [key for key in point.tuned.split() if key in SHOWN_CHOICES]
         keys += [key for key in shown if getattr(point, key) != getattr(RunConfig(), key)]

@@ -14,14 +14,16 @@ _NO_ORDER = "a scan would cross groups, which have no common order"
 
 def group_conflicts(config: WorkloadConfig) -> Iterator[tuple[str, str]]:
     """Yield each setting that conflicts with `groups` or `group_replicas`, and what it must be."""
-    if config.group_count > 1 and (reason := _why_single(config.protocol)):
+    if config.group_count > 1 and (reason := _why_only_one_group(config.protocol)):
         yield "groups", f"must be 1 with protocol = {config.protocol}, {reason}"
-    size, hosts = config.group_size, config.replicas
+    size = config.group_size
+    hosts = config.replicas
+    groups_min = hosts - size + 1
     if config.group_replicas and (size % 2 == 0 or not 3 <= size <= hosts):
         yield "group_replicas", f"must be odd, from 3 to replicas = {hosts}, or 0 for all hosts"
-    elif config.group_count < (fewest := hosts - size + 1):
+    elif config.group_count < groups_min:
         idle = f"with group_replicas = {size}, some of {hosts} hosts would have no group"
-        yield "groups", f"must be at least {fewest}, or 0 for one per host: {idle}"
+        yield "groups", f"must be at least {groups_min}, or 0 for one per host: {idle}"
     if config.group_count * config.clients > CLIENTS_MAX:
         why = f"each of {config.group_count} groups keeps a record of every client"
         yield "clients", f"must be at most {CLIENTS_MAX // config.group_count:,}, because {why}"
@@ -29,14 +31,16 @@ def group_conflicts(config: WorkloadConfig) -> Iterator[tuple[str, str]]:
         yield from _workload_conflicts(config)
 
 
-def _why_single(name: str) -> str:
+def _why_only_one_group(name: str) -> str:
     """Return why a protocol cannot form groups, or nothing."""
     if is_system(name):
         return "which is a real system"
     protocol = find_protocol(name)
     if not protocol.is_replicated:
         return "which has a single host"
-    return "" if protocol.can_form_groups else "whose clients do not all go to one leader"
+    if not protocol.can_form_groups:
+        return "whose clients do not all go to one leader"
+    return ""
 
 
 def _workload_conflicts(config: WorkloadConfig) -> Iterator[tuple[str, str]]:

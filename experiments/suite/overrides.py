@@ -15,25 +15,30 @@ from experiments.suite.toml_text import read_toml
 Overrides = Mapping[str, Value | list[Value]]
 """The new value of each setting, or a list of values to sweep. `case` selects cases."""
 
-_One = str | PathLike[str] | SupportsFloat
-Setting = _One | Iterable[_One]
+_SingleValue = str | PathLike[str] | SupportsFloat
+Setting = _SingleValue | Iterable[_SingleValue]
 """The value of a setting in Python: a text, a path or a number, or several of them to sweep."""
 
 
 def from_python(settings: Mapping[str, Setting]) -> Overrides:
     """Return the overrides that keyword arguments mean. Raise ArgumentError for other types."""
-    return {key: _plain(key, value) for key, value in settings.items()}
+    return {key: _read_setting(key, value) for key, value in settings.items()}
 
 
-def _plain(key: str, given: Any) -> Value | list[Value]:
-    value = given.tolist() if hasattr(given, "tolist") else given  # Of numpy and pandas.
+def _read_setting(key: str, given: Any) -> Value | list[Value]:
+    value = _without_numpy(given)
     if isinstance(value, Iterable) and not isinstance(value, str | bytes | Mapping):
-        return [_plain_value(key, each) for each in value]
-    return _plain_value(key, value)
+        return [_read_single_value(key, item) for item in value]
+    return _read_single_value(key, value)
 
 
-def _plain_value(key: str, given: Any) -> Value:
-    value = given.tolist() if hasattr(given, "tolist") else given
+def _without_numpy(given: Any) -> Any:
+    """Return an array or a number of numpy or pandas as one of Python. Other values stay."""
+    return given.tolist() if hasattr(given, "tolist") else given
+
+
+def _read_single_value(key: str, given: Any) -> Value:
+    value = _without_numpy(given)
     if isinstance(value, PathLike):
         value = fspath(value)
     if not isinstance(value, str | int | float):
@@ -56,7 +61,8 @@ def _parse_override(text: str) -> tuple[str, Any]:
     key, equals, value = (part.strip() for part in text.partition("="))
     if not equals:
         raise InputError(f"--set {text!r}: must be key=value")
-    return key, _parse_value(value, isinstance(KINDS.get(key, StrType()), StrType))
+    is_text = key not in KINDS or isinstance(KINDS[key], StrType)
+    return key, _parse_value(value, is_text)
 
 
 def _parse_value(text: str, is_text: bool) -> Any:
@@ -66,7 +72,7 @@ def _parse_value(text: str, is_text: bool) -> Any:
     except (ValueError, RecursionError):
         value = None
     # In a setting with text, 100 and true are words.
-    if is_text and not all(isinstance(each, str) for each in as_list(value)):
+    if is_text and not all(isinstance(item, str) for item in as_list(value)):
         value = None
     if isinstance(value, str | int | float | list):
         return value

@@ -10,7 +10,7 @@ import math
 import shlex
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Annotated, Any, NamedTuple
 
 import msgspec
 from msgspec import Meta
@@ -23,7 +23,14 @@ from experiments.suite.cases import Cases, override
 from experiments.suite.definition import AUTO, Suite
 from experiments.suite.overrides import Overrides, as_list, from_texts
 from experiments.suite.revisions import REVISION, unless_stated
-from experiments.suite.run_config import KINDS, check_setting, first_conflict, one_of, setting_unit
+from experiments.suite.run_config import (
+    KINDS,
+    Value,
+    check_setting,
+    first_conflict,
+    one_of,
+    setting_unit,
+)
 from experiments.suite.toml_text import decode, read_toml
 
 RUNS_MAX = 100_000
@@ -38,7 +45,7 @@ def shipped_suites() -> dict[str, Path]:
 def load_suite(path_or_name: str, overrides: Overrides | Sequence[str] = ()) -> Suite:
     """Read a shipped suite by its name, or any suite by its path, and apply the overrides.
 
-    They may also be texts `key=value`. Raise InputError.
+    The overrides may also be texts `key=value`. Raise InputError.
     """
     suite, conflicts_by_case = _load(path_or_name, overrides)
     if conflicts_by_case:
@@ -54,11 +61,11 @@ def load_possible(path_or_name: str, overrides: Overrides) -> tuple[Suite, list[
     suite, conflicts_by_case = _load(path_or_name, overrides)
     if not conflicts_by_case:
         return suite, []
-    load_suite(path_or_name)
+    load_suite(path_or_name)  # Raises if the file has conflicts even without the overrides.
     possible = {name: case for name, case in suite.cases.items() if name not in conflicts_by_case}
     if not possible:
         raise _conflict_error(suite, conflicts_by_case)
-    return replace(suite, cases=possible), [*conflicts_by_case.values()]
+    return replace(suite, cases=possible), list(conflicts_by_case.values())
 
 
 def _load(path_or_name: str, overrides: Overrides | Sequence[str]) -> tuple[Suite, dict[str, str]]:
@@ -67,71 +74,99 @@ def _load(path_or_name: str, overrides: Overrides | Sequence[str]) -> tuple[Suit
     path = shipped.get(path_or_name, expand_home(path_or_name))
     try:
         text = decode(path.read_bytes())
-        suite = parse({"name": path.stem, **unless_stated(text), **read_toml(text)}, overrides)
-        return suite, {case: f"{path_or_name}: {why}" for case, why in _conflicts(suite).items()}
+        defaults = {"name": path.stem, **unless_stated(text)}
+        suite = parse(defaults | read_toml(text), overrides)
+        conflicts = _first_conflicts(suite)
+        return suite, {case: f"{path_or_name}: {conflict}" for case, conflict in conflicts.items()}
     except FileNotFoundError as error:
         hint = f"{did_you_mean(path_or_name, shipped)}; `paxoscope list` shows the shipped suites"
         raise InputError(f"{path_or_name}: no such suite or file{hint}") from error
     except InputError as error:
         raise InputError(f"{path_or_name}: {error}") from error
     except (ValueError, RecursionError) as error:
+        # The errors of tomllib differ only in their messages.
         hint = "; text needs quotes" if str(error).startswith("Invalid value") else ""
         raise InputError(f"{path_or_name}: not valid TOML: {error}{hint}") from error
 
 
 def parse(document: dict[str, Any], overrides: Overrides | Sequence[str] = ()) -> Suite:
-    """Return the suite with settings that are valid one by one; raises InputError."""
+    """Return the suite of a TOML document, with the overrides applied. Raise InputError.
+
+    Each setting is checked by itself. Conflicts between settings are left to `load_suite`.
+    """
     parts = _read_parts(document)
-    settings, cases = parts.pop("base") | parts.pop("axes"), parts.pop("cases")
-    given = overrides if isinstance(overrides, Mapping) else from_texts(overrides)
-    overridden = set()
-    for key, value in given.items():
+    settings = parts.pop("base") | parts.pop("axes")
+    cases = parts.pop("cases")
+
+    if not isinstance(overrides, Mapping):
+        overrides = from_texts(overrides)
+    overridden_keys = set()
+    for key, value in overrides.items():
         if key in parts:
-            parts[key] = _part(key, value)
+            parts[key] = _check_part(key, value)
         elif key != "case":
             settings[key] = value
-            overridden.add(key)
+            overridden_keys.add(key)
+
     # A setting that is `AUTO` is not set, wherever the suite has it.
     unset = {key for key, value in settings.items() if value == AUTO and key in KINDS}
-    settings, overridden = _without(unset, settings), overridden - unset
+    settings = _without(unset, settings)
     cases = {name: _without(unset, case) for name, case in cases.items()}
+    overridden_keys -= unset
+
+    axes = _check_axes(settings)
+    base = _check_settings(_without(axes, settings))
+    checked = base | axes
+    new_names, cases = override(cases, {key: checked[key] for key in overridden_keys})
+    if "case" in overrides:
+        cases = _select_cases(cases, as_list(overrides["case"]), new_names)
+    cases = {name: _check_settings(case) for name, case in cases.items()}
+
+    try:
+        suite = Suite(**parts, base=base, axes=axes, cases=cases)
+    except ValueError as error:
+        raise InputError(str(error)) from error
+    _check_number_of_runs(suite)
+    return suite
+
+
+def _check_axes(settings: Mapping[str, Any]) -> dict[str, list[Value]]:
+    """Return the settings that have a list of values, in their normal form. Raise InputError."""
     axes = {
         key: [check_setting(key, value) for value in values]
         for key, values in settings.items()
         if isinstance(values, list)
     }
     for key, values in axes.items():
-        if len(set(values)) < max(1, len(values)):
+        has_duplicates = len(set(values)) < len(values)
+        if has_duplicates or not values:
             raise InputError(f"{key} = {values}: must be different values, at least one")
-    base = {key: check_setting(key, value) for key, value in settings.items() if key not in axes}
-    names, cases = override(cases, {key: (base | axes)[key] for key in overridden})
-    if "case" in given:
-        cases = _select_cases(cases, as_list(given["case"]), names)
-    cases = {
-        name: {key: check_setting(key, value) for key, value in case.items()}
-        for name, case in cases.items()
-    }
-    try:
-        suite = Suite(**parts, base=base, axes=axes, cases=cases)
-    except ValueError as error:
-        raise InputError(str(error)) from error
-    runs = suite.runs_per_point * math.prod(map(len, axes.values())) * max(1, len(cases))
+    return axes
+
+
+def _check_settings(settings: Mapping[str, Any]) -> dict[str, Value]:
+    return {key: check_setting(key, value) for key, value in settings.items()}
+
+
+def _check_number_of_runs(suite: Suite) -> None:
+    points_per_case = math.prod(len(values) for values in suite.axes.values())
+    runs = suite.runs_per_point * points_per_case * max(1, len(suite.cases))
     if runs > RUNS_MAX:
         raise InputError(f"makes {runs:,} runs; at most {RUNS_MAX:,} are allowed")
-    return suite
 
 
 def _without(keys: Collection[str], settings: Mapping[str, Any]) -> dict[str, Any]:
     return {key: value for key, value in settings.items() if key not in keys}
 
 
-def _conflicts(suite: Suite) -> dict[str, str]:
-    found: dict[str, str] = {}
+def _first_conflicts(suite: Suite) -> dict[str, str]:
+    """Return the first conflict between settings in each case that has one, by its name."""
+    conflicts_by_case: dict[str, str] = {}
     for config in suite.points():
-        if why := first_conflict(config):
-            case = f"case {config.case!r}: " if config.case else ""
-            found.setdefault(config.case, case + why)
-    return found
+        if conflict := first_conflict(config):
+            prefix = f"case {config.case!r}: " if config.case else ""
+            conflicts_by_case.setdefault(config.case, prefix + conflict)
+    return conflicts_by_case
 
 
 def _conflict_error(suite: Suite, conflicts_by_case: Mapping[str, str]) -> InputError:
@@ -143,62 +178,76 @@ def _conflict_error(suite: Suite, conflicts_by_case: Mapping[str, str]) -> Input
     return InputError(first)
 
 
-_PARTS: Mapping[str, tuple[Any, str]] = {
-    "name": (str, "text"),
-    "description": (str, "text"),
-    "repeats": (Annotated[int, Meta(ge=1, le=1000)], "a whole number from 1 to 1,000"),
-    "precision": (Annotated[float, Meta(ge=0, le=100)], "a percentage from 0 to 100"),
-    "repeats_max": (Annotated[int, Meta(ge=1, le=1000)], "a whole number from 1 to 1,000"),
-    "peak": (bool, "true or false"),
-    "loads_below_peak": (Annotated[int, Meta(ge=0, le=100)], "a whole number from 0 to 100"),
-    "revision": (Annotated[int, Meta(ge=0, le=REVISION)], f"0 to {REVISION}"),
-    "p99_ms_max": (Annotated[float, Meta(gt=0)], "a positive number"),
-    "base": (dict[str, Any], "a table of settings"),
-    "axes": (dict[str, Any], "a table of settings"),
-    "cases": (dict[str, dict[str, Any]], "a table of settings for each name"),
+class _Part(NamedTuple):
+    """What a key at the top of a suite file accepts."""
+
+    type: Any
+    expected: str
+    """The valid values, as an error message names them after "must be"."""
+
+
+_PARTS: Mapping[str, _Part] = {
+    "name": _Part(str, "text"),
+    "description": _Part(str, "text"),
+    "repeats": _Part(Annotated[int, Meta(ge=1, le=1000)], "a whole number from 1 to 1,000"),
+    "precision": _Part(Annotated[float, Meta(ge=0, le=100)], "a percentage from 0 to 100"),
+    "repeats_max": _Part(Annotated[int, Meta(ge=1, le=1000)], "a whole number from 1 to 1,000"),
+    "peak": _Part(bool, "true or false"),
+    "loads_below_peak": _Part(Annotated[int, Meta(ge=0, le=100)], "a whole number from 0 to 100"),
+    "revision": _Part(Annotated[int, Meta(ge=0, le=REVISION)], f"0 to {REVISION}"),
+    "p99_ms_max": _Part(Annotated[float, Meta(gt=0)], "a positive number"),
+    "base": _Part(dict[str, Any], "a table of settings"),
+    "axes": _Part(dict[str, Any], "a table of settings"),
+    "cases": _Part(dict[str, dict[str, Any]], "a table of settings for each name"),
 }
-"""The parts of a suite: the type of each, and what it must be. `Suite` has their defaults."""
+"""The keys at the top of a suite file. `Suite` has their defaults."""
 
 
 def _read_parts(document: dict[str, Any]) -> dict[str, Any]:
-    """Return all `_PARTS`; raise InputError if something is not where it belongs."""
+    """Return the value of each of the `_PARTS`, given or by default. Raise InputError."""
     if unknown := next((key for key in document if key not in _PARTS), ""):
-        is_setting = unknown in KINDS and unknown != "case"  # That means [cases].
-        right = "belongs under [base]" if is_setting else one_of(unknown, _PARTS)
-        raise InputError(f"{unknown}: {right}")
-    given = asdict(Suite(name="any")) | {"name": ""} | document
-    parts = {key: _part(key, given[key]) for key in _PARTS}
+        # `case` is also a setting, but here it is more likely a misspelling of [cases].
+        if unknown in KINDS and unknown != "case":
+            raise InputError(f"{unknown}: belongs under [base]")
+        raise InputError(f"{unknown}: {one_of(unknown, _PARTS)}")
+    # A name has no default. The empty one is refused later, unless an override replaces it.
+    defaults = asdict(Suite(name="any")) | {"name": ""}
+    given = defaults | document
+    parts = {key: _check_part(key, given[key]) for key in _PARTS}
     for settings in (parts["base"], parts["axes"], *parts["cases"].values()):
         if misplaced := settings.keys() & _PARTS.keys():
             raise InputError(f"{min(misplaced)}: belongs at the top of the file, above [base]")
     for name, case in parts["cases"].items():
         for key, value in case.items():
             if isinstance(value, list):
-                right = "must be one value; lists go under [axes]"
-                raise InputError(f"case {name!r}: {key}: {right}")
+                raise InputError(f"case {name!r}: {key}: must be one value; lists go under [axes]")
     return parts
 
 
-def _part(key: str, value: Any) -> Any:
-    kind, right = _PARTS[key]
+def _check_part(key: str, value: Any) -> Any:
+    """Return the value of one of the `_PARTS` in its type, even from text. Raise InputError."""
+    part = _PARTS[key]
     try:
-        if isinstance(value, str) and kind is bool:
+        if isinstance(value, str) and part.type is bool:
             return msgspec.convert(value.lower(), bool, strict=False)
-        if isinstance(value, str) and right != "text":
+        if isinstance(value, str) and part.type is not str:
             value = parse_number(value, setting_unit(key))
-        return msgspec.convert(value, kind)
+        return msgspec.convert(value, part.type)
     except ValueError as error:
-        raise InputError(f"{key} = {value!r}: must be {right}") from error
+        raise InputError(f"{key} = {value!r}: must be {part.expected}") from error
 
 
-def _select_cases(cases: Cases, labels: Sequence[str], names: Mapping[str, str]) -> Cases:
-    """Return some cases, by their names in the suite or by those that they have now."""
-    if not labels:
+def _select_cases(cases: Cases, wanted: Sequence[str], new_names: Mapping[str, str]) -> Cases:
+    """Return the wanted cases. Raise InputError.
+
+    Overrides may have renamed cases, as `new_names` says. Both the old and the new name select one.
+    """
+    if not wanted:
         raise InputError("case = []: must name at least one case")
-    known = dict.fromkeys([*names, *names.values()])
-    found = [find_name(label, known) for label in labels]
-    chosen = {names.get(name, name): name for name in found}
-    for now, name in chosen.items():
-        if now not in cases:
+    known = dict.fromkeys([*new_names, *new_names.values()])
+    found = [find_name(spelling, known) for spelling in wanted]
+    selected = {new_names.get(name, name): name for name in found}
+    for new_name, name in selected.items():
+        if new_name not in cases:
             raise InputError(f"case = {name!r}: {one_of(name, cases)}")
-    return {name: case for name, case in cases.items() if name in chosen}
+    return {name: case for name, case in cases.items() if name in selected}

@@ -26,7 +26,7 @@ LIMITS = tuple(
 )
 """The settings that a profile can have."""
 
-_ERROR = "error_percent"
+_ERROR_KEY = "error_percent"
 
 
 class Profile(NamedTuple):
@@ -43,7 +43,11 @@ class Profile(NamedTuple):
         name, colon, pairs = setting.partition(":")
         if not colon:
             return cls(name, PROFILES[name])
-        return _checked(name, dict(pair.partition("=")[::2] for pair in pairs.split()))
+        values = {}
+        for pair in pairs.split():
+            key, _, value = pair.partition("=")
+            values[key] = value
+        return _check_profile(name, values)
 
     def as_setting(self) -> str:
         """Return the value of the setting `profile`."""
@@ -55,7 +59,7 @@ class Profile(NamedTuple):
         return tomli_w.dumps({"name": self.name, **self._values()})
 
     def _values(self) -> dict[str, float]:
-        error = {} if self.error_percent is None else {_ERROR: self.error_percent}
+        error = {} if self.error_percent is None else {_ERROR_KEY: self.error_percent}
         return error | {key: self.limits[key] for key in LIMITS if key in self.limits}
 
 
@@ -65,7 +69,7 @@ def is_own(setting: str) -> bool:
 
 
 def expand(setting: str) -> str:
-    """Return the normal form of a value that `is_own`. Raise ValueError."""
+    """Return the value of `profile` for a file, or for the content of one. Raise ValueError."""
     if not setting.lower().endswith(SUFFIX):
         return Profile.of(setting).as_setting()
     path = expand_home(setting)
@@ -75,16 +79,17 @@ def expand(setting: str) -> str:
         raise ValueError(f"{error.strerror}; `paxoscope calibrate` writes profiles") from error
     except (ValueError, RecursionError) as error:
         raise ValueError(f"not valid TOML: {error}") from error
-    return _checked(str(values.pop("name", path.stem)), values).as_setting()
+    return _check_profile(str(values.pop("name", path.stem)), values).as_setting()
 
 
-def _checked(name: str, values: dict[str, Any]) -> Profile:
+def _check_profile(name: str, values: dict[str, Any]) -> Profile:
+    """Return the profile with these limits, which may be written as text. Raise ValueError."""
     for key in values:
-        if key not in (*LIMITS, _ERROR):
+        if key not in (*LIMITS, _ERROR_KEY):
             hint = did_you_mean(key, LIMITS) or "; `paxoscope list settings` lists the limits"
             raise ValueError(f"{key} is not a limit of a host{hint}")
     try:
-        error = msgspec.convert(values.pop(_ERROR, None), float | None, strict=False)
+        error = msgspec.convert(values.pop(_ERROR_KEY, None), float | None, strict=False)
         limits = msgspec.convert(values, HostLimits, strict=False)
     except msgspec.ValidationError as invalid:
         raise ValueError(str(invalid).replace("`$.", "`")) from invalid

@@ -21,7 +21,8 @@ from experiments.suite.toml_text import decode
 FILE_BYTES_MAX = 1_000_000
 """Enough for a matrix of 300 regions."""
 
-ASYMMETRY_MAX, NOISE_MS = 2, 10
+ASYMMETRY_MAX = 2
+NOISE_MS = 10
 """Two directions that differ by more than this factor, and this time, are not one round trip."""
 
 _SETTING = re.compile(r"(.+\.(?:csv|tsv|txt))\s*(?::(.*))?", re.IGNORECASE | re.DOTALL)
@@ -35,8 +36,9 @@ def expand(setting: str) -> str:
     """
     if not (match := _SETTING.fullmatch(setting.strip())):
         return setting
-    table = _find_table(_read_text(match[1]))
-    names = _choose(match[2], table) if match[2] else _all_regions(table)
+    path, selection = match.groups()
+    table = _find_table(_read_text(path))
+    names = _choose(selection, table) if selection else _all_regions(table)
     if len(names) < 2:
         raise ValueError("must have at least two regions")
     return ", ".join(
@@ -59,23 +61,24 @@ class _Table(NamedTuple):
 
     names: Sequence[str]
     cells: Mapping[tuple[str, str], _Cell]
-    strays: Mapping[str, str] = {}
-    """What is wrong with names that may be no regions, such as a column of averages."""
+    doubtful_names: Mapping[str, str] = {}
+    """The names that may not be regions, such as a column of averages, each with the reason."""
 
 
 # --- Regions --------------------------------------------------------------------------------------
 
 
 def _all_regions(table: _Table) -> Sequence[str]:
-    for problem in table.strays.values():
+    if table.doubtful_names:
+        problem = next(iter(table.doubtful_names.values()))
         raise ValueError(f"{problem}: remove it, or {_HOW_TO_CHOOSE}")
     return table.names
 
 
 def _choose(text: str, table: _Table) -> Sequence[str]:
-    names = [
-        spelling.find_name(_name(each), table.names) for each in text.split(",") if each.strip()
-    ]
+    """Return the regions of a table that a text lists, separated by commas. Raise ValueError."""
+    wanted = [_name(item) for item in text.split(",") if item.strip()]
+    names = [spelling.find_name(name, table.names) for name in wanted]
     for name in names:
         if name not in table.names:
             hint = spelling.did_you_mean(name, table.names) or f"; it has {', '.join(table.names)}"
@@ -88,18 +91,18 @@ def _choose(text: str, table: _Table) -> Sequence[str]:
 def _round_trip_ms(table: _Table, one: str, other: str) -> float:
     """Return the mean of both directions. Some triangular matrices are filled up with zeros."""
     cells = [table.cells[ends] for ends in ((one, other), (other, one)) if ends in table.cells]
-    found = [number for number in map(_milliseconds, cells) if number]
-    if not found:
+    times_ms = [time_ms for time_ms in map(_milliseconds, cells) if time_ms != 0]
+    if not times_ms:
         raise ValueError(
             f"has no round trip between {one} and {other}: add it, or {_HOW_TO_CHOOSE}"
         )
-    if max(found) > max(ASYMMETRY_MAX * min(found), min(found) + NOISE_MS):
+    if max(times_ms) > max(ASYMMETRY_MAX * min(times_ms), min(times_ms) + NOISE_MS):
         there, back = cells
         raise ValueError(
             f"lines {there.line} and {back.line}: {there.text!r} and {back.text!r} differ too much "
             f"to be the round trip between {one} and {other}; remove one of them"
         )
-    return round(fmean(found), 6)
+    return round(fmean(times_ms), 6)
 
 
 # --- Layout ---------------------------------------------------------------------------------------
@@ -122,10 +125,10 @@ def _read_text(path: str) -> str:
 
 
 def _find_table(text: str) -> _Table:
-    for read in (_matrix, _pairs):
+    for read in (_find_matrix, _find_pairs):
         for delimiter in "\t;|,":  # Commas come last, because they are also decimal marks.
             with suppress(csv.Error):
-                if table := read([*_rows(text, delimiter)]):
+                if table := read(list(_rows(text, delimiter))):
                     return table
     raise ValueError(
         "must be a CSV file with the names of the regions in its first row and first column, "
@@ -143,63 +146,84 @@ def _rows(text: str, delimiter: str) -> Iterator[tuple[int, list[str]]]:
             yield reader.line_num, cells
 
 
-def _matrix(rows: _Rows) -> _Table | None:
+def _find_matrix(rows: _Rows) -> _Table | None:
     """Return the matrix below the first row whose names are those of later rows."""
-    for at, (_, header) in enumerate(rows[:_HEADER_ROWS_MAX]):
-        body = [(line, cells) for line, cells in rows[at + 1 :] if not cells[0].startswith("#")]
-        sources = {_name(cells[0]) for _, cells in body} - {""}
-        if not any(map(_is_time, header[1:])) and sources & {*map(_name, header[1:])}:
+    for index, (_, header) in enumerate(rows[:_HEADER_ROWS_MAX]):
+        body = [(line, row) for line, row in rows[index + 1 :] if not row[0].startswith("#")]
+        sources = {_name(row[0]) for _, row in body} - {""}
+        has_times = any(_is_time(title) for title in header[1:])
+        names_a_source = any(_name(title) in sources for title in header[1:])
+        if names_a_source and not has_times:
             if _name(header[0]) in sources:  # R writes no cell above the names of the rows.
                 header.insert(0, "")
-            unit = _unit([*(cell for _, cells in rows[:at] for cell in cells), header[0]])
-            return _read_matrix(header[1:], body, unit)
+            cells_above = [cell for _, row in rows[:index] for cell in row]
+            return _read_matrix(header[1:], body, _unit([*cells_above, header[0]]))
     return None
 
 
 def _read_matrix(header: Sequence[str], body: _Rows, unit: str) -> _Table:
-    columns = [*map(_name, header)]
+    """Return a matrix, given the titles of its columns, and rows that begin with their name."""
+    columns = [_name(title) for title in header]
     # A single cell is a footnote, or a row of a triangular matrix without round trips.
     body = [(line, row) for line, row in body if len(row) > 1 or _name(row[0]) in columns]
     sources = [_name(row[0]) for _, row in body]
-    remarks = {
+    remark_columns = {
         name
-        for at, name in enumerate(columns, 1)
-        if name not in sources and not any(_is_time(row[at]) for _, row in body if at < len(row))
+        for index, name in enumerate(columns, 1)
+        if name not in sources and not _column_has_times(body, index)
     }
-    columns = [name for name in columns if name not in remarks]
+    columns = [name for name in columns if name not in remark_columns]
     cells: dict[tuple[str, str], _Cell] = {}
     for source, (line, row) in zip(sources, body, strict=True):
         for title, text in zip_longest(header, row[1:], fillvalue=""):
-            if not _is_missing(text) and _name(title) not in remarks:
+            if not _is_missing(text) and _name(title) not in remark_columns:
                 _add(cells, source, _name(title), _Cell(line, text, _unit([title], unit)))
+    # The first region of a triangular matrix may have a row but no column.
     in_order = columns + sources if sources[0] in columns else sources + columns
     names = [name for name in dict.fromkeys(in_order) if name]
-    # Without its diagonal, a triangular matrix lacks one row and one column.
     is_triangular = not any(one == other or (other, one) in cells for one, other in cells)
-    strays: dict[str, str] = {}
-    for kind, other_kind, some, others in (
-        ("column", "row", columns, sources),
-        ("row", "column", sources, columns),
-    ):
-        alone = [name for name in some if name and name not in others]
-        if len(alone) > is_triangular:
-            strays |= {name: f"the {kind} {name} has no {other_kind}" for name in alone}
-    return _Table(names, cells, strays)
+    return _Table(names, cells, _doubtful_names(columns, sources, is_triangular=is_triangular))
 
 
-def _pairs(rows: _Rows) -> _Table | None:
+def _column_has_times(body: _Rows, index: int) -> bool:
+    return any(_is_time(row[index]) for _, row in body if index < len(row))
+
+
+def _doubtful_names(
+    columns: Sequence[str], rows: Sequence[str], *, is_triangular: bool
+) -> dict[str, str]:
+    """Return the columns without a row and the rows without a column, each with that reason."""
+    # Without its diagonal, a triangular matrix lacks one row and one column.
+    unmatched_max = 1 if is_triangular else 0
+    without_row = [name for name in columns if name and name not in rows]
+    without_column = [name for name in rows if name and name not in columns]
+    reasons: dict[str, str] = {}
+    if len(without_row) > unmatched_max:
+        reasons |= {name: f"the column {name} has no row" for name in without_row}
+    if len(without_column) > unmatched_max:
+        reasons |= {name: f"the row {name} has no column" for name in without_column}
+    return reasons
+
+
+def _find_pairs(rows: _Rows) -> _Table | None:
     """Return the table of rows with two regions and a round trip, below any header."""
-    for at, (_, first) in enumerate(rows[:_HEADER_ROWS_MAX]):
-        if [*map(_is_time, first)] == [False, False, True]:
-            unit = _unit([cell for _, row in rows[:at] for cell in row])
-            cells: dict[tuple[str, str], _Cell] = {}
-            for line, row in rows[at:]:
-                if len(row) > len(first):
-                    raise ValueError(f"line {line}: must have two regions and one round trip")
-                if len(row) == len(first) and not _is_missing(row[2]):
-                    _add(cells, _name(row[0]), _name(row[1]), _Cell(line, row[2], unit))
-            return _Table([*dict.fromkeys(name for ends in cells for name in ends)], cells)
+    for index, (_, row) in enumerate(rows[:_HEADER_ROWS_MAX]):
+        if [_is_time(cell) for cell in row] == [False, False, True]:
+            cells_above = [cell for _, header in rows[:index] for cell in header]
+            return _read_pairs(rows[index:], _unit(cells_above))
     return None
+
+
+def _read_pairs(body: _Rows, unit: str) -> _Table:
+    cells: dict[tuple[str, str], _Cell] = {}
+    for line, row in body:
+        if len(row) > 3:
+            raise ValueError(f"line {line}: must have two regions and one round trip")
+        if len(row) == 3 and not _is_missing(row[2]):
+            source, target, text = row
+            _add(cells, _name(source), _name(target), _Cell(line, text, unit))
+    names = dict.fromkeys(name for ends in cells for name in ends)
+    return _Table(list(names), cells)
 
 
 def _add(cells: dict[tuple[str, str], _Cell], source: str, target: str, cell: _Cell) -> None:
@@ -221,7 +245,7 @@ _UNITS = {
     "sec": "s",
 }
 _BEFORE_UNIT = r"[(\[]|\bin |(?:rtt|trip|latency|ping|delay|time|avg|mean|median|p50)_"
-"""Not any word and an underscore, because east_us is a region."""
+"""What precedes a unit in a title. An underscore alone is not enough: east_us is a region."""
 _UNIT = re.compile(rf"(?:{_BEFORE_UNIT})({'|'.join(_UNITS)})(?:[)\]]|$|(?=[ ,.]))")
 _ONE_WAY = re.compile(r"\bone[ _-]?way", re.IGNORECASE)
 _AWS_REGION = re.compile(r"(?<![\w-])[a-z]{2}(?:-[a-z]+)+-\d(?![\w-])")
@@ -237,10 +261,11 @@ def _name(text: str) -> str:
 
 def _unit(titles: Sequence[str], default: str = "ms") -> str:
     """Return the unit that the last of these titles names, as in "RTT (ms)" or "rtt_us"."""
-    for title in filter(_ONE_WAY.search, titles):
-        raise ValueError(f"{title!r}: must have round-trip times, not one-way delays")
-    found = [unit for title in titles for unit in _UNIT.findall(title)]
-    return _UNITS[found[-1]] if found else default
+    for title in titles:
+        if _ONE_WAY.search(title):
+            raise ValueError(f"{title!r}: must have round-trip times, not one-way delays")
+    units = [unit for title in titles for unit in _UNIT.findall(title)]
+    return _UNITS[units[-1]] if units else default
 
 
 def _is_missing(text: str) -> bool:
@@ -254,11 +279,15 @@ def _is_time(text: str) -> bool:
 def _milliseconds(cell: _Cell) -> float:
     where = f"line {cell.line}: {cell.text!r}"
     if _AMBIGUOUS.match(cell.text):
-        decimal, whole = cell.text.replace(",", "."), cell.text.replace(",", "")
+        decimal = cell.text.replace(",", ".")
+        whole = cell.text.replace(",", "")
         raise ValueError(f"{where} may be {decimal} or {whole}: write it without a comma")
     text = cell.text if "." in cell.text else cell.text.replace(",", ".")
+    has_unit = text[-1].isalpha()
+    if not has_unit:
+        text = f"{text} {cell.unit}"
     with suppress(ValueError):
-        number = spelling.parse_number(text if text[-1].isalpha() else f"{text} {cell.unit}", "ms")
+        number = spelling.parse_number(text, "ms")
         if 0 <= number <= ROUND_TRIP_MS_MAX:
             return number
     raise ValueError(f"{where} must be a round trip from 0 to {ROUND_TRIP_MS_MAX:,} ms")

@@ -46,11 +46,12 @@ ADDED_BY_SECOND_RELEASE = (
     "overhead_bytes_per_replicated_request", "ack_bytes_per_replicated_request",
     "cpu_us_per_replicated_request", "groups", "group_replicas",
 )  # fmt: skip
-"""Those of release 0.2.0, in the order on which its links to points depend."""
+"""The settings that release 0.2.0 added, in the order on which its links to points depend."""
 
 RAFT_PROTOCOLS = ("raft", "pigraft", "sraft")
 FORMER_PUBLISHED = "elections=refusing_in_turn"
-_HELPED, _PUBLISHED = "elections=helped", "elections=published"
+_HELPED = "elections=helped"
+_PUBLISHED = "elections=published"
 
 
 def former_leaders(groups: int, faults: str) -> GroupLeaders:
@@ -64,8 +65,8 @@ def unless_stated(suite_text: str) -> dict[str, int]:
 
 
 def with_defaults_of(revision: int, protocol: str, options: str) -> str:
-    """Return `protocol_options` with those that had another default in a revision."""
-    if revision or protocol not in RAFT_PROTOCOLS or "elections=" in options:
+    """Return `protocol_options`, with the defaults of a revision added where today's differ."""
+    if revision != 0 or protocol not in RAFT_PROTOCOLS or "elections=" in options:
         return options
     return f"{_HELPED} {options}".strip()
 
@@ -73,12 +74,17 @@ def with_defaults_of(revision: int, protocol: str, options: str) -> str:
 def options_today(protocol: str, options: str, revision: int) -> str:
     """Return the `protocol_options` that describe today a run of a revision."""
     options = with_defaults_of(revision, protocol, options)
-    is_former = not revision and protocol in RAFT_PROTOCOLS
-    return options.replace(_PUBLISHED, FORMER_PUBLISHED) if is_former else options
+    if revision == 0 and protocol in RAFT_PROTOCOLS:
+        return options.replace(_PUBLISHED, FORMER_PUBLISHED)
+    return options
 
 
 def identifying_options(protocol: str, options: str) -> str:
-    """Return the options in a run's identity. Elections in turn keep that of revision 0."""
+    """Return `protocol_options` as they enter the id of a run.
+
+    Raft with `elections=helped` keeps the id that it had as the default of revision 0. All other
+    runs of Raft are marked, so that they are not taken for stored runs of that revision.
+    """
     if protocol not in RAFT_PROTOCOLS:
         return options
     if _HELPED in options:

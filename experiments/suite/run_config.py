@@ -40,6 +40,7 @@ from experiments.suite.revisions import (
 from experiments.suite.system_conflicts import system_conflicts
 
 SEEDS = 1 << 63
+"""The number of different seeds."""
 
 Value = str | Annotated[int, Meta(ge=-SEEDS, le=SEEDS - 1)] | float | bool
 
@@ -48,7 +49,7 @@ IMPLIED: Mapping[str, Mapping[str, Mapping[str, Value]]] = {
     "workload": WORKLOADS,
     "disk": DISKS,
 }
-"""Settings that name several others, and those by each name."""
+"""The settings whose value is a name for several others, and what each of these names sets."""
 
 NAMES = ("case", *IMPLIED)
 """Settings that stand for several others, the most general first."""
@@ -57,7 +58,7 @@ BIN_S = 0.1
 """Resolution of all tables over time; a measurement window is a whole number of these."""
 
 WINDOW_ERROR_MAX = 0.05
-"""By how much the results of a window that is as long as needed may change without any third."""
+"""A window may end early if leaving out any third of it changes its results by at most this."""
 
 ENVELOPE_BYTES = 4096
 """Space in a frame beside the values that it carries."""
@@ -163,7 +164,7 @@ NEW_SETTINGS = tuple(
     for key in dict.fromkeys([*ADDED_BY_SECOND_RELEASE, *ADDED_SETTINGS])
     if key not in ADDED_BY_FIRST_RELEASE
 )
-"""Those that the first release did not have, so that links to points do not contain them."""
+"""The settings that the first release lacked, so that links to points do not contain them."""
 
 DECLARED = traits.declared(RunConfig)
 """The traits and the texts of each setting."""
@@ -184,15 +185,23 @@ def config_of(row: Mapping[Any, Any]) -> RunConfig:
 
 
 def implied(settings: Mapping[str, object]) -> dict[str, Value]:
-    """Return the settings that the names among these stand for; KeyError for an unknown name."""
-    named = (_named(key, str(settings[key])) for key in IMPLIED if key in settings)
-    return {key: value for each in named for key, value in each.items()}
+    """Return the settings that a given `profile`, `workload` and `disk` stand for.
+
+    Raise KeyError if one of these has an unknown name.
+    """
+    implied_settings: dict[str, Value] = {}
+    for key in IMPLIED:
+        if key in settings:
+            implied_settings.update(_implied_by(key, str(settings[key])))
+    return implied_settings
 
 
-def _named(key: str, name: str) -> Mapping[str, Value]:
+def _implied_by(key: str, name: str) -> Mapping[str, Value]:
     if key == "workload":
         return ycsb_file.settings_of(name)
-    return profile_file.Profile.of(name).limits if key == "profile" else IMPLIED[key][name]
+    if key == "profile":
+        return profile_file.Profile.of(name).limits
+    return IMPLIED[key][name]
 
 
 def identity(config: RunConfig) -> dict[str, object]:
@@ -200,14 +209,15 @@ def identity(config: RunConfig) -> dict[str, object]:
 
     A trace counts by its content, wherever it is.
     """
-    default = RunConfig(group_leaders=former_leaders(config.groups, config.faults))
-    options = identifying_options(config.protocol, config.protocol_options)
-    return {
-        key: value
-        for key, value in (msgspec.structs.asdict(config) | {"protocol_options": options}).items()
-        if (key not in ADDED_SETTINGS or value != getattr(default, key))
-        and not (key == "kv_trace" and config.own_files)
-    }
+    settings = msgspec.structs.asdict(config)
+    settings["protocol_options"] = identifying_options(config.protocol, config.protocol_options)
+    former = RunConfig(group_leaders=former_leaders(config.groups, config.faults))
+    for key in ADDED_SETTINGS:
+        if settings[key] == getattr(former, key):
+            del settings[key]
+    if config.own_files:  # It has the digest of the trace.
+        settings.pop("kv_trace", None)
+    return settings
 
 
 def digest_own_files(config: RunConfig) -> str:
@@ -215,8 +225,9 @@ def digest_own_files(config: RunConfig) -> str:
 
     The installed version of a real system counts as such a file.
     """
+    registry = SYSTEMS if is_system(config.protocol) else PROTOCOLS
     digests = {
-        "protocol": (SYSTEMS if is_system(config.protocol) else PROTOCOLS).digest(config.protocol),
+        "protocol": registry.digest(config.protocol),
         "version": known_version(config),
         "service": SERVICES.digest(config.service),
         "trace": digest_file(config.kv_trace) if config.kv_trace else "",
@@ -268,34 +279,35 @@ def check_setting(key: str, value: object) -> Value:
         checked = getattr(msgspec.convert({key: _read(key, value)}, RunConfig), key)
         return _normal_form(key, checked)
     except msgspec.ValidationError as error:
-        right = f"must be {describe_type(key)}{_how_to_sweep(key, value)}"
-        raise InputError(f"{key} = {value!r}: {right}") from error
+        expected = f"must be {describe_type(key)}{_how_to_sweep(key, value)}"
+        raise InputError(f"{key} = {value!r}: {expected}") from error
     except (ValueError, LookupError) as error:
         raise InputError(f"{key} = {value!r}: {error}{_how_to_sweep(key, value)}") from error
-    except TypeError as error:  # Messages have equal tags.
+    except TypeError as error:  # Two messages of a user's protocol have the same tag.
         raise InputError(f"{key} = {value!r}: {str(error).partition(' - ')[0]}") from error
 
 
-_WORDS: Mapping[str, Mapping[str, Value]] = {
+_VALUES_OF_LABELS: Mapping[str, Mapping[str, Value]] = {
     "arrival_rate_rps": {"closed loop": 0.0},
     "protocol_options": {"default options": ""},
     "groups": {"one per host": 0},
 }
-"""What figures show instead of a value."""
+"""For some settings, the labels that figures show instead of a value. Users may type them, too."""
 
 
 def _read(key: str, value: object) -> object:
     """Return a number or a name for what people write instead, such as 1,000 or 20 ms."""
-    if isinstance(value, str) and value in _WORDS.get(key, {}):
-        return _WORDS[key][value]
+    if isinstance(value, str) and value in _VALUES_OF_LABELS.get(key, {}):
+        return _VALUES_OF_LABELS[key][value]
     match KINDS[key], value:
         case IntType() | FloatType(), str() if is_number(value):
             value = parse_number(value, setting_unit(key))
         case LiteralType(values=names), str():
             return find_name(value, map(str, names))
-    # Below 1,000, a point may separate thousands: 5.000.
-    if isinstance(KINDS[key], IntType) and isinstance(value, float):
-        return int(value) if value.is_integer() and abs(value) >= 1000 else value
+    # A float below 1,000 is not taken for a whole number, because 5.000 may mean five thousand.
+    needs_int = isinstance(KINDS[key], IntType)
+    if needs_int and isinstance(value, float) and value.is_integer() and abs(value) >= 1000:
+        return int(value)
     return value
 
 
@@ -306,10 +318,10 @@ def _normal_form(key: str, value: Value) -> Value:
     match key:
         case "protocol":
             value = name_of(value)
-            FrameDecoder(find_protocol(value).messages)
+            FrameDecoder(find_protocol(value).messages)  # Raises if they cannot be decoded.
         case "service":
             value = SERVICES.name_of(value)
-            SERVICES.find(value)
+            SERVICES.find(value)  # Raises if there is no such service.
         case _ if key in IMPLIED:
             value = _normal_name(key, value)
         case _ if plain(value).strip().lower() in ("", "none"):  # As `format_value` shows it.
@@ -320,7 +332,7 @@ def _normal_form(key: str, value: Value) -> Value:
             value = regions.normal_form(region_file.expand(value))
         case "kv_trace":
             trace = expand_home(value)
-            largest_value(str(trace))
+            largest_value(str(trace))  # Raises if the file is not a valid trace.
             value = str(trace.resolve())
         case "faults":
             value = "; ".join(map(str, schedule.parse(value)))
@@ -337,19 +349,21 @@ def _normal_name(key: str, value: str) -> str:
         return profile_file.expand(value)
     if key == "workload" and ycsb_file.is_own(value):
         value = ycsb_file.expand(value)
-        for each in ycsb_file.settings_of(value).items():
-            check_setting(*each)
+        for implied_key, implied_value in ycsb_file.settings_of(value).items():
+            check_setting(implied_key, implied_value)
         return value
-    if (name := find_name(value, IMPLIED[key])) not in IMPLIED[key]:
+    name = find_name(value, IMPLIED[key])
+    if name not in IMPLIED[key]:
         raise ValueError(one_of(name, IMPLIED[key]))
     return name
 
 
 def _how_to_sweep(key: str, value: object) -> str:
-    """Return a hint if a value seems to be several."""
-    is_list = key in {"faults", "regions", "host_labels", "client_labels"}
-    is_several = isinstance(value, str) and "," in value and not is_list
-    return f"; to run several values, write [{value}]" if is_several else ""
+    """Return a hint for an error message if an invalid value seems to be a list of values."""
+    may_contain_commas = key in {"faults", "regions", "host_labels", "client_labels"}
+    if isinstance(value, str) and "," in value and not may_contain_commas:
+        return f"; to run several values, write [{value}]"
+    return ""
 
 
 def describe_type(key: str) -> str:
@@ -373,14 +387,22 @@ def one_of(wrong: object, known: Iterable[str]) -> str:
 
 def conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
     """Yield each setting that conflicts with others, and what it must be."""
-    system = SYSTEMS.find(config.protocol) if is_system(config.protocol) else None
-    if config.replicas % 2 == 0 and not system:
+    if config.replicas % 2 == 0 and not is_system(config.protocol):
         yield "replicas", "must be odd (1, 3, 5, 7, ...)"
     if config.clients < config.client_actors:
         yield "clients", f"must be at least client_actors = {config.client_actors}"
     if len(node_selector.parse_for_hosts(config.host_labels)) not in (1, config.replicas):
         yield "host_labels", "must be one selector for all hosts, or one for each replica"
     yield from _size_conflicts(config)
+    yield from _protocol_conflicts(config)
+    yield from _time_conflicts(config)
+    yield from _backend_conflicts(config)
+    yield from group_conflicts(config)
+    yield from _fault_conflicts(config)
+
+
+def _protocol_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
+    """Yield the options, crash models and kinds of reads that a run's protocol cannot have."""
     protocol = find_protocol(config.protocol)
     try:
         parse_options(config.protocol_options, protocol.options)
@@ -392,15 +414,18 @@ def conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
     if config.reads_from not in protocol.reads_from:
         known = " or ".join(protocol.reads_from)
         yield "reads_from", f"must be {known} with protocol = {config.protocol}"
-    if config.reads_from != "log" and not isinstance(
-        SERVICES.find(config.service).service(), ReadableService
-    ):
-        yield "reads_from", f"must be log with service = {config.service}, which has no reads"
+    if config.reads_from != "log":
+        service = SERVICES.find(config.service).service()
+        if not isinstance(service, ReadableService):
+            yield "reads_from", f"must be log with service = {config.service}, which has no reads"
     if config.reads_from == "leader" and "suspect" in config.faults:
         yield (
             "reads_from",
             "must be log or any_replica with the fault suspect, which a lease blocks",
         )
+
+
+def _time_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
     if config.suspect_timeout_ms <= config.heartbeat_interval_ms:
         least = f"heartbeat_interval_ms = {config.heartbeat_interval_ms:g}"
         yield "suspect_timeout_ms", f"must be more than {least}"
@@ -408,19 +433,23 @@ def conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
         bins = getattr(config, key) / BIN_S
         if abs(bins - round(bins)) > 1e-6:
             yield key, f"must be a multiple of {BIN_S}"
-    yield from _backend_conflicts(config)
-    yield from group_conflicts(config)
-    for problem in validation.check(
-        schedule.parse(config.faults),
+
+
+def _fault_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
+    protocol = find_protocol(config.protocol)
+    system_restarts = is_system(config.protocol) and SYSTEMS.find(config.protocol).restarts
+    events = schedule.parse(config.faults)
+    quorums = protocol.quorums(min(config.group_size, config.replicas))
+    problems = validation.check(
+        events,
         replicas=config.replicas,
         client_actors=config.client_actors,
         has_coordinators=protocol.coordinator is not None,
-        crashes_tolerated=protocol.quorums(
-            min(config.group_size, config.replicas)
-        ).crashes_tolerated,
-        crash_model="full" if system and system.restarts else config.crash_model,
+        crashes_tolerated=quorums.crashes_tolerated,
+        crash_model="full" if system_restarts else config.crash_model,
         window_s=config.duration_s,
-    ):
+    )
+    for problem in problems:
         yield "faults", problem
 
 
@@ -438,8 +467,10 @@ def window_max(config: RunConfig) -> int:
 def value_bytes_max(config: RunConfig) -> int:
     """Return the size of the largest value that a leader may propose."""
     # One request larger than a batch makes a batch of its own; kv may send its payload twice.
-    batch_bytes = config.batch_bytes_max * find_protocol(config.protocol).batches_requests
-    return max(batch_bytes, 2 * config.value_bytes_max + ENVELOPE_BYTES)
+    request_bytes_max = 2 * config.value_bytes_max + ENVELOPE_BYTES
+    if find_protocol(config.protocol).batches_requests:
+        return max(config.batch_bytes_max, request_bytes_max)
+    return request_bytes_max
 
 
 def _size_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
@@ -477,7 +508,7 @@ def has_peak(config: RunConfig) -> bool:
 
 
 def can_end_early(config: RunConfig) -> bool:
-    """Return whether a run can take as long as needed: nothing happens to it at a given time."""
+    """Return whether a run may end once its results converge. Faults need their scheduled times."""
     return not config.faults and config.backend != "null_actor"
 
 

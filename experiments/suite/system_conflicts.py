@@ -8,22 +8,24 @@ from actors.systems.registry import SYSTEMS
 
 _TESTBED = "use `paxoscope testbed run --rate-mbit-s RATE --cores CORES`"
 _OWN_SOCKETS = "its sockets are its own; use a cluster that has such a network"
+_INSTEAD_OF_FAULT = {"suspect": "pause the leader", "slow": "use cut"}
+"""The faults that a real system cannot have, and what to do instead."""
 
 
 def system_conflicts(
     config: WorkloadConfig, backend: str, faults: str
 ) -> Iterator[tuple[str, str]]:
     """Yield each setting that the real system of a run cannot have, and what it must be."""
-    system, default = SYSTEMS.find(config.protocol), WorkloadConfig()
+    system = SYSTEMS.find(config.protocol)
+    default = WorkloadConfig()
     real = f"{config.protocol} is a real system"
     if backend != "ray":
         yield "backend", f"must be ray: {real}; to simulate it, use `paxoscope calibrate`"
     if config.dilation != 1:
         yield "dilation", f"must be 1: {real}, which runs in real time; for slow hosts, {_TESTBED}"
     for key in HostLimits.__struct_fields__:
-        if key not in ("dilation", "cores_per_host") and getattr(config, key) != getattr(
-            default, key
-        ):
+        is_modelled_limit = key not in ("dilation", "cores_per_host")
+        if is_modelled_limit and getattr(config, key) != getattr(default, key):
             yield key, f"must be left out: {real}, without modelled limits; {_TESTBED}"
     for key in ("regions", "jitter_ms", "loss_fraction", "transport"):
         if getattr(config, key) != getattr(default, key):
@@ -31,6 +33,6 @@ def system_conflicts(
     if config.service not in system.services:
         yield "service", f"must be {' or '.join(system.services)} with protocol = {config.protocol}"
     for index, event in enumerate(schedule.parse(faults)):
-        if instead := {"suspect": "pause the leader", "slow": "use cut"}.get(event.action.verb):
+        if instead := _INSTEAD_OF_FAULT.get(event.action.verb):
             position = schedule.describe_position(index, str(event))
             yield "faults", f"{position}: {real}, which has no such fault; {instead} instead"

@@ -25,9 +25,9 @@ def read_toml(text: str) -> dict[str, Any]:
     try:
         return tomllib.loads(text)
     except tomllib.TOMLDecodeError as error:
-        typed = plain(_MARKDOWN_FENCE.sub("", text.replace("\r", "\n")))
+        repaired = plain(_MARKDOWN_FENCE.sub("", text.replace("\r", "\n")))
         with suppress(tomllib.TOMLDecodeError):
-            return tomllib.loads(typed)
+            return tomllib.loads(repaired)
         raise error from None
 
 

@@ -23,16 +23,24 @@ _PROPERTY = re.compile(r"^[ \t]*([^#!\s=:]+)[ \t]*[=: \t][ \t]*(.*?)\s*$", re.MU
 
 _READS = {"read": "get", "scan": "scan"}
 _WRITES = {"update": "update", "insert": "insert", "readmodifywrite": "read_and_update"}
-_DEFAULTS = {"readproportion": "0.95", "updateproportion": "0.05", "fieldcount": "10"}
-_DEFAULTS |= {"fieldlength": "100", "requestdistribution": "uniform", "recordcount": "1000"}
-"""Those of YCSB's core workload, but for the number of records, which it requires."""
+"""For each of YCSB's operations, our value of `kv_reads` or `kv_writes`."""
 
-_KEYS: Mapping[str, Settings] = {
+_DEFAULTS = {
+    "readproportion": "0.95",
+    "updateproportion": "0.05",
+    "fieldcount": "10",
+    "fieldlength": "100",
+    "requestdistribution": "uniform",
+    "recordcount": "1000",
+}
+"""The defaults of YCSB's core workload. That of `recordcount` is ours, since YCSB has none."""
+
+_KEY_DISTRIBUTIONS: Mapping[str, Settings] = {
     "uniform": {},
     "zipfian": {key: WORKLOADS["ycsb-a"][key] for key in ("kv_zipf_skew", "kv_popular_keys")},
     "latest": {key: WORKLOADS["ycsb-d"][key] for key in ("kv_zipf_skew", "kv_popular_keys")},
 }
-_AS_OURS = {
+_FIXED_PROPERTIES = {
     "readallfields": "true",
     "fieldlengthdistribution": "constant",
     "scanlengthdistribution": "uniform",
@@ -51,21 +59,27 @@ _log = logging.getLogger(__name__)
 
 def is_own(setting: str) -> bool:
     """Return whether a value of `workload` is a file, or the content of one."""
-    is_path = any(each in setting for each in ":./") or os.path.isfile(setting)  # As "workloada".
+    # YCSB's own files have names without a suffix, such as workloada.
+    is_path = any(character in setting for character in ":./") or os.path.isfile(setting)
     return is_path and setting not in WORKLOADS
 
 
 def settings_of(setting: str) -> Settings:
     """Return the settings that a stored value of `workload` means; KeyError if there are none."""
     _, colon, pairs = setting.partition(":")
-    found = (pair.partition("=")[::2] for pair in pairs.split())
-    own = {key: parse_number(value) if is_number(value) else value for key, value in found}
-    return own if colon else WORKLOADS[setting]
+    if not colon:
+        return WORKLOADS[setting]
+    settings: dict[str, str | float] = {}
+    for pair in pairs.split():
+        key, _, value = pair.partition("=")
+        settings[key] = parse_number(value) if is_number(value) else value
+    return settings
 
 
 def expand(setting: str) -> str:
-    """Return the normal form of a value that `is_own`. Raise ValueError."""
-    if ": service=kv " in setting:
+    """Return the value of `workload` for a file, or for the content of one. Raise ValueError."""
+    is_expanded = ": service=kv " in setting
+    if is_expanded:
         return setting
     path = expand_home(setting)
     try:
@@ -85,59 +99,80 @@ def _expand(path: Path, text: str) -> str:
     given = dict(_PROPERTY.findall(text.replace("\r", "\n")))
     if given.keys().isdisjoint(_DEFAULTS):
         raise ValueError("has none of YCSB's properties, such as readproportion=0.5")
-    left = _DEFAULTS | given
-    reads, writes = (
-        {ours: _number(left, f"{theirs}proportion") for theirs, ours in kinds.items()}
-        for kinds in (_READS, _WRITES)
-    )
-    if not (total := sum(reads.values()) + sum(writes.values())):
+    settings, deviations = _translate(_DEFAULTS | given)
+    if deviations:
+        _log.warning("%s: cannot be honoured: %s", path, "; ".join(deviations))
+    name = " ".join(path.stem.replace(":", " ").split())
+    pairs = " ".join(f"{key}={value}" for key, value in settings.items())
+    return f"{name}: {pairs}"
+
+
+def _translate(properties: Mapping[str, str]) -> tuple[Settings, list[str]]:
+    """Return our settings for YCSB's properties, and where they deviate from these."""
+    unused = dict(properties)  # Each property is removed when it is translated.
+    reads = _pop_proportions(unused, _READS)
+    writes = _pop_proportions(unused, _WRITES)
+    total = sum(reads.values()) + sum(writes.values())
+    if total == 0:
         raise ValueError("must have a proportion above 0")
-    read, write = (max(each, key=each.__getitem__) for each in (reads, writes))
-    fields = int(_number(left, "fieldcount"))
-    writes_all_fields = left.pop("writeallfields", "").lower() == "true"
+    read = _most_frequent(reads)
+    write = _most_frequent(writes)
+    fields = int(_pop_number(unused, "fieldcount"))
+    writes_all_fields = unused.pop("writeallfields", "").lower() == "true"
     if writes_all_fields or fields == 1:
         write = _WHOLE_WRITES.get(write, write)
     if fields == 1:
-        left.pop("readallfields", None)  # Every read returns the whole record.
-    keys = left["requestdistribution"]
-    settings = {
+        unused.pop("readallfields", None)  # Every read returns the whole record.
+    settings: Settings = {
         "service": "kv",
-        "kv_keys": int(_number(left, "recordcount")),
-        "request_bytes": fields * int(_number(left, "fieldlength")),
+        "kv_keys": int(_pop_number(unused, "recordcount")),
+        "request_bytes": fields * int(_pop_number(unused, "fieldlength")),
         "kv_get_fraction": round(sum(reads.values()) / total, 9),
         "kv_reads": read,
         "kv_writes": write,
-        **(_KEYS[left.pop("requestdistribution")] if keys in _KEYS else {}),
     }
-    missed = [*_simplified("reads", reads), *_simplified("writes", writes)]
-    if write in _WHOLE_WRITES and fields != FIELDS and any(writes.values()):
-        missed.append(f"fieldcount={fields}, so an update writes a tenth of a record")
-    scan_length = left.pop("maxscanlength", None)
+    if unused["requestdistribution"] in _KEY_DISTRIBUTIONS:
+        settings = {**settings, **_KEY_DISTRIBUTIONS[unused.pop("requestdistribution")]}
+
+    deviations = [*_merged_operations("reads", reads), *_merged_operations("writes", writes)]
+    writes_one_field = write in _WHOLE_WRITES and any(writes.values())
+    if writes_one_field and fields != FIELDS:
+        deviations.append(f"fieldcount={fields}, so an update writes a tenth of a record")
+    scan_length = unused.pop("maxscanlength", None)
     if read == "scan" and scan_length != str(SCANNED_KEYS_MAX):
         asked = scan_length or f"{_YCSB_SCANNED_KEYS_MAX}, which is YCSB's default"
-        missed.append(f"maxscanlength={asked}, so a scan reads up to {SCANNED_KEYS_MAX} keys")
-    missed += _ignored(left)
-    if missed:
-        _log.warning("%s: cannot be honoured: %s", path, "; ".join(missed))
-    name = " ".join(path.stem.replace(":", " ").split())
-    return " ".join([f"{name}:", *(f"{key}={value}" for key, value in settings.items())])
+        deviations.append(f"maxscanlength={asked}, so a scan reads up to {SCANNED_KEYS_MAX} keys")
+    deviations += _ignored_properties(unused)
+    return settings, deviations
 
 
-def _number(left: dict[str, str], key: str) -> float:
+def _pop_proportions(unused: dict[str, str], operations: Mapping[str, str]) -> dict[str, float]:
+    """Remove the proportions of some of YCSB's operations, and return them by our names."""
+    return {ours: _pop_number(unused, f"{theirs}proportion") for theirs, ours in operations.items()}
+
+
+def _most_frequent(proportions: Mapping[str, float]) -> str:
+    return max(proportions, key=lambda operation: proportions[operation])
+
+
+def _pop_number(unused: dict[str, str], key: str) -> float:
     """Remove a property, and return its value; 0 if it is missing."""
-    text = left.pop(key, "0")
+    text = unused.pop(key, "0")
     if not re.fullmatch(r"(\d{1,18}\.?\d*|\.\d+)([eE]-?\d)?", text):
         raise ValueError(f"{key} = {text}: must be a number from 0")
     return float(text)
 
 
-def _simplified(kind: str, shares: Mapping[str, float]) -> Iterator[str]:
-    if sum(map(bool, shares.values())) > 1:
-        yield f"several kinds of {kind}, so all are {max(shares, key=shares.__getitem__)}"
+def _merged_operations(kind: str, proportions: Mapping[str, float]) -> Iterator[str]:
+    """Yield a deviation if a file mixes several kinds of reads, or of writes. We have only one."""
+    used = [operation for operation, proportion in proportions.items() if proportion > 0]
+    if len(used) > 1:
+        yield f"several kinds of {kind}, so all are {_most_frequent(proportions)}"
 
 
-def _ignored(left: Mapping[str, str]) -> Iterator[str]:
-    for key, value in left.items():
+def _ignored_properties(unused: Mapping[str, str]) -> Iterator[str]:
+    """Yield each untranslated property, unless our workloads have its value anyway."""
+    for key, value in unused.items():
         is_core = key == "workload" and value.endswith(".CoreWorkload")
-        if not is_core and value.lower() != _AS_OURS.get(key):
+        if not is_core and value.lower() != _FIXED_PROPERTIES.get(key):
             yield f"{key}={value}"
