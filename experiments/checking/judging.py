@@ -1,5 +1,6 @@
 """Judges a file with a history of registers, and says on which reading of it the verdict rests.
 
+A *reading* says what the events of a file mean, such as a read of nil or a failed compare-and-set.
 The default reading is that of Knossos, Jepsen's checker, but for one difference. Knossos ignores
 every read of nil, and so accepts a register that has lost its only write. Here such a read counts,
 unless no register can ever be nil.
@@ -45,11 +46,11 @@ def judge_file(
     except ValueError as error:
         raise InputError(f"{path}: {error}") from error
 
-    is_void = _void_reads(history)
-    verdict = _judge_history(_without_observations(history, is_void), failed_cas)
-    if is_void.any():
-        reads = counted(int(is_void.sum()), "read")
-        return _remark(verdict, f"As in Knossos, {reads} of nil did not count")
+    is_ignored = _ignored_reads(history)
+    verdict = _judge_history(_without_observations(history, is_ignored), failed_cas)
+    if is_ignored.any():
+        reads = counted(int(is_ignored.sum()), "read")
+        return _with_remark(verdict, f"As in Knossos, {reads} of nil did not count")
     return verdict
 
 
@@ -88,7 +89,7 @@ def _judge_history(history: RegisterHistory, failed_cas: FailedCas) -> HistoryVe
         return observed
     if observed.proof:
         remark = f"There is a violation {_IF_OBSERVED}; --failed-cas observed shows it"
-        return _remark(stated, remark)
+        return _with_remark(stated, remark)
     return stated
 
 
@@ -104,7 +105,7 @@ def _judge(operations: Operations, wording: FileWording) -> HistoryVerdict:
     can_sort = is_plain and len(distinct) == len(writes.keys)
     ok = int(np.isfinite(operations.replied_s).sum())
     verdict = judge_operations(operations, wording, ok=ok, repeats_values=not can_sort)
-    return verdict._replace(reason=verdict.reason or _contents(operations))
+    return verdict._replace(reason=verdict.reason or _describe_contents(operations))
 
 
 def _nil_reads(history: RegisterHistory) -> NDArray[np.bool_]:
@@ -115,8 +116,11 @@ def _nil_reads(history: RegisterHistory) -> NDArray[np.bool_]:
     return has_found_nil & is_read
 
 
-def _void_reads(history: RegisterHistory) -> NDArray[np.bool_]:
-    """Return the reads of nil if no register can be nil. Then nil means that nothing is known."""
+def _ignored_reads(history: RegisterHistory) -> NDArray[np.bool_]:
+    """Return which operations are reads of nil that do not count, because no register can be nil.
+
+    In such a history, nil means that the client has learned nothing.
+    """
     nil = history.wording.no_value
     if nil == INITIAL or nil in history.operations.written:
         return np.zeros(len(history.operations.keys), np.bool_)
@@ -132,11 +136,11 @@ def _without_observations(history: RegisterHistory, reads: NDArray[np.bool_]) ->
 # --- Remarks ------------------------------------------------------------------------------------
 
 
-def _remark(verdict: HistoryVerdict, sentence: str) -> HistoryVerdict:
+def _with_remark(verdict: HistoryVerdict, sentence: str) -> HistoryVerdict:
     return verdict._replace(reason=f"{verdict.reason}. {sentence}")
 
 
-def _contents(operations: Operations) -> str:
+def _describe_contents(operations: Operations) -> str:
     """Return what was checked. A history in which nothing is read is trivially linearizable."""
     if not len(operations.keys):
         return "no client has sent an operation, so there was nothing to check"
@@ -152,14 +156,14 @@ def _explain_violation(verdict: HistoryVerdict, history: RegisterHistory) -> His
     nil_reads = _nil_reads(history)
     if nil_reads.any():
         as_knossos = _without_observations(history, nil_reads)
-        if _judge(as_knossos.operations, history.wording):
-            return _remark(verdict, "This rests on a read of nil, which Knossos would ignore")
+        if _judge(as_knossos.operations, history.wording).decision == "linearizable":
+            return _with_remark(verdict, "This rests on a read of nil, which Knossos would ignore")
     early = _value_before_writes(history.operations)
     if early is None:
         return verdict
     value = history.wording.name(early)
     advice = f"if registers start with it, use --initial {shlex.quote(value)}"
-    return _remark(verdict, f"A client found {value} before any write of it; {advice}")
+    return _with_remark(verdict, f"A client found {value} before any write of it; {advice}")
 
 
 def _value_before_writes(operations: Operations) -> int | None:
@@ -168,8 +172,8 @@ def _value_before_writes(operations: Operations) -> int | None:
     Return None if the initial value is the only such value.
     """
     keys, written, read, _, sent_s, replied_s, *_ = (column.tolist() for column in operations)
-    offered_s: dict[tuple[int, int], float] = {}
-    changed_s: dict[int, float] = {}
+    offered_s: dict[tuple[int, int], float] = {}  # When each value of a key was first sent.
+    changed_s: dict[int, float] = {}  # When the first write of each key was acknowledged.
     for row in np.flatnonzero(operations.written != NOTHING).tolist():
         write = keys[row], written[row]
         offered_s[write] = min(sent_s[row], offered_s.get(write, math.inf))
@@ -177,7 +181,8 @@ def _value_before_writes(operations: Operations) -> int | None:
             changed_s[keys[row]] = min(replied_s[row], changed_s.get(keys[row], math.inf))
     has_found = (operations.read != NOTHING) & (operations.read != INITIAL) & operations.observes
     for row in np.flatnonzero(has_found).tolist():
-        is_early = sent_s[row] < changed_s.get(keys[row], math.inf)
-        if is_early and replied_s[row] < offered_s.get((keys[row], read[row]), math.inf):
+        may_precede_all_writes = sent_s[row] < changed_s.get(keys[row], math.inf)
+        precedes_its_write = replied_s[row] < offered_s.get((keys[row], read[row]), math.inf)
+        if may_precede_all_writes and precedes_its_write:
             return int(read[row])
     return None

@@ -53,6 +53,7 @@ _NO_HEARTBEATS = {"heartbeat_interval_ms": 60_000.0, "suspect_timeout_ms": 600_0
 
 PROFILE = "ethernet-100mbit"
 CLIENTS = (1, 10, 100, 1000, 8000)
+"""The hosts and the loads with which `under_load` measures."""
 
 
 class MessageCount(NamedTuple):
@@ -79,8 +80,9 @@ class MessageCount(NamedTuple):
 
 
 def count_all(protocols: Sequence[str], replicas: Sequence[int]) -> list[MessageCount]:
-    """Count the messages of protocols, for each `accept_to` that they have formulas for, or all.
+    """Count the messages of each protocol with each number of replicas.
 
+    A protocol is counted with each `accept_to` that it has a formula for, or else with all.
     Raise InputError for invalid input, and RunFailed if a protocol fails.
     """
     check_protocols(protocols)
@@ -187,11 +189,13 @@ def under_load(protocols: Sequence[str]) -> pd.DataFrame:
     messages, frames and bytes that hosts and clients send over the network, and the messages and
     bytes that the busiest host sends and receives. Raises RunFailed.
     """
-    configs = [_loaded(protocol, clients) for clients in CLIENTS for protocol in protocols]
+    configs = [
+        _config_under_load(protocol, clients) for clients in CLIENTS for protocol in protocols
+    ]
     return pd.DataFrame(map(_cost_per_request, configs, run_parallel(configs)))
 
 
-def _loaded(protocol: str, clients: int) -> RunConfig:
+def _config_under_load(protocol: str, clients: int) -> RunConfig:
     # Long enough that the open requests at its start and end do not matter.
     own = {"protocol": protocol, "clients": clients, "duration_s": max(0.2, clients / 8000)}
     return msgspec.convert(_SETTINGS | own, RunConfig)

@@ -47,12 +47,13 @@ from actors.protocols.execution.service import (
     ReadBackWorkload,
     Workload,
 )
-from actors.protocols.verdict.linearizability import decide
+from actors.protocols.verdict.linearizability import can_search, decide
 from actors.protocols.verdict.operations import (
     FAILED_S,
     READER,
     UNKNOWN_S,
     Operations,
+    Places,
     Violation,
     Wording,
 )
@@ -69,6 +70,8 @@ KEPT_OPERATIONS_MAX = 20_000
 
 _ROW = struct.Struct(f"=IIddh{REPLY_PREFIX_BYTES}s")
 """A row of `ANSWER`."""
+
+_WORST_FIRST = ("not linearizable", "undecided", "linearizable")
 
 
 class History(NamedTuple):
@@ -188,10 +191,12 @@ class Histories:
         self._ok = sum(history.ok for history in histories)
         self._rows = NO_ANSWERS.rows
         if isinstance(workload, CheckedWorkload) and self._ok:
-            self._halvings = max(history.operations.halvings for history in histories)
-            parts = [sample(each.operations.rows, workload, self._halvings) for each in histories]
+            # A log halves its keys when it grows too long. Only the keys that all logs kept count.
+            logs = [history.operations for history in histories]
+            self._halvings = max(log.halvings for log in logs)
+            parts = [sample(log.rows, workload, self._halvings) for log in logs]
             clock_of_part = [number for number, clock in enumerate(clocks) for _ in clock]
-            self._clock_of_row = np.repeat(clock_of_part, [*map(len, parts)])
+            self._clock_of_row = np.repeat(clock_of_part, [len(part) for part in parts])
             self._rows = np.concatenate(parts)
             self._operations, self._repeats_values = _operations(workload, self._rows)
 
@@ -200,39 +205,55 @@ class Histories:
         if not (len(self._rows) and isinstance(self._workload, ReadBackWorkload)):
             return NO_ANSWERS.rows
         writes = np.flatnonzero(self._operations.written != NOTHING)
-        first = writes[np.unique(self._operations.keys[writes], return_index=True)[1]]
-        return self._rows[first[:: 1 + len(first) // (READ_BACK_KEYS_MAX + 1)]]
+        _, first_of_key = np.unique(self._operations.keys[writes], return_index=True)
+        stride = 1 + len(first_of_key) // (READ_BACK_KEYS_MAX + 1)
+        return self._rows[writes[first_of_key[::stride]]]
 
     def judge(self, read_back: Rows = NO_ANSWERS.rows, *, unanswered: int = 0) -> HistoryVerdict:
-        """Return the verdict, given those of `to_read_back` that have a reply, and how many not."""
+        """Return the verdict on the histories.
+
+        `read_back` has the requests of `to_read_back` that got a reply, and `unanswered` is the
+        number of the others.
+        """
         if not isinstance(self._workload, CheckedWorkload):
             return HistoryVerdict("undecided", reason=NO_KEYS)
+        if not self._ok:
+            return HistoryVerdict("undecided", reason="no operation succeeded")
         if not len(self._rows):
-            reason = (
-                "a single key had too many operations" if self._ok else "no operation succeeded"
-            )
-            return HistoryVerdict("undecided", reason=reason)
-        verdicts = []
-        for clock in np.unique(self._clock_of_row):
-            operations = self._by_clock(clock, read_back)
-            sent_s = operations.sent_s
-            wording = Wording(sent_s.min(where=np.isfinite(sent_s), initial=np.inf))
-            known = {"repeats_values": self._repeats_values, "is_complete": self._is_complete}
-            verdicts.append(judge_operations(operations, wording, ok=self._ok, **known))
-        checked = sum(each.checked for each in verdicts)
-        worst = min(verdicts, key=lambda each: (each.safety == OK, bool(each)))
-        doubts = {
-            f"{unanswered:,} of the written keys could not be read back after the load": unanswered,
-            "no operation returned a value": not checked,
-            "there were too many operations to keep those of all keys": self._halvings,
-        }
-        if worst and (reason := next(filter(doubts.get, doubts), "")):
-            return HistoryVerdict("undecided", checked, reason)
+            return HistoryVerdict("undecided", reason="a single key had too many operations")
+        clocks = np.unique(self._clock_of_row)
+        verdicts = [self._judge_by_clock(clock, read_back) for clock in clocks]
+        checked = sum(verdict.checked for verdict in verdicts)
+        worst = min(verdicts, key=lambda verdict: _WORST_FIRST.index(verdict.decision))
+        if worst.decision == "linearizable" and (doubt := self._doubt(checked, unanswered)):
+            return HistoryVerdict("undecided", checked, doubt)
         return worst._replace(checked=checked)
+
+    def _judge_by_clock(self, clock: int, read_back: Rows) -> HistoryVerdict:
+        operations = self._by_clock(clock, read_back)
+        origin_s = operations.sent_s.min(where=np.isfinite(operations.sent_s), initial=np.inf)
+        return judge_operations(
+            operations,
+            Wording(origin_s),
+            ok=self._ok,
+            repeats_values=self._repeats_values,
+            is_complete=self._is_complete,
+        )
+
+    def _doubt(self, checked: float, unanswered: int) -> str:
+        """Return why histories without a violation are still undecided, or nothing."""
+        if unanswered:
+            return f"{unanswered:,} of the written keys could not be read back after the load"
+        if not checked:
+            return "no operation returned a value"
+        if self._halvings:
+            return "there were too many operations to keep those of all keys"
+        return ""
 
     def _by_clock(self, clock: int, read_back: Rows) -> Operations:
         """Return the operations as one clock has timed them, and then the reads after the load."""
-        own, is_timed = self._operations, self._clock_of_row == clock
+        own = self._operations
+        is_timed = self._clock_of_row == clock
         # A reply has taken time. So it precedes a request that is sent when it arrives.
         sent_s = np.fmin(np.nextafter(own.sent_s, np.inf), own.replied_s)
         # By this clock, the operations of other machines may have happened at any time.
@@ -259,16 +280,23 @@ def judge_histories(
 
 def _operations(workload: CheckedWorkload, rows: Rows) -> tuple[Operations, bool]:
     """Return rows as operations, and whether their values repeat."""
-    found = workload.accesses(rows["client"], rows["sequence"], rows["reply"])
-    is_ok, nothing = np.isfinite(rows["replied_s"]), np.uint64(NOTHING)
-    read = np.where(
-        is_ok if found.compares is None else is_ok | found.compares, found.read, nothing
+    accesses = workload.accesses(rows["client"], rows["sequence"], rows["reply"])
+    nothing = np.uint64(NOTHING)
+    is_ok = np.isfinite(rows["replied_s"])
+    # What a compare-and-set expects is known even without its reply.
+    knows_read = is_ok if accesses.compares is None else is_ok | accesses.compares
+    excluded = nothing if accesses.excluded is None else accesses.excluded
+    operations = Operations(
+        keys=accesses.keys,
+        written=accesses.written,
+        read=np.where(knows_read, accesses.read, nothing),
+        excluded=np.where(is_ok, excluded, nothing),
+        sent_s=rows["sent_s"].copy(),
+        replied_s=rows["replied_s"].copy(),
+        clients=rows["client"].astype(np.int64),
+        hosts=rows["host"].astype(np.int64),
     )
-    excluded = np.where(is_ok, nothing if found.excluded is None else found.excluded, nothing)
-    times_s = rows["sent_s"].copy(), rows["replied_s"].copy()
-    senders = rows["client"].astype(np.int64), rows["host"].astype(np.int64)
-    operations = Operations(found.keys, found.written, read, excluded, *times_s, *senders)
-    return operations, found.repeats_values
+    return operations, accesses.repeats_values
 
 
 def judge_operations(
@@ -279,42 +307,56 @@ def judge_operations(
     repeats_values: bool,
     is_complete: bool = True,
 ) -> HistoryVerdict:
-    """Return the verdict on operations. The share that was checked is one of `ok` operations."""
+    """Return the verdict on operations, which may include failed ones.
+
+    `ok` is the number of successful operations, of which the verdict gives the checked share.
+    """
     has_failed = np.isnan(attempts.replied_s)
     operations = attempts.take(~has_failed) if has_failed.any() else attempts
     if not len(operations.keys):
         return HistoryVerdict("linearizable")
-    observes = operations.observes
     violation, open_rows = decide(
         operations, repeats_values=repeats_values, is_complete=is_complete
     )
-    keys, key = np.unique(operations.keys, return_inverse=True)
-    last_read_s = np.full(len(keys), -np.inf)
-    np.maximum.at(last_read_s, key[observes], operations.replied_s[observes])
-    is_seen = (operations.written != NOTHING) & (operations.sent_s <= last_read_s[key])
-    is_checked = (observes | is_seen) & np.isfinite(operations.replied_s)
-    is_checked[open_rows] = False
-    checked = int(np.count_nonzero(is_checked & (operations.clients != READER))) / max(1, ok)
+    checked = _count_checked(operations, open_rows) / max(1, ok)
     if violation:
-        violation = violation._replace(rows=np.flatnonzero(~has_failed)[violation.rows])
-        return _refuted(violation, attempts, wording)._replace(checked=checked)
+        rows_of_attempts = np.flatnonzero(~has_failed)[violation.rows]
+        violation = violation._replace(rows=rows_of_attempts)
+        return _verdict_with_proof(violation, attempts, wording, checked)
     if not len(open_rows):
         return HistoryVerdict("linearizable", checked)
-    reason = f"the search reached its bound at {wording.key(operations.keys[open_rows[0]])}"
-    if not (is_complete and np.isfinite(operations.sent_s).all()):
+    if can_search(operations, is_complete=is_complete):
+        reason = f"the search reached its bound at {wording.key(operations.keys[open_rows[0]])}"
+    else:
         reason = "its workload needs a search, and that needs all client actors, on one machine"
     return HistoryVerdict("undecided", checked, reason)
 
 
-def _refuted(violation: Violation, attempts: Operations, wording: Wording) -> HistoryVerdict:
+def _count_checked(operations: Operations, open_rows: Places) -> int:
+    """Count the successful operations of the load that observed a value, or wrote before a read."""
+    observes = operations.observes
+    keys, key_of_row = np.unique(operations.keys, return_inverse=True)
+    last_read_s = np.full(len(keys), -np.inf)
+    np.maximum.at(last_read_s, key_of_row[observes], operations.replied_s[observes])
+    is_read_later = (operations.written != NOTHING) & (operations.sent_s <= last_read_s[key_of_row])
+    is_checked = (observes | is_read_later) & np.isfinite(operations.replied_s)
+    is_checked[open_rows] = False
+    return int(np.count_nonzero(is_checked & (operations.clients != READER)))
+
+
+def _verdict_with_proof(
+    violation: Violation, attempts: Operations, wording: Wording, checked: float
+) -> HistoryVerdict:
     """Return the verdict with a violation. Its proof shows a failed write whose value was read."""
     last = violation.rows[-1]
     has_key = attempts.keys == attempts.keys[last]
-    sources = np.flatnonzero(has_key & (attempts.written == attempts.read[last]))
-    is_failed = np.isnan(attempts.replied_s[sources]).all() and attempts.read[last] != NOTHING
-    shown = {*violation.rows.tolist(), *sources[: int(is_failed)].tolist()}
+    shown = set(violation.rows.tolist())
+    if attempts.read[last] != NOTHING:
+        writes_of_value = np.flatnonzero(has_key & (attempts.written == attempts.read[last]))
+        if len(writes_of_value) and np.isnan(attempts.replied_s[writes_of_value]).all():
+            shown.add(writes_of_value.item(0))
     rows = sorted(shown, key=lambda row: (attempts.sent_s[row], row))
     proof = tuple(wording.sentence(attempts, row) for row in rows)
     reason = wording.reason(violation, attempts)
-    history = attempts.take(has_key) if len(has_key) > KEPT_OPERATIONS_MAX else attempts
-    return HistoryVerdict("not linearizable", 0.0, reason, proof, history)
+    history = attempts.take(has_key) if len(attempts.keys) > KEPT_OPERATIONS_MAX else attempts
+    return HistoryVerdict("not linearizable", checked, reason, proof, history)

@@ -20,11 +20,13 @@ from actors.protocols.execution.accesses import INITIAL, NOTHING, Accesses, Numb
 from actors.protocols.verdict import search
 from actors.protocols.verdict.missed_writes import missed_write
 from actors.protocols.verdict.operations import Operations, Places, Times, Violation, Wording
+from actors.protocols.verdict.refutation import refute
 
 FIRST_STEPS_PER_OPERATION = 50
 """The bound of the first search of a piece. A few hard pieces must not starve all others."""
 
-STEPS, STEPS_PER_OPERATION = 4 * search.STEPS_MAX, 2
+STEPS = 4 * search.STEPS_MAX
+STEPS_PER_OPERATION = 2
 """The bound of all searches of a history: a fixed part, and one that grows with the history."""
 
 
@@ -37,104 +39,126 @@ class Decision(NamedTuple):
 
 
 def decide(operations: Operations, *, repeats_values: bool, is_complete: bool = True) -> Decision:
-    """Check operations, none of which has failed. Unless `is_complete`, some are missing.
-
-    The search needs all operations, and that one clock has timed them.
-    """
+    """Check operations, none of which has failed. Unless `is_complete`, some are missing."""
     if not repeats_values:
         if violation := _by_sorting(operations, is_complete=is_complete):
             return Decision(missed_write(operations) or violation)
-        if not (operations.observes & (operations.written != NOTHING)).any():
+        both_reads_and_writes = operations.observes & (operations.written != NOTHING)
+        if not both_reads_and_writes.any():
             return Decision()
-    if not (is_complete and np.isfinite(operations.sent_s).all()):
+    if not can_search(operations, is_complete=is_complete):
         return Decision(open_rows=np.arange(len(operations.keys)))
     return _by_search(operations)
+
+
+def can_search(operations: Operations, *, is_complete: bool) -> bool:
+    """Return whether a search is possible. It needs all operations, timed by a single clock."""
+    return is_complete and bool(np.isfinite(operations.sent_s).all())
 
 
 def find_violation(
     accesses: Accesses, sent_s: Times, replied_s: Times, *, is_complete: bool = True
 ) -> str:
     """Return why no order explains some replies, or nothing: for programs of 0.1.0."""
-    nobody, nothing = np.zeros(len(sent_s), np.int64), np.full(len(sent_s), NOTHING, np.uint64)
+    nobody = np.zeros(len(sent_s), np.int64)
+    nothing = np.full(len(sent_s), NOTHING, np.uint64)
     operations = Operations(*accesses[:3], nothing, sent_s, replied_s, nobody, nobody)
     found, _ = decide(operations, repeats_values=accesses.repeats_values, is_complete=is_complete)
     return Wording().reason(found, operations) if found else ""
 
 
 def _by_search(operations: Operations) -> Decision:
+    """Search all doubtful pieces briefly, and then those that are still open at length."""
     pieces = search.doubtful_pieces(operations)
-    left = STEPS + STEPS_PER_OPERATION * len(operations.keys)
+    steps_left = STEPS + STEPS_PER_OPERATION * len(operations.keys)
     for steps_per_operation in (FIRST_STEPS_PER_OPERATION, search.STEPS_MAX):
-        hard = []
+        open_pieces = []
         for piece in pieces:
-            steps, has_order = min(left, search.STEPS_MAX), None
-            if steps > 0:
-                attempt = search.Search(search.listed(operations, piece.rows))
-                steps = min(steps, steps_per_operation * len(piece.rows))
-                has_order = attempt.has_order(piece.start, steps)
-                left -= attempt.steps
-            if has_order is False:
-                missed = missed_write(operations)
-                return Decision(missed or search.refutation(operations, piece, attempt.reached))
+            steps_max = min(steps_left, search.STEPS_MAX, steps_per_operation * len(piece.rows))
+            if steps_max <= 0:
+                open_pieces.append(piece)
+                continue
+            attempt = search.Search(search.to_tuples(operations, piece.rows))
+            has_order = attempt.has_order(piece.start, steps_max)
+            steps_left -= attempt.steps
             if has_order is None:
-                hard.append(piece)
+                open_pieces.append(piece)
+            elif not has_order:
+                missed = missed_write(operations)
+                return Decision(missed or refute(operations, piece, attempt.reached))
+        if not open_pieces:
+            return Decision()
         # A search takes longest where it fails, and most failures have a shorter proof.
-        if not hard or (missed := missed_write(operations)):
-            return Decision(missed if hard else None)
-        pieces = hard
+        if missed := missed_write(operations):
+            return Decision(missed)
+        pieces = open_pieces
     return Decision(open_rows=np.concatenate([piece.rows for piece in pieces]))
 
 
 def _by_sorting(operations: Operations, *, is_complete: bool) -> Violation | None:
     """Return a violation among operations that write no value twice, if sorting finds one."""
-    sent_s, replied_s = operations.sent_s, operations.replied_s
-    writes, reads = operations.written != NOTHING, operations.read != NOTHING
+    writes = operations.written != NOTHING
+    reads = operations.read != NOTHING
     if not (writes.any() or reads.any()):
         return None
+
+    # An access is a write or a read of a value. An operation that does both has two accesses.
     rows = np.concatenate((writes.nonzero()[0], reads.nonzero()[0]))
     values = np.concatenate((operations.written[writes], operations.read[reads]))
     is_read = np.arange(len(rows)) >= np.count_nonzero(writes)
-    # The write of each value comes first.
     order = np.lexsort((is_read, values, operations.keys[rows]))
     rows, values, is_read = rows[order], values[order], is_read[order]
-    keys, sent_s, replied_s = operations.keys[rows], sent_s[rows], replied_s[rows]
-    is_first = np.ones(len(keys), np.bool_)
-    is_first[1:] = (keys[1:] != keys[:-1]) | (values[1:] != values[:-1])
-    first, groups = is_first.nonzero()[0], is_first.cumsum() - 1
+    keys = operations.keys[rows]
+    sent_s = operations.sent_s[rows]
+    replied_s = operations.replied_s[rows]
 
-    def violation(reason: str, places: list[int]) -> Violation:
-        return Violation(reason, rows[places])
+    # A group has the accesses to one value of one key. Its write, if it has one, comes first.
+    begins_group = np.ones(len(keys), np.bool_)
+    begins_group[1:] = (keys[1:] != keys[:-1]) | (values[1:] != values[:-1])
+    first_of_group = begins_group.nonzero()[0]
+    group_of_access = begins_group.cumsum() - 1
+    has_no_write = is_read[first_of_group]
+    is_initial = values[first_of_group] == INITIAL
 
-    is_unknown = is_read[first] & (values[first] != INITIAL)
-    if is_complete and is_unknown.any():
-        read = first[is_unknown][0]
-        return violation("a client read a value of {key} that nobody wrote", [read])
+    is_unwritten = has_no_write & ~is_initial
+    if is_complete and is_unwritten.any():
+        read = first_of_group[is_unwritten][0]
+        return Violation("a client read a value of {key} that nobody wrote", rows[[read]])
+
     replaces = is_read & writes[rows]
-    if (is_replaced_twice := np.add.reduceat(replaces, first, dtype=np.int64) > 1).any():
-        both = np.flatnonzero(replaces & (groups == is_replaced_twice.argmax()))[:2]
-        return violation("two requests replaced the same value of {key}", both.tolist())
-    written_s = np.where(is_read[first], -np.inf, sent_s[first])[groups]
-    if (is_early := replied_s < written_s).any():
+    is_replaced_twice = np.add.reduceat(replaces, first_of_group, dtype=np.int64) > 1
+    if is_replaced_twice.any():
+        both = np.flatnonzero(replaces & (group_of_access == is_replaced_twice.argmax()))[:2]
+        return Violation("two requests replaced the same value of {key}", rows[both])
+
+    written_s = np.where(has_no_write, -np.inf, sent_s[first_of_group])
+    is_early = replied_s < written_s[group_of_access]
+    if is_early.any():
         read = is_early.argmax()
+        write = first_of_group[group_of_access[read]]
         reason = "a client read a value of {key} before it was written"
-        return violation(reason, [read, first[groups[read]]])
-    first_reply_s = np.minimum.reduceat(replied_s, first)
-    first_reply_s[values[first] == INITIAL] = -np.inf
+        return Violation(reason, rows[[read, write]])
+
+    first_reply_s = np.minimum.reduceat(replied_s, first_of_group)
+    first_reply_s[is_initial] = -np.inf
+    last_sent_s = np.maximum.reduceat(sent_s, first_of_group)
     proof = []
-    for group in _two_at_once(keys[first], first_reply_s, np.maximum.reduceat(sent_s, first)):
-        same = np.flatnonzero(groups == group)
-        proof.append(same[sent_s[same].argmax()])
-        if values[same[0]] != INITIAL:
-            proof += [same[0], same[replied_s[same].argmin()]]
-    reason = "clients saw two values of {key} at the same time"
-    return violation(reason, proof) if proof else None
+    for group in _two_at_once(keys[first_of_group], first_reply_s, last_sent_s):
+        accesses = np.flatnonzero(group_of_access == group)
+        proof.append(accesses[sent_s[accesses].argmax()])
+        if not is_initial[group]:
+            proof += [accesses[0], accesses[replied_s[accesses].argmin()]]
+    if not proof:
+        return None
+    return Violation("clients saw two values of {key} at the same time", rows[proof])
 
 
 def _two_at_once(keys: Numbers, first_reply_s: Times, last_sent_s: Times) -> list[int]:
     """Return the rows of two values of a key that must have been current at once, or no rows.
 
-    If all requests of a value overlap, it may have been current for only a moment between these two
-    times.
+    The arguments have a row for each value. A value *lasts* from its first reply until its last
+    request is sent. If all its requests overlap, these times are the other way round, and it may
+    have been current for only a moment between them.
     """
     starts_s = np.minimum(first_reply_s, last_sent_s)
     ends_s = np.maximum(first_reply_s, last_sent_s)

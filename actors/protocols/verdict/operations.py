@@ -12,11 +12,13 @@ from actors.protocols.execution.accesses import INITIAL, NOTHING, Numbers
 
 Times = NDArray[np.float64]
 Places = NDArray[np.int64]
+"""Numbers of rows, of clients or of hosts."""
 
-UNKNOWN_S, FAILED_S = math.inf, math.nan
-"""In place of the time of a reply. An unknown operation may take effect at any later time, or
-never. A failed one had no effect, and observed nothing.
-"""
+UNKNOWN_S = math.inf
+"""The `replied_s` of an operation without a reply. It may take effect later, or never."""
+
+FAILED_S = math.nan
+"""The `replied_s` of a failed operation. It had no effect, and observed nothing."""
 
 READER = -1
 """The client that reads the keys back after the load."""
@@ -34,6 +36,7 @@ class Operations(NamedTuple):
     read: Numbers
     """Of an unknown operation: the value without which it has no effect, or `NOTHING`."""
     excluded: Numbers
+    """A value that the key did not have, as a failed compare-and-set shows, or `NOTHING`."""
     sent_s: Times
     replied_s: Times
     clients: Places
@@ -117,13 +120,17 @@ class Wording:
             return f"After the load, {answer} {action}."
         if math.isfinite(replied_s):
             end = f"{answer} {self.moment(replied_s)}"
+        elif math.isnan(replied_s):
+            end = "it failed"
         else:
-            end = "it failed" if math.isnan(replied_s) else "its outcome is unknown"
+            end = "its outcome is unknown"
         return f"{self.moment(sent_s).capitalize()}, client {client} sent {action}; {end}."
 
     def _action(self, key: int, written: int) -> str:
-        if written in (NOTHING, self.no_value):
-            return f"a {'read' if written == NOTHING else 'delete'} of {self.key(key)}"
+        if written == NOTHING:
+            return f"a read of {self.key(key)}"
+        if written == self.no_value:
+            return f"a delete of {self.key(key)}"
         return f"a write of {self._value(written)} to {self.key(key)}"
 
     def _value(self, value: int) -> str:

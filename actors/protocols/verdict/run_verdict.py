@@ -25,8 +25,8 @@ def histories_of(
 
     They are complete if they have all that the replicas have executed, and the local `reads`.
     """
-    executed = sum(each.requests for each in most_advanced(replicas).values()) + int(reads.sum())
-    return _histories(workload, clocks, executed)
+    ordered = sum(replica.requests for replica in most_advanced(replicas).values())
+    return _histories(workload, clocks, executed=ordered + int(reads.sum()))
 
 
 def _histories(workload: Workload, clocks: Sequence[Sequence[Answers]], executed: int) -> Histories:
@@ -53,4 +53,5 @@ def check_answers(
 ) -> tuple[str, float]:
     """Return the violation or nothing, and the share that was checked: for programs of 0.1.0."""
     verdict = _histories(workload, clocks, executed).judge()
-    return "" if verdict.safety == OK else verdict.safety, verdict.checked
+    violation = "" if verdict.safety == OK else verdict.safety
+    return violation, verdict.checked

@@ -1,8 +1,9 @@
 """Checks the safety of a run.
 
-All replicas of a group must have executed the same, and one group each acknowledged request exactly
-once. The check uses summaries that replicas return at the end of a run, so it works on all
-backends. `actors.protocols.verdict.run_verdict` checks the replies, too.
+All replicas of a group must have executed the same requests. Each acknowledged request must have
+been executed exactly once, by one group. The check uses summaries that replicas return at the end
+of a run, so it works on all backends. `actors.protocols.verdict.run_verdict` checks the replies,
+too.
 """
 
 from collections.abc import Iterable, Sequence
@@ -59,26 +60,28 @@ def check_safety(
     were not ordered. A client sends its requests one at a time and numbers them from 1. So if k
     others were answered, k or k + 1 must have been executed.
     """
-    ahead = most_advanced(replicas)
-    if len(ahead) < 2:
+    furthest_by_group = most_advanced(replicas)
+    if len(furthest_by_group) < 2:
         return _check_group(replicas, acknowledged, reads)
     # For one group, what the others have executed is like reads: answered, but not in its log.
-    answered = reads + sum(each.executions for each in ahead.values())
-    verdicts = {
-        group: _check_group(
-            [each for each in replicas if each.group == group],
-            acknowledged,
-            (answered - longest.executions).astype(np.uint32),
-        )
-        for group, longest in ahead.items()
-    }
-    return join_problems(*(f"group {at}: {each}" for at, each in verdicts.items() if each != OK))
+    answered = reads + sum(replica.executions for replica in furthest_by_group.values())
+    problems = []
+    for group, furthest in furthest_by_group.items():
+        members = [replica for replica in replicas if replica.group == group]
+        answered_elsewhere = (answered - furthest.executions).astype(np.uint32)
+        verdict = _check_group(members, acknowledged, answered_elsewhere)
+        if verdict != OK:
+            problems.append(f"group {group}: {verdict}")
+    return join_problems(*problems)
 
 
 def check_agreement(replicas: Sequence[ExecutionSummary]) -> str:
     """Return "ok", or how replicas of a group have diverged. They may lag by any amount."""
-    groups = ([each for each in replicas if each.group == at] for at in most_advanced(replicas))
-    return join_problems(*(_different_digests(of) or _different_requests(of) for of in groups))
+    problems = []
+    for group in sorted({replica.group for replica in replicas}):
+        members = [replica for replica in replicas if replica.group == group]
+        problems.append(_different_digests(members) or _different_requests(members))
+    return join_problems(*problems)
 
 
 def most_advanced(replicas: Iterable[ExecutionSummary]) -> dict[int, ExecutionSummary]:
@@ -109,18 +112,19 @@ def _different_digests(replicas: Sequence[ExecutionSummary]) -> str:
     """Compare all digests that at least two replicas have stored."""
     if not replicas:
         return "no replica is left to check"
-    kept_by: dict[int, ExecutionSummary] = {}
-    differing = [
-        (count, kept_by[count], replica)
-        for replica in replicas
-        for count, digest in replica.digests.items()
-        if digest != kept_by.setdefault(count, replica).digests[count]
-    ]
+    first_with_count: dict[int, ExecutionSummary] = {}
+    differing = []
+    for replica in replicas:
+        for count, digest in replica.digests.items():
+            first = first_with_count.setdefault(count, replica)
+            if digest != first.digests[count]:
+                differing.append((count, first, replica))
     if not differing:
         return ""
     count, one, other = min(differing, key=itemgetter(0))
-    (batches, _), (other_batches, _) = one.digests[count], other.digests[count]
-    what = "gave different replies" if batches == other_batches else "diverged"
+    digest_of_batches, _ = one.digests[count]
+    other_digest_of_batches, _ = other.digests[count]
+    what = "gave different replies" if digest_of_batches == other_digest_of_batches else "diverged"
     return f"hosts {one.host} and {other.host} {what} within the first {count} batches"
 
 
