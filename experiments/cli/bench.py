@@ -27,7 +27,7 @@ from experiments.suite.overrides import Overrides
 from experiments.terminal import Terminal, numbers, titled_table
 
 MEMORY_BASELINE_S = 10.0
-"""Memory is compared with what it was after this time, or after a shorter run's warm-up."""
+"""The final memory is compared with that at this time. A shorter run uses its warm-up instead."""
 
 ROLES = ("replica", "coordinator", "client_actor")
 
@@ -36,12 +36,9 @@ def run(overrides: Overrides, *, address: str | None, json_file: Path | None) ->
     """Run the benchmark and print it; return the exit code."""
     suite = load_suite("bench", overrides)
     if json_file is not None:
-        json_file.parent.mkdir(parents=True, exist_ok=True)
-        written = json_file if json_file.exists() else json_file.parent
-        if not os.access(written, os.W_OK):  # Fails before the runs, which take minutes.
-            raise InputError(f"{json_file}: cannot be written")
+        _prepare_to_write(json_file)  # Before the runs, which take minutes.
     console = Terminal()
-    runs = [each for point in suite.points() for each in repeats(suite, point)]
+    runs = [repeat for point in suite.points() for repeat in repeats(suite, point)]
     console.print_progress(f"{suite.name}: {counted(len(runs), 'run')}, {describe_place(address)}")
     backend = RayBackend(find_cluster(address))
     with TemporaryDirectory() as folder, ResultsWriter(Path(folder), suite) as results:
@@ -49,37 +46,62 @@ def run(overrides: Overrides, *, address: str | None, json_file: Path | None) ->
             with backend, ProgressDisplay(console, suite, runs) as display:
                 run_all(suite, runs, backend=backend, results=results, observers=[display])
         finally:  # Also after an interruption.
-            rows = [row | _memory(row, results.folder) for row in results.rows().values()]
+            rows = [row | _memory_columns(row, results.folder) for row in results.rows().values()]
             if json_file is not None and rows:
-                content = msgspec.json.encode(rows, enc_hook=np.generic.item)  # nan becomes null.
-                json_file.write_bytes(msgspec.json.format(content, indent=1) + b"\n")
+                _write_json(json_file, rows)
     console.print(points_table(suite, {row["run_id"]: row for row in rows}, console.width))
     console.print(_memory_table(rows))
     return 0 if all(map(is_valid, rows)) else EXIT_FAILED
 
 
-def _memory(row: Row, folder: Path) -> dict[str, float]:
-    """Return the MB of each role's largest actor, if any, after `settled_s` and at the end."""
-    counters = store.counters(folder, [row["run_id"]])
+def _prepare_to_write(file: Path) -> None:
+    """Create the folder of a file. Raise InputError if the file cannot be written."""
+    file.parent.mkdir(parents=True, exist_ok=True)
+    must_be_writable = file if file.exists() else file.parent
+    if not os.access(must_be_writable, os.W_OK):
+        raise InputError(f"{file}: cannot be written")
+
+
+def _write_json(file: Path, rows: Sequence[Row]) -> None:
+    """Write rows as JSON. The numbers of numpy become plain ones, and NaN becomes null."""
+    content = msgspec.json.encode(rows, enc_hook=np.generic.item)
+    file.write_bytes(msgspec.json.format(content, indent=1) + b"\n")
+
+
+def _memory_columns(row: Row, folder: Path) -> dict[str, float]:
+    """Return further columns for a run, with the memory of the largest actor of each role.
+
+    `rss_mb_<role>_settled` is measured at the time `settled_s`, and `rss_mb_<role>` at the end.
+    Both are NaN if the run has no actor with this role.
+    """
     load_s = row["warmup_s"] + row["duration_s"] + row["cooldown_s"]
     settled_s = MEMORY_BASELINE_S if load_s > MEMORY_BASELINE_S else row["warmup_s"]
-    settled = counters[counters["time_s"] >= settled_s].sort_values("time_s")
-    by_actor = settled.reindex(columns=["role", "actor", "rss_bytes"]).groupby(["role", "actor"])
-    largest = by_actor["rss_bytes"].agg(["first", "last"]).groupby("role").max() / 1e6
-    memory = {"settled_s": settled_s}
-    for role, (first, last) in largest.reindex(ROLES).iterrows():
-        memory |= {f"rss_mb_{role}_settled": first, f"rss_mb_{role}": last}
-    return memory
+    counters = store.counters(folder, [row["run_id"]])
+    samples = counters[counters["time_s"] >= settled_s].sort_values("time_s")
+    # `reindex` selects columns or rows, and fills in NaN for those that are missing.
+    samples = samples.reindex(columns=["role", "actor", "rss_bytes"])
+    bytes_by_actor = samples.groupby(["role", "actor"])["rss_bytes"].agg(["first", "last"])
+    mb_by_role = bytes_by_actor.groupby("role").max().reindex(ROLES) / 1e6
+    columns = {"settled_s": settled_s}
+    for role, (settled_mb, final_mb) in mb_by_role.iterrows():
+        columns[f"rss_mb_{role}_settled"] = settled_mb
+        columns[f"rss_mb_{role}"] = final_mb
+    return columns
 
 
 def _memory_table(rows: Sequence[Row]) -> Table:
     title = "Memory of the largest actor, MB: after warm-up -> at the end"
     table = titled_table(title, "protocol", *numbers("clients", "warm-up s", *ROLES))
     for row in rows:
-        run = (row["protocol"], f"{row['clients']:,}", f"{row['settled_s']:g}")
-        table.add_row(*run, *(_growth(row, f"rss_mb_{role}") for role in ROLES))
+        growths = [_describe_growth(row, role) for role in ROLES]
+        table.add_row(row["protocol"], f"{row['clients']:,}", f"{row['settled_s']:g}", *growths)
     return table
 
 
-def _growth(row: Row, key: str) -> str:
-    return "-" if math.isnan(row[key]) else f"{row[f'{key}_settled']:,.0f} -> {row[key]:,.0f}"
+def _describe_growth(row: Row, role: str) -> str:
+    """Return the memory of a role in MB, such as "80 -> 95", or "-" if no actor has this role."""
+    settled_mb = row[f"rss_mb_{role}_settled"]
+    final_mb = row[f"rss_mb_{role}"]
+    if math.isnan(final_mb):
+        return "-"
+    return f"{settled_mb:,.0f} -> {final_mb:,.0f}"
