@@ -4,6 +4,8 @@ The bandwidth shows in a peak that the disk limits. The time of a sync is what t
 latency of a lone client.
 """
 
+import math
+
 import pandas as pd
 from msgspec.structs import replace
 
@@ -21,22 +23,40 @@ from experiments.suite.run_config import RunConfig
 def fit_disk(points: pd.DataFrame, model: Settings) -> dict[str, Cost]:
     """Return the limits of the disk that the points show, given the `model` without a disk."""
     durable = points[(points["crash_model"] == "full") & (points["groups"] == 1)]
-    found, rates_mb_s = {}, []
-    for row in durable[durable["limited_by"] == DISK].to_dict("records"):
-        size = request_bytes_in_batch(config_with({**model, **{key: row[key] for key in SHAPE}}))
+    costs = {}
+    disk_mb_s = _fit_bandwidth(durable, model)
+    if disk_mb_s:
+        costs["disk_mb_s"] = Cost(disk_mb_s, disk_mb_s, disk_mb_s)
+    if sync := _fit_sync(durable, model, disk_mb_s):
+        costs["disk_sync_ms"] = sync
+    return costs
+
+
+def _fit_bandwidth(points: pd.DataFrame, model: Settings) -> float:
+    """Return the highest MB/s that a saturated disk has reached, or 0 if none was saturated."""
+    rates_mb_s = []
+    for row in points[points["limited_by"] == DISK].to_dict("records"):
+        config = config_with({**model, **{key: row[key] for key in SHAPE}})
+        request_bytes = request_bytes_in_batch(config)
         rate_rps = row["throughput_rps"] / row["busiest_share"]
-        rates_mb_s.append(rate_rps * size * (1 + 1 / WRITES_PER_SYNC) / 1e6)
-    if mb_s := _rounded(max(rates_mb_s, default=0.0)):
-        found["disk_mb_s"] = Cost(mb_s, mb_s, mb_s)
-    alone = durable[(durable["clients"] == 1) & (durable["arrival_rate_rps"] == 0)]
-    for row in alone.nsmallest(1, "request_bytes").to_dict("records"):
-        config = config_with({**model, **{key: row[key] for key in SHAPE}, "disk_mb_s": mb_s})
-        sync_ms, reach_ms = _sync_ms(config, row["latency_ms_mean"])
-        if sync_ms > 0:
-            # Without the bandwidth, any part of it may be the time to write.
-            low_ms = max(sync_ms - reach_ms, 0.0) if mb_s else 0.0
-            found["disk_sync_ms"] = Cost(*map(_rounded, (sync_ms, low_ms, sync_ms + reach_ms)))
-    return found
+        rates_mb_s.append(rate_rps * request_bytes * (1 + 1 / WRITES_PER_SYNC) / 1e6)
+    return _rounded(max(rates_mb_s, default=0.0))
+
+
+def _fit_sync(points: pd.DataFrame, model: Settings, disk_mb_s: float) -> Cost | None:
+    """Return the time of a sync that a lone client with the smallest requests shows, if any."""
+    alone = points[(points["clients"] == 1) & (points["arrival_rate_rps"] == 0)]
+    smallest = alone.nsmallest(1, "request_bytes").to_dict("records")
+    if not smallest:
+        return None
+    row = smallest[0]
+    config = config_with({**model, **{key: row[key] for key in SHAPE}, "disk_mb_s": disk_mb_s})
+    sync_ms, error_ms = _sync_ms(config, row["latency_ms_mean"])
+    if sync_ms > 0:
+        # Without the bandwidth, any part of it may be the time to write.
+        low_ms = max(sync_ms - error_ms, 0.0) if disk_mb_s else 0.0
+        return Cost(_rounded(sync_ms), _rounded(low_ms), _rounded(sync_ms + error_ms))
+    return None
 
 
 def _sync_ms(config: RunConfig, measured_ms: float) -> tuple[float, float]:
@@ -49,11 +69,13 @@ def _sync_ms(config: RunConfig, measured_ms: float) -> tuple[float, float]:
     lone = replace(config, clients=1, crash_model="full", warmup_s=0.1, duration_s=length_s)
     lone = replace(lone, kv_keys=1, cooldown_s=0.0)  # It would take long to load a store.
     tried_ms = measured_ms / 8
-    fast, slow = (_latency_ms(replace(lone, disk_sync_ms=times * tried_ms)) for times in (1, 2))
-    if not (syncs := (slow - fast) / tried_ms) > 0:
+    fast_ms = _latency_ms(replace(lone, disk_sync_ms=tried_ms))
+    slow_ms = _latency_ms(replace(lone, disk_sync_ms=2 * tried_ms))
+    syncs_per_request = (slow_ms - fast_ms) / tried_ms
+    if math.isnan(syncs_per_request) or syncs_per_request <= 0:
         return 0.0, 0.0
-    rest_ms = fast - syncs * tried_ms
-    return (measured_ms - rest_ms) / syncs, rest_ms / 20 / syncs
+    rest_ms = fast_ms - syncs_per_request * tried_ms
+    return (measured_ms - rest_ms) / syncs_per_request, rest_ms / 20 / syncs_per_request
 
 
 def _latency_ms(config: RunConfig) -> float:

@@ -7,7 +7,7 @@ throughput is not fitted, but follows from the costs and the limits of the hosts
 Measurements may leave costs open. With a single number of hosts, for example, the leader's CPU time
 can be divided in many ways between its clients and its followers. The fit then takes the middle of
 all divisions, which keeps the worst error small, and reports their range. The range also covers the
-errors of the measurements, which move costs with similar effects far.
+errors of the measurements. If two costs have similar effects, a small error changes both a lot.
 """
 
 from collections.abc import Mapping, Sequence
@@ -25,7 +25,7 @@ from experiments.results.precision import Floats
 
 BYTE_COSTS = tuple(key for key in OVERHEADS if key not in (*CPU_COSTS, "packet_header_bytes"))
 
-OF_MESSAGES = ("overhead_bytes_per_message", "cpu_us_per_message")
+MESSAGE_COSTS = ("overhead_bytes_per_message", "cpu_us_per_message")
 """Unless the batches of a system are known, these count as costs of the requests in them."""
 
 _STEP = 100.0
@@ -60,17 +60,20 @@ def fit(observations: Sequence[Observation]) -> dict[str, Cost]:
 
     Costs on which nothing was observed are left out, as is that of a byte with a single size.
     """
-    hidden = set() if all(each.has_batches for each in observations) else {*OF_MESSAGES}
-    if len({each.config.request_bytes for each in observations}) < 2:
-        hidden.add("cpu_ns_per_byte")
-    byte_costs, cpu_costs = (
-        [k for k in keys if k not in hidden] for keys in (BYTE_COSTS, CPU_COSTS)
-    )
-    of_bytes = _fit(observations, byte_costs, ("bytes_out", "bytes_in"))
-    with_bytes = [
-        each._replace(config=replace(each.config, **values_of(of_bytes))) for each in observations
+    unobservable: set[str] = set()
+    if not all(observation.has_batches for observation in observations):
+        unobservable.update(MESSAGE_COSTS)
+    if len({observation.config.request_bytes for observation in observations}) < 2:
+        unobservable.add("cpu_ns_per_byte")
+    byte_keys = [key for key in BYTE_COSTS if key not in unobservable]
+    cpu_keys = [key for key in CPU_COSTS if key not in unobservable]
+
+    byte_costs = _fit(observations, byte_keys, ("bytes_out", "bytes_in"))
+    with_byte_costs = [
+        observation._replace(config=replace(observation.config, **values_of(byte_costs)))
+        for observation in observations
     ]
-    return of_bytes | _fit(with_bytes, cpu_costs, ("cpu_us",))
+    return byte_costs | _fit(with_byte_costs, cpu_keys, ("cpu_us",))
 
 
 def values_of(costs: Mapping[str, Cost]) -> dict[str, float]:
@@ -79,11 +82,11 @@ def values_of(costs: Mapping[str, Cost]) -> dict[str, float]:
 
 
 def with_cores(costs: Mapping[str, float], cores: float) -> dict[str, float]:
-    """Return the costs on one core that does the work of so many, or of a part of one.
+    """Return the costs on one modelled core that is as fast as `cores` real ones, such as 2 or 0.5.
 
     Several modelled cores would stay partly idle, since each batch is executed on a single one.
     """
-    scaled = {key: float(f"{costs[key] / cores:.4g}") for key in CPU_COSTS if key in costs}
+    scaled = {key: _rounded(costs[key] / cores) for key in CPU_COSTS if key in costs}
     return {**costs, **scaled}
 
 
@@ -91,54 +94,85 @@ def modelled_usage(config: WorkloadConfig) -> Usage:
     """Return the usage that the model computes."""
     hosts = usage_per_host(config).values()
     return Usage(
-        tuple(each.bytes_out for each in hosts),
-        tuple(each.bytes_in for each in hosts),
-        tuple(each.cpu_s * 1e6 for each in hosts),
+        tuple(host.bytes_out for host in hosts),
+        tuple(host.bytes_in for host in hosts),
+        tuple(host.cpu_s * 1e6 for host in hosts),
     )
 
 
 def _fit(
     observations: Sequence[Observation], keys: Sequence[str], resources: Sequence[str]
 ) -> dict[str, Cost]:
-    """Fit some costs to some resources. Errors count as shares of the highest usage of a point."""
-    effects, targets = [], []
-    for config, usage, _ in observations:
-        measured = _known(usage, usage, resources)
-        if measured.any():
-            without = replace(config, **dict.fromkeys(keys, 0.0))
-            base = _known(modelled_usage(without), usage, resources)
-            raised = (modelled_usage(replace(without, **{key: _STEP})) for key in keys)
-            columns = [(_known(each, usage, resources) - base) / _STEP for each in raised]
-            effects.append(np.column_stack(columns) / measured.max())
-            targets.append((measured - base) / measured.max())
-    if not effects:
+    """Fit the costs with some keys to the usage of some resources."""
+    equations = [
+        _equations(observation, keys, resources)
+        for observation in observations
+        if _where_measured(observation.usage, observation.usage, resources).any()
+    ]
+    if not equations:
         return {}
-    equations = np.vstack(effects), np.concatenate(targets)
-    solutions = _best_solutions(*equations)
-    values, reach = solutions.mean(axis=0), _reach(*equations, solutions[0])
-    lows, highs = np.maximum(solutions.min(axis=0) - reach, 0), solutions.max(axis=0) + reach
+    effects = np.vstack([effects for effects, _ in equations])
+    targets = np.concatenate([targets for _, targets in equations])
+    solutions = _best_solutions(effects, targets)
+    uncertainty = _uncertainty(effects, targets, solutions[0])
+    values = solutions.mean(axis=0)
+    lows = np.maximum(solutions.min(axis=0) - uncertainty, 0)
+    highs = solutions.max(axis=0) + uncertainty
     return {
-        key: Cost(*(float(f"{each:.4g}") for each in numbers))
-        for key, *numbers in zip(keys, values, lows, highs, strict=True)
+        key: Cost(_rounded(value), _rounded(low), _rounded(high))
+        for key, value, low, high in zip(keys, values, lows, highs, strict=True)
     }
 
 
-def _reach(effects: Floats, targets: Floats, solution: Floats) -> Floats:
+def _equations(
+    observation: Observation, keys: Sequence[str], resources: Sequence[str]
+) -> tuple[Floats, Floats]:
+    """Return `effects` and `targets`, so that the costs should satisfy `effects @ costs = targets`.
+
+    There is a row for each measured usage, and a column for each key. Both are divided by the
+    highest usage of the observation, so that errors count as shares of it.
+    """
+    usage = observation.usage
+    measured = _where_measured(usage, usage, resources)
+    without_costs = replace(observation.config, **dict.fromkeys(keys, 0.0))
+    base = _where_measured(modelled_usage(without_costs), usage, resources)
+    columns = []
+    for key in keys:
+        raised = modelled_usage(replace(without_costs, **{key: _STEP}))
+        columns.append((_where_measured(raised, usage, resources) - base) / _STEP)
+    return np.column_stack(columns) / measured.max(), (measured - base) / measured.max()
+
+
+def _rounded(cost: float) -> float:
+    return float(f"{cost:.4g}")
+
+
+def _uncertainty(effects: Floats, targets: Floats, solution: Floats) -> Floats:
     """Return by how much the errors of the measurements can move each cost.
 
-    A fit absorbs a part of them. So each counts twice as much as the largest one that remains,
-    and at least `_ERROR_MIN`.
+    A fit absorbs a part of these errors. So each measurement is assumed to be off by twice the
+    largest residual, and at least by `_ERROR_MIN`.
     """
-    lengths = np.maximum(np.linalg.norm(effects, axis=0), np.finfo(float).tiny)
+    lengths = _column_lengths(effects)
     error = max(2 * np.abs(effects @ solution - targets).max(), _ERROR_MIN)
-    reach: Floats = error * np.abs(np.linalg.pinv(effects / lengths, _EQUAL)).sum(axis=1) / lengths
-    return reach
+    sensitivity = np.abs(np.linalg.pinv(effects / lengths, _EQUAL)).sum(axis=1)
+    uncertainty: Floats = error * sensitivity / lengths
+    return uncertainty
 
 
-def _known(usage: Usage, measured: Usage, resources: Sequence[str]) -> Floats:
-    """Return those values of `usage` that were `measured`."""
-    parts = (getattr(usage, each)[: len(getattr(measured, each))] for each in resources)
-    return np.array([value for part in parts for value in part], float)
+def _column_lengths(effects: Floats) -> Floats:
+    """Return the length of each column, by which it is normalized. None is zero."""
+    lengths: Floats = np.maximum(np.linalg.norm(effects, axis=0), np.finfo(float).tiny)
+    return lengths
+
+
+def _where_measured(usage: Usage, measured: Usage, resources: Sequence[str]) -> Floats:
+    """Return the values of `usage` for some resources, on the hosts that `measured` has, too."""
+    values: list[float] = []
+    for resource in resources:
+        hosts = len(getattr(measured, resource))
+        values += getattr(usage, resource)[:hosts]
+    return np.array(values, float)
 
 
 def _best_solutions(effects: Floats, targets: Floats) -> Floats:
@@ -147,14 +181,15 @@ def _best_solutions(effects: Floats, targets: Floats) -> Floats:
     There are few unknowns, so each choice of those that are positive is tried.
     """
     unknowns = effects.shape[1]
-    lengths = np.maximum(np.linalg.norm(effects, axis=0), np.finfo(float).tiny)
+    lengths = _column_lengths(effects)
     corners = [np.zeros(unknowns)]
     for count in range(1, unknowns + 1):
         for chosen in map(list, combinations(range(unknowns), count)):
             values, _, rank, _ = np.linalg.lstsq((effects / lengths)[:, chosen], targets, _EQUAL)
             if rank == count and (values > _EQUAL).all():
-                corners.append(np.zeros(unknowns))
-                corners[-1][chosen] = values / lengths[chosen]
+                corner = np.zeros(unknowns)
+                corner[chosen] = values / lengths[chosen]
+                corners.append(corner)
     errors = np.linalg.norm(corners @ effects.T - targets, axis=1)
     best: Floats = np.array(corners)[errors <= errors.min() + _EQUAL]
     return best

@@ -24,15 +24,20 @@ from experiments.suite.run_config import (
     settings_with,
 )
 
-_OF_ALL_RUNS = ("protocol", "regions", "crash_model", "reads_from", *HostLimits.__struct_fields__)
-_OF_NO_PEAK = ("workload", "transport", "seed", *settings_with(Trait.TUNED), *THROTTLES)
+_EQUAL_IN_ALL_RUNS = (
+    "protocol",
+    "regions",
+    "crash_model",
+    "reads_from",
+    *HostLimits.__struct_fields__,
+)
+_VARIED_FOR_A_PEAK = ("workload", "transport", "seed", *settings_with(Trait.TUNED), *THROTTLES)
 SHAPE = tuple(
-    key for key in WorkloadConfig.__struct_fields__ if key not in (*_OF_ALL_RUNS, *_OF_NO_PEAK)
+    key
+    for key in WorkloadConfig.__struct_fields__
+    if key not in (*_EQUAL_IN_ALL_RUNS, *_VARIED_FOR_A_PEAK)
 )
 """The settings that distinguish peaks. Others are equal in all runs, or only lead up to a peak."""
-
-NETWORK = ("egress_mbit_s", "ingress_mbit_s", "network_delay_ms", "packet_header_bytes")
-"""The limits that a profile takes from the measured hosts, without a fit."""
 
 _DELAY_MS = 0.1
 """The one-way delay that is assumed if the runs name none. It hardly changes a peak."""
@@ -42,7 +47,7 @@ class Hosts(NamedTuple):
     """The limits of the measured hosts."""
 
     network: Mapping[str, float]
-    """Their settings."""
+    """The limits that a profile takes from these hosts as they are, without a fit."""
     cores: float
     is_real: bool
 
@@ -51,7 +56,7 @@ class Hosts(NamedTuple):
 
         A real host also works for the operating system and for Ray.
         """
-        saturated = [each.row for each in points if each.row["limited_by"] == limits.CPU]
+        saturated = [point.row for point in points if point.row["limited_by"] == limits.CPU]
         if not (self.is_real and saturated):
             return self.cores
         columns = "cpu_cores_leader_host", "cpu_cores_other_hosts"
@@ -64,7 +69,7 @@ class Measured(NamedTuple):
 
     shape: Mapping[str, Value]
     row: Row
-    """As `experiments.results.statistics.aggregate_repeats` returns it."""
+    """Its results, as `experiments.results.statistics.aggregate_repeats` returns them."""
 
     @property
     def usage(self) -> Usage:
@@ -76,9 +81,15 @@ class Measured(NamedTuple):
         )
 
     def _per_request(self, column: str, factor: float) -> tuple[float, ...]:
-        rates = (self.row[f"{column}_{whose}"] for whose in ("leader_host", "other_hosts"))
-        known = [factor * rate / self.row["throughput_rps"] for rate in rates if rate > 0]
-        return tuple(map(float, known)) if self.row[f"{column}_leader_host"] > 0 else ()
+        """Return a rate per request: of the leader if known, and then of a follower if known."""
+        per_request = []
+        for hosts in ("leader_host", "other_hosts"):
+            rate = self.row[f"{column}_{hosts}"]
+            is_known = rate > 0  # An unknown rate is 0 or NaN.
+            if not is_known:
+                break
+            per_request.append(float(factor * rate / self.row["throughput_rps"]))
+        return tuple(per_request)
 
 
 def runs_of_system(runs: pd.DataFrame, protocol: str | None) -> pd.DataFrame:
@@ -88,26 +99,27 @@ def runs_of_system(runs: pd.DataFrame, protocol: str | None) -> pd.DataFrame:
     """
     usable = runs[(runs["faults"] == "") & (runs["regions"] == "") & (runs["throughput_rps"] > 0)]
     usable = usable[statistics.is_valid(usable)]
-    names = [*usable["protocol"].unique()]
+    names = list(usable["protocol"].unique())
     if not names:
         raise InputError("has no valid run without faults and regions, so there is nothing to fit")
     if protocol is None:
-        of_systems = filter(limits.is_real, usable.to_dict("records"))
-        real = sorted({run["protocol"] for run in of_systems}) or names
-        if len(real) > 1:
-            raise InputError(f"has runs of {' and '.join(real)}; choose one with --system")
-        protocol = real[0]
+        real_systems = {run["protocol"] for run in usable.to_dict("records") if limits.is_real(run)}
+        candidates = sorted(real_systems) or names
+        if len(candidates) > 1:
+            raise InputError(f"has runs of {' and '.join(candidates)}; choose one with --system")
+        protocol = candidates[0]
     if protocol not in names:
         raise ArgumentError("system", protocol, one_of(protocol, names))
     usable = usable[usable["protocol"] == protocol]
     # A run that has left a follower behind counts only if its shape has no other.
     is_lagging = usable["limited_by"] == limits.LAGGING
-    usable = usable[
-        ~is_lagging | is_lagging.groupby([usable[key] for key in SHAPE]).transform("all")
-    ]
+    all_of_shape_lag = is_lagging.groupby([usable[key] for key in SHAPE]).transform("all")
+    usable = usable[~is_lagging | all_of_shape_lag]
+    must_be_equal = ["crash_model", "reads_from"]
     # `--peak` tunes the options of our own protocols, but never those of a real system.
-    own = ("protocol_options", "system_version") if any(usable["system_version"]) else ()
-    for key in ("crash_model", "reads_from", *own):
+    if any(usable["system_version"]):
+        must_be_equal += ["protocol_options", "system_version"]
+    for key in must_be_equal:
         if usable[key].nunique() > 1:
             raise InputError(f"has runs with different {key}; calibrate each kind by itself")
     return usable
@@ -115,7 +127,7 @@ def runs_of_system(runs: pd.DataFrame, protocol: str | None) -> pd.DataFrame:
 
 def highest(points: pd.DataFrame) -> list[Measured]:
     """Return the point with the highest throughput of each shape."""
-    best = points.sort_values("throughput_rps").drop_duplicates([*SHAPE], keep="last")
+    best = points.sort_values("throughput_rps").drop_duplicates(list(SHAPE), keep="last")
     rows = best.sort_values(["replicas", "request_bytes"]).to_dict("records")
     default = RunConfig()
     differing = [key for key in SHAPE if (best[key] != getattr(default, key)).any()]
@@ -125,30 +137,36 @@ def highest(points: pd.DataFrame) -> list[Measured]:
 
 def hosts_of(runs: pd.DataFrame) -> Hosts:
     """Return the hosts on which all runs were measured. Raise InputError if they differ."""
-    first, *others = map(_hosts_of, runs.to_dict("records"))
-    costs = {*HostLimits.__struct_fields__} - {"profile", "disk", "dilation"}
-    if any(each != first for each in others) or statistics.varying_settings(runs, costs):
+    first, *others = map(_hosts_of_run, runs.to_dict("records"))
+    limit_keys = set(HostLimits.__struct_fields__) - {"profile", "disk", "dilation"}
+    if any(hosts != first for hosts in others) or statistics.varying_settings(runs, limit_keys):
         raise InputError("has runs on hosts with different limits; calibrate each kind by itself")
     return first
 
 
-def _hosts_of(row: Row) -> Hosts:
-    most = limits.capacities(row)
-    network = {key: row[key] for key in NETWORK} | {
-        "egress_mbit_s": most["network_mbit_s_out"],
-        "ingress_mbit_s": most["network_mbit_s_in"],
+def _hosts_of_run(row: Row) -> Hosts:
+    capacities = limits.capacities(row)
+    network = {
+        "egress_mbit_s": capacities["network_mbit_s_out"],
+        "ingress_mbit_s": capacities["network_mbit_s_in"],
         "network_delay_ms": row["network_delay_ms"] or _DELAY_MS,
-        **({"packet_header_bytes": TCP_HEADER_BYTES} if limits.is_real(row) else {}),
+        "packet_header_bytes": row["packet_header_bytes"],
     }
+    if limits.is_real(row):
+        network["packet_header_bytes"] = TCP_HEADER_BYTES
     limited = {key: float(value) for key, value in network.items() if math.isfinite(value)}
-    cores = float(most["cpu_cores"]) if math.isfinite(most["cpu_cores"]) else 1.0
+    cores = float(capacities["cpu_cores"]) if math.isfinite(capacities["cpu_cores"]) else 1.0
     return Hosts(limited, cores, limits.is_real(row))
 
 
 def describe(settings: Mapping[str, Value]) -> str:
     """Return some settings in words, such as "3 hosts, 1,000 bytes"."""
-    units = {"replicas": "hosts", "request_bytes": "bytes"}
-    return ", ".join(
-        f"{format_value(value)} {units[key]}" if key in units else f"{key} = {format_value(value)}"
-        for key, value in settings.items()
-    ).replace("1 hosts", "1 host", settings.get("replicas") == 1)
+    return ", ".join(_describe_setting(key, value) for key, value in settings.items())
+
+
+def _describe_setting(key: str, value: Value) -> str:
+    if key == "replicas":
+        return "1 host" if value == 1 else f"{format_value(value)} hosts"
+    if key == "request_bytes":
+        return f"{format_value(value)} bytes"
+    return f"{key} = {format_value(value)}"

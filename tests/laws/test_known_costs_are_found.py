@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from actors.protocols.config import HostLimits
-from experiments.calibration.calibrate import fit_runs
+from experiments.calibration.system_fit import fit_runs
 from experiments.results.capacity import capacity
 from experiments.suite.run_config import config_of
 from tests.laws.drawn import PATIENT, Draw, Settings, stored
@@ -52,7 +52,7 @@ def mistakes(folder: Path, hosts: Settings, **parts: object) -> dict[str, tuple[
 
 
 def test_known_costs_are_found(draw: Draw, tmp_path: Path) -> None:
-    """If a new limit of hosts fails here, give its field a trait, or add it to `NETWORK`."""
+    """If a new limit of hosts fails here, give its field a trait, or read it in `hosts_of`."""
     hosts: Settings = {key: _TYPICAL.get(key, 100) * draw.between(0.7, 1.5) for key in LIMITS}
     hosts["protocol"] = draw.choice(("raft", "jpaxos", "multipaxos"))
     busy = {"clients": 100, "duration_s": 4.0}

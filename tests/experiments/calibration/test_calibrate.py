@@ -8,7 +8,8 @@ import pytest
 import paxoscope
 from dashboards.report import folder_report
 from experiments.calibration import measured
-from experiments.calibration.calibrate import _questions, fit_runs
+from experiments.calibration.calibrate import _settings_to_simulate
+from experiments.calibration.system_fit import fit_runs
 from experiments.errors import InputError
 from experiments.results.calibration_file import CalibratedPoint, Calibration
 from experiments.results.limits import LAGGING, RAY_CORES, is_undecided
@@ -120,7 +121,7 @@ def test_a_variant_that_lacks_an_asked_setting_is_left_out_unless_it_is_named(
     asked: Overrides, expected: set[str]
 ) -> None:
     peak = measured.Measured({"replicas": 3, "service": "kv"}, {})
-    questions = list(_questions("jpaxos", [peak], peak, asked))
+    questions = list(_settings_to_simulate("jpaxos", [peak], peak, asked))
     found = {each["protocol"] for each in questions if "reads_from" in each}
     assert found & {"jpaxos", "pigpaxos", "spaxos", "mencius"} == expected
 
