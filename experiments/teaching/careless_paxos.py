@@ -14,7 +14,7 @@ class CarelessPaxos(Paxos):
 
     def choose(self, promises: Iterable[Batches]) -> dict[int, bytes]:
         """Return for each instance the value of the promise that has arrived last."""
-        return {number: batch for each in promises for number, (_, batch) in each.items()}
+        return {number: batch for promise in promises for number, (_, batch) in promise.items()}
 
 
 PROTOCOL = Protocol(

@@ -23,8 +23,10 @@ FIELD_LENGTH_MAX = 80
 _INSTANCES = {"instance", "first", "last", "undecided", "executed", "end", "next", "awaited"}
 _INSTANCES |= {"prev_log_index", "last_log_index", "match_index", "conflict_index"}
 _INSTANCES |= {"leader_commit", "commit_index"}
+"""The fields of messages that hold the number of an instance."""
+
 _FOR_CLIENTS = {"requests", "replies"}
-"""These fields are no values of the log, but one may become a value as it is."""
+"""Fields that are shown by their size, unless the log has exactly these bytes as a value."""
 
 
 class Naming:
@@ -34,8 +36,10 @@ class Naming:
     """
 
     def __init__(self, first: Instance, shift: int, recording: Recording) -> None:
-        self._first, self._shift = first, shift
-        self._views_per_term, self.is_raft = recording.views_per_term, recording.is_raft
+        self._first = first
+        self._shift = shift
+        self._views_per_term = recording.views_per_term
+        self.is_raft = recording.is_raft
         self._letters: dict[bytes | str, str] = {}
 
     def instance(self, instance: Instance) -> Instance:
@@ -51,7 +55,8 @@ class Naming:
         if value in (NO_OP, _EMPTY_BATCH):
             return NO_OP_NAME
         if value not in self._letters:
-            name, number = "", len(self._letters) + 1
+            name = ""
+            number = len(self._letters) + 1
             while number:
                 number, letter = divmod(number - 1, len(ascii_uppercase))
                 name = ascii_uppercase[letter] + name
@@ -92,20 +97,24 @@ class Contents:
         self.rows: list[tuple[int | str, ...]] = []
         self._naming = naming
         self._places: dict[tuple[int | str, ...], int] = {}
-        self._last: tuple[Message | None, int] = None, 0
+        self._last_message: Message | None = None
+        self._last_place = 0
 
     def add(self, message: Message) -> int:
-        """Return the row of a message."""
-        if message is not self._last[0]:  # A broadcast is the same message many times.
-            fields = dict(self._fields(message))
-            if (kind := type(message)).__name__ not in self.kinds:
-                self.kinds[kind.__name__] = [*fields], _about(kind), _caption(kind)
-            row = tuple(fields.values())
-            if row not in self._places:
-                self._places[row] = len(self.rows)
-                self.rows.append(row)
-            self._last = message, self._places[row]
-        return self._last[1]
+        """Add the fields of a message, unless an equal one has them. Return its place in `rows`."""
+        if message is self._last_message:  # A broadcast is the same message many times.
+            return self._last_place
+        fields = dict(self._fields(message))
+        kind = type(message)
+        if kind.__name__ not in self.kinds:
+            self.kinds[kind.__name__] = list(fields), _about(kind), _caption(kind)
+        row = tuple(fields.values())
+        if row not in self._places:
+            self._places[row] = len(self.rows)
+            self.rows.append(row)
+        self._last_message = message
+        self._last_place = self._places[row]
+        return self._last_place
 
     def _fields(self, message: Message) -> Iterator[tuple[str, int | str]]:
         naming = self._naming
@@ -140,7 +149,7 @@ class Contents:
                 return f"{naming.value(value)} {where}"
             case list() | tuple():
                 shown = field[:FIELD_LENGTH_MAX]
-                return ", ".join(self._text(each, is_entry=is_entry) for each in shown) or "none"
+                return ", ".join(self._text(item, is_entry=is_entry) for item in shown) or "none"
             case bool():
                 return "yes" if field else "no"
             case float():
@@ -150,7 +159,7 @@ class Contents:
 
 def _about(kind: type[Message]) -> str | None:
     if kind.__module__ == Message.__module__:
-        return None  # The scripts describe these in the words of the papers.
+        return None  # The playground's JavaScript describes these in the words of the papers.
     paragraph = inspect.cleandoc(kind.__doc__ or "").partition("\n\n")[0]
     return " ".join(paragraph.replace("`", "").split())
 

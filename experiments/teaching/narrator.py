@@ -11,7 +11,7 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
-from typing import Any
+from typing import Any, NamedTuple
 
 from actors.protocols.quorums import Quorums
 from actors.protocols.types import Instance, ReplicaId
@@ -28,7 +28,7 @@ Moment = tuple[float, str]
 """A time in ms, and the caption from then on."""
 
 REDIRECT_MS = 6.0
-"""So long after an election, clients may be on their way to the new leader."""
+"""For this long after an election, clients may still be on their way to the new leader."""
 
 
 def narrate(
@@ -43,54 +43,86 @@ def narrate(
     story: list[Moment] = []
     updates: list[Moment] = []
     shown = ""
-    for scene.now, events in groupby(_events(play), key=lambda event: event[0]):
+    for time_ms, events in groupby(_events(play), key=lambda event: event.time_ms):
+        scene.now = time_ms
         text, is_notable = narrator.step(events)
-        if is_notable or text != shown:
-            (story if is_notable else updates).append((scene.now, text))
+        if is_notable:
+            story.append((time_ms, text))
+        elif text != shown:
+            updates.append((time_ms, text))
         shown = text
-    if play["safety"] and not scene.has_faults:
-        end = play["duration_ms"]
-        story, updates = ([each for each in some if each[0] < end] for some in (story, updates))
-        story.append((end, _who_has_sent(play["messages"])))
-    chosen = [(at, instance, *cell[:2]) for instance, (at, cell) in scene.chosen.items()]
+    is_whole = bool(play["safety"])  # The start of a play has no verdict.
+    if is_whole and not scene.has_faults:
+        end_ms = play["duration_ms"]
+        updates = [(time_ms, text) for time_ms, text in updates if time_ms < end_ms]
+        story = [(time_ms, text) for time_ms, text in story if time_ms < end_ms]
+        story.append((end_ms, _who_has_sent(play["messages"])))
+    chosen = [
+        (time_ms, instance, cell.view, cell.value)
+        for instance, (time_ms, cell) in scene.chosen.items()
+    ]
     return {"story": story, "updates": updates, "chosen": chosen}
 
 
-Event = tuple[float, str, Any]
+class Event(NamedTuple):
+    """Something that happens in a play."""
+
+    time_ms: float
+    kind: str
+    """One of `_ORDER`."""
+    subject: Any
+    """What the handler of this kind takes, such as a message."""
+
 
 _ORDER = ("faults", "arrivals", "states", "timers", "sends", "refusals", "replies")
-"""How the events of one time are applied."""
+"""The kinds of events, in the order in which those of the same time are applied."""
 
 _EFFECTS = {"view", "recovered"}
-"""These stand among the faults, but are their effects."""
+"""Events that a play lists among its faults, although they are only the effects of faults."""
 
 _FOLLOWED = {"Requests", "PreVote", "PrepareOk", "VoteGranted", "AppendEntries", "AppendRejected"}
 """The messages that change a scene, or are narrated."""
 
 
 def _events(play: Mapping[str, Any]) -> list[Event]:
-    events: list[Event] = [
-        *((at, "faults", fault) for at, *fault in play["faults"] if fault[0] not in _EFFECTS),
-        *((at, "states", change) for at, *change in play["states"]),
-        *((at, "timers", change) for at, *change in play["timers"]),
-        *((at, "replies", number) for at, number in play["completed"]),
+    """Return the events of a play in the order in which they are applied."""
+    events = [
+        *(Event(at, "faults", fault) for at, *fault in play["faults"] if fault[0] not in _EFFECTS),
+        *(Event(at, "states", change) for at, *change in play["states"]),
+        *(Event(at, "timers", change) for at, *change in play["timers"]),
+        *(Event(at, "replies", number) for at, number in play["completed"]),
+        *_message_events(play),
     ]
-    followed = {kind for kind, (_, about, _) in play["kinds"].items() if about is None} & _FOLLOWED
-    refused = {number - play["first"] for number in play["refused"]}
-    untold = {kind for kind, (*_, caption) in play["kinds"].items() if caption}
-    for place, (sender, receiver, kind, _, sent, _, arrived, row) in enumerate(play["messages"]):
-        is_new = kind in untold and arrived is not None
-        if is_new or kind in followed or place in refused:
-            fields = dict(zip(play["kinds"][kind][0], play["contents"][row], strict=False))
-            view = fields["view"] if "view" in fields else fields.get("term", 0)
-            message = Sent(host_of(sender), host_of(receiver), kind, view, fields, arrived)
-            if is_new or kind in followed:
-                events.append((sent, "sends", message))
-            if arrived is not None:
-                events.append((arrived, "refusals" if place in refused else "arrivals", message))
-            untold -= {kind} if is_new else set()
-    events = [event for event in events if event[0] <= play["duration_ms"]]
-    return sorted(events, key=lambda event: (event[0], _ORDER.index(event[1])))
+    events = [event for event in events if event.time_ms <= play["duration_ms"]]
+    return sorted(events, key=lambda event: (event.time_ms, _ORDER.index(event.kind)))
+
+
+def _message_events(play: Mapping[str, Any]) -> Iterator[Event]:
+    """Yield the events of the messages that matter to a story.
+
+    These are the `_FOLLOWED` ones, the refused ones, and the first of each type with a caption.
+    """
+    # A user's own type of message may have the name of one of ours. Only ours have no `about`.
+    our_kinds = {kind for kind, (_, about, _) in play["kinds"].items() if about is None}
+    followed_kinds = our_kinds & _FOLLOWED
+    untold_kinds = {kind for kind, (_, _, caption) in play["kinds"].items() if caption}
+    refused = set(play["refused"])
+    for number, record in enumerate(play["messages"], play["first"]):
+        sender, receiver, kind, _, sent_ms, _, arrived_ms, row = record
+        is_followed = kind in followed_kinds
+        if kind in untold_kinds and arrived_ms is not None:
+            untold_kinds.remove(kind)
+            is_followed = True
+        if not is_followed and number not in refused:
+            continue
+        names, _, _ = play["kinds"][kind]
+        fields = dict(zip(names, play["contents"][row], strict=False))
+        view = fields["view"] if "view" in fields else fields.get("term", 0)
+        message = Sent(host_of(sender), host_of(receiver), kind, view, fields, arrived_ms)
+        if is_followed:
+            yield Event(sent_ms, "sends", message)
+        if arrived_ms is not None:
+            yield Event(arrived_ms, "refusals" if number in refused else "arrivals", message)
 
 
 class _Narrator(Topic):
@@ -112,53 +144,76 @@ class _Narrator(Topic):
         }
         self._claims: list[Claim] = []
         self._shows_outlook = True
+        """Whether the caption also says if progress is possible, as it does after a fault."""
         self._obstacle = ""
+        """The sentence about what keeps clients from getting replies, if anything does."""
         self._replied_at = 0.0
 
     def step(self, events: Iterable[Event]) -> tuple[str, bool]:
         """Apply the events of one time. Return the caption, and whether to stop for it."""
-        new: list[Claim] = []
-        kinds = set()
-        for kind, alike in groupby(events, key=lambda event: event[1]):
-            if claims := [*self._handlers[kind]([event[2] for event in alike])]:
-                new += claims
-                kinds.add(kind)
-        new = [claim for claim in (*new, *self._values.progress()) if claim.holds()]
-        if new:
-            self._claims, self._shows_outlook = new, kinds == {"faults"}
+        new_claims, kinds_with_claims = self._apply(events)
+        if new_claims:
+            self._claims = new_claims
+            self._shows_outlook = kinds_with_claims == {"faults"}
         self._claims = [claim for claim in self._claims if claim.holds()]
         obstacle = self._clients_elsewhere() or self._values.gap()
-        is_notable = self.once("start") or any(claim.is_notable for claim in new)
-        if obstacle and obstacle != self._obstacle and not new:
-            self._claims, is_notable = [], True
+        is_notable = self.once("start") or any(claim.is_notable for claim in new_claims)
+        if obstacle and obstacle != self._obstacle and not new_claims:
+            self._claims = []
+            is_notable = True
         self._obstacle = obstacle
         texts = [claim.text for claim in self._claims]
         if self._shows_outlook or not texts:
             texts.append(self._outlook(is_alone=not texts and not obstacle))
-        return " ".join(filter(None, (*texts, obstacle))), is_notable
+        texts.append(obstacle)
+        return " ".join(text for text in texts if text), is_notable
+
+    def _apply(self, events: Iterable[Event]) -> tuple[list[Claim], set[str]]:
+        """Apply events. Return the new claims that hold, and the kinds of events that made any."""
+        claims: list[Claim] = []
+        kinds_with_claims = set()
+        for kind, alike in groupby(events, key=lambda event: event.kind):
+            handle = self._handlers[kind]
+            if made := list(handle([event.subject for event in alike])):
+                claims += made
+                kinds_with_claims.add(kind)
+        claims += self._values.progress()
+        return [claim for claim in claims if claim.holds()], kinds_with_claims
 
     # --- What the state allows ---
 
     def _outlook(self, *, is_alone: bool) -> str:
-        """Return whether the protocol can make progress, and why."""
-        scene, leader, needed = self.scene, self.scene.leader, self.play["votes_needed"]
+        """Return whether the protocol can make progress, and why.
+
+        If the sentence `is_alone`, the caption has no other.
+        """
         if not self.play["has_ballots"]:
-            if self.play["owners"]:
-                return self.say("turns") if is_alone else ""
-            if not is_alone:
-                return "" if needed else self.say("no_quorums")
-            return self.say("leaderless" if leader is None else "fixed_leader", host=leader)
+            return self._outlook_without_ballots(is_alone=is_alone)
+        scene = self.scene
+        leader = scene.leader
         if leader is None:
             return self.say("no_leader" if scene.can_elect() else "nobody_electable")
         voters = scene.voters(leader)
-        keys = ("cannot_decide", "can_decide") if needed else ("has_no_quorum", "has_quorum")
+        needed = self.play["votes_needed"]
+        if needed:
+            key = "can_decide" if scene.can_decide(voters) else "cannot_decide"
+        else:
+            key = "has_quorum" if scene.can_decide(voters) else "has_no_quorum"
         numbers = {"votes": len(voters), "all": len(scene.hosts), "needed": needed}
-        key = keys[scene.can_decide(voters)]
         return self.say(key, host=leader, view=scene.view(leader), **numbers)
+
+    def _outlook_without_ballots(self, *, is_alone: bool) -> str:
+        if self.play["owners"]:
+            return self.say("turns") if is_alone else ""
+        if not is_alone:
+            return "" if self.play["votes_needed"] else self.say("no_quorums")
+        leader = self.scene.leader
+        return self.say("leaderless" if leader is None else "fixed_leader", host=leader)
 
     def _clients_elsewhere(self) -> str:
         """Return that a leader could decide, but has no requests, if that is so."""
-        scene, leader = self.scene, self.scene.leader
+        scene = self.scene
+        leader = scene.leader
         if not self.play["clients_follow_leader"] or leader is None:
             return ""
         if scene.now < self._elections.elected_at + REDIRECT_MS:
@@ -187,14 +242,16 @@ class _Narrator(Topic):
             yield from self._values.learned(host)
             for instance, old in opened.items():
                 new = scene.logs[host].get(instance, old)
-                if (new.view != old.view) if scene.is_raft else (new.value != old.value):
+                if not scene.is_same_entry(old, new):
                     replaced[instance, old, new._replace(is_learned=False)].add(host)
         if replaced:
-            yield from self._values.replaced(*min(replaced.items(), key=lambda each: each[0][0]))
+            in_first_instance = min(replaced, key=lambda change: change[0])
+            yield from self._values.replaced(in_first_instance, replaced[in_first_instance])
 
     def _on_sends(self, messages: Sequence[Sent]) -> Iterator[Claim]:
         for message in messages:
-            if self.play["kinds"][message.kind][2]:
+            _, _, caption = self.play["kinds"][message.kind]
+            if caption:
                 yield self._own_message(message)
             elif message.kind == "Requests":
                 self.scene.clients_at = message.receiver
@@ -225,7 +282,8 @@ class _Narrator(Topic):
     def _on_replies(self, _: Sequence[int]) -> Iterator[Claim]:
         """Describe the end of an outage."""
         scene = self.scene
-        waited_ms, self._replied_at = scene.now - self._replied_at, scene.now
+        waited_ms = scene.now - self._replied_at
+        self._replied_at = scene.now
         if scene.has_faults and waited_ms > WAIT_MS and not self._in_detail:
             outage = f"{waited_ms:.0f}"
             yield self.claim(

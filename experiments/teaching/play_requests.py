@@ -19,7 +19,7 @@ from experiments.teaching.exercises.judge import Verdict, failure, judge_for
 from experiments.teaching.exercises.submission import Mistake, line_of, load
 from experiments.teaching.playground import play, play_case, read_script
 
-FILES = {each.name: each for each in (*EXERCISES, TUTORIAL)}
+FILES = {exercise.name: exercise for exercise in (*EXERCISES, TUTORIAL)}
 """The protocols that readers may edit, by name. The tutorial's comes last: it solves exercise 1."""
 
 PRINTED_MAX = 50_000
@@ -55,7 +55,7 @@ def answer_edited(query: str, name: str, source: str) -> str:
 
 def answer_verdict(name: str, source: str) -> str:
     """Return the verdict on an edited protocol, with the play of its first failure."""
-    with redirect_stdout(_Printed()):  # Of all tests, which nobody could read.
+    with redirect_stdout(_Printed()):  # Nobody could read what all the tests print.
         verdict = judge_for(FILES[name], source)
     text = "All tests pass." if verdict.passed else verdict.reason
     with redirect_stdout(_Printed()) as printed:
@@ -75,14 +75,14 @@ class _Printed(io.StringIO):
 def _plays(query: str) -> list[dict[str, Any]]:
     script = read_script(dict(parse_qsl(query)))
     names = dict.fromkeys(script.protocols.split(","))
-    return [play(each.strip(), script) for each in names]
+    return [play(name.strip(), script) for name in names]
 
 
 def _show_failure(verdict: Verdict, title: str) -> dict[str, Any]:
     case = read_case(verdict.play)
     played = {**play_case(case), "safety": verdict.reason}
     about = f"Test {verdict.cases} of your code, with {case.replicas} hosts."
-    return _recorded(played, f"{title}: a test fails", about, verdict.moment_ms)
+    return _as_lesson(played, f"{title}: a test fails", about, verdict.moment_ms)
 
 
 def read_recorded_case(settings: Mapping[str, str], label: str) -> dict[str, Any]:
@@ -92,27 +92,29 @@ def read_recorded_case(settings: Mapping[str, str], label: str) -> dict[str, Any
     """
     case = read_case({name: value for name, value in settings.items() if name != "t"})
     played = play_case(case)
-    moments_ms = [1e3 * fact.at_s for fact in proof_of(played["safety"])]
+    moment_ms = None
     if re.fullmatch(r"\d{1,9}(\.\d+)?", settings.get("t", "")):
-        moments_ms.append(float(settings["t"]))
+        moment_ms = float(settings["t"])
+    elif proof := proof_of(played["safety"]):
+        moment_ms = 1e3 * proof[-1].at_s
     result = "passes all checks" if played["safety"] == "ok" else "fails"
-    return _recorded(
+    return _as_lesson(
         played,
         f"Seed {case.seed} of {label} {result}",
         f"A test case of paxoscope check, in the scenario {case.scenario}.",
-        moments_ms[-1] if moments_ms else None,
+        moment_ms,
     )
 
 
-def _recorded(
+def _as_lesson(
     played: dict[str, Any], title: str, about: str, moment_ms: float | None
 ) -> dict[str, Any]:
     """Return a played test case as the playground shows it, from this moment on."""
     # Rounded as the times of the play are. A fraction less would show the state before.
-    found = {} if moment_ms is None else {"time": round(moment_ms, 3)}
-    where = "The timeline is at the violation. " if found else ""
+    opening_time = {} if moment_ms is None else {"time": round(moment_ms, 3)}
+    where = "The timeline is at the violation. " if opening_time else ""
     return {
-        **found,
+        **opening_time,
         "lesson": {
             "title": title,
             "text": f"{about} {where}Step through the messages with the arrow keys.",

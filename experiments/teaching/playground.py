@@ -1,5 +1,7 @@
 """Plays a script or a test case in virtual time, and returns everything that happens.
 
+A *play* is the record of such a run, which the playground shows step by step.
+
 A script has some milliseconds of load and faults, with the same code, host limits and faults as a
 run with `backend = "simulation"`. A test case is one seed of `paxoscope check`.
 """
@@ -7,7 +9,7 @@ run with `backend = "simulation"`. A test case is one seed of `paxoscope check`.
 import io
 import math
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import redirect_stdout, suppress
 from functools import cache, partial
 from typing import Annotated, Any
@@ -55,7 +57,7 @@ _TIMEOUTS = {
     "catch_up_delay_ms": 10.0,
     "fetch_delay_ms": 40.0,
 }
-"""Short ones, so that the consequences of a fault fit into a play."""
+"""Short timeouts, so that the consequences of a fault fit into a play."""
 
 
 class Script(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -103,7 +105,8 @@ def read_script(settings: Mapping[str, str]) -> Script:
 
 def offered() -> list[str]:
     """Return the protocols that a script may name. The flawed one of a lesson is among them."""
-    if (name := careless_paxos.PROTOCOL.name) not in playable():
+    name = careless_paxos.PROTOCOL.name
+    if name not in playable():
         PROTOCOLS.load(name, f"from {careless_paxos.__name__} import PROTOCOL")
     return playable()
 
@@ -124,7 +127,7 @@ def play(protocol: str, script: Script) -> dict[str, Any]:
     """
     duration_s = script.duration_ms / 1e3
     config = _config(protocol, script)
-    recording = Recording(_late_s(protocol, script), messages_max=MESSAGES_MAX)
+    recording = Recording(_message_delays_s(protocol, script), messages_max=MESSAGES_MAX)
     world = HostSimulator(config, recording)
     world.sync_max_s = 0.0  # Delays of disks would hide those of messages.
     try:
@@ -136,26 +139,27 @@ def play(protocol: str, script: Script) -> dict[str, Any]:
     schedule = _schedule(config, script)
     # The injector ends all faults after the load, which is no part of the play.
     injector = FaultInjector(system, schedule, 0.0, duration_s + _SETTLE_S / 100)
-    is_start = 0 < script.first_ms < script.duration_ms
-    played_s = script.first_ms / 1e3 if is_start else duration_s
-    problem = _attempt(protocol, lambda: world.run(played_s, until=lambda: recording.is_full))
-    end, faults = Position.of(recording, world.now), [*injector.events]
-    if not is_start:
-        while schedule.next_s < math.inf:  # The play has ended early.
+    plays_only_start = 0 < script.first_ms < script.duration_ms
+    played_s = script.first_ms / 1e3 if plays_only_start else duration_s
+    safety = _error_of(protocol, lambda: world.run(played_s, until=lambda: recording.is_full))
+    end = Position.of(recording, world.now)
+    faults = list(injector.events)
+    if not plays_only_start:
+        while schedule.next_s < math.inf:  # If the play has ended early, drop its later faults.
             schedule.pop_next(system.leader)
-        problem = (
-            problem or _attempt(protocol, lambda: _recover(system, script)) or _verdict(system)
-        )
-    # The numbers of a user's protocol stay, because its code may print them.
+        if not safety:
+            safety = _error_of(protocol, lambda: _recover(system, script)) or _verdict(system)
+
+    # The instances of a user's protocol keep their numbers, because its code may print them.
     is_ours = protocol in (*PROTOCOLS.shipped(), careless_paxos.PROTOCOL.name)
     played = {
         **cut_out(recording, start, end, renumbers=is_ours and recording.quorums is not None),
         "faults": [(round(1e3 * time_s, 3), *event) for time_s, *event in faults],
-        "safety": problem,
+        "safety": safety,
     }
     # The author of a protocol wants its verdict at once. A lesson must not give its end away.
     played["verdict_ms"] = _verdict_ms(played) if is_ours else BEFORE_MS
-    return _narrated(config.protocol, config.replicas, played, recording, script)
+    return _with_captions(config.protocol, config.replicas, played, recording, script)
 
 
 def _elect(config: WorkloadConfig, world: HostSimulator, script: Script) -> System:
@@ -181,7 +185,7 @@ def _start_clients(system: System, script: Script) -> None:
     """Let all clients send a request now, or each at its time in `script.requests`."""
     world = system.world
 
-    def send(number: int, host: int) -> None:
+    def send_one_request(number: int, host: int) -> None:
         client = system.clients[number]
         client.on_message(NodeId("replica", script.leader), Redirect(host), world.now)
         client.latencies = LatencyTimeline()  # Its times count from the start.
@@ -192,7 +196,7 @@ def _start_clients(system: System, script: Script) -> None:
     _for_clients(system, system.resume)
     for number, (at_ms, host) in enumerate(_requests(script)):
         system.clients[number].stop()
-        world.schedule(world.now + at_ms / 1e3, partial(send, number, host))
+        world.schedule(world.now + at_ms / 1e3, partial(send_one_request, number, host))
     world.run(0.0)
     if script.one_request:
         system.clients[0].stop()
@@ -200,37 +204,43 @@ def _start_clients(system: System, script: Script) -> None:
 
 def _requests(script: Script) -> Iterator[tuple[float, int]]:
     """Yield the time in ms and the host of each of `script.requests`."""
-    for words in filter(None, map(str.strip, script.requests.split(","))):
-        found = re.fullmatch(r"(\d+(?:\.\d+)?)ms host (\d)", words)
+    for item in _split_list(script.requests):
+        found = re.fullmatch(r"(\d+(?:\.\d+)?)ms host (\d)", item)
         if not found or int(found[2]) >= script.hosts or float(found[1]) > script.duration_ms:
-            right = "a time of the play and one of its hosts, such as 9ms host 1"
-            raise InputError(f"requests {words}: must be {right}")
+            expected = "a time of the play and one of its hosts, such as 9ms host 1"
+            raise InputError(f"requests {item}: must be {expected}")
         yield float(found[1]), int(found[2])
 
 
-def _narrated(
+def _split_list(text: str) -> list[str]:
+    """Return the items of a setting that separates them by commas, without empty ones."""
+    return [item.strip() for item in text.split(",") if item.strip()]
+
+
+def _with_captions(
     name: str, hosts: int, played: dict[str, Any], recording: Recording, script: Script | None
 ) -> dict[str, Any]:
     """Return the play of a script, or else of a test case, with its captions."""
     protocol = PROTOCOLS.find(name)
     # An exercise counts votes by its own rule, whatever it declares.
-    quorums = _Quorums(recording.quorums or protocol.quorums(hosts))
+    quorums = _GuardedQuorums(recording.quorums or protocol.quorums(hosts))
+    states = [state for _, _, state in played["states"] if state is not None]
     has_votes = played["has_ballots"] or any(
-        each.votes for *_, state in played["states"] if state for each in state.accepted
+        instance.votes for state in states for instance in state.accepted
     )
-    is_scripted = script is not None and bool(script.requests)
+    has_timed_requests = script is not None and bool(script.requests)
     whole = {
         **played,
         "protocol": name,
         "hosts": hosts,
         "votes_needed": _votes_needed(quorums, hosts) if has_votes else None,
-        "clients_follow_leader": protocol.clients_go_to == "leader" and not is_scripted,
+        "clients_follow_leader": protocol.clients_go_to == "leader" and not has_timed_requests,
     }
-    in_detail = is_scripted or (script is not None and script.one_request)
+    in_detail = has_timed_requests or (script is not None and script.one_request)
     return whole | narrate(whole, quorums, counts_votes=script is not None, in_detail=in_detail)
 
 
-class _Quorums:
+class _GuardedQuorums:
     """Asks a user's quorums once about each set, and takes an error for a no.
 
     The verdict of the play reports that error.
@@ -250,14 +260,18 @@ class _Quorums:
 
 def _votes_needed(quorums: Quorums, hosts: int) -> int | None:
     """Return how many votes decide a value, or None if it depends on whose they are."""
-    decides = {True: set[int](), False: set[int]()}
-    for voters in range(1, 1 << hosts):
-        decides[quorums.can_decide(voters)].add(voters.bit_count())
-    needed = min(decides[True], default=0)
-    return needed if needed > max(decides[False], default=0) else None
+    deciding_sizes = set()
+    failing_sizes = set()
+    for voters in range(1, 1 << hosts):  # Each set of hosts, with a bit for each member.
+        if quorums.can_decide(voters):
+            deciding_sizes.add(voters.bit_count())
+        else:
+            failing_sizes.add(voters.bit_count())
+    needed = min(deciding_sizes, default=0)
+    return needed if needed > max(failing_sizes, default=0) else None
 
 
-def _attempt(protocol: str, run: Callable[[], object]) -> str:
+def _error_of(protocol: str, run: Callable[[], object]) -> str:
     """Run a part of a play. Return the error if the protocol raises one, else an empty text."""
     try:
         run()
@@ -279,7 +293,7 @@ def _verdict(system: System) -> str:
     if verdict != "ok" or system.settle(0.0):
         return verdict
     unanswered = sum(clients.outstanding for clients in system.clients)
-    executed = ", ".join(str(each.executor.batches) for each in system.replicas.values())
+    executed = ", ".join(str(replica.executor.batches) for replica in system.replicas.values())
     waiting = f"{unanswered} requests are never answered, and " if unanswered else ""
     return f"{waiting}the replicas have executed {executed} batches"
 
@@ -321,7 +335,7 @@ def _round_ms(script: Script) -> float:
 def _config(protocol: str, script: Script) -> WorkloadConfig:
     if protocol not in offered():
         check_playable(protocol)
-    senders = len([*_requests(script)])
+    senders = len(list(_requests(script)))
     settings = {
         # Heartbeats wait behind requests. That must not look like a crash.
         **{name: ms + 2 * _round_ms(script) for name, ms in _TIMEOUTS.items()},
@@ -343,26 +357,36 @@ def _config(protocol: str, script: Script) -> WorkloadConfig:
 
 
 class _SmallRepairs(WorkloadConfig, frozen=True):
-    """Figure 8 of Raft needs an old entry to arrive without the later ones. A run's are large."""
+    """Settings with which a message to a lagging host carries only one entry.
 
-    response_bytes_max = TERM_BYTES  # Every entry has so many.
+    Figure 8 of Raft needs an old entry to arrive without the later ones.
+    """
 
-
-def _late_s(protocol: str, script: Script) -> dict[int, float]:
-    """Return by how much each message of a protocol is delayed; infinite if it is lost."""
-    late_s: dict[int, float] = {}
-    for setting, example in (("delay", "jpaxos 17 20"), ("lose", "jpaxos 17")):
-        for words in filter(None, map(str.strip, getattr(script, setting).split(","))):
-            name, *numbers = words.split()
-            if name not in playable() or not re.fullmatch(_NUMBERS[setting], " ".join(numbers)):
-                known = "a protocol and the number of a message"
-                raise InputError(f"{setting} {words}: must be {known}, such as {example}")
-            if name == protocol:
-                late_s[int(numbers[0])] = float(numbers[1]) / 1e3 if numbers[1:] else math.inf
-    return late_s
+    response_bytes_max = TERM_BYTES  # Every entry has at least so many bytes.
 
 
-_NUMBERS = {"delay": r"\d{1,9} \d{1,4}(\.\d+)?", "lose": r"\d{1,9}"}
+def _message_delays_s(protocol: str, script: Script) -> dict[int, float]:
+    """Return the delays of a protocol's messages by their numbers; infinite for a lost one."""
+    delays_s: dict[int, float] = {}
+    for item in _split_list(script.delay):
+        name, numbers = _read_message("delay", item, r"\d{1,9} \d{1,4}(\.\d+)?", "jpaxos 17 20")
+        if name == protocol:
+            message, delay_ms = numbers
+            delays_s[int(message)] = float(delay_ms) / 1e3
+    for item in _split_list(script.lose):
+        name, numbers = _read_message("lose", item, r"\d{1,9}", "jpaxos 17")
+        if name == protocol:
+            delays_s[int(numbers[0])] = math.inf
+    return delays_s
+
+
+def _read_message(setting: str, item: str, pattern: str, example: str) -> tuple[str, list[str]]:
+    """Return the protocol of an item of `delay` or `lose`, and its numbers. Raises InputError."""
+    name, *numbers = item.split()
+    if name not in playable() or not re.fullmatch(pattern, " ".join(numbers)):
+        expected = "a protocol and the number of a message"
+        raise InputError(f"{setting} {item}: must be {expected}, such as {example}")
+    return name, numbers
 
 
 def _schedule(config: WorkloadConfig, script: Script) -> FaultSchedule:
@@ -388,45 +412,80 @@ def _schedule(config: WorkloadConfig, script: Script) -> FaultSchedule:
 # --- Test cases ---------------------------------------------------------------------------------
 
 
+_Fault = tuple[float, str, str, str]
+"""A fault as a play has it: the time in ms, the event, its target, and a detail."""
+
+
 def play_case(case: Case) -> dict[str, Any]:
     """Play a test case from its start. Return the same as `play`."""
     recording = Recording(messages_max=MESSAGES_MAX)
-    faults: dict[tuple[float, str, str, str], None] = {}  # The nodes of a host crash together.
+    # The keys are an ordered set. The nodes of a host crash together, which is one fault.
+    faults: dict[_Fault, None] = {}
 
-    def note(event: Event) -> None:
-        of_links = (verb for _, verb, *_ in reversed(faults) if verb in ("cut", "heal"))
-        if event.verb == "heal" and next(of_links, "") != "cut":
-            return  # Each case ends with a repair, even if no link is cut.
-        if event.verb in _FAULTS and (event.verb != "start" or event.time_s > 0):
-            host = f"host-{event.address.number}" if event.address else ""
-            # The subject of a cut names both ends: "host-0 host-2" or "host-0 all".
-            who, _, other = (host or str(event.subject)).partition(" ")
-            detail = other.replace("all", "").replace("host-", "from host ").strip()
-            faults[round(1e3 * event.time_s, 3), _FAULTS[event.verb], who, detail] = None
+    def note_fault(event: Event) -> None:
+        if _is_fault(event, earlier=faults):
+            faults[_as_fault(event)] = None
 
-    problems = run_case(case, note, recording).problems
-    # If clients wait forever, nothing new happens after the last of these.
-    last_s = max(
-        [
-            *(state.time_s for state in recording.states[-1:]),
-            *(time_s for time_s, _ in recording.completed[-1:]),
-            *(time_ms / 1e3 for time_ms, *_ in [*faults][-1:]),
-        ],
-        default=0.0,
-    )
-    ended_s = min([last_s + _WAITING_S, *(each.sent_s for each in recording.messages[-1:])])
+    problems = run_case(case, note_fault, recording).problems
+    ended_s = _end_of_case_s(recording, list(faults))
     played = {
         **cut_out(recording, Position(0.0, 0, 0), Position.until(recording, ended_s)),
         "faults": [fault for fault in faults if fault[0] <= 1e3 * ended_s],
         "safety": problems[0] if problems else "ok",
         "verdict_ms": BEFORE_MS,  # It is the reason why the case is shown.
     }
-    return _narrated(case.protocol, case.replicas, played, recording, script=None)
+    return _with_captions(case.protocol, case.replicas, played, recording, script=None)
+
+
+def _is_fault(event: Event, earlier: Iterable[_Fault]) -> bool:
+    """Return whether a play shows an event of a test case as a fault, or as its repair."""
+    if event.verb == "start":
+        return event.time_s > 0  # Only a later start is a restart.
+    if event.verb == "heal":  # Each case ends with a repair, even if no link is cut.
+        link_events = [verb for _, verb, _, _ in earlier if verb in ("cut", "heal")]
+        return bool(link_events) and link_events[-1] == "cut"
+    return event.verb in _FAULTS
+
+
+def _as_fault(event: Event) -> _Fault:
+    if event.address:
+        target = f"host-{event.address.number}"
+        detail = ""
+    else:
+        # The subject of a cut names both ends: "host-0 host-2" or "host-0 all".
+        target, _, other_end = str(event.subject).partition(" ")
+        detail = other_end.replace("all", "").replace("host-", "from host ").strip()
+    return round(1e3 * event.time_s, 3), _FAULTS[event.verb], target, detail
+
+
+def _end_of_case_s(recording: Recording, faults: Sequence[_Fault]) -> float:
+    """Return when the play of a test case ends: at its last message, or soon after it stalls."""
+    # If clients wait forever, nothing new happens after the last of these.
+    changes_s = []
+    if recording.states:
+        changes_s.append(recording.states[-1].time_s)
+    if recording.completed:
+        replied_s, _ = recording.completed[-1]
+        changes_s.append(replied_s)
+    if faults:
+        fault_ms, _, _, _ = faults[-1]
+        changes_s.append(fault_ms / 1e3)
+    ended_s = max(changes_s, default=0.0) + _WAITING_S
+    if recording.messages:
+        return min(ended_s, recording.messages[-1].sent_s)
+    return ended_s
 
 
 _WAITING_S = 0.2
 """How much of an endless wait is shown."""
 
-_FAULTS = {verb: verb for verb in ("pause", "resume", "suspect", "cut", "heal")}
-_FAULTS |= {"crash": "kill", "start": "restart"}
-"""The names in plays of the faults of test cases."""
+_FAULTS = {
+    "crash": "kill",
+    "start": "restart",
+    "pause": "pause",
+    "resume": "resume",
+    "suspect": "suspect",
+    "cut": "cut",
+    "heal": "heal",
+}
+"""For each fault of a test case, its name in a play."""

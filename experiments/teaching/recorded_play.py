@@ -32,7 +32,13 @@ from actors.protocols.messages import (
     VoteRefused,
 )
 from actors.protocols.types import NodeId, ReplicaId, View
-from actors.simulation.recording import MessageRecord, Recording, ReplicaState, StateChange
+from actors.simulation.recording import (
+    MessageRecord,
+    Recording,
+    ReplicaState,
+    StateChange,
+    TimerChange,
+)
 from experiments.teaching.message_contents import Contents, Naming
 
 BEFORE_MS = -1.0
@@ -42,6 +48,9 @@ CLIENTS = "clients"
 
 TIMER_STEP_S = 0.003
 """Each message of a leader restarts an election timer. A play has one restart in this time."""
+
+_OWNERS_MAX = 5000
+"""The most instances whose owners a play lists."""
 
 
 class Position(NamedTuple):
@@ -58,9 +67,10 @@ class Position(NamedTuple):
 
     @classmethod
     def until(cls, recording: Recording, time_s: float) -> "Position":
-        """Return the place of a time in a recording."""
-        messages = sum(each.sent_s <= time_s for each in recording.messages)
-        return cls(time_s, messages, sum(each.time_s <= time_s for each in recording.states))
+        """Return the position that a recording had at a time."""
+        messages = sum(record.sent_s <= time_s for record in recording.messages)
+        states = sum(change.time_s <= time_s for change in recording.states)
+        return cls(time_s, messages, states)
 
 
 def cut_out(
@@ -78,27 +88,29 @@ def cut_out(
     before = _last_states(recording.states[: start.states])
     first = max((state.first_undecided for state in before.values()), default=0)
     naming = Naming(first, max(0, first - 1) if renumbers else 0, recording)
-    states = [
-        *((BEFORE_MS, host, naming.state(state)) for host, state in before.items()),
-        *(
-            (ms(time_s), address.number, state and naming.state(state))
-            for time_s, address, state in recording.states[start.states : end.states]
-            if time_s <= end.time_s
-        ),
+    # Values get their letters in the order in which they are named: first those of the states.
+    states: list[tuple[float, ReplicaId, ReplicaState | None]] = [
+        (BEFORE_MS, host, naming.state(state)) for host, state in before.items()
     ]
-    messages, contents = recording.messages[start.messages : end.messages], Contents(naming)
-    refused = (_refused_in_raft if recording.is_raft else _refused_in_paxos)(recording)
-    answered = max(
-        (each for time_s, each in recording.completed if time_s <= start.time_s), default=0
+    for time_s, address, state in recording.states[start.states : end.states]:
+        if time_s <= end.time_s:
+            named_state = None if state is None else naming.state(state)
+            states.append((ms(time_s), address.number, named_state))
+    messages = recording.messages[start.messages : end.messages]
+    contents = Contents(naming)
+    refused = _refused_in_raft(recording) if recording.is_raft else _refused_in_paxos(recording)
+    answered_before = max(
+        (count for time_s, count in recording.completed if time_s <= start.time_s), default=0
     )
+    owners_end = min(max(recording.owners, default=-1) + 1, first + _OWNERS_MAX)
     return {
         "duration_ms": ms(end.time_s),
         "first": start.messages,
-        "messages": [_row(record, ms, contents) for record in messages],
+        "messages": [_message_row(record, ms, contents) for record in messages],
         "kinds": contents.kinds,
         "contents": contents.rows,
         "refused": sorted(
-            each for each, at_s in refused if each >= start.messages and at_s <= end.time_s
+            number for number, at_s in refused if number >= start.messages and at_s <= end.time_s
         ),
         "states": states,
         "timers": [
@@ -106,14 +118,11 @@ def cut_out(
             for time_s, host, expires_s in _timers(recording, start.time_s, end.time_s)
         ],
         "first_instance": naming.instance(first),
-        "owners": [
-            recording.owners.get(each)
-            for each in range(first, min(max(recording.owners, default=-1) + 1, first + 5000))
-        ],
+        "owners": [recording.owners.get(instance) for instance in range(first, owners_end)],
         "has_ballots": recording.quorums is not None,
         "is_raft": recording.is_raft,
         "completed": [
-            (ms(time_s), completed - answered)
+            (ms(time_s), completed - answered_before)
             for time_s, completed in recording.completed
             if start.time_s < time_s <= end.time_s
         ],
@@ -130,43 +139,45 @@ def _last_states(changes: Sequence[StateChange]) -> dict[ReplicaId, ReplicaState
     return last
 
 
-def _timers(
-    recording: Recording, start_s: float, end_s: float
-) -> list[tuple[float, ReplicaId, float | None]]:
+def _timers(recording: Recording, start_s: float, end_s: float) -> list[TimerChange]:
     """Return the changes of election timers, from the last one before the start on."""
-    kept: dict[ReplicaId, list[tuple[float, ReplicaId, float | None]]] = {}
+    kept: dict[ReplicaId, list[TimerChange]] = {}
     for change in recording.timers:
         if change.time_s > end_s:
             break
         rows = kept.setdefault(change.host, [])
         if change.time_s < start_s:
             rows.clear()
-        elif len(rows) > 1 and change.time_s < rows[-2][0] + TIMER_STEP_S:
-            expiries = [rows[-2][2], rows[-1][2], change.expires_s]
-            running = [each for each in expiries if each is not None]
-            if expiries == sorted(running):
-                rows.pop()
+        elif len(rows) > 1 and _can_skip(rows[-2], rows[-1], change):
+            rows.pop()
         rows.append(change)
-    return sorted((row for rows in kept.values() for row in rows), key=lambda row: row[0])
+    return sorted((row for rows in kept.values() for row in rows), key=lambda row: row.time_s)
 
 
-def _row(
+def _can_skip(before: TimerChange, change: TimerChange, after: TimerChange) -> bool:
+    """Return whether a change only postpones a running timer, between two that are close."""
+    if before.expires_s is None or change.expires_s is None or after.expires_s is None:
+        return False
+    are_close = after.time_s < before.time_s + TIMER_STEP_S
+    return are_close and before.expires_s <= change.expires_s <= after.expires_s
+
+
+def _message_row(
     record: MessageRecord, ms: Callable[[float], float], contents: Contents
 ) -> tuple[Any, ...]:
-    message, left_s, arrived_s = record.message, record.left_s, record.arrived_s
     return (
-        _end(record.sender),
-        _end(record.receiver),
-        type(message).__name__,
+        _short_name(record.sender),
+        _short_name(record.receiver),
+        type(record.message).__name__,
         record.size,
         ms(record.sent_s),
-        None if left_s is None else ms(left_s),
-        None if arrived_s is None else ms(arrived_s),
-        contents.add(message),
+        None if record.left_s is None else ms(record.left_s),
+        None if record.arrived_s is None else ms(record.arrived_s),
+        contents.add(record.message),
     )
 
 
-def _end(address: NodeId) -> str:
+def _short_name(address: NodeId) -> str:
     """Return a short name of a node, because the ends of messages are a third of a play."""
     return CLIENTS if address.role == "client_actor" else f"{address.role[0]}{address.number}"
 
@@ -178,19 +189,24 @@ def _refused_in_raft(recording: Recording) -> Iterator[tuple[int, float]]:
     """Yield the number and the arrival of each rejected request. A pre-vote gets no refusal."""
     records = recording.messages
     granted = {
-        (each.sender, each.receiver, each.message.term)
-        for each in records
-        if isinstance(each.message, PreVoteOk)
+        (record.sender, record.receiver, record.message.term)
+        for record in records
+        if isinstance(record.message, PreVoteOk)
     }
+    # The arrival and the number of each request, by who asks whom about which index.
     asked: dict[tuple[Any, ...], list[tuple[float, int]]] = defaultdict(list)
     for number, record in enumerate(records):
-        message, sender, receiver = _proposal(record), record.sender, record.receiver
+        message = _proposal(record)
+        sender = record.sender
+        receiver = record.receiver
         index = getattr(message, "prev_log_index", None)
         if isinstance(message, AppendRejected | VoteRefused):
             requests = asked[receiver.number, sender, index]
-            if arrived := [each for each in requests if each[0] <= record.sent_s]:
-                requests.remove(latest := max(arrived))
-                yield latest[1], latest[0]
+            arrived = [(at_s, request) for at_s, request in requests if at_s <= record.sent_s]
+            if arrived:
+                arrived_s, latest_request = max(arrived)
+                requests.remove((arrived_s, latest_request))
+                yield latest_request, arrived_s
         elif record.arrived_s is None:
             continue
         elif isinstance(message, AppendEntries | RequestVote):
@@ -204,16 +220,18 @@ def _refused_in_paxos(recording: Recording) -> Iterator[tuple[int, float]]:
     """Yield the number and the arrival of each request of a past ballot. Paxos ignores these."""
     views = _views(recording)
     voted_at = {
-        _vote(each, each.sender): each.sent_s
-        for each in recording.messages
-        if isinstance(each.message, Accept)
+        _vote(record, record.sender): record.sent_s
+        for record in recording.messages
+        if isinstance(record.message, Accept)
     }
     for number, record in enumerate(recording.messages):
-        message, arrived_s = _proposal(record), record.arrived_s
+        message = _proposal(record)
+        arrived_s = record.arrived_s
         if arrived_s is not None and isinstance(message, Prepare | Propose):
             times, joined = views[record.receiver.number]
             before = bisect_left(times, arrived_s)
-            is_stale = before > 0 and message.view // recording.views_per_term < joined[before - 1]
+            ballot = message.view // recording.views_per_term
+            is_stale = before > 0 and ballot < joined[before - 1]
             # A wrong protocol may vote all the same, and its disk may delay that vote.
             if is_stale and voted_at.get(_vote(record, record.receiver), -1.0) < arrived_s:
                 yield number, arrived_s

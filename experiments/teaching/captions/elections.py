@@ -19,36 +19,39 @@ ATTEMPTS_NARRATED = 3
 
 
 class Elections(Topic):
-    """Ballots, terms and votes."""
+    """Makes claims about ballots, terms and votes."""
 
     def __init__(self, scene: Scene, values: Values) -> None:
         super().__init__(scene)
         self.elected_at = -inf
         """When the last leader was elected."""
         self._values = values
-        self._attempts = 0  # Since then.
+        self._attempts = 0
+        """The number of campaigns since the last leader was elected."""
         self._promised: dict[tuple[ReplicaId, View], list[Sent]] = defaultdict(list)
+        """The promises that have reached each candidate in each view."""
         self._refused: dict[tuple[ReplicaId, View], set[ReplicaId]] = defaultdict(set)
+        """The hosts that have refused each candidate of Raft in each term."""
         self._conflicts: set[tuple[float, ReplicaId, ReplicaId, Instance]] = set()
+        """Each rejection of entries: its arrival, the leader, the follower, and the index."""
 
     def on_state(self, host: ReplicaId, before: ReplicaState) -> Iterator[Claim]:
         """Describe that a host has changed its role, if it has."""
         state = self.scene.states[host]
-        if state.promises and not (before.promises and before.view == state.view):
+        is_new_view = state.view != before.view
+        if state.promises and (is_new_view or not before.promises):
             yield from self._campaign(host, before)
-        if state.is_leader and not (before.is_leader and before.view == state.view):
+        if state.is_leader and (is_new_view or not before.is_leader):
             yield from self._elected(host, before)
         elif before.is_leader and not state.is_leader and not state.promises:
             yield from self._stepped_down(host, before)
 
     def on_pre_vote(self, message: Sent) -> Iterator[Claim]:
         """Describe that an election timer of Raft has expired."""
-        scene, host, view, until = (
-            self.scene,
-            message.sender,
-            message.view,
-            self.scene.now + WAIT_MS,
-        )
+        scene = self.scene
+        host = message.sender
+        view = message.view
+        until = scene.now + WAIT_MS
 
         def holds() -> bool:
             return scene.view(host) == view - 1 and scene.now < until
@@ -68,21 +71,32 @@ class Elections(Topic):
 
     def _campaign(self, host: ReplicaId, before: ReplicaState) -> Iterator[Claim]:
         """Describe why a host campaigns, and against whom."""
-        scene, view = self.scene, self.scene.states[host].view
+        scene = self.scene
+        view = scene.states[host].view
         self._attempts += 1
         is_notable = self._attempts <= ATTEMPTS_NARRATED
         text = f"{self._reason(host, before)} {self.say('campaign', host=host, view=view)}"
         yield Claim(text.strip(), lambda: scene.campaigns(host, view), is_notable)
-        rivals = [(its.view, each) for each, its in scene.states.items() if its.promises]
-        if rivals := [rival for rival in rivals if rival[1] != host]:
-            other_view, other = max(rivals)
-            key = "higher" if view > other_view else "lower" if view < other_view else "same"
-            if key in self.templates:
-                yield Claim(
-                    self.say(key, other=other, other_view=other_view),
-                    lambda: scene.campaigns(host, view) and scene.campaigns(other, other_view),
-                    is_notable,
-                )
+        rivals = [
+            (state.view, other)
+            for other, state in scene.states.items()
+            if state.promises and other != host
+        ]
+        if not rivals:
+            return
+        other_view, other = max(rivals)
+        if view > other_view:
+            key = "higher"
+        elif view < other_view:
+            key = "lower"
+        else:
+            key = "same"
+        if key in self.templates:
+            yield Claim(
+                self.say(key, other=other, other_view=other_view),
+                lambda: scene.campaigns(host, view) and scene.campaigns(other, other_view),
+                is_notable,
+            )
 
     def _reason(self, host: ReplicaId, before: ReplicaState) -> str:
         """Return why a host has given up on its leader. Raft's reason comes with its pre-vote."""
@@ -92,55 +106,76 @@ class Elections(Topic):
             return self.say("forced", host=host)
         if scene.is_raft:
             return ""
-        other, expires = leader_of(before.view, len(scene.hosts)), scene.timers.get(host)
-        if expires is not None and expires <= scene.now + 1e3 * EARLY_S:
-            return self.say("timer", host=host, other=other)
-        its = before if other == host else scene.states.get(other)
-        if its is None or its.view != before.view:
+        old_leader = leader_of(before.view, len(scene.hosts))
+        expires_ms = scene.timers.get(host)
+        if expires_ms is not None and expires_ms <= scene.now + 1e3 * EARLY_S:
+            return self.say("timer", host=host, other=old_leader)
+        leader_state = before if old_leader == host else scene.states.get(old_leader)
+        if leader_state is None or leader_state.view != before.view:
             return ""
-        return self.say("reported" if its.is_leader or its.promises else "orphaned", other=other)
+        if leader_state.is_leader or leader_state.promises:
+            return self.say("reported", other=old_leader)
+        return self.say("orphaned", other=old_leader)
 
     def _elected(self, host: ReplicaId, before: ReplicaState) -> Iterator[Claim]:
         """Describe that a host leads, what it has found, and who does not know yet."""
-        scene, view = self.scene, self.scene.states[host].view
-        self._attempts, self.elected_at = 0, scene.now
+        scene = self.scene
+        view = scene.states[host].view
+        self._attempts = 0
+        self.elected_at = scene.now
         self._values.followed.clear()
-        is_alone = not before.promises  # As in an exercise that skips phase 1.
-        key = "unelected" if is_alone else "elected"
-        yield self.claim(key, lambda: scene.leads(host, view), host=host, view=view)
-        if not is_alone:
+        still_leads = partial(scene.leads, host, view)
+        if before.promises:
+            yield self.claim("elected", still_leads, host=host, view=view)
             yield from self._found(host, before)
-        leaders = sorted((its.view, each) for each, its in scene.states.items() if its.is_leader)
-        for other_view, other in [each for each in leaders if each[0] < view][-1:]:
+        else:  # As in an exercise that skips phase 1.
+            yield self.claim("unelected", still_leads, host=host, view=view)
+        old_leaders = [
+            (state.view, other)
+            for other, state in scene.states.items()
+            if state.is_leader and state.view < view
+        ]
+        if old_leaders:
+            other_view, other = max(old_leaders)
             holds = partial(scene.leads, other, other_view)
             yield self.claim("old_leader", holds, other=other, other_view=other_view)
 
     def _found(self, host: ReplicaId, before: ReplicaState) -> Iterator[Claim]:
         """Describe which value a new leader must preserve."""
-        scene, state = self.scene, self.scene.states[host]
-        reported = [*before.accepted]
+        scene = self.scene
+        state = scene.states[host]
         promises = self._promised[host, state.view]
-        for other in {each.sender for each in promises} & scene.states.keys():
-            reported += scene.states[other].accepted
-        older = [each for each in reported if each.instance >= state.first_undecided]
-        if not older:
+        accepted = list(before.accepted)
+        for other in {promise.sender for promise in promises} & scene.states.keys():
+            accepted += scene.states[other].accepted
+        reported = [entry for entry in accepted if entry.instance >= state.first_undecided]
+        if not reported:
 
             def holds() -> bool:  # A late promise may still report one.
-                is_free = all(each.fields["accepted"] == "none" for each in promises)
+                is_free = all(promise.fields["accepted"] == "none" for promise in promises)
                 return is_free and scene.leads(host, state.view)
 
             yield self.claim("found_nothing", holds)
             return
-        instance, view, _, value = min(older, key=lambda each: (each.instance, -(each.view or 0)))
-        lower = [each for each in older if each.instance == instance and each.value != value]
-        if (proposed := scene.logs[host].get(instance)) is None:
+
+        instance = min(entry.instance for entry in reported)
+        entries = [entry for entry in reported if entry.instance == instance]
+        highest = max(entries, key=lambda entry: entry.view or 0)
+        outdated = [entry for entry in entries if entry.value != highest.value]
+        proposed = scene.logs[host].get(instance)
+        if proposed is None:
             return
-        key, fields = "found", {"value": value, "other_view": view}
-        if proposed.value != value:  # The protocol is flawed.
-            key, fields = "found_ignored", {**fields, "old": value, "value": proposed.value}
-        elif lower:
+        fields: dict[str, object]
+        if proposed.value != highest.value:  # The protocol is flawed.
+            key = "found_ignored"
+            fields = {"value": proposed.value, "old": highest.value, "other_view": highest.view}
+        elif outdated:
             key = "found_highest"
-            fields |= {"view": view, "old": lower[0].value, "other_view": lower[0].view}
+            fields = {"value": highest.value, "view": highest.view}
+            fields |= {"old": outdated[0].value, "other_view": outdated[0].view}
+        else:
+            key = "found"
+            fields = {"value": highest.value, "other_view": highest.view}
         if key in self.templates:
             self._values.followed.add(state.accepted[-1].instance if scene.is_raft else instance)
             yield self.claim(
@@ -151,7 +186,8 @@ class Elections(Topic):
             )
 
     def _stepped_down(self, host: ReplicaId, before: ReplicaState) -> Iterator[Claim]:
-        scene, view = self.scene, self.scene.states[host].view
+        scene = self.scene
+        view = scene.states[host].view
         key = "deposed" if view > before.view else "resigned"
         if key in self.templates:
             yield self.claim(key, lambda: scene.view(host) == view, host=host, view=view)
@@ -160,28 +196,34 @@ class Elections(Topic):
 
     def on_refusals(self, messages: Sequence[Sent]) -> Iterator[Claim]:
         """Describe who rejects a proposal or a candidate, and why."""
-        scene = self.scene
-        alike: dict[tuple[str, tuple[tuple[str, Any], ...]], set[ReplicaId]] = defaultdict(set)
+        # Hosts with the same objection share a sentence.
+        objectors: dict[tuple[str, tuple[tuple[str, Any], ...]], set[ReplicaId]] = defaultdict(set)
         for message in messages:
             sender, receiver, kind, view, *_ = message
-            if receiver not in scene.states:
+            if receiver not in self.scene.states:
                 continue
             key, fields = self._objection(message)
-            if self.once(kind, sender, receiver, view, key == "mismatch" and fields["instance"]):
-                alike[key, tuple(fields.items())].add(receiver)
+            # A refusal is told once in a view, but a mismatch of logs once for each index.
+            index = fields["instance"] if key == "mismatch" else 0
+            if self.once(kind, sender, receiver, view, index):
+                objectors[key, tuple(fields.items())].add(receiver)
                 if kind == "RequestVote":
                     self._refused[sender, view].add(receiver)
-        for (key, items), hosts in alike.items():
+        for (key, items), hosts in objectors.items():
             if key:
-                fields = dict(items)
-                text = self.say(key, hosts=hosts, **fields)
-                compares_logs = key in ("older_term", "shorter_log")
-                watched = hosts | {fields["other"]} if compares_logs else hosts
-                is_notable = key == "stale_proposal" or self._attempts < ATTEMPTS_NARRATED
-                holds = self._stay(watched, with_logs=compares_logs or key == "mismatch")
-                yield Claim(text, holds, is_notable)
-        for host, view in {(each.sender, each.view) for each in messages} & self._refused.keys():
+                yield self._refusal(key, dict(items), hosts)
+        campaigns = {(message.sender, message.view) for message in messages}
+        for host, view in campaigns & self._refused.keys():
             yield from self._defeat(host, view)
+
+    def _refusal(self, key: str, fields: dict[str, Any], hosts: set[ReplicaId]) -> Claim:
+        """Return the claim that some hosts have the same objection to a message."""
+        if key in ("older_term", "shorter_log"):  # These also describe the candidate's log.
+            holds = self._are_unchanged(hosts | {fields["other"]}, with_logs=True)
+        else:
+            holds = self._are_unchanged(hosts, with_logs=key == "mismatch")
+        is_notable = key == "stale_proposal" or self._attempts < ATTEMPTS_NARRATED
+        return Claim(self.say(key, hosts=hosts, **fields), holds, is_notable)
 
     def on_retries(self, messages: Sequence[Sent]) -> Iterator[Claim]:
         """Describe that a leader of Raft answers rejections with earlier entries."""
@@ -193,27 +235,33 @@ class Elections(Topic):
                 if (scene.now, host, follower, index) in self._conflicts:
                     alike[host, index].add(follower)
         for (host, index), hosts in alike.items():
-            holds = self._stay({host, *hosts}, with_logs=True)
+            holds = self._are_unchanged({host, *hosts}, with_logs=True)
             yield self.claim("backs_up", holds, host=host, hosts=hosts, instance=index)
 
-    def _stay(self, hosts: set[ReplicaId], *, with_logs: bool) -> Callable[[], bool]:
-        """Return a test of whether hosts are still in their views, and their logs end as now."""
+    def _are_unchanged(self, hosts: set[ReplicaId], *, with_logs: bool) -> Callable[[], bool]:
+        """Return a test of whether hosts keep their views, and `with_logs` their last entries."""
         scene = self.scene
 
-        def look() -> object:
-            return [(scene.view(each), with_logs and scene.last_entry(each)) for each in hosts]
+        def snapshot() -> object:
+            if with_logs:
+                return [(scene.view(host), scene.last_entry(host)) for host in hosts]
+            return [scene.view(host) for host in hosts]
 
-        now = look()
-        return lambda: look() == now
+        at_first = snapshot()
+        return lambda: snapshot() == at_first
 
     def _objection(self, message: Sent) -> tuple[str, dict[str, Any]]:
-        """Return the sentence that says why a message is rejected, with its fields, or nothing."""
-        scene, (other, voter, kind, view, fields, _) = self.scene, message
-        its_view = scene.states[voter].view
-        if view < its_view and kind != "PreVote":
+        """Return the key and the fields of the sentence that says why a message is rejected.
+
+        Both are empty if the scene does not show the reason.
+        """
+        scene = self.scene
+        other, voter, kind, view, fields, _ = message
+        voter_view = scene.states[voter].view
+        if view < voter_view and kind != "PreVote":
             key = "stale_proposal" if "value" in fields else "stale_campaign"
             value = None if scene.is_raft else fields.get("value")
-            return key, {"other": other, "other_view": view, "view": its_view, "value": value}
+            return key, {"other": other, "other_view": view, "view": voter_view, "value": value}
         if kind == "RequestVote" and scene.votes.get((voter, view), other) != other:
             host = scene.votes[voter, view]
             key = "voted_itself" if host == voter else "voted"
@@ -236,18 +284,20 @@ class Elections(Topic):
 
     def _defeat(self, host: ReplicaId, view: View) -> Iterator[Claim]:
         """Describe that too many have refused a candidate, or all candidates of a term."""
-        scene = self.scene
+        candidates = [other for other in self.scene.hosts if self.scene.campaigns(other, view)]
 
-        def has_lost(candidate: ReplicaId) -> bool:
-            given = {
-                voter for (voter, at), to in scene.votes.items() if (at, to) == (view, candidate)
-            }
-            left = {*scene.running} - self._refused.get((candidate, view), set())
-            can_win = scene.quorums.can_promise(bits(given | left))
-            return scene.campaigns(candidate, view) and not can_win
+        def all_have_lost() -> bool:
+            return all(self._has_lost(candidate, view) for candidate in candidates)
 
-        candidates = [each for each in scene.hosts if scene.campaigns(each, view)]
         if len(candidates) == 1:
-            yield self.claim("lost", lambda: has_lost(host), host=host, view=view)
-        elif candidates and all(map(has_lost, candidates)) and self.once("split", view):
-            yield self.claim("split", lambda: all(map(has_lost, candidates)), view=view)
+            yield self.claim("lost", partial(self._has_lost, host, view), host=host, view=view)
+        elif candidates and all_have_lost() and self.once("split", view):
+            yield self.claim("split", all_have_lost, view=view)
+
+    def _has_lost(self, candidate: ReplicaId, view: View) -> bool:
+        """Return whether a host still campaigns in a view, but can no longer get a quorum."""
+        scene = self.scene
+        voted_for_it = {host for host in scene.hosts if scene.votes.get((host, view)) == candidate}
+        may_vote_for_it = set(scene.running) - self._refused.get((candidate, view), set())
+        can_win = scene.quorums.can_promise(bits(voted_for_it | may_vote_for_it))
+        return scene.campaigns(candidate, view) and not can_win

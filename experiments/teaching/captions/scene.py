@@ -36,9 +36,9 @@ class Scene:
         self.counts_votes = counts_votes
         self.now = 0.0
         self.states: dict[ReplicaId, ReplicaState] = {}
-        """Of the hosts that are up."""
+        """The state of each host that is up."""
         self.logs: dict[ReplicaId, dict[Instance, Cell]] = {host: {} for host in self.hosts}
-        """A crashed host has the log that it had at its crash."""
+        """The log of each host. A crashed host has the log that it had at its crash."""
         self.paused: set[ReplicaId] = set()
         self.cut: set[frozenset[ReplicaId]] = set()
         """The ends of links that are cut, in one direction or in both."""
@@ -65,16 +65,18 @@ class Scene:
             self.paused.discard(host)
             return {}
         self.states[host] = state
-        log = self.logs[host] = self.logs[host] if before else {}
-        opened = (
-            {each.instance: log.pop(each.instance) for each in before.accepted} if before else {}
-        )
+        if before is None:  # The host has started or restarted.
+            self.logs[host] = {}
+        log = self.logs[host]
+        accepted_before = () if before is None else before.accepted
+        opened = {entry.instance: log.pop(entry.instance) for entry in accepted_before}
         for instance, view, _, value in state.accepted:
             log[instance] = Cell(view, str(value))
         for instance, view, value in state.learned:
             log[instance] = Cell(view, str(value), is_learned=True)
-        learned = [each.instance for each in state.learned]
-        for instance in learned + [each.instance for each in state.accepted]:
+        learned = [entry.instance for entry in state.learned]
+        accepted = [entry.instance for entry in state.accepted]
+        for instance in learned + accepted:
             self._count(host, instance, log[instance])
         if state.promises:
             self.votes[host, state.view] = host
@@ -89,11 +91,15 @@ class Scene:
         if self.counts_votes and cell.view is not None and is_current:
             self._acceptors[instance, cell.view, cell.value] |= 1 << host
             is_chosen |= self.quorums.can_decide(self._acceptors[instance, cell.view, cell.value])
-        if is_chosen:
+        if not is_chosen:
+            return
+        self.chosen[instance] = self.now, cell
+        if self.is_raft:  # A committed entry commits all before it.
             log = self.logs[host]
-            while instance in log and instance not in self.chosen:
-                self.chosen[instance] = self.now, log[instance]
-                instance -= self.is_raft  # A committed entry commits all before it.
+            earlier = instance - 1
+            while earlier in log and earlier not in self.chosen:
+                self.chosen[earlier] = self.now, log[earlier]
+                earlier -= 1
 
     # --- Hosts ---
 
@@ -122,12 +128,12 @@ class Scene:
 
     def reaches(self, host: ReplicaId) -> list[ReplicaId]:
         """Return the running hosts to which a host has a link, and itself."""
-        return [each for each in self.running if frozenset({host, each}) not in self.cut]
+        return [other for other in self.running if frozenset({host, other}) not in self.cut]
 
     def voters(self, leader: ReplicaId) -> list[ReplicaId]:
         """Return the hosts that a leader reaches, and that have promised no higher view."""
         view = self.states[leader].view
-        return [each for each in self.reaches(leader) if self.states[each].view <= view]
+        return [host for host in self.reaches(leader) if self.states[host].view <= view]
 
     def can_decide(self, hosts: Iterable[ReplicaId]) -> bool:
         """Return whether these hosts are a quorum of phase 2."""
@@ -136,15 +142,17 @@ class Scene:
     def can_elect(self) -> bool:
         """Return whether any running host reaches a quorum of each phase."""
         reached = [bits(self.reaches(host)) for host in self.running]
-        return any(self.quorums.can_promise(at) and self.quorums.can_decide(at) for at in reached)
+        return any(
+            self.quorums.can_promise(hosts) and self.quorums.can_decide(hosts) for hosts in reached
+        )
 
     def partitions(self) -> list[set[ReplicaId]]:
         """Return the groups of running hosts that no link joins, the largest first."""
         groups: list[set[ReplicaId]] = []
         for host in self.running:
-            near = [each for each in groups if not each.isdisjoint(self.reaches(host))]
-            groups = [each for each in groups if each not in near]
-            groups.append({host}.union(*near))
+            joined = [group for group in groups if not group.isdisjoint(self.reaches(host))]
+            groups = [group for group in groups if group not in joined]
+            groups.append({host}.union(*joined))
         return sorted(groups, key=len, reverse=True)
 
     # --- Logs ---
@@ -152,14 +160,23 @@ class Scene:
     def last_entry(self, host: ReplicaId) -> tuple[View, Instance]:
         """Return the term and the index of a host's last entry. Raft compares logs by these."""
         log = self.logs[host]
-        index = max(
-            log, default=self.states[host].first_undecided - 1 if host in self.states else 0
-        )
-        return (log[index].view or 0) if log else 0, index
+        if log:
+            index = max(log)
+            return log[index].view or 0, index
+        if host in self.states:
+            return 0, self.states[host].first_undecided - 1
+        return 0, 0
+
+    def is_same_entry(self, one: Cell, other: Cell) -> bool:
+        """Return whether two cells of an instance agree: by term in Raft, and else by value."""
+        if self.is_raft:
+            return one.view == other.view
+        return one.value == other.value
 
     def has_learned(self, host: ReplicaId, instance: Instance) -> bool:
         """Return whether a host is up and knows the decision of an instance."""
-        state, cell = self.states.get(host), self.logs[host].get(instance)
+        state = self.states.get(host)
+        cell = self.logs[host].get(instance)
         is_learned = cell is not None and cell.is_learned
         return state is not None and (is_learned or instance < state.first_undecided)
 
@@ -174,4 +191,10 @@ class Scene:
 
     def holders(self, instance: Instance, cell: Cell) -> list[ReplicaId]:
         """Return the hosts, crashed or not, that have this value with this view in an instance."""
-        return [host for host, log in self.logs.items() if log.get(instance, ())[:2] == cell[:2]]
+        return [
+            host
+            for host, log in self.logs.items()
+            if instance in log
+            and log[instance].view == cell.view
+            and log[instance].value == cell.value
+        ]

@@ -148,7 +148,8 @@ def write(template: str, fields: Mapping[str, Any]) -> str:
     words = {name: "a no-op" if field == NO_OP_NAME else field for name, field in fields.items()}
     words |= {name: named(fields[name]) for name in fields.keys() & {"hosts", "others"}}
     is_plural = len(fields.get("hosts", ())) > 1
-    text = re.sub(r"\[(.*?)\|(.*?)\]", lambda forms: forms[1 + is_plural], template).format(**words)
+    form = r"\g<many>" if is_plural else r"\g<one>"
+    text = re.sub(r"\[(?P<one>.*?)\|(?P<many>.*?)\]", form, template).format(**words)
     return text[0].upper() + text[1:]
 
 

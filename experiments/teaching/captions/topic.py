@@ -36,26 +36,28 @@ class Topic:
     """Makes claims about one subject, in the words of the protocol's paper."""
 
     def __init__(self, scene: Scene) -> None:
-        self.scene, self.play = scene, scene.play
+        self.scene = scene
+        self.play = scene.play
         self.templates = sentences.RAFT if scene.is_raft else sentences.PAXOS
         self._told: set[tuple[object, ...]] = set()
 
     def say(self, key: str, **fields: object) -> str:
-        """Return one of `sentences`."""
+        """Return the sentence with a key in `templates`, with its fields filled in."""
         return sentences.write(self.templates[key], fields)
 
     def claim(self, key: str, holds: Callable[[], object], **fields: object) -> Claim:
-        """Return one of `sentences`, to be shown while it holds."""
+        """Return a claim whose sentence has a key in `templates`. It is shown while it `holds`."""
         return Claim(self.say(key, **fields), holds)
 
     def chosen(self, instance: Instance) -> Claim:
-        """Return that a quorum has accepted a value, and that no host knows."""
-        scene, (view, value, _) = self.scene, self.scene.chosen[instance][1]
-        chosen = self.say("chosen", value=value, instance=instance, view=view)
+        """Return the claim that a quorum has accepted a value, and that no host knows it yet."""
+        scene = self.scene
+        _, cell = scene.chosen[instance]
+        chosen = self.say("chosen", value=cell.value, instance=instance, view=cell.view)
         return Claim(f"{chosen} {self.say('unlearned')}", lambda: not scene.is_learned(instance))
 
     def once(self, *what: object) -> bool:
-        """Return whether something is told for the first time."""
+        """Return whether something is told for the first time, and remember that it was."""
         is_new = what not in self._told
         self._told.add(what)
         return is_new

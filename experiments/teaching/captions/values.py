@@ -10,7 +10,7 @@ from experiments.teaching.message_contents import NO_OP_NAME
 
 
 class Values(Topic):
-    """The logs of all hosts."""
+    """Makes claims about the values in the logs of all hosts."""
 
     def __init__(self, scene: Scene) -> None:
         super().__init__(scene)
@@ -21,7 +21,7 @@ class Values(Topic):
         self._gap: Instance | None = None
 
     def proposed(self, host: ReplicaId, opened: Mapping[Instance, Cell]) -> Iterator[Claim]:
-        """Describe the first instance that a leader has opened beyond those that it had."""
+        """Describe a leader's first new proposal. `opened` has the instances that it had before."""
         scene = self.scene
         for instance, view, _, value in scene.states[host].accepted:
             if instance not in opened:
@@ -50,26 +50,30 @@ class Values(Topic):
 
     def progress(self) -> Iterator[Claim]:
         """Describe how far the followed values have come."""
-        scene, leader = self.scene, self.scene.leader
+        scene = self.scene
+        leader = scene.leader
         for instance in sorted(self.followed & scene.chosen.keys()):
-            at, cell = scene.chosen[instance]
+            chosen_ms, cell = scene.chosen[instance]
             if leader is not None and scene.has_learned(leader, instance):
                 self.followed.remove(instance)
                 value = scene.logs[leader].get(instance, cell).value
                 fields = {"host": leader, "value": value, "instance": instance}
                 yield self.claim("learned", partial(scene.has_learned, leader, instance), **fields)
-            elif at == scene.now and cell.view == scene.view(leader or 0):
+            elif chosen_ms == scene.now and cell.view == scene.view(leader or 0):
                 yield self.chosen(instance)
         if scene.is_raft and scene.counts_votes and leader is not None:
             yield from self._uncommitted(leader)
-        if (gap := self._gap) is not None and gap in scene.chosen and scene.is_learned(gap):
+        gap = self._gap
+        if gap is not None and gap in scene.chosen and scene.is_learned(gap):
             self._gap = None
-            fields = {"host": self._owner(gap), "value": scene.chosen[gap][1].value}
+            _, cell = scene.chosen[gap]
+            fields = {"host": self._owner(gap), "value": cell.value}
             yield self.claim("gap_closed", partial(scene.is_learned, gap), instance=gap, **fields)
 
     def _uncommitted(self, leader: ReplicaId) -> Iterator[Claim]:
         """Describe an entry of an older term that a majority stores, as in figure 8 of Raft."""
-        scene, state = self.scene, self.scene.states[leader]
+        scene = self.scene
+        state = scene.states[leader]
         if not state.accepted or state.accepted[0].view == state.view:
             return
         instance, view, _, value = state.accepted[0]
@@ -86,13 +90,14 @@ class Values(Topic):
         self, change: tuple[Instance, Cell, Cell], hosts: set[ReplicaId]
     ) -> Iterator[Claim]:
         """Describe that hosts give up a value that was never chosen."""
-        scene, (instance, old, new) = self.scene, change
+        scene = self.scene
+        instance, old, new = change
         _, chosen = scene.chosen.get(instance, (0.0, new))
-        was_chosen = chosen.view == old.view if scene.is_raft else chosen.value == old.value
+        was_chosen = scene.is_same_entry(chosen, old)
         if scene.counts_votes and old.view is not None and not was_chosen:
             yield self.claim(
                 "replaced",
-                lambda: hosts <= {*scene.holders(instance, new)},
+                lambda: hosts <= set(scene.holders(instance, new)),
                 hosts=hosts,
                 instance=instance,
                 old=old.value,
@@ -111,29 +116,35 @@ class Values(Topic):
                     self.followed.discard(instance)
                     fields = {"instance": instance, "value": value, "old": old.value}
                     yield self.claim("disagreement", holds, host=host, other=other, **fields)
-            is_own = value == NO_OP_NAME and view is None and self._owner(instance) == host
-            others = [each for each in scene.hosts if each != host]
-            is_alone = is_own and not any(instance in scene.logs[each] for each in others)
-            if is_alone and self.once("skipped"):
+            is_skipped = value == NO_OP_NAME and view is None and self._owner(instance) == host
+            if is_skipped and not self._others_have(instance, host) and self.once("skipped"):
                 yield self.claim("skipped", holds, host=host, instance=instance)
 
+    def _others_have(self, instance: Instance, host: ReplicaId) -> bool:
+        return any(instance in log for other, log in self.scene.logs.items() if other != host)
+
     def gap(self) -> str:
-        """Return that all wait for the instance of a host that has failed, if that is so."""
+        """Return the sentence that all wait for an instance of a failed host, if that is so."""
         scene = self.scene
         if not self.play["owners"] or not scene.running:
             return ""
-        side, *_ = scene.partitions()
-        instance = max(scene.states[host].first_undecided for host in side)
+        largest_side, *_ = scene.partitions()
+        instance = max(scene.states[host].first_undecided for host in largest_side)
         owner = self._owner(instance)
-        if owner is None or owner in side or max(scene.chosen, default=-1) <= instance:
+        if owner is None or owner in largest_side or max(scene.chosen, default=-1) <= instance:
             return ""
-        if any(scene.has_learned(host, instance) for host in side):
+        if any(scene.has_learned(host, instance) for host in largest_side):
             return ""
         self._gap = instance
-        cut_off = "paused" if owner in scene.paused else "partitioned"
-        fault = cut_off if owner in scene.states else "down"
+        if owner not in scene.states:
+            fault = "down"
+        elif owner in scene.paused:
+            fault = "paused"
+        else:
+            fault = "partitioned"
         return self.say("gap", instance=instance, host=owner, fault=fault)
 
     def _owner(self, instance: Instance) -> ReplicaId | None:
-        owners, place = self.play["owners"], instance - self.play["first_instance"]
+        owners = self.play["owners"]
+        place = instance - self.play["first_instance"]
         return owners[place] if 0 <= place < len(owners) else None

@@ -30,15 +30,15 @@ class Exercise(NamedTuple):
     @property
     def title(self) -> str:
         """The first line of the file, without its full stop."""
-        return self._text[0].rstrip(".")
+        return self._paragraphs[0].rstrip(".")
 
     @property
     def task(self) -> str:
         """What to do, in paragraphs."""
-        return "\n\n".join(" ".join(each.split()) for each in self._text[1:])
+        return "\n\n".join(" ".join(paragraph.split()) for paragraph in self._paragraphs[1:])
 
     @property
-    def _text(self) -> list[str]:
+    def _paragraphs(self) -> list[str]:
         return (ast.get_docstring(ast.parse(self.source)) or "").split("\n\n")
 
 
@@ -142,7 +142,10 @@ def find_exercise(source: str, name: str = "") -> Exercise | None:
 
     Its name is that of the file, or else a string in the text, or else a part of the file's name.
     """
-    by_name = {each.name: each for each in EXERCISES}
+    by_name = {exercise.name: exercise for exercise in EXERCISES}
     strings = re.findall(r"""["'](\w+)["']""", source)
-    parts = [each for each in by_name if each in name]
-    return next((by_name[each] for each in (name, *strings, *parts) if each in by_name), None)
+    parts_of_name = [known for known in by_name if known in name]
+    for candidate in (name, *strings, *parts_of_name):
+        if candidate in by_name:
+            return by_name[candidate]
+    return None

@@ -1,12 +1,13 @@
 """Finds two quorums of a test case that have no replica in common, and what comes of it."""
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from actors.protocols.messages import Accept, PrepareOk, Propose
 from actors.protocols.types import Instance, ReplicaId, View
-from experiments.teaching.exercises.replay import Change, Delivery, Finding, Replay
+from actors.simulation.recording import ReplicaState
+from experiments.teaching.exercises.replay import Delivery, Finding, Replay
 
 
 class Quorum(NamedTuple):
@@ -47,13 +48,14 @@ class DisjointQuorums(NamedTuple):
 def find_disjoint_quorums(replay: Replay) -> DisjointQuorums | None:
     """Return the first pair that loses a chosen batch, or else the first that might."""
     proposed = {
-        (each.message.view, each.message.instance): each.message.value
-        for each in replay.deliveries
-        if isinstance(each.message, Propose)
+        (delivery.message.view, delivery.message.instance): delivery.message.value
+        for delivery in replay.deliveries
+        if isinstance(delivery.message, Propose)
     }
-    quorums = [*_quorums(replay)]
+    quorums = list(_quorums(replay))
+    of_phase_1 = [quorum for quorum in quorums if quorum.instance is None]
     pairs = []
-    for promisers in (each for each in quorums if each.instance is None):
+    for promisers in of_phase_1:
         for voters in quorums:
             if voters.instance is None or voters.view >= promisers.view:
                 continue
@@ -66,19 +68,24 @@ def find_disjoint_quorums(replay: Replay) -> DisjointQuorums | None:
 
 
 def _quorums(replay: Replay) -> Iterator[Quorum]:
+    """Yield the quorum of each election, and of each instance that a leader has decided."""
     answers: defaultdict[tuple[View, Instance | None], list[Delivery]] = defaultdict(list)
-    for each in replay.deliveries:
-        if isinstance(each.message, Accept | PrepareOk) and not each.is_lost:
-            answers[each.message.view, getattr(each.message, "instance", None)].append(each)
-    before: dict[ReplicaId, Change] = {}
-    for change in replay.changes:
-        at_s, host, state = change
-        last, before[host] = before.get(host, change).state, change
+    for delivery in replay.deliveries:
+        message = delivery.message
+        if isinstance(message, Accept | PrepareOk) and not delivery.is_lost:
+            answers[message.view, getattr(message, "instance", None)].append(delivery)
+    last_states: dict[ReplicaId, ReplicaState] = {}
+    for at_s, host, state in replay.changes:
+        before = last_states.get(host, state)
+        last_states[host] = state
         if not state.is_leader:
             continue
-        is_elected = not last.is_leader or last.view != state.view
-        for instance in (
-            [None] if is_elected else range(last.first_undecided, state.first_undecided)
-        ):
-            senders = {each.sender for each in answers[state.view, instance] if each.at_s <= at_s}
-            yield Quorum(at_s, host, state.view, instance, frozenset({host, *senders}))
+        instances: Sequence[Instance | None]
+        if before.is_leader and before.view == state.view:
+            instances = range(before.first_undecided, state.first_undecided)
+        else:
+            instances = [None]  # It has just been elected.
+        for instance in instances:
+            arrived = [answer for answer in answers[state.view, instance] if answer.at_s <= at_s]
+            members = frozenset({host, *(answer.sender for answer in arrived)})
+            yield Quorum(at_s, host, state.view, instance, members)

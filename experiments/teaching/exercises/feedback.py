@@ -12,7 +12,7 @@ from experiments.teaching.exercises.disjoint_quorums import find_disjoint_quorum
 from experiments.teaching.exercises.replay import Finding, Replay
 from experiments.teaching.exercises.stalls import stalled_batch, stalled_view
 
-_WORDS = (
+_EXPLANATIONS = (
     (r"error: .*\bMemoryError\b.*", "the code needs too much memory"),
     (r"error: .*?(\w+Error\b.*) \(.*", r"\1"),
     (
@@ -48,35 +48,46 @@ class Feedback(NamedTuple):
 def explain(exercise: Exercise, case: Case, outcome: Outcome, later: Iterable[Case]) -> Feedback:
     """Return the feedback on a failed case. One of the `later` cases may show its cause better."""
     worst = severity(outcome.problems[0])
-    if worst is Severity.LIVENESS and (feedback := _stall(exercise, case, len(outcome.faults))):
+    if worst is Severity.LIVENESS and (
+        feedback := _explain_stall(exercise, case, len(outcome.faults))
+    ):
         return feedback
     if worst is Severity.SAFETY and "is_quorum" in exercise.methods:
-        alike = [each for each in later if each.replicas == case.replicas]
-        if feedback := _disjoint_quorums([case, *alike]):
+        alike = [other for other in later if other.replicas == case.replicas]
+        if feedback := _explain_by_quorums([case, *alike]):
             return feedback
     case, outcome = minimize(case, outcome)
     problem = _cause(outcome.problems, case.protocol)
-    pattern, words = next(each for each in _WORDS if re.fullmatch(each[0], problem))
     proof = proof_of(problem)
-    finding = Finding(re.sub(pattern, words, problem), proof[-1].at_s if proof else None)
+    finding = Finding(_for_students(problem), proof[-1].at_s if proof else None)
     return Feedback(case, finding, _line(problem, case.protocol))
 
 
-def _stall(exercise: Exercise, case: Case, faults: int) -> Feedback | None:
+def _for_students(problem: str) -> str:
+    """Return a violation that a checker reports in the terms of the exercises."""
+    return next(
+        re.sub(pattern, explanation, problem)
+        for pattern, explanation in _EXPLANATIONS
+        if re.fullmatch(pattern, problem)
+    )
+
+
+def _explain_stall(exercise: Exercise, case: Case, faults: int) -> Feedback | None:
     """Explain a stall, without faults if it needs none. Minimizing it further would take long."""
     # The exercises that replace a method run Paxos. The others have a fixed leader.
     find = stalled_view if exercise.methods else stalled_batch
-    for each in (case._replace(skipped_faults=frozenset(range(faults))), case):
-        replay = Replay.of(each)
+    without_faults = case._replace(skipped_faults=frozenset(range(faults)))
+    for variant in (without_faults, case):
+        replay = Replay.of(variant)
         if replay.problems and (finding := find(replay)):
-            return Feedback(each, finding)
+            return Feedback(variant, finding)
     return None
 
 
 def _cause(problems: Sequence[str], protocol: str) -> str:
     """Return the violation that explains most: an error in the file, or the first wrong step."""
-    errors = (each for each in problems if _line(each, protocol))
-    steps = (each for each in problems if each.startswith("specification"))
+    errors = (problem for problem in problems if _line(problem, protocol))
+    steps = (problem for problem in problems if problem.startswith("specification"))
     return next(errors, None) or next(steps, problems[0])
 
 
@@ -85,7 +96,7 @@ def _line(problem: str, protocol: str) -> int | None:
     return int(place[1]) if place else None
 
 
-def _disjoint_quorums(cases: Sequence[Case]) -> Feedback | None:
+def _explain_by_quorums(cases: Sequence[Case]) -> Feedback | None:
     """Search for two quorums that lose a chosen batch, or else for two that might."""
     harmless = None
     for case in cases:

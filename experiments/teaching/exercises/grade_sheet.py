@@ -32,4 +32,7 @@ def as_csv(verdicts: Mapping[HandIn, Verdict]) -> bytes:
 
 def _as_text(cell: str) -> str:
     line = visible(cell).replace("\n", " ")
-    return f"'{line}" if _CONVERTED.fullmatch(line) else _FORMULA.sub(r"\1'", line)
+    # An apostrophe makes a spreadsheet take what follows as text.
+    if _CONVERTED.fullmatch(line):
+        return f"'{line}"
+    return _FORMULA.sub(r"\1'", line)

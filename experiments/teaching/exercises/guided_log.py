@@ -63,8 +63,10 @@ class GuidedPaxos(Paxos):
             super().try_become_leader(now)
             return
         undecided = self._log.first_undecided
-        due = [each for each in self._answers if each[1].undecided <= undecided]
-        self._answers = tuple(each for each in self._answers if each not in due)
+        due = [
+            (sender, promise) for sender, promise in self._answers if promise.undecided <= undecided
+        ]
+        self._answers = tuple(answer for answer in self._answers if answer not in due)
         for sender, promise in due:
             accepted = _as_batches(promise.accepted)
             self._replica.on_promise(NodeId("replica", sender), promise.view, accepted)
@@ -86,9 +88,9 @@ class GuidedPaxos(Paxos):
         undecided = self._log.first_undecided
         answers = [
             self._log.accepted_from(undecided),
-            *(each.accepted for each in promises.values()),
+            *(promise.accepted for promise in promises.values()),
         ]
-        chosen = self._replica.choose([_as_batches(each) for each in answers if each])
+        chosen = self._replica.choose([_as_batches(accepted) for accepted in answers if accepted])
         return {
             instance: messages.Accepted(instance, self.view, value)
             for instance, value in chosen.items()
@@ -150,7 +152,7 @@ class GuidedQuorums(Majority):
     is_quorum: Callable[[int], bool]
 
     def can_promise(self, replicas: int) -> bool:
-        """Return whether they are enough."""
+        """Return whether some replicas, given as a bit for each, are a quorum."""
         return bool(self.is_quorum(replicas.bit_count()))
 
     can_decide = can_promise
@@ -175,13 +177,14 @@ class GuidedLog(ReplicatedLog):
 
 
 def _as_batches(accepted: Iterable[messages.Accepted]) -> Batches:
-    return {each.instance: (each.view, each.value) for each in accepted}
+    return {entry.instance: (entry.view, entry.value) for entry in accepted}
 
 
 def merge(guided: GuidedPaxos, promises: Iterable[Batches]) -> dict[Instance, bytes]:
     """Return what JPaxos would propose again after these promises."""
-    answers = {
-        number: PrepareOk(0, 0, [messages.Accepted(i, *each) for i, each in batches.items()], [])
-        for number, batches in enumerate(promises)
-    }
-    return {i: each.value for i, each in Paxos._merge_accepted(guided, answers).items()}
+    answers = {}
+    for sender, batches in enumerate(promises):
+        accepted = [messages.Accepted(instance, *vote) for instance, vote in batches.items()]
+        answers[sender] = PrepareOk(0, 0, accepted, [])
+    merged = Paxos._merge_accepted(guided, answers)
+    return {instance: entry.value for instance, entry in merged.items()}

@@ -38,7 +38,10 @@ _PLATFORMS = (_MOODLE, _BLACKBOARD, _CANVAS_QUIZ, _CANVAS_ANONYMOUS, _CANVAS)
 
 _NO_WORK = {"__MACOSX", "__pycache__", "__init__.py", "site-packages", "venv"}
 _UNREADABLE = (OSError, EOFError, ValueError, RuntimeError, zipfile.BadZipFile, zlib.error)
-_IS_ENCRYPTED, _HAS_UTF_8_NAME = 0x1, 0x800  # Flags of an entry of a zip file.
+
+# Flags of an entry of a zip file.
+_IS_ENCRYPTED = 0x1
+_HAS_UTF_8_NAME = 0x800
 
 
 class HandIn(NamedTuple):
@@ -51,6 +54,8 @@ class HandIn(NamedTuple):
     student: str = ""
     """As the learning platform or the folder names them; empty if neither does."""
     student_id: str = ""
+    may_be_solution: bool = True
+    """False for what is surely no student's Python file, such as a PDF or an empty folder."""
 
     @property
     def stem(self) -> str:
@@ -70,40 +75,43 @@ def collect(
 
     Raises InputError if a path does not exist or cannot be opened, or if there is nothing to judge.
     """
-    files = dict.fromkeys(each for path in paths for each in _in_argument(path))
-    found = [*_with_students([*files])]
+    distinct = dict.fromkeys(file for path in paths for file in _in_argument(path))
+    files = list(_with_students(list(distinct)))
     by_student: dict[tuple[str, str], list[HandIn]] = {}
-    for each in found:
-        by_student.setdefault((each.student, each.student_id), []).append(each)
-    hand_ins = [each for own in by_student.values() for each in _to_judge(own, exercise)]
+    for file in files:
+        by_student.setdefault((file.student, file.student_id), []).append(file)
+    hand_ins = [file for own in by_student.values() for file in _to_judge(own, exercise)]
     if not hand_ins:
         wanted = f"file for {exercise.name}" if exercise else "Python file"
         raise InputError(
             f"{paths[0]}: has no {wanted}; give solutions, or their folder or zip file"
         )
-    judged = {each for each in hand_ins if each.problem != _NOT_PYTHON}
-    return hand_ins, [each.path for each in found if each not in judged]
+    judged = {hand_in for hand_in in hand_ins if hand_in.may_be_solution}
+    return hand_ins, [file.path for file in files if file not in judged]
 
 
 # --- Reading ------------------------------------------------------------------------------------
 
-_NOT_PYTHON = "no Python file (.py) was handed in"
 _NOTHING = "(empty)"
 """Stands for the files of an empty folder, so that its student gets a row."""
 
 _Opener = Callable[[], IO[bytes]]
 
 
+def _no_solution(path: str) -> HandIn:
+    return HandIn(path, problem="no Python file (.py) was handed in", may_be_solution=False)
+
+
 def _in_argument(path: Path) -> list[HandIn]:
     if path.is_dir():
-        return [*_in_folder(path)]
+        return list(_in_folder(path))
     if not path.is_file():
         raise InputError(f"{path}: no such file or folder")
     if path.suffix.lower() != ".zip":
         return [_read(str(path), _opener(path), FILE_BYTES_MAX)]
     try:
         with zipfile.ZipFile(path) as archive:
-            return [each for entry in _entries(str(path), archive) for each in _in_file(*entry)]
+            return [file for entry in _entries(str(path), archive) for file in _in_file(*entry)]
     except _UNREADABLE as error:
         raise InputError(f"{path}: {_reason(error)}; download it again, or unpack it") from error
 
@@ -115,10 +123,10 @@ def _in_folder(folder: Path) -> Iterator[HandIn]:
         yield HandIn(str(folder), problem=f"the folder cannot be read: {_reason(error)}")
         return
     if not paths:
-        yield HandIn(str(folder / _NOTHING), problem=_NOT_PYTHON)
+        yield _no_solution(str(folder / _NOTHING))
     for path in paths:
         if not _is_work(path.name) or not (path.is_symlink() or path.is_dir() or path.is_file()):
-            yield HandIn(str(path), problem=_NOT_PYTHON)
+            yield _no_solution(str(path))
         elif path.is_symlink():  # It may lead to a file of the lecturer, or of another student.
             yield HandIn(str(path), problem="it is a link, not a file")
         elif path.is_dir():
@@ -134,39 +142,45 @@ def _opener(path: Path) -> _Opener:
 def _in_file(path: str, opener: _Opener) -> list[HandIn]:
     """Return a file, or the files in it if it is a student's own zip file."""
     if not (path.lower().endswith(".zip") and _is_work(basename(path))):
-        return [_if_python(path, opener)]
+        return [_read_if_python(path, opener)]
     upload = _read(path, opener, UPLOAD_BYTES_MAX)
     if upload.problem:
         return [upload]
-    found, left_bytes = [], UPLOAD_BYTES_MAX
+    found = []
+    left_bytes = UPLOAD_BYTES_MAX
     try:
         with zipfile.ZipFile(io.BytesIO(upload.content)) as archive:
             for entry in _entries(path, archive):
-                found.append(_if_python(*entry))
+                file = _read_if_python(*entry)
+                found.append(file)
                 # A file that is refused has been unpacked up to its limit.
-                is_refused = found[-1].problem not in ("", _NOT_PYTHON)
-                left_bytes -= FILE_BYTES_MAX if is_refused else len(found[-1].content)
+                is_refused = file.may_be_solution and bool(file.problem)
+                left_bytes -= FILE_BYTES_MAX if is_refused else len(file.content)
                 if left_bytes < 0:
                     return [HandIn(path, problem=_too_large(UPLOAD_BYTES_MAX))]
     except _UNREADABLE as error:
         return [HandIn(path, problem=f"the zip file cannot be read: {_reason(error)}")]
-    return found or [HandIn(path, problem=_NOT_PYTHON)]
+    return found or [_no_solution(path)]
 
 
 def _entries(path: str, archive: zipfile.ZipFile) -> Iterator[tuple[str, _Opener]]:
+    """Yield the path of each file and each empty folder in an archive, and how to open it."""
     entries = []
     for entry in sorted(archive.infolist(), key=lambda entry: entry.filename):
         name = _name_of(entry).replace("\\", "/")
         parts = tuple(part for part in name.split("/") if part not in ("", ".", ".."))
         if skipped := next((part for part in parts if not _is_work(part)), None):
-            entries.append((parts[: parts.index(skipped) + 1], False, entry))  # For all below it.
+            # A skipped folder, such as venv, stands as one file for all that it contains.
+            entries.append((parts[: parts.index(skipped) + 1], False, entry))
         elif parts:
             entries.append((parts, name.endswith("/"), entry))
     in_order = sorted({parts for parts, _, _ in entries})  # A folder is followed by its content.
     parents = {one for one, following in pairwise(in_order) if following[: len(one)] == one}
     for parts, is_folder, entry in entries:
-        if not (is_folder and parts in parents):
-            yield "/".join([path, *parts, *[_NOTHING] * is_folder]), partial(_open, archive, entry)
+        if not is_folder:
+            yield "/".join([path, *parts]), partial(_open, archive, entry)
+        elif parts not in parents:
+            yield "/".join([path, *parts, _NOTHING]), partial(_open, archive, entry)
 
 
 def _name_of(entry: zipfile.ZipInfo) -> str:
@@ -188,11 +202,11 @@ def _open(archive: zipfile.ZipFile, entry: zipfile.ZipInfo) -> IO[bytes]:
     return archive.open(entry)
 
 
-def _if_python(path: str, opener: _Opener) -> HandIn:
+def _read_if_python(path: str, opener: _Opener) -> HandIn:
     is_python = path.lower().endswith((".py", ".py.txt"))  # Windows hides the second suffix.
     if is_python and _is_work(basename(path)):
         return _read(path, opener, FILE_BYTES_MAX)
-    return HandIn(path, problem=_NOT_PYTHON)
+    return _no_solution(path)
 
 
 def _read(path: str, opener: _Opener, bytes_max: int) -> HandIn:
@@ -207,6 +221,7 @@ def _read(path: str, opener: _Opener, bytes_max: int) -> HandIn:
 
 
 def _is_work(name: str) -> bool:
+    """Return whether a file or folder may be a student's work, and not a tool's by-product."""
     return name not in _NO_WORK and not name.startswith(".")
 
 
@@ -223,21 +238,26 @@ def _reason(error: Exception) -> str:
 
 def _with_students(files: Sequence[HandIn]) -> Iterator[HandIn]:
     """Name the students by one layout for all files: that of a platform, or a folder for each."""
-    paths = [_printable(os.path.abspath(each.path)) for each in files]
-    work = [path for path, each in zip(paths, files, strict=True) if each.problem != _NOT_PYTHON]
-    students = _by_platform(paths, work) or _by_folder(paths, work)
-    for each, path in zip(files, paths, strict=True):
+    paths = [_printable(os.path.abspath(file.path)) for file in files]
+    solutions = [path for path, file in zip(paths, files, strict=True) if file.may_be_solution]
+    students = _by_platform(paths, solutions) or _by_folder(paths, solutions)
+    for file, path in zip(files, paths, strict=True):
         student, student_id = students.get(path, ("", ""))
-        yield each._replace(path=_printable(each.path), student=student, student_id=student_id)
+        yield file._replace(path=_printable(file.path), student=student, student_id=student_id)
 
 
-def _by_platform(paths: Sequence[str], work: Sequence[str]) -> dict[str, tuple[str, str]]:
-    """Return names and ids by path, if a platform names more students than it leaves folders."""
+def _by_platform(paths: Sequence[str], solutions: Sequence[str]) -> dict[str, tuple[str, str]]:
+    """Return the student and the id of each path as a learning platform names them, or nothing.
+
+    A platform fits if it names more students than there are folders with solutions that it misses.
+    """
     # What all paths share belongs to the course, unless only one student has handed in.
-    for platform, start in product(_PLATFORMS, (len(os.path.commonpath(paths or ["/"])), 0)):
+    shared_length = len(os.path.commonpath(paths or ["/"]))
+    for platform, start in product(_PLATFORMS, (shared_length, 0)):
         found = {path: match for path in paths if (match := platform.search(path, start))}
         students = {path: (match["student"], match["id"]) for path, match in found.items()}
-        fits = len({*students.values()}) > len({*map(dirname, set(work) - set(found))})
+        missed_folders = {dirname(path) for path in solutions if path not in found}
+        fits = len(set(students.values())) > len(missed_folders)
         if not fits or (platform is _CANVAS and not _is_canvas(found)):
             continue
         if platform is _BLACKBOARD:  # The assignment's title comes first; both may contain "_".
@@ -256,21 +276,26 @@ def _is_canvas(found: Mapping[str, re.Match[str]]) -> bool:
     return is_only_upload or len({match["student"] for match in found.values()}) > len(folders)
 
 
-def _by_folder(paths: Sequence[str], work: Sequence[str]) -> dict[str, tuple[str, str]]:
+def _by_folder(paths: Sequence[str], solutions: Sequence[str]) -> dict[str, tuple[str, str]]:
     """Name students after the folders or zip files at which their Python files branch."""
     files = [path for path in paths if basename(path) != _NOTHING]
-    branches = _deepest_folders(work if len(_deepest_folders(work)) > 1 else files) or {"/"}
-    course = os.path.commonpath([*branches])
-    if sum(not path.startswith(f"{course}/") for path in work) >= len(branches):  # One student's.
-        course = os.path.commonpath([course, *map(dirname, work)])
+    branches = _deepest_folders(solutions)
+    if len(branches) <= 1:  # The other files may show who else has handed in.
+        branches = _deepest_folders(files) or {"/"}
+    course = os.path.commonpath(list(branches))
+    outside = [path for path in solutions if not path.startswith(f"{course}/")]
+    if len(outside) >= len(branches):  # Then that folder is only one student's.
+        course = os.path.commonpath([course, *map(dirname, solutions)])
     layout = re.compile(rf"{re.escape(course.rstrip('/'))}/([^/]+?)(\.zip$|(\.zip)?/)")
-    counted = files if branches == {course} else paths  # An empty folder, only beside others.
+    # An empty folder stands for a student only if other students have folders, too.
+    counted = files if branches == {course} else paths
     return {path: (match[1], "") for path in counted if (match := layout.match(path))}
 
 
 def _deepest_folders(paths: Sequence[str]) -> set[str]:
-    folders = {*map(dirname, paths)}
-    return folders - {str(above) for each in folders for above in PurePosixPath(each).parents}
+    """Return the folders of some files, without those that contain another of these folders."""
+    folders = {dirname(path) for path in paths}
+    return folders - {str(above) for folder in folders for above in PurePosixPath(folder).parents}
 
 
 def _printable(path: str) -> str:
@@ -280,13 +305,16 @@ def _printable(path: str) -> str:
 
 def _to_judge(files: Sequence[HandIn], exercise: Exercise | None) -> list[HandIn]:
     """Return which files of one student get a row. Files without a student come together."""
-    wanted = [each for each in files if each.problem != _NOT_PYTHON]
-    if not files[0].student:
-        return [each for each in wanted if exercise is None or each.exercise in (exercise, None)]
-    if not wanted:
-        return [files[0]]
+    solutions = [file for file in files if file.may_be_solution]
+    has_student = bool(files[0].student)
+    if has_student and not solutions:
+        return [files[0]]  # Its row says that no Python file was handed in.
     if exercise is None:
-        return wanted
-    named = [each for each in wanted if each.exercise == exercise]
-    missing = wanted[0]._replace(problem=f"no file for {exercise.name} was handed in")
-    return named or [each for each in wanted if each.exercise is None] or [missing]
+        return solutions
+    if not has_student:
+        return [file for file in solutions if file.exercise in (exercise, None)]
+    if for_exercise := [file for file in solutions if file.exercise == exercise]:
+        return for_exercise
+    if for_unknown_exercise := [file for file in solutions if file.exercise is None]:
+        return for_unknown_exercise
+    return [solutions[0]._replace(problem=f"no file for {exercise.name} was handed in")]

@@ -111,12 +111,15 @@ def _overload(recording: Recording) -> str:
     """Return which host sends too much to the others, or nothing."""
     sent: Counter[ReplicaId] = Counter()
     hosts = set()
-    for each in recording.messages:
-        if each.sender.role == each.receiver.role == "replica":
-            sent[each.sender.number] += each.size
-            hosts |= {each.sender.number, each.receiver.number}
-    once = sum(sent.values()) / (len(hosts) - 1) if hosts else 0.0
-    for host, size in sent.most_common(1):
-        if size > LOAD_MAX * once:
-            return f"replica {host} sends every batch {size / once:.0f} times"
+    for record in recording.messages:
+        if record.sender.role == record.receiver.role == "replica":
+            sent[record.sender.number] += record.size
+            hosts |= {record.sender.number, record.receiver.number}
+    if not hosts:
+        return ""
+    # Every host but the leader receives each batch once.
+    bytes_of_all_batches = sent.total() / (len(hosts) - 1)
+    busiest, sent_bytes = sent.most_common(1)[0]
+    if sent_bytes > LOAD_MAX * bytes_of_all_batches:
+        return f"replica {busiest} sends every batch {sent_bytes / bytes_of_all_batches:.0f} times"
     return ""

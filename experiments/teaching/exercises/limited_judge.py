@@ -10,6 +10,7 @@ import os
 import resource
 import signal
 import time
+from collections import deque
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from multiprocessing.connection import Connection, wait
@@ -44,6 +45,15 @@ class Limits(NamedTuple):
     """Memory beside that of Paxoscope itself."""
 
 
+class _Job(NamedTuple):
+    """A file that a process is judging."""
+
+    file: HandIn
+    process: BaseProcess
+    deadline_s: float
+    """When the process is killed, by `time.monotonic`."""
+
+
 class _TimeIsUp(BaseException):
     """The CPU time of a file is up. Code that catches Exception does not catch it."""
 
@@ -60,29 +70,31 @@ def judge_files(
     context.set_forkserver_preload([__name__])
     os.environ["PYTHONHASHSEED"] = "0"  # Otherwise, sets have another order each time.
     lost = f"the code crashed Python, or ran for more than {limits.seconds} s"
-    waiting = list(files)[::-1]
-    running: dict[Any, tuple[HandIn, BaseProcess, float]] = {}
+    waiting = deque(files)
+    running: dict[Any, _Job] = {}  # By the connection on which the verdict arrives.
     try:
         while waiting or running:
             while waiting and len(running) < available_cores():
-                file = waiting.pop()
+                file = waiting.popleft()
                 ours, theirs = context.Pipe(duplex=False)
                 arguments = theirs, file, exercise or file.exercise, limits
                 process = context.Process(target=_serve, args=arguments, daemon=True)
                 process.start()
                 theirs.close()
-                running[ours] = file, process, time.monotonic() + SLOWDOWN_MAX * limits.seconds
-            ended: set[Any] = {*wait([*running], timeout=1)}
-            late = {each for each, (*_, until) in running.items() if time.monotonic() > until}
+                deadline_s = time.monotonic() + SLOWDOWN_MAX * limits.seconds
+                running[ours] = _Job(file, process, deadline_s)
+            ended: set[Any] = set(wait(list(running), timeout=1))
+            now_s = time.monotonic()
+            late = {connection for connection, job in running.items() if now_s > job.deadline_s}
             for connection in ended | late:
-                file, child, _ = running.pop(connection)
+                job = running.pop(connection)
                 verdict = _receive(connection) if connection in ended else None
-                child.kill()
-                child.join()
-                yield file, verdict or failure(exercise or file.exercise, lost)
+                job.process.kill()
+                job.process.join()
+                yield job.file, verdict or failure(exercise or job.file.exercise, lost)
     finally:
-        for _, child, _ in running.values():
-            child.kill()
+        for job in running.values():
+            job.process.kill()
 
 
 def _receive(connection: Connection) -> Verdict | None:
@@ -102,7 +114,7 @@ def _serve(connection: Connection, file: HandIn, exercise: Exercise | None, limi
 
 
 def _judge_within(file: HandIn, exercise: Exercise | None, limits: Limits) -> Verdict:
-    signal.signal(signal.SIGXCPU, _end)
+    signal.signal(signal.SIGXCPU, _raise_time_is_up)
     soft_s = int(time.process_time()) + limits.seconds
     resource.setrlimit(resource.RLIMIT_CPU, (soft_s, soft_s + GRACE_S))
     reserve = mmap.mmap(-1, RESERVE_BYTES)
@@ -120,6 +132,6 @@ def _judge_within(file: HandIn, exercise: Exercise | None, limits: Limits) -> Ve
         return failure(exercise, reason, line=line_of(error, exercise))
 
 
-def _end(*_: Any) -> NoReturn:
+def _raise_time_is_up(*_: Any) -> NoReturn:
     signal.signal(signal.SIGXCPU, signal.SIG_IGN)  # It would come again each second.
     raise _TimeIsUp

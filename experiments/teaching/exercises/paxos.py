@@ -70,9 +70,10 @@ class Paxos(JPaxosReplica):
         self.others = other_replicas(me, config.replicas)
         """The addresses of all other replicas."""
         classes = type(self).__mro__
-        own = classes[: classes.index(Paxos)]
+        classes_of_exercise = classes[: classes.index(Paxos)]
+        defined = {name for subclass in classes_of_exercise for name in vars(subclass)}
         assert isinstance(self.ordering, GuidedLog)
-        self._guided = self.ordering.follow(self, {name for each in own for name in vars(each)})
+        self._guided = self.ordering.follow(self, defined)
 
     def is_quorum(self, replicas: int) -> bool:
         """Return whether that many replicas are a quorum, in phase 1 and in phase 2."""

@@ -52,13 +52,15 @@ class Replay(NamedTuple):
         events: list[Event] = []
         recording = Recording(messages_max=0)
         problems = run_case(case, events.append, recording).problems
-        states = [(each.time_s, each.address.number, each.state) for each in recording.states]
+        states = [
+            (change.time_s, change.address.number, change.state) for change in recording.states
+        ]
         last = {host: state for _, host, state in states}
         return cls(
             case.replicas,
             problems,
             events,
-            [*_between_replicas(events)],
+            list(_between_replicas(events)),
             [Change(at_s, host, state) for at_s, host, state in states if state],
             {host: state for host, state in last.items() if state},
         )

@@ -15,7 +15,7 @@ from experiments.teaching.captions.sentences import named
 from experiments.teaching.exercises.replay import Change, Delivery, Finding, Replay
 
 _LEADER = 0
-"""That of the exercises without elections."""
+"""The leader in the exercises without elections."""
 
 _IDLE_S = 1.0
 """A timer that has not fired for so long at the end of a case has stopped."""
@@ -35,10 +35,10 @@ class _Gap(NamedTuple):
 def stalled_batch(replay: Replay) -> Finding | None:
     """Explain the first batch that a replica never executes, if messages name batches by number."""
     if _LEADER not in replay.final:
-        crash_s = max(each.time_s for each in replay.events if each.verb == "crash")
+        crash_s = max(event.time_s for event in replay.events if event.verb == "crash")
         text = f"clients wait forever: replica {_LEADER} has crashed, and nobody takes its place"
         return Finding(text, crash_s)
-    if not all(hasattr(each.message, "number") for each in replay.deliveries):
+    if not all(hasattr(delivery.message, "number") for delivery in replay.deliveries):
         return None
     executed = {host: state.first_undecided for host, state in replay.final.items()}
     laggard = min(executed, key=executed.__getitem__)
@@ -49,7 +49,11 @@ def stalled_batch(replay: Replay) -> Finding | None:
 
 
 def _about_batch(replay: Replay, number: int) -> list[Delivery]:
-    return [each for each in replay.deliveries if getattr(each.message, "number", None) == number]
+    return [
+        delivery
+        for delivery in replay.deliveries
+        if getattr(delivery.message, "number", None) == number
+    ]
 
 
 def _waiting_leader(replay: Replay, number: int, exchange: Sequence[Delivery]) -> Finding:
@@ -58,7 +62,9 @@ def _waiting_leader(replay: Replay, number: int, exchange: Sequence[Delivery]) -
     if not gaps:
         answered_s = _last_answer_s(_LEADER, exchange)
         return Finding(f"{text} Yet all backups have answered.", answered_s)
-    begun_s = max((each.at_s for each in replay.changes if each.host == _LEADER), default=None)
+    begun_s = max(
+        (change.at_s for change in replay.changes if change.host == _LEADER), default=None
+    )
     return Finding(
         f"{text} {_in_words(gaps)}{_stopped_timer(replay)}",
         _moment_s(gaps, exchange[0].at_s if exchange else begun_s),
@@ -67,8 +73,8 @@ def _waiting_leader(replay: Replay, number: int, exchange: Sequence[Delivery]) -
 
 def _lagging_backup(host: ReplicaId, number: int, exchange: Sequence[Delivery]) -> Finding:
     text = f"replica {host} never executes batch {number}, although its clients have their replies."
-    copies = [each for each in exchange if each.receiver == host]
-    if arrived := [each for each in copies if not each.is_lost]:
+    copies = [delivery for delivery in exchange if delivery.receiver == host]
+    if arrived := [delivery for delivery in copies if not delivery.is_lost]:
         cause = (
             f"It receives {_name(arrived[0])}, but does not execute the batch as number {number}."
         )
@@ -81,7 +87,9 @@ def _lagging_backup(host: ReplicaId, number: int, exchange: Sequence[Delivery]) 
 
 def _stopped_timer(replay: Replay) -> str:
     leader = NodeId("replica", _LEADER)
-    fired_s = [e.time_s for e in replay.events if e.verb == "timer" and e.address == leader]
+    fired_s = [
+        event.time_s for event in replay.events if event.verb == "timer" and event.address == leader
+    ]
     if fired_s and fired_s[-1] < replay.events[-1].time_s - _IDLE_S:
         return f" The timer of replica {_LEADER} is not set again after {1e3 * fired_s[-1]:.0f} ms."
     return ""
@@ -105,34 +113,41 @@ def stalled_view(replay: Replay) -> Finding | None:
     One view may fail by a fault or a rival, through no mistake of the code. So this explains the
     first view that fails in the way that takes most of the time.
     """
-    if not any(each.startswith("liveness: client") for each in replay.problems):
+    if not any(problem.startswith("liveness: client") for problem in replay.problems):
         return None
-    attempts = [*_attempts(replay)]
-    spent_s: Counter[tuple[object, ...]] = Counter()
-    for each in attempts:
-        spent_s[each.cause] += round(1e3 * each.lasts_s)
-    usual = max(attempts, key=lambda each: spent_s[each.cause], default=None)
-    return usual.finding if usual else None
+    attempts = list(_attempts(replay))
+    spent_ms: Counter[tuple[object, ...]] = Counter()
+    for attempt in attempts:
+        spent_ms[attempt.cause] += round(1e3 * attempt.lasts_s)
+    longest = max(attempts, key=lambda attempt: spent_ms[attempt.cause], default=None)
+    return longest.finding if longest else None
 
 
 def _attempts(replay: Replay) -> Iterator[_Attempt]:
     """Yield the views since the last decision whose leaders are still up."""
-    decided = max((each.state.first_undecided for each in replay.changes), default=0)
-    since = next((each for each in replay.changes if each.state.first_undecided == decided), None)
-    owned: defaultdict[View, list[Change]] = defaultdict(list)
-    for each in replay.changes:
-        view = each.state.view
-        if since and view >= since.state.view and each.host == leader_of(view, replay.hosts):
-            owned[view].append(each)
+    decided = max((change.state.first_undecided for change in replay.changes), default=0)
+    last_decision = next(
+        (change for change in replay.changes if change.state.first_undecided == decided), None
+    )
+    leader_changes: defaultdict[View, list[Change]] = defaultdict(list)
+    for change in replay.changes:
+        view = change.state.view
+        if (
+            last_decision
+            and view >= last_decision.state.view
+            and change.host == leader_of(view, replay.hosts)
+        ):
+            leader_changes[view].append(change)
     exchanges: defaultdict[View, list[Delivery]] = defaultdict(list)
     for delivery in replay.deliveries:
         if isinstance(delivery.message, Prepare | PrepareOk | Propose | Accept):
             exchanges[delivery.message.view].append(delivery)
-    views = sorted(owned)
-    ends_s = [*(owned[view][0].at_s for view in views[1:]), replay.events[-1].time_s]
+    views = sorted(leader_changes)
+    # A view ends when the next one begins.
+    ends_s = [*(leader_changes[view][0].at_s for view in views[1:]), replay.events[-1].time_s]
     for view, end_s in zip(views, ends_s, strict=False):
-        if owned[view][0].host in replay.final:
-            yield from _attempt(replay, owned[view], exchanges[view], end_s)
+        if leader_changes[view][0].host in replay.final:
+            yield from _attempt(replay, leader_changes[view], exchanges[view], end_s)
 
 
 def _attempt(
@@ -140,22 +155,31 @@ def _attempt(
 ) -> Iterator[_Attempt]:
     """Yield what the leader of a view waits for, unless it has nothing to propose."""
     begun_s, host, _ = changes[0]
-    view, instance = changes[-1].state.view, changes[-1].state.first_undecided
-    if leads := any(each.state.is_leader for each in changes):
-        exchange = [m for m in messages if getattr(m.message, "instance", None) == instance]
+    view = changes[-1].state.view
+    instance = changes[-1].state.first_undecided
+    leads = any(change.state.is_leader for change in changes)
+    if leads:
+        exchange = [
+            delivery
+            for delivery in messages
+            if getattr(delivery.message, "instance", None) == instance
+        ]
         waits = f"replica {host} leads view {view}, but never executes instance {instance}"
         question, answers = "Propose", "votes"
         if not exchange:
             return
     else:
-        exchange = [m for m in messages if isinstance(m.message, Prepare | PrepareOk)]
+        exchange = [
+            delivery for delivery in messages if isinstance(delivery.message, Prepare | PrepareOk)
+        ]
         waits = f"replica {host} starts view {view}, but never leads it"
         question, answers = "Prepare", "promises"
     gaps = _gaps(replay, host, exchange, question)
     text = f"clients wait forever: {waits}."
     at_s = _moment_s(gaps, begun_s)
     answered = set(range(replay.hosts)) - {gap.host for gap in gaps}
-    if is_majority := 2 * len(answered) > replay.hosts:
+    is_majority = 2 * len(answered) > replay.hosts
+    if is_majority:
         text += f" Yet it has the {answers} of {named(answered, 'replica')}, which are a majority."
         gaps = [gap for gap in gaps if gap.host not in replay.final]
         at_s = _last_answer_s(host, exchange)
@@ -172,10 +196,14 @@ def _gaps(
     """Return why `waiter` lacks the answer of each replica that it has none from."""
     gaps = []
     for host in range(replay.hosts):
-        answers = [each for each in exchange if (each.sender, each.receiver) == (host, waiter)]
-        if host == waiter or any(not each.is_lost for each in answers):
+        answers = [
+            delivery
+            for delivery in exchange
+            if (delivery.sender, delivery.receiver) == (host, waiter)
+        ]
+        if host == waiter or any(not delivery.is_lost for delivery in answers):
             continue
-        asked = [each for each in exchange if each.receiver == host]
+        asked = [delivery for delivery in exchange if delivery.receiver == host]
         if host not in replay.final:
             gaps.append(_Gap(host, "{who} {has} crashed"))
         elif asked:
@@ -186,7 +214,9 @@ def _gaps(
 
 
 def _gap(host: ReplicaId, asked: Sequence[Delivery], lost: Sequence[Delivery]) -> _Gap:
-    question, arrived = _name(asked[0]), [each for each in asked if not each.is_lost]
+    """Return why a running host has not answered, given its questions and its `lost` answers."""
+    question = _name(asked[0])
+    arrived = [delivery for delivery in asked if not delivery.is_lost]
     if not arrived:
         return _Gap(host, f"{question} to {{who}} is lost, and never sent again", asked[-1].at_s)
     if not lost:
@@ -204,10 +234,10 @@ def _in_words(gaps: Sequence[_Gap]) -> str:
     for gap in sorted(gaps, key=lambda gap: (gap.at_s is None, gap.at_s)):
         hosts[gap.text].append(gap.host)
     sentences = [
-        text.format(who=named(some, "replica"), has="have" if len(some) > 1 else "has")
-        for text, some in hosts.items()
+        text.format(who=named(alike, "replica"), has="have" if len(alike) > 1 else "has")
+        for text, alike in hosts.items()
     ]
-    return " ".join(f"{each[0].upper()}{each[1:]}." for each in sentences[:2])
+    return " ".join(f"{sentence[0].upper()}{sentence[1:]}." for sentence in sentences[:2])
 
 
 def _moment_s(gaps: Sequence[_Gap], otherwise_s: float | None) -> float | None:
@@ -217,9 +247,9 @@ def _moment_s(gaps: Sequence[_Gap], otherwise_s: float | None) -> float | None:
 def _last_answer_s(waiter: ReplicaId, exchange: Sequence[Delivery]) -> float:
     """Return when `waiter` has the first answer of every replica that answers."""
     first_s: dict[ReplicaId, float] = {}
-    for each in exchange:
-        if each.receiver == waiter and not each.is_lost:
-            first_s.setdefault(each.sender, each.at_s)
+    for delivery in exchange:
+        if delivery.receiver == waiter and not delivery.is_lost:
+            first_s.setdefault(delivery.sender, delivery.at_s)
     return max(first_s.values())
 
 

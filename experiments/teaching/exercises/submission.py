@@ -31,7 +31,7 @@ _REFUSED = {
     *("PROTOCOLS", "__import__", "breakpoint", "compile", "delattr", "eval", "exec", "exit"),
     *("getattr", "globals", "input", "open", "quit", "setattr", "vars"),
 }
-_SHARED = (MutableMapping, MutableSequence, MutableSet)
+_MUTABLE = (MutableMapping, MutableSequence, MutableSet)
 
 
 class Mistake(Exception):  # noqa: N818 - of a student, not of this program.
@@ -47,17 +47,19 @@ class Submission(NamedTuple):
 
     module: ModuleType
     shared: dict[str, str]
-    """What all replicas have in common, by name, as it was at first."""
+    """The collections that all replicas share, by name, as texts of their first contents."""
 
     def check_shared(self, source: str) -> None:
         """Raise Mistake if replicas have shared data without sending it."""
         for name, value in _shared(self.module).items():
             if value != self.shared.get(name):
-                word = name.rpartition(".")[2]
-                names = (n for n in ast.walk(ast.parse(source)) if isinstance(n, ast.Name))
-                line = next((each.lineno for each in names if each.id == word), None)
-                reason = f"all replicas share the variable {word}, but real hosts share no memory"
-                raise Mistake(f"{reason}: create it in __init__, as self.{word}", line)
+                variable = name.rpartition(".")[2]
+                uses = (node for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Name))
+                line = next((use.lineno for use in uses if use.id == variable), None)
+                reason = (
+                    f"all replicas share the variable {variable}, but real hosts share no memory"
+                )
+                raise Mistake(f"{reason}: create it in __init__, as self.{variable}", line)
 
 
 def decode(content: bytes) -> str:
@@ -83,7 +85,7 @@ def load(exercise: Exercise, source: str) -> Submission:
     except (SyntaxError, ValueError, RecursionError, MemoryError) as error:
         line = getattr(error, "lineno", None)
         raise Mistake(f"syntax error: {getattr(error, 'msg', error)}", line) from error
-    # What only later exercises import may solve this one.
+    # Of other exercises, a file may import only what its own does. The rest may be a solution.
     modules = {*_LIBRARY, *_PROTOCOLS, *re.findall(r"\nfrom (\S+) import", exercise.source)}
     for node in ast.walk(tree):
         if refused := next(_refused(node, modules), None):
@@ -102,11 +104,13 @@ def _refused(node: ast.AST, modules: Collection[str]) -> Iterator[str]:
     """Yield what a file may not have."""
     match node:
         case ast.Import(names):
-            yield from (each.name for each in names if each.name not in _LIBRARY)
+            yield from (alias.name for alias in names if alias.name not in _LIBRARY)
         case ast.ImportFrom(module, names):
             if (new_name(module or "") or module) not in modules:
                 yield module or "relative imports"
-            yield from (each.name for each in names if each.name in _REFUSED or each.name == "*")
+            yield from (
+                alias.name for alias in names if alias.name in _REFUSED or alias.name == "*"
+            )
         case ast.Name(name) if name in _REFUSED:
             yield name
         case ast.Attribute(attr=name) if name.startswith("__") and name != "__init__":
@@ -141,13 +145,13 @@ def line_of(error: BaseException, exercise: Exercise | None) -> int | None:
 def _shared(module: ModuleType) -> dict[str, str]:
     """Return the collections of a module and of its classes, by name, as texts."""
     owners = {"": vars(module)} | {
-        f"{each.__name__}.": vars(each)
-        for each in vars(module).values()
-        if isinstance(each, type) and each.__module__ == module.__name__
+        f"{member.__name__}.": vars(member)
+        for member in vars(module).values()
+        if isinstance(member, type) and member.__module__ == module.__name__
     }
     return {
         prefix + name: repr(value)
         for prefix, variables in owners.items()
         for name, value in variables.items()
-        if isinstance(value, _SHARED) and not name.startswith("__")
+        if isinstance(value, _MUTABLE) and not name.startswith("__")
     }
