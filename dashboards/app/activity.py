@@ -1,7 +1,7 @@
 """Knows which commands are writing below the root, and starts one if no other is.
 
 A command may have been started by a page, by a terminal, or as a job that a terminal follows. All
-of them write a progress file.
+of them write a progress file, except `paxoscope tune`.
 """
 
 import time
@@ -9,11 +9,11 @@ from contextlib import suppress
 from pathlib import PurePosixPath
 from typing import NamedTuple
 
-from dashboards.app.background import UNFINISHED_FILE, Task
+from dashboards.app import tasks
+from dashboards.app.background import Task
 from dashboards.app.result_index import SEARCH_S, ResultIndex
-from dashboards.app.tasks import all_tasks
 from experiments.errors import InputError
-from experiments.results.progress_file import STALE_AFTER_S, Progress
+from experiments.results.progress_file import STALE_AFTER_S, UNFINISHED_FILE, Progress
 from experiments.results.reproduction_files import OPTIONS_FILE
 from experiments.results.store import RUNS_FILE, SUITE_FILE
 
@@ -43,19 +43,20 @@ def running_commands(results: ResultIndex) -> list[RunningCommand]:
 
 def _own_command(results: ResultIndex, task: Task) -> RunningCommand:
     progress = results.progress(task.folder)
+    started_at_ns = results.background.started_at_ns
+    if progress is not None and 1e9 * progress.updated_at_s < started_at_ns:
+        progress = None  # It is that of an earlier command, which was killed.
     is_starting = False
     if progress is None:
-        is_starting = _last_run_at_ns(results, task.folder) < results.background.started_at_ns
+        is_starting = _last_run_at_ns(results, task.folder) < started_at_ns
     return RunningCommand(task.title, task.folder, progress, is_ours=True, is_starting=is_starting)
 
 
 def unfinished_folders(results: ResultIndex) -> list[str]:
-    """Return the folders of the commands that were stopped by a page, or killed."""
+    """Return the folders of the commands that ended before they had tried all their runs."""
+    # A command of an earlier release leaves only its progress file, and only if it is killed.
     folders = [folder for folder, sweep in results.watcher.sweeps().items() if sweep.was_killed]
-    for folder, (marked_at_ns, _) in results.stamps(UNFINISHED_FILE).items():
-        # After later runs, the command was resumed in a terminal.
-        if marked_at_ns >= _last_run_at_ns(results, folder):
-            folders.append(folder)
+    folders += results.stamps(UNFINISHED_FILE)
     running = {command.folder for command in running_commands(results)}
     return sorted(set(folders) - running)
 
@@ -81,15 +82,18 @@ def can_start_suites(results: ResultIndex) -> bool:
 
 
 def start(results: ResultIndex, task: Task) -> None:
-    """Start a task, unless it is running. Raise InputError if another command is running.
+    """Start a task, unless this server is running it.
 
-    Two commands would compete for the cores, which changes what runs on Ray measure.
+    Raise InputError if its folder holds other results, or if another command is running. Two
+    commands would compete for the cores, which changes what runs on Ray measure.
     """
     running = running_commands(results)
-    if any(command.folder == task.folder for command in running):
+    if any(command.is_ours and command.folder == task.folder for command in running):
         return
     if running:
         raise InputError(f"{running[0].title} is running; stop it, or wait for its end")
+    if task.is_resumable and (reason := tasks.conflict(task, results.root)):
+        raise InputError(reason)
     results.background.start(task)
 
 
@@ -98,14 +102,15 @@ def resume(results: ResultIndex) -> Task | None:
 
     Return that task. This may take as long as it takes to tell a killed sweep from a running one.
     """
-    tasks = [task for name, task in all_tasks().items() if results.background.shall_resume(name)]
-    if not tasks or not can_start_suites(results):
+    names = list(filter(results.background.shall_resume, tasks.all_tasks()))
+    if not names or not can_start_suites(results):
         return None
-    if running_commands(results):
+    if results.watcher.sweeps():
         time.sleep(STALE_AFTER_S + SEARCH_S)
     if running_commands(results):
         return None
-    with suppress(InputError):  # A page has started a command meanwhile.
-        results.background.start(tasks[0])
-        return tasks[0]
+    task = tasks.task_named(names[0])
+    with suppress(InputError):  # Another command has started, or has used the folder meanwhile.
+        start(results, task)
+        return task
     return None

@@ -54,7 +54,12 @@ def connect(app: Dash, results: ResultIndex) -> None:
         results.background.stop(str(_requested_name()))
         return {}
 
+    def dismiss() -> dict[str, str]:
+        results.background.dismiss(str(_requested_name()))
+        return {}
+
     app.server.add_url_rule(PATH, view_func=poll)
+    app.server.add_url_rule(f"{PATH}/dismiss", view_func=dismiss, methods=["POST"])
     app.server.add_url_rule(f"{PATH}/stop", view_func=stop, methods=["POST"])
     if results.background.accepts_suites:
         app.server.add_url_rule(f"{PATH}/start", view_func=start, methods=["POST"])

@@ -1,8 +1,8 @@
 """Runs one command of `paxoscope` at a time in the background, for the pages that start one.
 
 The command is an ordinary process that writes an ordinary result folder. It does not depend on any
-page, but it ends with the server. Until it has finished, a hidden file in its folder says whether
-the next server shall resume it. That file never says what to run.
+page, but it ends with the server. Then a hidden file in the root names its folder, so that the next
+server resumes it. That file never says what to run.
 """
 
 import atexit
@@ -16,17 +16,12 @@ from pathlib import Path
 from threading import RLock
 from typing import IO, NamedTuple
 
+from dashboards.app import server_pipe
 from experiments.errors import EXIT_FAILED, EXIT_INTERRUPTED, EXIT_TERMINATED, InputError
 from experiments.results.atomic_files import make_folder, replace_file
 
-STOP_S = 10.0
-"""How long a command may take to end before it is killed."""
-
-UNFINISHED_FILE = ".unfinished"
-"""Exists in the folder of a resumable command until the command has finished."""
-
-_STOPPED = b"stopped\n"
-"""The content of that file if no server shall resume the command by itself."""
+RESUME_FILE = ".resume"
+"""Exists in the root while a resumable command runs, and if a signal has ended that command."""
 
 
 class Task(NamedTuple):
@@ -89,7 +84,8 @@ class BackgroundCommand:
     def start(self, task: Task) -> None:
         """Start a task. Raise InputError if one is running, or its folder cannot be written."""
         folder = self._root.absolute() / task.folder
-        command = [sys.executable, "-P", "-m", "paxoscope", *task.arguments, "--out", str(folder)]
+        arguments = [*task.arguments, "--out", str(folder)]
+        command = [sys.executable, "-P", "-c", server_pipe.PROGRAM, *arguments]
         with self._lock:
             if running := self.running:
                 raise InputError(f"{running.title} is running; stop it, or wait for its end")
@@ -97,13 +93,15 @@ class BackgroundCommand:
                 make_folder(folder)
             except OSError as error:
                 raise InputError(f"{folder}: cannot be written: {error.strerror}") from error
-            self._mark(task, self._request_to_resume(task.folder))
+            if task.is_resumable:
+                with suppress(OSError):  # The command runs all the same.
+                    replace_file(self._root / RESUME_FILE, self._request_to_resume(task.folder))
             self.started_at_ns = time.time_ns()
             # A pipe could fill up. `_notice_end` closes the file.
             errors = tempfile.TemporaryFile()  # noqa: SIM115
             process = subprocess.Popen(  # noqa: S603 # Pages check the arguments.
                 command,
-                stdin=subprocess.DEVNULL,
+                stdin=subprocess.PIPE,
                 stdout=subprocess.DEVNULL,
                 stderr=errors,
                 start_new_session=True,  # Otherwise Ctrl-C and `close` would both interrupt it.
@@ -113,18 +111,23 @@ class BackgroundCommand:
             atexit.register(self.close)
 
     def stop(self, folder: str) -> None:
-        """End the command of this folder, or dismiss its failure. Its finished runs stay.
+        """End the command of this folder. Its finished runs stay.
 
         The command of another folder goes on, since the page that asks may be out of date.
         """
         with self._lock:
-            if self.failure and self.failure.task.folder == folder:
-                self._failure = None
+            self._notice_end()
             started = self._started
             if started is None or started.task.folder != folder or started.is_stopped_by_user:
                 return
             started.is_stopped_by_user = True
         self._end(started)
+
+    def dismiss(self, folder: str) -> None:
+        """Forget the failure of the command of this folder."""
+        with self._lock:
+            if self.failure and self.failure.task.folder == folder:
+                self._failure = None
 
     def close(self) -> None:
         """End the command because the server ends. The next server may resume it."""
@@ -133,21 +136,23 @@ class BackgroundCommand:
 
     def shall_resume(self, folder: str) -> bool:
         """Return whether the command of a folder was running when an earlier server ended."""
-        path = self._root / folder / UNFINISHED_FILE
+        path = self._root / RESUME_FILE
         try:
-            return path.is_file() and path.read_bytes() == self._request_to_resume(folder)
+            if not path.is_file() or not (self._root / folder).is_dir():
+                return False
+            return path.read_bytes() == self._request_to_resume(folder)
         except OSError:
             return False
 
     def _request_to_resume(self, folder: str) -> bytes:
-        """Return the content of `UNFINISHED_FILE`. With its path, a copy resumes nothing."""
-        return b"resume " + bytes(self._root.resolve() / folder) + b"\n"
+        """Return the content of `RESUME_FILE`. With the whole path, a copy resumes nothing."""
+        return bytes(self._root.resolve() / folder) + b"\n"
 
     def _end(self, started: _Started) -> None:
         """End a process. This waits without the lock, so that pages are served meanwhile."""
         started.process.terminate()
         try:
-            started.process.wait(STOP_S)
+            started.process.wait(server_pipe.STOP_S)
         except subprocess.TimeoutExpired:
             started.process.kill()  # Its workers end with it.
             started.process.wait()
@@ -155,7 +160,7 @@ class BackgroundCommand:
             self._notice_end()
 
     def _notice_end(self) -> None:
-        """If the process has ended, record how: in its folder, and as the failure."""
+        """If the process has ended, record whether it has failed and shall be resumed."""
         started = self._started
         if started is None or started.process.poll() is None:
             return
@@ -163,29 +168,18 @@ class BackgroundCommand:
         atexit.unregister(self.close)
         task = started.task
         code = started.process.returncode
+        assert started.process.stdin is not None, "it is a pipe"
+        started.process.stdin.close()
         with started.errors as errors:
             errors.seek(0)
             lines = errors.read().decode(errors="replace").strip().splitlines()
-        if code in (0, EXIT_FAILED):  # It has tried every run.
-            self._mark(task, None)
-        elif code in (EXIT_INTERRUPTED, EXIT_TERMINATED) or code < 0:
-            resume = self._request_to_resume(task.folder)
-            self._mark(task, _STOPPED if started.is_stopped_by_user else resume)
-        else:
-            self._mark(task, _STOPPED)
+        # When a machine shuts down, the command may receive its signal before the server does.
+        has_signal = code in (EXIT_INTERRUPTED, EXIT_TERMINATED) or code < 0
+        if task.is_resumable and (started.is_stopped_by_user or not has_signal):
+            with suppress(OSError):
+                (self._root / RESUME_FILE).unlink()
         if code and not started.is_stopped_by_user:
             self._failure = Failure(task, _reason(code, lines))
-
-    def _mark(self, task: Task, content: bytes | None) -> None:
-        """Write the `UNFINISHED_FILE` of a resumable task, or remove it if `content` is None."""
-        if not task.is_resumable:
-            return
-        path = self._root / task.folder / UNFINISHED_FILE
-        with suppress(OSError):  # The command reports a folder that cannot be written.
-            if content is None:
-                path.unlink()
-            else:
-                replace_file(path, content)
 
 
 def _reason(code: int, error_lines: list[str]) -> str:

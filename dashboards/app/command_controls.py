@@ -16,9 +16,11 @@ from dashboards.app.result_index import ResultIndex
 def start_button(results: ResultIndex, name: str, text: str, **props: Any) -> list[Any]:
     """Return a button that starts the task of this name, if there is one and pages may start it.
 
-    The button is disabled while any command runs.
+    They may not if its folder holds other results. The button is disabled while any command runs.
     """
     if name not in tasks.all_tasks() or not activity.can_start_suites(results):
+        return []
+    if tasks.conflict(tasks.task_named(name), results.root):
         return []
     is_busy = bool(activity.running_commands(results))
     return [dmc.Button(text, disabled=is_busy, **props, **{"data-start": name})]
@@ -43,19 +45,24 @@ def copyable_command(command: str, **props: Any) -> Any:
     return dmc.Group([dmc.Code(command, flex=1, **props), copy], wrap="nowrap")
 
 
-def preliminary(results: ResultIndex, name: str) -> list[Any]:
-    """Return a note if the command that writes a folder is running, or has not finished."""
+def preliminary(results: ResultIndex, *names: str) -> list[Any]:
+    """Return a note if a command that writes one of these folders is running, or has stopped."""
+
+    def is_shown(folder: str) -> bool:
+        return any(activity.is_within(name, folder) for name in names)
+
     for command in activity.running_commands(results):
-        if activity.is_within(name, command.folder):
+        if is_shown(command.folder):
             return [_note(f"{command.title} is running. This page fills in as its runs finish.")]
-    for folder in activity.unfinished_folders(results):
-        if activity.is_within(name, folder):
-            resume = start_button(results, folder, "Resume", size="compact-sm")
-            return [_note("The sweep was stopped before its end, so runs are missing.", *resume)]
+    for folder in filter(is_shown, activity.unfinished_folders(results)):
+        text = "The sweep was stopped before its end, so runs are missing."
+        if resume := start_button(results, folder, "Resume", size="compact-sm"):
+            return [_note(text, *resume)]
+        return [_note(f"{text} To resume it, repeat its command.")]
     return []
 
 
 def _note(text: str, *buttons: Any) -> Any:
     badge = dmc.Badge("Preliminary", color="yellow", variant="light")
     parts = [badge, dmc.Text(text, size="sm"), *buttons]
-    return dmc.Group(parts, gap="xs", mb="xs", className="preliminary")
+    return dmc.Group(parts, gap="xs", className="preliminary")

@@ -174,8 +174,8 @@ def connect(app: Dash) -> None:
     _dash_renderer._set_react_version(max(_dash_renderer._available_react_versions, key=Version))
     for address, script in ((_PLOTLY, plotly_script.text), (_POLYFILL, _generator_runtime)):
         app.server.add_url_rule(address, address, partial(_serve, script))
+    # Of two callbacks with the same inputs and no outputs, Dash runs only one.
     app.clientside_callback(ClientsideFunction("activity", "pageShown"), Input("title", "data"))
-    app.clientside_callback("title => { document.title = title; }", Input("title", "data"))
     app.clientside_callback(
         ClientsideFunction("paxoscope", "dress"),
         Output({"graph": ALL}, "figure", allow_duplicate=True),

@@ -286,6 +286,9 @@ def _point_ids(folder: str, table: pd.DataFrame) -> list[str]:
 SEARCH_S = 1.0
 """Time between two searches of all folders. A page that watches a sweep polls more often."""
 
+WATCHED_S = 10.0
+"""A sweep is being watched if its progress is read this often. An open page polls more often."""
+
 
 class WatchedSweep(NamedTuple):
     """A sweep that is running, or was killed."""
@@ -299,38 +302,57 @@ class WatchedSweep(NamedTuple):
         return self.seconds_since_update > STALE_AFTER_S
 
 
+class _Sighting(NamedTuple):
+    """What a watcher knows about the progress file of a folder."""
+
+    updated_at_s: float
+    """The time of its last update, by the clock of the sweep."""
+    changed_at_s: float
+    """The same time, by the monotonic clock of this machine."""
+    read_at_s: float
+    """When it was read last, by the monotonic clock of this machine."""
+
+
 class SweepWatcher:
     """Finds the sweeps below a root, and measures the time since the last update of each.
 
-    It uses the clock of this machine, because the clock of the sweep's machine may differ.
+    While it sees updates happen, it uses the clock of this machine, because the clock of the
+    sweep's machine may differ. For an update that it has missed, it must trust that clock.
     """
 
     def __init__(self, results: ResultIndex) -> None:
         self._results = results
-        self._updates: dict[str, tuple[float, float]] = {}
-        """By name: the time of the last update, by the clock of the sweep and by this machine's."""
+        self._sightings: dict[str, _Sighting] = {}
         self._found: tuple[float, Sequence[str]] = -SEARCH_S, ()
 
     def sweeps(self) -> dict[str, WatchedSweep]:
-        """Return the sweeps by the names of their folders."""
-        found = {name: self._results.progress(name) for name in self._names()}
-        return {
-            name: WatchedSweep(progress, self._age_s(name, progress))
-            for name, progress in sorted(found.items())
-            if progress is not None
-        }
+        """Return the sweeps by the names of their folders. A new one may be missing for a while."""
+        found = {name: self.sweep(name) for name in sorted(self._names())}
+        return {name: sweep for name, sweep in found.items() if sweep is not None}
+
+    def sweep(self, name: str) -> WatchedSweep | None:
+        """Return the sweep in a folder, or None if there is none."""
+        progress = self._results.progress(name)
+        if progress is None:
+            return None
+        return WatchedSweep(progress, self._age_s(name, progress))
 
     def _names(self) -> Sequence[str]:
         now_s = time.monotonic()
-        searched_s, _ = self._found
+        searched_s, names = self._found
         if now_s - searched_s >= SEARCH_S:
-            self._found = now_s, self._results.sweeps()
-        return self._found[1]
+            names = self._results.sweeps()
+            self._found = now_s, names
+        return names
 
     def _age_s(self, name: str, progress: Progress) -> float:
         now_s = time.monotonic()
-        updated_at_s, seen_s = self._updates.get(name, (None, now_s))
-        if updated_at_s != progress.updated_at_s:
-            seen_s = now_s
-        self._updates[name] = progress.updated_at_s, seen_s
-        return now_s - seen_s
+        last = self._sightings.get(name)
+        if last is not None and last.updated_at_s == progress.updated_at_s:
+            changed_at_s = last.changed_at_s
+        elif last is not None and now_s - last.read_at_s <= WATCHED_S:
+            changed_at_s = now_s
+        else:
+            changed_at_s = now_s - max(0.0, time.time() - progress.updated_at_s)
+        self._sightings[name] = _Sighting(progress.updated_at_s, changed_at_s, now_s)
+        return now_s - changed_at_s

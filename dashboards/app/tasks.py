@@ -3,18 +3,28 @@
 Each is known by the name of its result folder, which is also the name that its progress has.
 """
 
+import json
+import os
 import shlex
 from functools import cache
 from pathlib import Path
 
+import msgspec
+from msgspec.structs import replace
+
 from dashboards.app.background import Task
 from experiments.errors import InputError
 from experiments.reproduction import figures
+from experiments.results import store
+from experiments.results.reproduction_files import OPTIONS_FILE
 from experiments.runner.suite_estimate import expected_total_s
-from experiments.suite import load_suite, shipped_suites
+from experiments.suite import Suite, load_suite, shipped_suites
 
 DEMO = "demo"
 REPRODUCTION = "reproduction-quick"
+
+_QUICK_OPTIONS = {"quick": True, "backend": None}
+"""What `paxoscope reproduce --quick` stores as its options."""
 
 
 @cache
@@ -30,6 +40,41 @@ def task_named(name: object) -> Task:
     if not isinstance(name, str) or name not in all_tasks():
         raise InputError(f"only {REPRODUCTION} and the suites of `paxoscope list` can be started")
     return all_tasks()[name]
+
+
+def conflict(task: Task, root: Path) -> str:
+    """Return why a task must not run into its folder below `root`, or "" if it may.
+
+    A terminal may have run other settings into that folder. The task would replace their record,
+    and add runs that nobody has asked for.
+    """
+    folder = root / task.folder
+    has_suite = os.path.isfile(folder / store.SUITE_FILE)
+    has_options = os.path.isfile(folder / OPTIONS_FILE)
+    if task.folder == REPRODUCTION:
+        is_other = has_suite or (has_options and not _has_quick_options(folder))
+    else:
+        is_other = has_options or (has_suite and not _has_shipped_suite(folder))
+    if is_other:
+        return f"{folder} holds results with other settings; rename that folder to start anew"
+    return ""
+
+
+def _has_quick_options(folder: Path) -> bool:
+    try:
+        return bool(json.loads((folder / OPTIONS_FILE).read_bytes()) == _QUICK_OPTIONS)
+    except (OSError, ValueError):
+        return False
+
+
+def _has_shipped_suite(folder: Path) -> bool:
+    """Return whether the suite that ran last in a folder is the shipped one of the same name."""
+    try:
+        stored = msgspec.convert(store.read_suite(folder), Suite)
+    except (store.ResultsError, msgspec.ValidationError):
+        return False
+    shipped = load_suite(folder.name)
+    return replace(stored, description=shipped.description) == shipped
 
 
 def command_line(task: Task, root: Path) -> str:

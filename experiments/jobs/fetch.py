@@ -11,13 +11,13 @@ from contextlib import suppress
 from pathlib import Path
 
 import msgspec
-from ray.job_submission import JobDetails
+from ray.job_submission import JobDetails, JobStatus
 
 from experiments.errors import EXIT_FAILED
 from experiments.jobs.job_client import POLL_S, RayJobClient, exit_code
 from experiments.jobs.job_results import results_of
 from experiments.results import store
-from experiments.results.progress_file import PROGRESS_FILE, Progress, ProgressFile
+from experiments.results.progress_file import PROGRESS_FILE, Progress, ProgressFile, mark_finished
 from experiments.runner.signals import with_hint
 from experiments.terminal import Terminal, visible
 
@@ -66,6 +66,8 @@ def _download(
     if download is None:
         print(f"{job.submission_id}: no run has finished")
         return False
+    if job.status == JobStatus.SUCCEEDED:  # It may have continued a sweep that was stopped here.
+        mark_finished(folder)
     size_mb = download.size_bytes / 1e6
     print(visible(f"results: {folder} ({download.runs} runs fetched, {size_mb:.1f} MB)"))
     if download.is_reportable and on_results:

@@ -3,6 +3,9 @@
 A command has one such file, also if it runs several suites into folders below its own.
 `experiments.runner.monitor` writes it about twice a second. The dashboard reads it, also on another
 machine that sees the same files.
+
+A second, empty file marks the folder from the first run until the command has tried all its runs.
+It stays if the command is interrupted, killed or fails.
 """
 
 from contextlib import suppress
@@ -16,6 +19,8 @@ from experiments.results.atomic_files import replace_file
 from experiments.suite.run_config import RunConfig
 
 PROGRESS_FILE = "progress.json"
+
+UNFINISHED_FILE = ".unfinished"
 
 STALE_AFTER_S = 5.0
 """A sweep whose file is older than this was killed."""
@@ -104,6 +109,18 @@ class ProgressFile:
         if self._last is None or load(self._folder) == self._last:
             with suppress(OSError):
                 (self._folder / PROGRESS_FILE).unlink(missing_ok=True)
+
+
+def mark_unfinished(folder: Path) -> None:
+    """Record that the command of a folder has runs to do. Errors are ignored."""
+    with suppress(OSError):
+        replace_file(folder / UNFINISHED_FILE, b"")
+
+
+def mark_finished(folder: Path) -> None:
+    """Record that the command of a folder has tried all its runs. Errors are ignored."""
+    with suppress(OSError):
+        (folder / UNFINISHED_FILE).unlink()
 
 
 def write(folder: Path, progress: Progress) -> None:

@@ -12,6 +12,7 @@
     report.html, paper/          what `paxoscope report` and `paxoscope paper` write
     runs.journal                 the latest rows of a sweep, at most 1 in 9, until they are moved
     progress.json                the progress of a sweep; a stale one belongs to a killed sweep
+    .unfinished                  exists from the first run of a command until it has tried them all
 
 A run's tables are on disk before its row is written. So a run has a row and all its measurements,
 or none of them, even after a power cut. The row has the digest of each table. Others are refused.

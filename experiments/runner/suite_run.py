@@ -19,7 +19,7 @@ from rich.text import Text
 
 from actors.plugins.spelling import counted
 from actors.runtime.cores import available_cores
-from experiments.results import store
+from experiments.results import progress_file, store
 from experiments.results.peaks import TRIAL
 from experiments.results.store import RUNS_FILE, ResultsWriter, Row
 from experiments.results.tables import OK, is_valid
@@ -113,6 +113,9 @@ class Command:
     `plan` them, and then `run` each while the command is entered. `name` is shown in the terminal
     and in the dashboard. The other options are those of `run_suite`, whose `command` is
     `resume_with`.
+
+    The folder is marked as unfinished from the first run on, until the command is left without an
+    error and without missing runs.
     """
 
     def __init__(
@@ -135,15 +138,24 @@ class Command:
         self._planned: dict[Path, Sweep] = {}
         """The missing runs of the suites that have not begun, by folder."""
         self._progress: tuple[ProgressDisplay, ProgressWriter] | None = None
+        self._is_complete = True
         self._backends = OpenBackends()
         self._opened = ExitStack()
 
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, error: type[BaseException] | None, *_: object) -> None:
         with self._opened:
+            if error is None and self._is_complete:
+                self._mark_finished()
             self._backends.close()
+
+    def _mark_finished(self) -> None:
+        # This precedes the end of the progress, so that the command never seems to have stopped.
+        progress_file.mark_finished(self._folder)
+        if not self.has_run:  # An earlier command may have been killed after its last run.
+            progress_file.ProgressFile(self._folder).remove()
 
     @property
     def has_run(self) -> bool:
@@ -175,7 +187,10 @@ class Command:
                 lacks_runs = bool(PrecisionPlan(suite, rows).expected)
             else:
                 lacks_runs = len(rows) < len(planned)
-            return Finished(suite, folder, results.table(), rows, not (lacks_runs or is_searching))
+            is_complete = not (lacks_runs or is_searching)
+            if not is_complete:
+                self._is_complete = False
+            return Finished(suite, folder, results.table(), rows, is_complete)
 
     def _search_peaks(
         self, suite: Suite, results: ResultsWriter, observers: Sequence[SweepObserver]
@@ -236,6 +251,7 @@ class Command:
             progress.begin_sweep(sweep, later)
         announced = announcement(self._name, [sweep, *later], display)
         self._console.print_progress(f"{announced}, {describe_place(self._address)}")
+        progress_file.mark_unfinished(self._folder)
         self._opened.enter_context(monitor)
         self._opened.enter_context(display)
         return self._progress

@@ -3,6 +3,7 @@
 
 (() => {
     const ROUTE = "/activity";
+    const ACTIONS = ["start", "stop", "dismiss"]; // Each is a route, and a data attribute of buttons.
     const SLOW_CHANGES = ["runs", "scorecards"]; // Their pages take long to draw.
     const QUICK_CHANGES = ["progress", "metrics"]; // They replace no figure.
 
@@ -12,6 +13,8 @@
     let isPolling = false;
     let isWantedAgain = false;
     let refusal = null;
+    let redrawnQuery = null; // The query of the redraw that is under way.
+    let isOutdated = false; // Whether the page needs a redraw although no result has changed.
 
     // --- Polling ---------------------------------------------------------------------------------
 
@@ -51,7 +54,7 @@
         const state = await (await fetch(`${ROUTE}?${query}`)).json();
         showRows(refusal ? [...state.rows, refusal] : state.rows);
         const isSamePage = marker?.isConnected && marker.dataset.token === followed.token;
-        if (isSamePage && state.tokens[followed.change] !== followed.token) {
+        if (isSamePage && (isOutdated || state.tokens[followed.change] !== followed.token)) {
             redrawPage(followed.change, state);
         }
         for (const trigger of triggers) {
@@ -68,19 +71,21 @@
     function redrawPage(change, state) {
         // The page may have changed its address since it was laid out.
         globalThis.dash_clientside.set_props("redraw-query", { data: location.search });
-        fire(document.getElementById("redraw"), change, state);
+        if (fire(document.getElementById("redraw"), change, state)) {
+            redrawnQuery = location.search;
+        }
     }
 
-    // Click a trigger, unless that is too early. Then a later poll does it.
+    // Click a trigger, unless that is too early. Then a later poll does it. Return whether it was clicked.
     function fire(trigger, change, state) {
         if (trigger.disabled) {
-            return;
+            return false;
         }
         if (SLOW_CHANGES.includes(change)) {
             const sinceMs = performance.now() - (clicked.get(trigger)?.atMs ?? -Infinity);
             const isMenuOpen = document.querySelector("#page [aria-expanded=true]");
             if (sinceMs < state.redraw_ms || isMenuOpen) {
-                return;
+                return false;
             }
         }
         if (!QUICK_CHANGES.includes(change)) {
@@ -88,6 +93,7 @@
         }
         clicked.set(trigger, { token: state.tokens[change], atMs: performance.now() });
         trigger.click();
+        return true;
     }
 
     // Keep the scroll position. A page is shorter for a moment, until its figures are drawn again.
@@ -134,12 +140,13 @@
         button.hidden = !row.button;
         button.textContent = row.button;
         button.ariaLabel = `${row.button} ${row.title}`;
-        button.dataset.stop = row.folder;
+        button.removeAttribute(row.has_failed ? "data-stop" : "data-dismiss");
+        button.setAttribute(row.has_failed ? "data-dismiss" : "data-stop", row.folder);
     }
 
     // --- Buttons and links -----------------------------------------------------------------------
 
-    // Start or stop the command of a name, and open the page that the server names.
+    // Send one of the ACTIONS for the command of a name, and open the page that the server names.
     async function send(action, name, button) {
         if (button.ariaBusy === "true") {
             return;
@@ -178,10 +185,10 @@
     }
 
     document.addEventListener("click", (event) => {
-        const button = event.target.closest("[data-start], [data-stop]");
+        const button = event.target.closest("[data-start], [data-stop], [data-dismiss]");
         const link = event.target.closest("#activity a");
         if (button) {
-            const action = "start" in button.dataset ? "start" : "stop";
+            const action = ACTIONS.find((name) => name in button.dataset);
             send(action, button.dataset[action], button);
         } else if (link && !(event.ctrlKey || event.metaKey || event.shiftKey)) {
             event.preventDefault();
@@ -194,8 +201,15 @@
     const clientside = (globalThis.dash_clientside ??= {});
     let shownPath;
     clientside.activity = {
-        // Poll as soon as a page was laid out, since it may have new triggers.
-        pageShown() {
+        // Name the window after a page that was laid out. Poll at once, as it may have new triggers.
+        pageShown(title) {
+            document.title = title;
+            // A redraw has undone what the reader chose while it was under way. The address has it.
+            isOutdated = redrawnQuery !== null && redrawnQuery !== location.search;
+            redrawnQuery = null;
+            if (isOutdated) {
+                clicked.delete(document.getElementById("redraw"));
+            }
             if (shownPath !== location.pathname) {
                 shownPath = location.pathname;
                 document.body.style.minHeight = "";

@@ -9,6 +9,7 @@ import dash_mantine_components as dmc
 import pandas as pd
 from dash import Dash, Input, Output, State, dcc, html
 
+from dashboards.app.command_controls import preliminary
 from dashboards.app.components import (
     conditions_line,
     explained_graph,
@@ -49,7 +50,8 @@ def layout(results: ResultIndex, query: str) -> Any:
     requested = parameters.get("folder", [""])[-1]
     percentile = parameters.get("percentile", [""])[-1]
     name = requested if requested in names else _latest_comparison(results, names)
-    page = [*missing_folders([requested], names), *_page(results, names, name, percentile)]
+    notes = [*missing_folders([requested], names), *preliminary(results, name)]
+    page = [*notes, *_page(results, names, name, percentile)]
     return dmc.Stack(page, maw=1400, mx="auto", gap="sm")
 
 

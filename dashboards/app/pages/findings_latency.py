@@ -3,7 +3,6 @@
 from collections.abc import Iterator
 from functools import partial
 from typing import Any
-from urllib.parse import urlencode
 
 import dash_mantine_components as dmc
 import pandas as pd
@@ -56,23 +55,29 @@ def connect(app: Dash, results: ResultIndex, folder_select: str) -> None:
     `folder_select` is the id of the control that holds the name of the folder.
     """
     sync_url(app, "findings-link", "/")
-
-    @app.callback(
-        Output({"graph": GRAPH}, "figure"),
-        Output({"code": GRAPH}, "data"),
+    # The link changes at once, because a redraw of the page takes the percentile from it.
+    app.clientside_callback(
+        "(percentile, folder) => `?${new URLSearchParams({ folder, percentile })}`",
         Output("findings-link", "data"),
         Input("findings-percentile", "value"),
         State(folder_select, "value"),
         prevent_initial_call=True,
     )
-    def choose(percentile: str, name: str) -> tuple[go.Figure, str, str]:
+
+    @app.callback(
+        Output({"graph": GRAPH}, "figure"),
+        Output({"code": GRAPH}, "data"),
+        Input("findings-percentile", "value"),
+        State(folder_select, "value"),
+        prevent_initial_call=True,
+    )
+    def choose(percentile: str, name: str) -> tuple[go.Figure, str]:
         if percentile not in PERCENTILES or name not in results.readable():
             raise PreventUpdate
         drawn = _draw(results, name, percentile)
         if isinstance(drawn, Failure):
             drawn = theme.figure(drawn.heading, height=120)
-        query = urlencode({"folder": name, "percentile": percentile})
-        return drawn, _code(results, name, percentile), f"?{query}"
+        return drawn, _code(results, name, percentile)
 
 
 def _runs(results: ResultIndex, name: str) -> pd.DataFrame:

@@ -5,7 +5,7 @@ from typing import Any
 from urllib.parse import urlencode
 
 import dash_mantine_components as dmc
-from dash import Dash, Input, Output, State, dcc, html
+from dash import Dash, Input, Output, State, dcc
 
 from dashboards.app import activity, following
 from dashboards.app.activity import RunningCommand
@@ -31,7 +31,7 @@ def layout(results: ResultIndex, query: str) -> Any:
         parts += [
             dcc.Store(id="live-folder", data=folder),
             following.trigger("live-runs", Change.RUNS),
-            html.Div(id="live-finished"),
+            dmc.Stack(id="live-finished", gap="xs"),
         ]
     return dmc.Stack(parts, maw=1180, mx="auto")
 
@@ -58,17 +58,23 @@ def status(results: ResultIndex, folder: str) -> Any:
     for command in activity.running_commands(results):
         if command.folder == folder:
             return _running(command)
+    is_unfinished = folder in activity.unfinished_folders(results)
     failure = results.background.failure
     if failure and failure.task.folder == folder:
-        return error_alert(f"{failure.task.title} has failed", failure.reason)
-    if folder in activity.unfinished_folders(results):
-        text = dmc.Text("Its finished runs are saved. The same command runs the others.", size="sm")
-        parts = dmc.Group([text, *start_button(results, folder, "Resume")])
-        return dmc.Alert(parts, title=f"{folder} was stopped", color="yellow")
+        alert = error_alert(f"{failure.task.title} has failed", failure.reason)
+        return dmc.Stack([alert, _stopped(results, folder)]) if is_unfinished else alert
+    if is_unfinished:
+        return _stopped(results, folder)
     others = link("Start a sweep", start.PATH)
-    if folder and _result_folders(results, folder):
+    if folder and _shown_folder(results, folder):
         return dmc.Alert(others, title=f"{folder} is no longer running", color="teal")
     return dmc.Alert(others, title="Nothing is running here", color="blue")
+
+
+def _stopped(results: ResultIndex, folder: str) -> Any:
+    text = dmc.Text("Its finished runs are saved. The same command runs the others.", size="sm")
+    parts = dmc.Group([text, *start_button(results, folder, "Resume")])
+    return dmc.Alert(parts, title=f"{folder} was stopped", color="yellow")
 
 
 def _running(command: RunningCommand) -> Any:
@@ -81,11 +87,10 @@ def _running(command: RunningCommand) -> Any:
 
 
 def _finished_runs(results: ResultIndex, folder: str) -> list[Any]:
-    """Return links to the results that a command has written last, and their figure."""
-    names = _result_folders(results, folder)
-    if not names:
+    """Return links to the results of the current suite of a command, and their figure."""
+    name = _shown_folder(results, folder)
+    if name is None:
         return []
-    name = names[0]
     links = [
         link("See the findings", f"/?{urlencode({'folder': name})}"),
         link("See the runs", f"/runs?{urlencode({'folders': name})}"),
@@ -93,7 +98,7 @@ def _finished_runs(results: ResultIndex, folder: str) -> list[Any]:
     if folder in results.reproductions():
         links.insert(0, link("See the verdicts", f"/paper?{urlencode({'folder': folder})}"))
     heading = dmc.Title(f"Finished runs of {name}", order=2, fz="lg")
-    parts = [dmc.Group([heading, *links], mb="xs")]
+    parts = [dmc.Group([heading, *links], gap="4px 16px")]
     if any(command.folder == folder for command in activity.running_commands(results)):
         parts += preliminary(results, folder)
     return [*parts, *_figure(results, name)]
@@ -110,9 +115,17 @@ def _figure(results: ResultIndex, name: str) -> list[Any]:
     return [graph("finished", plot_catalog.draw(chosen, plot), plot_catalog.code(chosen, plot))]
 
 
-def _result_folders(results: ResultIndex, folder: str) -> list[str]:
-    """Return a folder if it has runs, or else those directly below it, the latest first."""
+def _shown_folder(results: ResultIndex, folder: str) -> str | None:
+    """Return the result folder of the suite that a command is running.
+
+    If there is none with runs, return the latest result folder of the command, or None.
+    """
     names = results.readable()
-    if folder in names:
-        return [folder]
-    return [name for name in names if PurePosixPath(name).parent.as_posix() == folder]
+    if progress := results.progress(folder):
+        current = PurePosixPath(folder, progress.sweep_folder).as_posix()
+        if current in names:
+            return current
+    for name in names:
+        if folder in (name, PurePosixPath(name).parent.as_posix()):
+            return name
+    return None

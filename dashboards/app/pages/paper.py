@@ -11,6 +11,7 @@ import pandas as pd
 import plotly.graph_objects as go
 from dash import ALL, MATCH, ClientsideFunction, Dash, Input, Output, State, dcc, html
 
+from dashboards.app.command_controls import preliminary
 from dashboards.app.components import (
     empty_state,
     error_alert,
@@ -53,7 +54,8 @@ def layout(results: ResultIndex, query: str) -> Any:
     requested = parse_qs(query).get("folder", [""])[-1]
     name = requested if requested in names else names[0]
     choice = select("paper-folder", "Reproduction", {each: each for each in names}, name, size="xs")
-    return dmc.Stack([*missing_folders([requested], names), *_page(results, name, choice)])
+    notes = [*missing_folders([requested], names), *preliminary(results, name)]
+    return dmc.Stack([*notes, *_page(results, name, choice)])
 
 
 def connect(app: Dash, results: ResultIndex) -> None:

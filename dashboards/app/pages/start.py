@@ -113,6 +113,9 @@ def _demo_card(results: ResultIndex) -> Any:
 def _task_card(results: ResultIndex, name: str, title: str, text: str, action: str) -> Any:
     """Return a card with the duration of a task, its button and its command."""
     task = tasks.task_named(name)
+    if conflict := tasks.conflict(task, results.root):
+        # Its command is left out as well, since it would write into the same folder.
+        return _card(title, text, note(f"{conflict}."))
     duration = f"It takes about {format_duration(tasks.expected_s(task))}"
     if (results.root / task.folder).is_dir():
         duration += ", less its finished runs"

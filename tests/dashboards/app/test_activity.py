@@ -1,22 +1,36 @@
 """Which commands pages may start, how they end and resume, and what the poll reports."""
 
-import os
 import shutil
+import subprocess
+import sys
+import time
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+import psutil
 import pytest
 from flask.testing import FlaskClient
 from msgspec.structs import replace
 
-from dashboards.app import activity, activity_bar, following, result_index, server, tasks
-from dashboards.app.background import UNFINISHED_FILE, Task
+from dashboards.app import (
+    activity,
+    activity_bar,
+    following,
+    result_index,
+    server,
+    server_pipe,
+    tasks,
+)
+from dashboards.app.background import Task
 from dashboards.app.following import Change
+from dashboards.app.pages import live
 from dashboards.app.result_index import ResultIndex
 from experiments.results import progress_file
 from experiments.results.progress_file import Progress
-from experiments.results.store import ResultsWriter
+from experiments.results.reproduction_files import OPTIONS_FILE, SCORECARD
+from experiments.results.store import SUITE_FILE, ResultsWriter
 from experiments.runner.sweep import pending_runs
 from experiments.runner.time_estimate import expected_s
 from experiments.suite import load_suite, shipped_suites
@@ -50,6 +64,20 @@ def write_progress(results: ResultIndex, folder: str, **changes: Any) -> None:
     """Write what a command in a terminal writes."""
     (results.root / folder).mkdir(parents=True, exist_ok=True)
     progress_file.write(results.root / folder, replace(PROGRESS, **changes))
+
+
+def wait_for_end(results: ResultIndex) -> None:
+    """Wait until the command that the server has started has ended."""
+    assert results.background._started is not None
+    results.background._started.process.wait()
+
+
+def store_stopped(results: ResultIndex, name: str, *settings: str) -> Path:
+    """Write what a shipped suite leaves if it is interrupted in its first run."""
+    folder = results.root / name
+    with ResultsWriter(folder, load_suite(name, settings)):
+        progress_file.mark_unfinished(folder)
+    return folder
 
 
 def page_text(results: ResultIndex, path: str, query: str = "") -> str:
@@ -95,6 +123,7 @@ def test_one_command_runs_at_a_time_and_is_stopped_only_by_its_name(
     assert post(client, "start", "designs") == 200, "a second click does no harm"
     assert post(client, "start", "demo") == 400
     post(client, "stop", "demo")
+    post(client, "dismiss", "designs")  # From a tab that still shows an earlier failure.
     assert results.background.running == tasks.task_named("designs")
     assert "Stop designs" in page_text(results, "/start")
     post(client, "stop", "designs")
@@ -106,12 +135,13 @@ def test_a_failure_stays_in_the_bar_until_it_is_dismissed(
     client: FlaskClient, results: ResultIndex
 ) -> None:
     results.background.start(Task("wrong", "wrong", ("run", "no_such_suite")))
-    assert results.background._started is not None
-    results.background._started.process.wait()
+    wait_for_end(results)
     (row,) = client.get("/activity").get_json()["rows"]
     assert row["has_failed"]
     assert "no_such_suite" in row["text"]
     post(client, "stop", "wrong")
+    assert results.background.failure
+    post(client, "dismiss", "wrong")
     assert client.get("/activity").get_json()["rows"] == []
 
 
@@ -137,7 +167,84 @@ def test_a_command_that_ended_with_the_server_is_resumed_but_not_a_stopped_one(
     assert activity.resume(results) == task
     results.background.stop(task.folder)
     assert activity.resume(results) is None
-    assert activity.unfinished_folders(results) == [task.folder]
+    assert [path.name for path in results.root.iterdir()] == [task.folder]
+
+
+@pytest.mark.slow
+def test_a_command_ends_when_its_server_is_killed(results: ResultIndex) -> None:
+    program = f"""
+from pathlib import Path
+from dashboards.app.background import BackgroundCommand, Task
+background = BackgroundCommand(Path({str(results.root)!r}))
+background.start(Task("family", "family", ("run", "family"), is_resumable=True))
+print(background._started.process.pid, flush=True)
+input()
+"""
+    pipes: Any = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+    with subprocess.Popen([sys.executable, "-c", program], **pipes) as killed:
+        assert killed.stdout is not None
+        command = psutil.Process(int(killed.stdout.readline()))
+        killed.kill()
+    until_s = time.monotonic() + 120
+    with suppress(psutil.NoSuchProcess):
+        while command.status() != psutil.STATUS_ZOMBIE and time.monotonic() < until_s:
+            psutil.wait_procs([command], timeout=0.1)
+        has_ended = command.status() == psutil.STATUS_ZOMBIE
+        command.kill()
+        assert has_ended
+    assert results.background.shall_resume("family")
+
+
+def test_a_command_that_crashed_can_be_resumed(
+    results: ResultIndex, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    store_stopped(results, "demo")
+    monkeypatch.setattr(server_pipe, "PROGRAM", "1 / 0")  # Its exit code is that of a failed run.
+    activity.start(results, tasks.task_named("demo"))
+    wait_for_end(results)
+    text = page_text(results, "/live", "folder=demo")
+    assert "ZeroDivisionError" in text
+    assert "Resume" in text
+    assert activity.resume(results) is None, "a new server would crash it again"
+
+
+def test_a_shipped_suite_is_not_run_over_one_with_other_settings(
+    client: FlaskClient, results: ResultIndex
+) -> None:
+    store_stopped(results, "demo")
+    assert "Resume" in page_text(results, "/live", "folder=demo")
+    assert "Resume" in page_text(results, "/start")
+    suite_file = store_stopped(results, "demo", "replicas=7") / SUITE_FILE
+    stored = suite_file.read_bytes()
+    assert "Resume" not in page_text(results, "/live", "folder=demo")
+    assert "Resume" not in page_text(results, "/start")
+    assert post(client, "start", "demo") == 400
+    assert suite_file.read_bytes() == stored
+
+
+def test_the_reproduction_is_started_only_in_a_folder_with_its_options(tmp_path: Path) -> None:
+    task = tasks.task_named(tasks.REPRODUCTION)
+    folder = tmp_path / task.folder
+    folder.mkdir()
+    for options, fits in (
+        ('{"quick": true, "backend": null}', True),
+        ('{"quick": true, "backend": "ray"}', False),
+        ("{", False),
+    ):
+        (folder / OPTIONS_FILE).write_text(options)
+        assert (not tasks.conflict(task, tmp_path)) == fits
+
+
+def test_the_progress_of_a_killed_sweep_neither_delays_a_start_nor_is_shown_for_it(
+    client: FlaskClient, results: ResultIndex, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    write_progress(results, "designs", updated_at_s=time.time() - 3600)
+    assert post(client, "start", "designs") == 400, "while it counts as running, this is said"
+    monkeypatch.setattr(result_index, "STALE_AFTER_S", progress_file.STALE_AFTER_S)
+    assert post(client, "start", "designs") == 200
+    (command,) = activity.running_commands(results)
+    assert command.is_ours
+    assert command.progress is None or command.progress.suite == "designs"
 
 
 def test_nothing_is_resumed_in_a_copy_or_while_another_sweep_runs(
@@ -156,25 +263,56 @@ def test_nothing_is_resumed_in_a_copy_or_while_another_sweep_runs(
 # --- What pages show ----------------------------------------------------------------------------
 
 
-def test_findings_are_preliminary_until_their_command_has_finished(
-    results: ResultIndex, root: Path
+@pytest.mark.parametrize("path", ["/", "/runs"])
+def test_results_are_preliminary_until_their_command_has_finished(
+    path: str, results: ResultIndex, root: Path
 ) -> None:
     folder = shutil.copytree(root / "before", results.root / "mine")
     write_progress(results, "other")
-    assert "Preliminary" not in page_text(results, "/")
+    assert "Preliminary" not in page_text(results, path)
+    progress_file.mark_unfinished(folder)
     write_progress(results, "mine")
-    assert "Preliminary" in page_text(results, "/")
+    assert "Preliminary | mine is running" in page_text(results, path)
     (folder / progress_file.PROGRESS_FILE).unlink()
-    (folder / UNFINISHED_FILE).touch()
-    assert "Preliminary" in page_text(results, "/")
-    os.utime(folder / UNFINISHED_FILE, (0, 0))  # A terminal has stored runs since the stop.
-    assert "Preliminary" not in page_text(results, "/")
+    assert "Preliminary" in page_text(results, path)
+    progress_file.mark_finished(folder)
+    assert "Preliminary" not in page_text(results, path)
 
 
 def test_the_paper_does_not_suggest_the_reproduction_that_is_running(results: ResultIndex) -> None:
-    assert "paxoscope reproduce" in page_text(results, "/paper")
-    write_progress(results, "anywhere", name="reproduction-quick")
+    write_progress(results, "anywhere", suite="reproduction_check", name="reproduction_check")
+    assert "paxoscope reproduce" in page_text(results, "/paper"), "this is a suite of the user"
+    (results.root / "anywhere" / OPTIONS_FILE).write_text("{}")
     assert "paxoscope reproduce" not in page_text(results, "/paper")
+    (results.root / "anywhere" / OPTIONS_FILE).unlink()
+    write_progress(results, "anywhere", sweep_folder="srds12_unloaded")  # Of a followed job.
+    assert "paxoscope reproduce" not in page_text(results, "/paper")
+
+
+def test_a_stopped_reproduction_without_verdicts_hides_no_other(results: ResultIndex) -> None:
+    stopped = results.root / tasks.REPRODUCTION
+    stopped.mkdir(parents=True)
+    (stopped / OPTIONS_FILE).write_text("{}")
+    progress_file.mark_unfinished(stopped)
+    assert "was stopped" in page_text(results, "/paper")
+    (results.root / "finished").mkdir()
+    (results.root / "finished" / SCORECARD).write_text("[]")
+    assert "was stopped" not in page_text(results, "/paper")
+    assert "was stopped" in page_text(results, "/paper", f"folder={stopped.name}")
+
+
+def test_the_live_page_draws_the_suite_that_is_running(results: ResultIndex, root: Path) -> None:
+    for name in ("first", "second"):
+        shutil.copytree(root / "before", results.root / "both" / name)
+    for name in ("first", "second"):
+        write_progress(results, "both", sweep_folder=name)
+        assert f"both/{name}" in texts(live._finished_runs(results, "both"))
+
+
+def test_no_callback_hides_another(client: FlaskClient) -> None:
+    """Callbacks without outputs are named after their inputs. One of them starts the polling."""
+    names = [callback["output"] for callback in client.get("/_dash-dependencies").get_json()]
+    assert len(set(names)) == len(names)
 
 
 def test_a_token_changes_only_with_what_it_follows(results: ResultIndex, root: Path) -> None:

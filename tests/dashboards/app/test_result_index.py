@@ -287,6 +287,9 @@ class Clock:
     def monotonic(self) -> float:
         return self.now_s
 
+    def time(self) -> float:
+        return time.time()
+
 
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
@@ -326,7 +329,21 @@ def test_a_sweep_without_new_progress_counts_as_killed(
     write_progress(tmp_path / "other")
     sweeps = watcher.sweeps()
     assert {name: each.was_killed for name, each in sweeps.items()} == {"one": True, "other": False}
-    assert sweeps["one"].seconds_since_update == STALE_AFTER_S + 1
+    assert sweeps["one"].seconds_since_update >= STALE_AFTER_S + 1
+
+
+def test_an_update_that_nobody_has_watched_has_the_age_that_its_sweep_states(
+    watcher: SweepWatcher, tmp_path: Path, clock: Clock
+) -> None:
+    hour_ago_s = time.time() - 3600
+    write_progress(tmp_path / "one", hour_ago_s)
+    assert watcher.sweeps()["one"].was_killed
+    clock.now_s += 1
+    write_progress(tmp_path / "one", hour_ago_s + 1)
+    assert not watcher.sweeps()["one"].was_killed, "only the clock of its machine is late"
+    clock.now_s += result_index.WATCHED_S + 1
+    write_progress(tmp_path / "one", hour_ago_s + 2)
+    assert watcher.sweeps()["one"].was_killed
 
 
 def test_new_sweeps_are_searched_only_at_intervals(

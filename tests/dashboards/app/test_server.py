@@ -169,8 +169,9 @@ def test_an_unexpected_error_is_shown_on_the_page(
 
 
 def test_a_folder_name_that_is_not_utf_8_breaks_no_page(
-    browser: Browser, root: Path, tmp_path: Path
+    browser: Browser, root: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr("dashboards.app.result_index.STALE_AFTER_S", float("inf"))
     for name in (b"good", b"bad\xff"):
         folder = tmp_path / os.fsdecode(name)
         shutil.copytree(root / "before", folder / "suite")

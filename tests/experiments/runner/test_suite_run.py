@@ -10,7 +10,7 @@ import pytest
 from msgspec.structs import replace
 
 from experiments.results import progress_file, store
-from experiments.results.progress_file import PROGRESS_FILE, Progress
+from experiments.results.progress_file import PROGRESS_FILE, UNFINISHED_FILE, Progress
 from experiments.results.store import Row
 from experiments.runner import backends, monitor
 from experiments.runner.observer import SweepObserver
@@ -114,6 +114,37 @@ def test_one_file_has_the_progress_of_the_whole_command(
     assert [each.sweep_folder for _, each in reader.seen] == ["first"] * 2 + ["second"] * 3
     assert reader.seen[1][1].remaining_s > 0, "the second suite is still to come"
     assert not list(tmp_path.rglob(PROGRESS_FILE))
+
+
+class Ender(SweepObserver):
+    """Ends a command with an error after its first run."""
+
+    def __init__(self, error: type[BaseException]) -> None:
+        self._error = error
+
+    def finished(self, run: RunSpec, row: Row) -> None:
+        raise self._error
+
+
+@pytest.mark.usefixtures("made")
+@pytest.mark.parametrize("error", [KeyboardInterrupt, ZeroDivisionError])
+def test_a_folder_is_marked_until_its_command_has_tried_all_runs(
+    error: type[BaseException], tmp_path: Path
+) -> None:
+    with pytest.raises(error):
+        run_all(tmp_path, FIRST, SECOND, observers=[Ender(error)])
+    assert (tmp_path / UNFINISHED_FILE).exists()
+    run_all(tmp_path, FIRST, SECOND)
+    assert {path.name for path in tmp_path.iterdir()} == {"first", "second"}
+
+
+@pytest.mark.usefixtures("made")
+def test_a_command_without_runs_removes_what_a_killed_one_has_left(tmp_path: Path) -> None:
+    run_all(tmp_path, FIRST)
+    for name in (PROGRESS_FILE, UNFINISHED_FILE):
+        (tmp_path / name).touch()
+    run_all(tmp_path, FIRST)
+    assert [path.name for path in tmp_path.iterdir()] == ["first"]
 
 
 def test_all_sweeps_use_the_backend_of_the_first(tmp_path: Path, made: list[FakeBackend]) -> None:

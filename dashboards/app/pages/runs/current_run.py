@@ -68,7 +68,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
     ) -> dict[str, Any]:
         keys = ("head", "is_hidden", "drawn", "figure", "added")
         answer: dict[str, Any] = dict.fromkeys(keys, no_update)
-        sweep = results.watcher.sweeps().get(folder)
+        sweep = results.watcher.sweep(folder)
         if sweep is None:
             text = "All its runs are in the table."
             return {**answer, "head": dmc.Alert(text, title="The sweep has ended", color="teal")}

@@ -15,7 +15,6 @@ from dash import (
     Dash,
     Input,
     Output,
-    Patch,
     State,
     ctx,
     dcc,
@@ -24,7 +23,8 @@ from dash import (
 )
 from dash.exceptions import PreventUpdate
 
-from dashboards.app import following
+from dashboards.app import activity, following
+from dashboards.app.command_controls import preliminary
 from dashboards.app.components import (
     conditions_line,
     error_alert,
@@ -33,36 +33,28 @@ from dashboards.app.components import (
     link,
     missing_folders,
     no_results,
-    report_link,
-    select,
     sync_url,
     warnings_alert,
 )
 from dashboards.app.components import table as plain_table
-from dashboards.app.pages import run
-from dashboards.app.pages.runs import current_run, plot_catalog, table
-from dashboards.app.pages.runs.metrics import METRICS, SETTINGS
-from dashboards.app.pages.runs.plot_catalog import CUSTOM, Selection, can_draw, select_plot
+from dashboards.app.pages import live, run
+from dashboards.app.pages.runs import controls, current_run, plot_catalog, table, updates
+from dashboards.app.pages.runs.plot_catalog import CUSTOM, Selection, select_plot
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import Folder, ResultIndex
 from dashboards.findings import conditions
 from dashboards.plots.catalogue import CATALOGUE
 from dashboards.plots.curves import (
     KEYS,
-    LATENCIES,
     PERCENTILES,
     distinguishing_settings,
     varying_settings,
 )
-from dashboards.plots.scatter import usual_x
 from dashboards.report.failures import Failure, attempt
 from dashboards.style import theme
 from dashboards.style.setting_labels import label
 from experiments.analysis.result_checks import PERCENTILE
 from experiments.results.statistics import is_valid
-
-CHOICES = ("figure", "percentile", "y", "x", "facet")
-"""The fields of `RunsState` that have a control of the same name."""
 
 _FIGURE_PIXELS = 350
 """Height of a figure with one row of panels. A laptop then shows several rows of the table, too."""
@@ -70,10 +62,13 @@ _FIGURE_PIXELS = 350
 
 def layout(results: ResultIndex, query: str) -> Any:
     """Return the page for the query of a link."""
+    # These come first, so that no change is missed.
+    marker = following.page_marker(results, following.Change.RUNS, "")
+    followers = updates.components(results)
     folders = results.folders()
     names = [folder.name for folder in folders if not folder.problem]
     if not names:
-        return dmc.Stack([*_wait_for_results(results), *_unreadable_folders(folders)])
+        return dmc.Stack([_wait_for_results(results), *_unreadable_folders(folders), marker])
     requested = RunsState.from_query(query)
     chosen = tuple(name for name in requested.folders if name in names) or (names[0],)
     known = results.points(chosen).index
@@ -82,12 +77,13 @@ def layout(results: ResultIndex, query: str) -> Any:
     choice = dmc.MultiSelect(
         id="runs-folders",
         label="Results",
-        data=_folder_choices(results),
+        data=controls.folder_options(results),
         value=list(chosen),
         searchable=True,
         w="min(100vw - 40px, 400px)",
         styles={"inputField": {"minWidth": 20}},
     )
+    choices = dmc.Group(controls.layout(results, state), id="runs-controls", align="end")
     rows = table.table_rows(results, chosen)
     shown = {
         "rows": [row["id"] for row in rows],
@@ -102,13 +98,10 @@ def layout(results: ResultIndex, query: str) -> Any:
             *missing_folders(requested.folders, names),
             dcc.Store(id="runs-link"),
             dcc.Store(id="runs-shown", data=None if state.filters else shown),
-            following.trigger("runs-clock", following.Change.PROGRESS),
-            dcc.Store(id="runs-ended"),
+            *followers,
             dcc.Store(id="runs-clicked"),
-            dmc.Group(
-                [choice, dmc.Group(_controls(results, state), id="runs-controls", align="end")],
-                align="end",
-            ),
+            html.Div(preliminary(results, *chosen), id="runs-preliminary"),
+            dmc.Group([choice, choices], align="end"),
             dmc.Text(first["notice"], id="runs-notice", fw=600, size="sm"),
             graph(
                 "runs",
@@ -133,17 +126,13 @@ def layout(results: ResultIndex, query: str) -> Any:
     )
 
 
-def _wait_for_results(results: ResultIndex) -> list[Any]:
+def _wait_for_results(results: ResultIndex) -> Any:
     """Return the page before the first run has ended: the current run, or how to start one."""
-    sweeps = results.watcher.sweeps()
-    running = list(sweeps)
-    by_age = sorted(running, key=lambda name: sweeps[name].progress.updated_at_s)
-    return [
-        following.trigger("runs-awaited", following.Change.RUNS),
-        dcc.Store(id="runs-running", data=running),
-        *map(current_run.view, by_age[-1:]),
-        *([] if running else [no_results("Nothing to show yet", results.root)]),
-    ]
+    running = [command.folder for command in activity.running_commands(results)]
+    folders = running or activity.unfinished_folders(results)
+    if folders:
+        return live.status(results, folders[0])
+    return no_results("Nothing to show yet", results.root)
 
 
 def connect(app: Dash, results: ResultIndex) -> None:
@@ -157,14 +146,13 @@ def connect(app: Dash, results: ResultIndex) -> None:
         State("runs-table", "filterModel"),
         State("runs-shown", "data"),
     )
+    updates.connect(app, results)
     _connect_folders(app, results)
     _connect_figure(app, results)
     _connect_export(app, results)
 
 
 def _connect_folders(app: Dash, results: ResultIndex) -> None:
-    watcher = results.watcher
-
     @app.callback(
         Output("runs-controls", "children"),
         Output("runs-rows", "children"),
@@ -174,71 +162,7 @@ def _connect_folders(app: Dash, results: ResultIndex) -> None:
     def choose(folders: list[str]) -> tuple[Any, Any]:
         state = RunsState(folders=tuple(folders))
         rows = table.table_rows(results, state.folders)
-        return _controls(results, state), table.grid(results, state, rows)
-
-    @app.callback(
-        output={
-            "options": Output("runs-table", "dashGridOptions"),
-            "rows": Output("runs-table", "rowData"),
-            "columns": Output("runs-table", "columnDefs"),
-            "controls": Output("runs-controls", "children", allow_duplicate=True),
-            "folders": Output("runs-folders", "data"),
-            "ended": Output("runs-ended", "data"),
-        },
-        inputs={
-            "_ticks": Input("runs-clock", "n_clicks"),
-            "folders": State("runs-folders", "value"),
-            "choices": {key: State({"choice": key}, "value") for key in CHOICES},
-            "known": State("runs-ended", "data"),
-        },
-        running=following.one_at_a_time("runs-clock"),
-        prevent_initial_call="initial_duplicate",
-    )
-    def follow(
-        _ticks: int,
-        folders: list[str],
-        choices: dict[str, str | None],
-        known: dict[str, int] | None,
-    ) -> dict[str, Any]:
-        """Show running sweeps above the table, and update the table when a run has ended."""
-        sweeps = watcher.sweeps()
-        if not sweeps and not known:
-            raise PreventUpdate
-        running = [
-            table.running_row(name, sweep)
-            for name, sweep in sweeps.items()
-            if name in folders or not sweep.was_killed
-        ]
-        options = Patch()
-        options["pinnedTopRowData"] = running
-        ended = {name: sweep.progress.ended for name, sweep in sweeps.items()}
-        nothing = dict.fromkeys(("rows", "columns", "controls", "folders"), no_update)
-        if ended == known:
-            return {**nothing, "options": options, "ended": ended}
-        chosen: dict[str, Any] = {key: value for key, value in choices.items() if value}
-        if chosen.get("figure") == CUSTOM:  # There may have been too few runs for others.
-            del chosen["figure"]
-        return {
-            "options": options,
-            "rows": table.table_rows(results, folders),
-            "columns": table.columns(results, folders),
-            "controls": _controls(results, RunsState(tuple(folders), **chosen)),
-            "folders": _folder_choices(results),
-            "ended": ended,
-        }
-
-    @app.callback(
-        Output("page", "children", allow_duplicate=True),
-        Input("runs-awaited", "n_clicks"),
-        State("runs-running", "data"),
-        running=following.one_at_a_time("runs-awaited"),
-        prevent_initial_call=True,
-    )
-    def await_results(_ticks: int, running: list[str]) -> Any:
-        """Show the page again if there are results or a sweep has started or ended."""
-        if list(watcher.sweeps()) == running and not results.readable():
-            raise PreventUpdate
-        return layout(results, "")
+        return controls.layout(results, state), table.grid(results, state, rows)
 
 
 def _connect_figure(app: Dash, results: ResultIndex) -> None:
@@ -257,13 +181,17 @@ def _connect_figure(app: Dash, results: ResultIndex) -> None:
         },
         inputs={
             "shown": Input("runs-shown", "data"),
-            "choices": {key: Input({"choice": key}, "value") for key in CHOICES},
+            "choices": {key: Input({"choice": key}, "value") for key in controls.CHOICES},
+            "_stamps": Input(updates.CHOSEN_STAMPS, "data"),
             "folders": State("runs-folders", "value"),
         },
         prevent_initial_call=True,
     )
     def redraw(
-        shown: Mapping[str, Any] | None, choices: Mapping[str, str | None], folders: list[str]
+        shown: Mapping[str, Any] | None,
+        choices: Mapping[str, str | None],
+        _stamps: object,
+        folders: list[str],
     ) -> dict[str, Any]:
         if shown is None:  # The table has not loaded yet.
             raise PreventUpdate
@@ -345,43 +273,6 @@ def _connect_export(app: Dash, results: ResultIndex) -> None:
 # --- Controls -----------------------------------------------------------------------------------
 
 
-def _controls(results: ResultIndex, state: RunsState) -> list[Any]:
-    points = results.points(state.folders)
-    if points.empty:
-        return [*(_select(key, "", {}, "") for key in CHOICES), dmc.Box(id="runs-axes")]
-    figures = {name: each.plot.title for name, each in CATALOGUE.items() if can_draw(name, points)}
-    varied = varying_settings(points, KEYS)
-    x = state.x or usual_x(points)
-    settings = {key: SETTINGS[key].title for key in SETTINGS if key in {*varied, x}}
-    metrics = {key: each.title for key, each in METRICS.items()} | settings
-    shown = select_plot(state, points)
-    axes = [
-        _select("y", "Vertical axis", metrics, state.y),
-        _select("x", "Horizontal axis", metrics, x),
-        _select("facet", "Split by", {"": "(nothing)"} | {key: key for key in varied}, state.facet),
-    ]
-    return [
-        _select("figure", "Figure", figures, shown, width=340),
-        _select(
-            "percentile", "Latency percentile", {each: each for each in LATENCIES}, state.percentile
-        ),
-        dmc.Group(axes, id="runs-axes", align="end", style=_axes_style(shown)),
-        dmc.Box(report_link(state.folders[0]), pb=6),
-    ]
-
-
-def _axes_style(figure: str) -> dict[str, str]:
-    """Return the style of the axis controls. They are hidden unless the axes are custom."""
-    return {} if figure == CUSTOM else {"display": "none"}
-
-
-def _select(key: str, label: str, names: Mapping[str, str], value: str, width: int = 170) -> Any:
-    menu = {"width": 340, "position": "bottom-start"}
-    return select(
-        {"choice": key}, label, names, value, searchable=True, w=width, comboboxProps=menu
-    )
-
-
 def _toolbar(conditions_text: str, command: str) -> Any:
     """Return the line between the figure and the table: the conditions, and the table's buttons."""
     explanations = (
@@ -426,7 +317,7 @@ def _drawn(chosen: Selection) -> dict[str, Any]:
         "notice": " ".join([*lacking, hint]),  # A text, because components are slow to replace.
         "see": CATALOGUE[name].plot.description,
         "conditions": conditions(chosen.points),
-        "axes": _axes_style(name),
+        "axes": controls.axes_style(name),
         "comparison": _comparison(chosen),
         "command": _command(chosen),
         "warnings": warnings_alert(_warnings(chosen)),
@@ -468,12 +359,6 @@ def _warnings(chosen: Selection) -> pd.DataFrame:
     column = PERCENTILES.get(chosen.state.percentile, PERCENTILE)
     found = chosen.results.warnings(chosen.state.folders, column)
     return found[found["point"].isin(chosen.points.index)]
-
-
-def _folder_choices(results: ResultIndex) -> list[dict[str, str]]:
-    """Return the options of the choice of folders. The root itself has its own name."""
-    root = results.root.absolute().name
-    return [{"value": name, "label": root if name == "." else name} for name in results.readable()]
 
 
 def _unreadable_folders(folders: Sequence[Folder]) -> list[Any]:

@@ -51,7 +51,7 @@ def grid(results: ResultIndex, state: RunsState, rows: Sequence[Mapping[str, Any
             "animateRows": False,
             "rowHeight": 36,
             "headerHeight": 36,
-            "pinnedTopRowData": [],
+            "pinnedTopRowData": running_rows(results, state.folders),
         },
         eventListeners={"cellKeyDown": ["openOnEnter(params)"]},
         getRowId="params.data.id",
@@ -91,6 +91,15 @@ def _notes(warnings: pd.DataFrame, points: int) -> Mapping[Any, str]:
     warnings = warnings.drop_duplicates(["point", "rule"])
     broken = warnings.groupby("rule")["point"].transform("size")
     return warnings[broken < points].groupby("point")["words"].agg(". ".join).to_dict()
+
+
+def running_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]]:
+    """Return the rows of all running sweeps, and of the killed ones in these folders."""
+    return [
+        running_row(name, sweep)
+        for name, sweep in results.watcher.sweeps().items()
+        if name in folders or not sweep.was_killed
+    ]
 
 
 def running_row(folder: str, sweep: WatchedSweep) -> dict[str, Any]:

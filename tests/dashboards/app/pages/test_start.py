@@ -66,4 +66,5 @@ def test_a_sweep_is_started_watched_stopped_and_resumed(
         expect(page.locator(".preliminary")).to_have_count(0)
     after = store.runs(tmp_path / SUITE).set_index("run_id")["started_at"]
     assert len(after) == count
+    assert not list(tmp_path.rglob(".*")), "no marker is left"
     assert after[before.index].equals(before), "no finished run was repeated"

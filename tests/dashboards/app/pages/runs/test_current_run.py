@@ -16,7 +16,7 @@ from dashboards.app.pages.runs import current_run
 from dashboards.app.result_index import WatchedSweep
 from experiments.results import progress_file
 from experiments.results.progress_file import PROGRESS_FILE, Progress
-from tests.dashboards.app.browsing import TRACES, open_site
+from tests.dashboards.app.browsing import POINTS, TRACES, open_site
 from tests.dashboards.result_set import runs_of
 from tests.support.page_content import texts
 from tests.support.progress import RUN, moment
@@ -122,6 +122,18 @@ def test_a_running_sweep_is_the_first_row_and_opens_its_current_run(
         page.keyboard.press("Escape")
         expect(others.locator(".ag-row")).to_have_count(2)
         expect(first.get_by_text("S-Paxos")).to_have_count(0)
+
+
+def test_runs_appear_although_the_page_never_saw_their_sweep(
+    browser: Browser, tmp_path: Path, folder: Path
+) -> None:
+    runs = runs_of(("jpaxos",), clients=(10, 100), repeats=1)
+    runs.head(1).to_parquet(folder / "runs.parquet")
+    with open_site(browser, tmp_path) as site:
+        page = site.open("/runs")
+        expect(page.locator(POINTS)).to_have_count(1)
+        runs.to_parquet(folder / "runs.parquet")
+        expect(page.locator(POINTS)).to_have_count(2)
 
 
 def test_the_figure_starts_again_with_the_next_run(page: Page, folder: Path) -> None:

@@ -1,0 +1,75 @@
+"""The controls above the figure of runs: which figure, which percentile and which axes."""
+
+from collections.abc import Mapping
+from typing import Any
+
+import dash_mantine_components as dmc
+
+from dashboards.app.components import report_link, select
+from dashboards.app.pages.runs.metrics import METRICS, SETTINGS
+from dashboards.app.pages.runs.plot_catalog import CUSTOM, can_draw, select_plot
+from dashboards.app.pages.runs.url_state import RunsState
+from dashboards.app.result_index import ResultIndex
+from dashboards.plots.catalogue import CATALOGUE
+from dashboards.plots.curves import KEYS, LATENCIES, varying_settings
+from dashboards.plots.scatter import usual_x
+
+CHOICES = ("figure", "percentile", "y", "x", "facet")
+"""The fields of `RunsState` that have a control with the id {"choice": field}."""
+
+
+def layout(results: ResultIndex, state: RunsState) -> list[Any]:
+    """Return the controls for the folders of a state, set to its choices."""
+    points = results.points(state.folders)
+    if points.empty:
+        return [*(_select(key, "", {}, "") for key in CHOICES), dmc.Box(id="runs-axes")]
+    offered = options(results, state)
+    shown = select_plot(state, points)
+    axes = [
+        _select("y", "Vertical axis", offered["y"], state.y),
+        _select("x", "Horizontal axis", offered["x"], state.x or usual_x(points)),
+        _select("facet", "Split by", offered["facet"], state.facet),
+    ]
+    return [
+        _select("figure", "Figure", offered["figure"], shown, width=340),
+        _select("percentile", "Latency percentile", offered["percentile"], state.percentile),
+        dmc.Group(axes, id="runs-axes", align="end", style=axes_style(shown)),
+        dmc.Box(report_link(state.folders[0]), pb=6),
+    ]
+
+
+def options(results: ResultIndex, state: RunsState) -> dict[str, dict[str, str]]:
+    """Return what each of the `CHOICES` offers: the text of each value."""
+    points = results.points(state.folders)
+    if points.empty:
+        return {key: {} for key in CHOICES}
+    figures = {name: each.plot.title for name, each in CATALOGUE.items() if can_draw(name, points)}
+    varied = varying_settings(points, KEYS)
+    x = state.x or usual_x(points)
+    settings = {key: SETTINGS[key].title for key in SETTINGS if key in {*varied, x}}
+    metrics = {key: metric.title for key, metric in METRICS.items()} | settings
+    return {
+        "figure": figures,
+        "percentile": {name: name for name in LATENCIES},
+        "y": metrics,
+        "x": metrics,
+        "facet": {"": "(nothing)"} | {key: key for key in varied},
+    }
+
+
+def folder_options(results: ResultIndex) -> list[dict[str, str]]:
+    """Return the options of the choice of folders. The root itself has its own name."""
+    root = results.root.absolute().name
+    return [{"value": name, "label": root if name == "." else name} for name in results.readable()]
+
+
+def axes_style(figure: str) -> dict[str, str]:
+    """Return the style of the axis controls. They are hidden unless the axes are custom."""
+    return {} if figure == CUSTOM else {"display": "none"}
+
+
+def _select(key: str, label: str, names: Mapping[str, str], value: str, width: int = 170) -> Any:
+    menu = {"width": 340, "position": "bottom-start"}
+    return select(
+        {"choice": key}, label, names, value, searchable=True, w=width, comboboxProps=menu
+    )

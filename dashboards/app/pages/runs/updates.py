@@ -1,0 +1,115 @@
+"""Keeps the page of runs up to date: the rows of running sweeps, and those of finished runs.
+
+The page is not laid out again, because the reader would lose the order and position of the table.
+"""
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from dash import Dash, Input, Output, Patch, State, dcc, no_update
+from dash.exceptions import PreventUpdate
+
+from dashboards.app import following
+from dashboards.app.command_controls import preliminary
+from dashboards.app.following import Change
+from dashboards.app.pages.runs import controls, table
+from dashboards.app.pages.runs.controls import CHOICES
+from dashboards.app.pages.runs.plot_catalog import CUSTOM
+from dashboards.app.pages.runs.url_state import RunsState
+from dashboards.app.result_index import ResultIndex
+from experiments.results.store import RUNS_FILE
+
+CHOSEN_STAMPS = "runs-chosen-stamps"
+"""The id of a store that changes when a chosen folder has new runs."""
+
+
+def components(results: ResultIndex) -> list[Any]:
+    """Return the hidden parts of the page. Call this before its runs are read."""
+    return [
+        following.trigger("runs-clock", Change.PROGRESS),
+        following.trigger("runs-written", Change.RUNS),
+        dcc.Store(id="runs-stamps", data=run_stamps(results)),
+        dcc.Store(id=CHOSEN_STAMPS),
+    ]
+
+
+def connect(app: Dash, results: ResultIndex) -> None:
+    """Show running sweeps above the table, and update the table when runs were written."""
+
+    @app.callback(
+        Output("runs-table", "dashGridOptions"),
+        Output("runs-preliminary", "children"),
+        Input("runs-clock", "n_clicks"),
+        Input("runs-folders", "value"),
+        running=following.one_at_a_time("runs-clock"),
+        prevent_initial_call=True,
+    )
+    def show_sweeps(_ticks: int, folders: list[str]) -> tuple[Patch, list[Any]]:
+        options = Patch()
+        options["pinnedTopRowData"] = table.running_rows(results, folders)
+        return options, preliminary(results, *folders)
+
+    @app.callback(
+        output={
+            "stamps": Output("runs-stamps", "data"),
+            "folders": Output("runs-folders", "data"),
+            "chosen_stamps": Output(CHOSEN_STAMPS, "data"),
+            "rows": Output("runs-table", "rowData"),
+            "columns": Output("runs-table", "columnDefs"),
+            "controls": Output("runs-controls", "children", allow_duplicate=True),
+        },
+        inputs={
+            "_clicks": Input("runs-written", "n_clicks"),
+            "known": State("runs-stamps", "data"),
+            "folders": State("runs-folders", "value"),
+            "choices": {key: State({"choice": key}, "value") for key in CHOICES},
+            "offered": {key: State({"choice": key}, "data") for key in CHOICES},
+        },
+        running=following.one_at_a_time("runs-written"),
+        prevent_initial_call=True,
+    )
+    def show_new_runs(_clicks: int, **shown: Any) -> dict[str, Any]:
+        return changed_parts(results, **shown)
+
+
+def run_stamps(results: ResultIndex) -> dict[str, str]:
+    """Return a text for each result folder, which differs after a run was written."""
+    stamps = results.stamps(RUNS_FILE)
+    # A browser would round the nanoseconds of a number.
+    return {name: repr(stamps[name]) for name in results.readable() if name in stamps}
+
+
+def changed_parts(
+    results: ResultIndex,
+    known: Mapping[str, str],
+    folders: Sequence[str],
+    choices: Mapping[str, str | None],
+    offered: Mapping[str, Sequence[Mapping[str, str]]],
+) -> dict[str, Any]:
+    """Return the parts of a page that are out of date. Raise PreventUpdate if none is.
+
+    The page shows `folders` as they were at the `known` stamps. Its controls have the values
+    `choices` and the options `offered`.
+    """
+    stamps = run_stamps(results)
+    if stamps == known:
+        raise PreventUpdate
+    parts: dict[str, Any] = dict.fromkeys(
+        ("chosen_stamps", "rows", "columns", "controls"), no_update
+    )
+    parts["stamps"] = stamps
+    parts["folders"] = controls.folder_options(results)
+    if all(stamps.get(name) == known.get(name) for name in folders):
+        return parts
+    parts["chosen_stamps"] = [stamps.get(name) for name in folders]
+    parts["rows"] = table.table_rows(results, folders)
+    parts["columns"] = table.columns(results, folders)
+    chosen: dict[str, Any] = {key: value for key, value in choices.items() if value}
+    if chosen.get("figure") == CUSTOM:  # There may have been too few runs for others.
+        del chosen["figure"]
+    state = RunsState(tuple(folders), **chosen)
+    before = {key: {option["value"] for option in offered[key]} for key in CHOICES}
+    now = {key: set(values) for key, values in controls.options(results, state).items()}
+    if now != before:  # New controls undo what the reader has chosen meanwhile.
+        parts["controls"] = controls.layout(results, state)
+    return parts

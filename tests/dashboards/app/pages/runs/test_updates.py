@@ -1,0 +1,38 @@
+"""The page of runs learns of new runs from their files, also if it never saw their sweep."""
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+from dash import no_update
+from dash.exceptions import PreventUpdate
+
+from dashboards.app.pages.runs import controls, updates
+from dashboards.app.pages.runs.url_state import RunsState
+from dashboards.app.result_index import ResultIndex
+from tests.dashboards.report.test_suite_report import write_results
+from tests.dashboards.result_set import runs_of
+
+
+def test_only_the_parts_that_new_runs_change_are_replaced(tmp_path: Path) -> None:
+    write_results(tmp_path / "one", runs_of(clients=(10, 100)))
+    results = ResultIndex(tmp_path)
+    known = updates.run_stamps(results)
+    offered = {
+        key: [{"value": value} for value in values]
+        for key, values in controls.options(results, RunsState(("one",))).items()
+    }
+
+    def changed() -> dict[str, Any]:
+        parts = updates.changed_parts(results, known, ["one"], {}, offered)
+        return {key: part for key, part in parts.items() if part is not no_update}
+
+    with pytest.raises(PreventUpdate):
+        changed()
+    write_results(tmp_path / "other", runs_of(clients=(10,)))
+    assert changed().keys() == {"stamps", "folders"}
+    runs_of(clients=(10, 100, 1000)).to_parquet(tmp_path / "one" / "runs.parquet")
+    assert len(changed()["rows"]) == 6
+    assert "controls" not in changed(), "a click on the percentile would be undone"
+    runs_of(("jpaxos",), clients=(10,)).to_parquet(tmp_path / "one" / "runs.parquet")
+    assert "controls" in changed()
