@@ -13,6 +13,7 @@ Safety (`check_all`) must hold at any time. `liveness` must hold after the fault
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator
 from functools import wraps
+from itertools import pairwise
 from typing import ParamSpec, cast
 
 from actors.checker import proofs
@@ -370,6 +371,21 @@ def leadership(history: History, since_s: float, until_s: float) -> Iterator[str
                         f"{starts} at {at_s:.6f} s, although the leader is connected to a quorum",
                         [Fact(at_s, starts, host)],
                     )
+
+
+@checker
+def availability(history: History, since_s: float, until_s: float, gap_s: float) -> Iterator[str]:
+    """In this interval, in which nothing disturbs the leader, no `gap_s` passes without a reply."""
+    if since_s >= until_s:
+        return
+    replies_s = [call.replied.at_s for call in history.calls.values() if call.replied]
+    within_s = sorted(at_s for at_s in replies_s if since_s < at_s < until_s)
+    for begin_s, end_s in pairwise([since_s, *within_s, until_s]):
+        if end_s - begin_s > gap_s:
+            yield (
+                f"no client gets a reply from {begin_s:.6f} s to {end_s:.6f} s, "
+                "although the leader is connected to a quorum"
+            )
 
 
 def _members(replicas: int) -> list[ReplicaId]:

@@ -16,7 +16,7 @@ from actors.protocols.groups.group import Group, groups_of
 from actors.protocols.groups.journal import SharedJournal, decode_entry
 from actors.protocols.groups.nodes import replicas_by_group
 from actors.protocols.messages import InGroup, Message, Redirect
-from actors.protocols.node import Effect, Send
+from actors.protocols.node import Effect, Send, Throttle
 from actors.protocols.registry import ReplicaNode
 from actors.protocols.request_batch import U32
 from actors.protocols.types import NodeId, ReplicaId
@@ -72,9 +72,21 @@ class GroupsRecorder(Recorder):
         def observe(effects: Sequence[Effect] | None, is_synced: bool) -> None:
             for group, observer in observers.items():
                 observer(effects and _sends_of(self._groups[group], effects), is_synced)
+            if effects:
+                self._observe_backpressure(host, node, effects)
 
         process.disk.observer = observe_disk
         return observe
+
+    def _observe_backpressure(
+        self, host: ReplicaId, node: ReplicaNode, effects: Sequence[Effect]
+    ) -> None:
+        throttles = [effect for effect in effects if type(effect) is Throttle]
+        is_released = bool(throttles) and not throttles[-1].on
+        # The gauge of pending requests includes local reads, which have no limit.
+        if is_released and self._config.reads_from == "log" and not self.violations:
+            limit = self._config.pending_requests_max
+            self.violations = backpressure(host, node, limit, self._clock())
 
     def histories(
         self, settled: Collection[ReplicaId] = (), *, may_lag: bool = False
@@ -99,6 +111,18 @@ def partition(histories: Sequence[History], workload: Workload) -> Iterator[str]
                 what = f"{request} goes" if other == request else what
                 yield f"{what} to groups {other_group} and {group}"
                 return
+
+
+@checker
+def backpressure(host: ReplicaId, node: ReplicaNode, limit: int, at_s: float) -> Iterator[str]:
+    """Report the groups that are at their limit, on a host that has just released backpressure."""
+    for group, replica in replicas_by_group(node).items():
+        pending = replica.gauges().get("pending_requests", 0)
+        if pending >= limit:
+            yield (
+                f"at {at_s:.6f} s, host {host} reads from clients again, although group {group} "
+                f"has {pending:g} pending requests and its limit is {limit}"
+            )
 
 
 def _keys(workload: Workload, requests: Sequence[Request]) -> Sequence[object]:

@@ -376,6 +376,8 @@ class Recorder:
         """Hosts that have not served a client since they were added to this set."""
         self.reads: set[Request] = set()
         """Requests that need no order."""
+        self.violations: list[str] = []
+        """Those that it has observed, and that leave no trace in the history."""
         self._config = config
         self._service = SERVICES.find(config.service).service
         self._clock = clock

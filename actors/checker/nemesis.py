@@ -17,24 +17,32 @@ from itertools import chain, permutations
 from math import inf
 from typing import Any, NamedTuple
 
+from actors.checker.attacks.delays import DelayAttacks
+from actors.checker.attacks.load import LoadAttacks
 from actors.checker.attacks.owners import OwnerAttacks
 from actors.checker.attacks.reads import LEASE_S, ReadAttacks
 from actors.checker.attacks.restarts import RestartAttacks
 from actors.checker.attacks.views import ViewAttacks
 from actors.checker.faults import FAULTS_S, Draw, Fault
 from actors.checker.settings import (
+    BACKPRESSURE,
     CRASH_MODELS,
     GROUPS,
     LONG_TIMEOUTS,
+    MANY_INSTANCES,
     MANY_KEYS,
     MANY_OPEN,
     ONE_KEY,
     SMALL_FRAMES,
     STABLE_VIEWS,
+    STEADY_LOAD,
+    TWO_GROUPS,
     Settings,
     any_network,
+    backpressure_network,
     reads_except,
     regions_in_turn,
+    steady_network,
     timely_network,
     wide_network,
 )
@@ -63,12 +71,16 @@ class Scenario(NamedTuple):
     extra_for: str = ""
     """Who runs it outside the rotation: "all", protocols with "groups", or with a specification.
 
+    "paxos with ids" are those with that specification whose log orders the ids of batches.
+
     A new scenario needs this. In the rotation, it would change the case of every seed.
     """
     is_encoded: bool = False
     """Whether every case encodes its messages, and checks that they fit into a frame."""
     awaits_leader: bool = False
     """Whether a leader must be elected within a few timeouts after the faults."""
+    awaits_catch_up: bool = False
+    """Whether every replica must catch up after the faults, while the load goes on."""
 
 
 CATALOGUE: dict[str, Scenario] = {}
@@ -86,15 +98,13 @@ def _scenario(**settings: Any) -> Callable[[_Faults], _Faults]:
     return add
 
 
-class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks, OwnerAttacks):
+class FaultGenerator(
+    ViewAttacks, RestartAttacks, ReadAttacks, OwnerAttacks, DelayAttacks, LoadAttacks
+):
     """Draws the faults of a case. A scenario has the name and the description of its method."""
 
     def __init__(self, system: System, scenario: str, rng: random.Random) -> None:
         super().__init__(system, rng)
-        self.faults_s = FAULTS_S
-        """How long the faults last, unless an attack takes longer."""
-        self.leader_stays_s = inf, inf
-        """From when and until when the leader reaches all hosts that it needs."""
         self._isolated: list[tuple[ReplicaId, ReplicaId]] = []
         self.faults = list(CATALOGUE[scenario].faults(self))
 
@@ -439,15 +449,60 @@ class FaultGenerator(ViewAttacks, RestartAttacks, ReadAttacks, OwnerAttacks):
         """Two replicas revoke an owner in turn, whose suggestions do not fit a frame."""
         return self._attacks(1, self._revokers_in_turn)
 
-    @_scenario(**GROUPS, **MANY_KEYS, extra_for="groups")
+    @_scenario(
+        **GROUPS, **MANY_KEYS, **BACKPRESSURE, network=backpressure_network, extra_for="groups"
+    )
     def groups(self) -> Iterator[Fault]:
         """Several groups share the hosts, which crash, pause and lose their links."""
         return chain(self.crash(), self._disturbances())
 
-    @_scenario(**GROUPS, crash_model=("epoch", "full", "full"), **MANY_KEYS, extra_for="groups")
+    @_scenario(
+        **GROUPS,
+        crash_model=("epoch", "full", "full"),
+        **MANY_KEYS,
+        **BACKPRESSURE,
+        network=backpressure_network,
+        extra_for="groups",
+    )
     def groups_restarts(self) -> Iterator[Fault]:
         """Several groups share the hosts and their journals, and hosts restart."""
         return chain(self.full(), self._disturbances())
+
+    @_scenario(**MANY_INSTANCES, network=timely_network, extra_for="raft")
+    def late_answers(self) -> Iterator[Fault]:
+        """Answers reach a leader terms later, after its log was truncated and has grown again."""
+        if self._down_max == 1:
+            return self._attacks(1, self._reordered_batches)
+        return self._long_attack(self._answers_of_an_earlier_term)
+
+    @_scenario(
+        **MANY_INSTANCES | {"retained_log_bytes_max": 1, "journal_bytes_max": 1},
+        crash_model=("crash_stop", "full"),
+        network=timely_network,
+        extra_for="paxos with ids",
+    )
+    def out_of_sequence(self) -> Iterator[Fault]:
+        """Snapshots and checkpoints are taken while batches are ordered out of sequence."""
+        return self._long_attack(self._batches_out_of_sequence)
+
+    @_scenario(
+        **STEADY_LOAD | {"retained_log_bytes_max": 1000, "clients": 3},
+        crash_model="full",
+        service="null",
+        request_bytes=200,  # So a snapshot has many chunks.
+        frame_bytes_max=3000,
+        network=steady_network,
+        extra_for="all",
+        awaits_catch_up=True,
+    )
+    def lagging(self) -> Iterator[Fault]:
+        """A follower fetches a long snapshot under load. It must catch up, and the leader stay."""
+        return self._follower_returns()
+
+    @_scenario(**STEADY_LOAD, **TWO_GROUPS, network=steady_network, extra_for="groups")
+    def balancing(self) -> Iterator[Fault]:
+        """The first host of a group is slow or deaf, so it must not get the leadership back."""
+        return self._unfit_successor()
 
     # --- Parts of scenarios ---
 

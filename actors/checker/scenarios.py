@@ -17,13 +17,15 @@ from functools import partial
 from itertools import chain, product
 from typing import NamedTuple, cast
 
-from actors.checker.checkers import check_all, leadership, liveness
+from actors.checker.checkers import availability, check_all, leadership, liveness
 from actors.checker.faults import FAULTS_S, FaultScheduler
 from actors.checker.groups import GroupsRecorder, partition
 from actors.checker.history import History, RecordedClients, Recorder
 from actors.checker.memory import memory
 from actors.checker.nemesis import CATALOGUE, FaultGenerator
 from actors.checker.proofs import completed, explained, snapshots, stall
+from actors.checker.redundancy import await_catch_up
+from actors.checker.restores import JournalInspector
 from actors.checker.settings import draw_config
 from actors.checker.violations import Fact, Violation, checker_of, proof_of, worst_first
 from actors.protocols.groups.nodes import replicas_by_group
@@ -46,6 +48,8 @@ LEADER_TIMEOUTS = 4
 """Timeouts after which a quorum must have a new leader."""
 RANDOM_LEADER_TIMEOUTS = 40
 """The same if votes can split. On the slowest network, a third of the terms have no leader."""
+GAP_TIMEOUTS = 0.9
+"""The longest time without a reply of an undisturbed leader. A failed transfer takes a timeout."""
 PROGRESS = 2
 """Number of replies that each client must get after the faults."""
 ANSWER_S = 0.2
@@ -78,6 +82,7 @@ def extra_scenarios(protocol: str) -> list[str]:
     found = PROTOCOLS.find(protocol)
     kinds = ["all", found.specification or "raft"]  # It may use Raft's log undeclared.
     kinds += ["groups"] if found.can_form_groups else []
+    kinds += ["paxos with ids"] if found.specification == "paxos" and found.orders_ids else []
     return [name for name, scenario in CATALOGUE.items() if scenario.extra_for in kinds]
 
 
@@ -182,6 +187,8 @@ class _Run:
         self._nemesis = FaultGenerator(self._system, name, rng)
         self._fault_scheduler = FaultScheduler(self._world, self._nemesis.faults)
         self._fault_scheduler.begin(case.skipped_faults)
+        self._inspector = JournalInspector(self._system)
+        self._inspector.begin()
 
     # --- Running ---
 
@@ -192,6 +199,8 @@ class _Run:
         self._world.run(self._nemesis.faults_s)
         self._world.wait(self._have_faults_ended, FAULTS_S, STEP_S)
         self._heal()
+        if self._scenario.awaits_catch_up:
+            yield from await_catch_up(self._system, RECOVERY_DEADLINE_S)
         healed_at_s = self._world.now
         if self._scenario.awaits_leader:
             yield from self._late_leader()
@@ -248,13 +257,18 @@ class _Run:
             return [failure, _failure(another, self._case.protocol)]
 
     def _judge(self, histories: Sequence[History]) -> Iterator[str]:
-        """Yield the violations of safety and of leadership, given the history of each group."""
+        """Yield the violations in the history of each group, and those noted during the run."""
         if len(histories) > 1:
             workload = SERVICES.find(self._config.service).workload(self._config)
             yield from partition(histories, workload)
         for history in histories:
             replaced = leadership(history, *self._nemesis.leader_stays_s)
             yield from (completed(history, each) for each in check_all(history) + replaced)
+        whole = histories[0] if len(histories) == 1 else self._recorder.history()
+        gap_s = GAP_TIMEOUTS * self._config.suspect_timeout_ms / 1e3
+        yield from availability(whole, *self._nemesis.service_stays_s, gap_s)
+        yield from self._inspector.violations
+        yield from self._recorder.violations
 
     def _have_faults_ended(self) -> bool:
         half = self._case.requests / 2
@@ -264,6 +278,7 @@ class _Run:
         self._fault_scheduler.end()
         self._world.network.heal()
         self._world.network.delay_max_s = max(SOUND_DELAY_S, self._world.network.delay_min_s)
+        self._world.release_held()
         self._world.log_event("heal")
         for host in self._hosts:
             self._system.resume(host)

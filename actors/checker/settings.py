@@ -76,6 +76,30 @@ SMALL_FRAMES = MANY_OPEN | {
     "catch_up_delay_ms": 5,
     "suspect_timeout_ms": 200,
 }
+MANY_INSTANCES = STABLE_VIEWS | {
+    "clients": 8,
+    "requests_per_frame_max": 1,
+    "batch_bytes_max": 20,
+    "batch_delay_ms": 0,
+    "dissemination_batch_bytes_max": 50,
+    "dissemination_window": 8,
+    "pending_requests_max": 65536,
+}
+"""Each request gets an instance of its own, and the window is often full."""
+STEADY_LOAD = {
+    "clients": 2,
+    "client_timeout_ms": 80,
+    "pending_requests_max": 65536,
+    "window": 5,
+    "batch_bytes_max": 20,
+    "retransmit_timeout_ms": 20,
+    "catch_up_delay_ms": 20,
+    "fetch_delay_ms": 20,
+    "suspect_timeout_ms": 200,
+    "heartbeat_interval_ms": 50,
+    "retained_log_bytes_max": 1 << 20,
+}
+"""For `steady_network`. A timeout lasts for about ten round trips, so a case has few requests."""
 ONE_KEY = {"service": "kv", "kv_keys": 1}
 MANY_KEYS = {
     "service": ("kv", "kv", "kv", "null"),
@@ -83,11 +107,13 @@ MANY_KEYS = {
     "journal_bytes_max": (500, 2000, 1 << 20),
     "reads_from": lambda config: ("log", *_reads(config)) if config.service == "kv" else "log",
 }
+BACKPRESSURE = {"clients": 8, "pending_requests_max": (1, 1, 2, 65536)}
 GROUPS = {
     "group_replicas": lambda config: (3, config.replicas) if _can_form_groups(config) else 0,
     "groups": lambda config: _group_counts(config) if config.group_replicas else 1,
 }
 """Groups on all hosts, or on three each. A protocol that cannot form them has one."""
+TWO_GROUPS = {"groups": lambda config: 2 if _can_form_groups(config) else 1}
 
 
 def draw_config(
@@ -133,6 +159,21 @@ def wide_network(rng: random.Random) -> Network:
 def timely_network(_: random.Random) -> Network:
     """Return a network for attacks that rely on how long messages take."""
     return Network(delay_max_s=0.006, in_order=0.5, back_pressure=False)
+
+
+def steady_network(_: random.Random) -> Network:
+    """Return a network on which a replica that has caught up never misses a message."""
+    return Network(0.008, 0.012, in_order=1.0, back_pressure=False)
+
+
+def backpressure_network(rng: random.Random) -> Network:
+    """Draw any network. Requests wait in it while their host does not read from clients.
+
+    A host often reads several requests at once. Otherwise only one group could reach its limit.
+    """
+    network = any_network(rng, back_pressure=True)
+    network.coalesced_delivery = rng.choice((0.0, 0.5, 0.5, 0.5))
+    return network
 
 
 def regions_in_turn(config: WorkloadConfig) -> str:

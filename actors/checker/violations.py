@@ -25,7 +25,9 @@ _NOT_SAFETY = {
     "error": Severity.ERROR,
     "liveness": Severity.LIVENESS,
     "leadership": Severity.LIVENESS,
+    "availability": Severity.LIVENESS,
     "memory": Severity.MEMORY,
+    "backpressure": Severity.MEMORY,
 }
 
 

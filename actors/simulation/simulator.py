@@ -62,6 +62,9 @@ class Simulator:
         """Number of messages sent, by type. Each receiver counts."""
         self.never_lost: type[Message] | None = None
         """Messages of this type pass all cuts."""
+        self.holds_back: Callable[[NodeId, NodeId, Message], bool] | None = None
+        """Given sender, receiver and message, whether that waits for `release_held`."""
+        self._held_back: list[tuple[Process, int, NodeId, Message]] = []
         self._random = random.Random(seed)  # noqa: S311 - a simulation, reproducible by design.
         self._log = log
         self._frame_bytes_max = frame_bytes_max
@@ -179,6 +182,13 @@ class Simulator:
             process.is_paused = False
             self._plan(self.now, self._itself, self._run_deferred, process, process.deferred_events)
 
+    def release_held(self) -> None:
+        """Deliver the messages that `holds_back` has chosen, in order, and hold back no more."""
+        for receiver, *arguments in self._held_back:
+            self._plan(self.now, receiver, self._deliver, receiver, *arguments)
+        self.holds_back = None
+        self._held_back.clear()
+
     def log_event(
         self,
         verb: Verb,
@@ -195,6 +205,9 @@ class Simulator:
     def _deliver(
         self, receiver: Process, incarnation: int, sender: NodeId, message: Message
     ) -> None:
+        if self.holds_back is not None and self.holds_back(sender, receiver.address, message):
+            self._held_back.append((receiver, incarnation, sender, message))
+            return
         node = receiver.node
         if node is None or (
             incarnation != receiver.incarnation

@@ -302,7 +302,8 @@ def check(
             "plots-epoch, plots-full, plots-reads, plots-restarts, outages, links, snapshots, "
             "forgotten, tight, isolated, connections, reads, rivals, unsynced, promises, "
             "split-votes, terms, checkpoints, skips, fills, revokers, idle, groups, "
-            "groups-restarts, or all in turn. The plots are adversarial scenarios.",
+            "groups-restarts, late-answers, out-of-sequence, lagging, balancing, or all in turn. "
+            "The plots are adversarial scenarios.",
         ),
     ] = "all",
     seed: Annotated[

@@ -8,6 +8,7 @@ import random
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from itertools import product
+from math import inf
 from typing import cast
 
 from actors.checker.faults import FAULTS_S, Condition, Fault, Hosts, always
@@ -25,6 +26,12 @@ class AttackSteps:
     def __init__(self, system: System, rng: random.Random) -> None:
         self.restarts = 0
         """Number of restarted hosts."""
+        self.faults_s = FAULTS_S
+        """How long the faults last, unless an attack takes longer."""
+        self.leader_stays_s = inf, inf
+        """From when and until when the leader reaches all hosts that it needs."""
+        self.service_stays_s = inf, inf
+        """From when and until when nothing must interrupt the replies to clients."""
         self._system = system
         self._world = system.world
         self._rng = rng

@@ -2,6 +2,7 @@
 
 from actors.checker.mutant import Mutant
 from actors.checker.mutants import (
+    catching_up,
     dissemination,
     groups,
     mencius,
@@ -12,7 +13,7 @@ from actors.checker.mutants import (
     votes,
 )
 
-_MODULES = votes, restarts, dissemination, reads, relays, raft, mencius, groups
+_MODULES = votes, restarts, catching_up, dissemination, reads, relays, raft, mencius, groups
 
 MUTANTS = tuple(
     each for module in _MODULES for each in vars(module).values() if isinstance(each, Mutant)

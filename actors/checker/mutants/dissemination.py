@@ -113,6 +113,18 @@ def id_executed_twice(self: SPaxosReplica, value: bytes) -> list[BatchId]:
     return decode_ids(value)
 
 
+@mutant(SequenceSet.to_ranges, "out-of-sequence", protocols=SPAXOS)
+def snapshot_ends_at_a_gap(self: SequenceSet) -> tuple[int, list[int]]:
+    """A snapshot leaves out the batches that were executed before an earlier one."""
+    return self.contiguous_up_to, []
+
+
+@mutant(SequenceSet.to_ranges, "out-of-sequence", protocols=SPAXOS)
+def snapshot_hides_a_gap(self: SequenceSet) -> tuple[int, list[int]]:
+    """A snapshot names only the highest executed batch of each origin, as if none were missing."""
+    return max(self._sparse, default=self.contiguous_up_to), []
+
+
 # --- Lanes and cuts -------------------------------------------------------------------------------
 
 

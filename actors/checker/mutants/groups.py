@@ -2,15 +2,20 @@
 
 # ruff: noqa: D401 - the docstrings of mutants describe bugs.
 
+from collections.abc import Sequence
+
 import numpy as np
 from numpy.typing import NDArray
 
-from actors.checker.mutant import mutant
+from actors.checker.mutant import JPAXOS, RAFT, mutant
 from actors.protocols.clients.router import Router
 from actors.protocols.groups.journal import Entry, SharedJournal
+from actors.protocols.groups.replica import GroupedReplica
 from actors.protocols.groups.router import GroupRouter
-from actors.protocols.node import ReplaceRecords
+from actors.protocols.log.preferred_leader import PreferredLeader
+from actors.protocols.node import Effect, ReplaceRecords, Throttle
 from actors.protocols.request_batch import U32, U32s
+from actors.protocols.types import Instance
 
 
 @mutant(GroupRouter._choose_groups, "groups")
@@ -31,3 +36,40 @@ def checkpoint_of_the_host(
 ) -> ReplaceRecords:
     """The checkpoint of one group replaces the whole journal, with the votes of other groups."""
     return ReplaceRecords((self._add(Entry(group, effect.records, replace=True)),))
+
+
+# --- Backpressure ---------------------------------------------------------------------------------
+
+
+@mutant(GroupedReplica._throttle, "groups", "groups-restarts")
+def released_by_any_group(_self: GroupedReplica, _group: int, *, on: bool) -> Sequence[Effect]:
+    """A host releases backpressure for one group, although another one still needs it."""
+    return (Throttle(on),)
+
+
+@mutant(GroupedReplica._throttle, "groups", "groups-restarts")
+def release_of_a_group_lost(self: GroupedReplica, group: int, *, on: bool) -> Sequence[Effect]:
+    """A host forgets that a group has released backpressure while another one applied it."""
+    if not on and len(self._throttled) > 1:
+        return ()
+    effects: Sequence[Effect] = release_of_a_group_lost.original(self, group, on=on)
+    return effects
+
+
+# --- Transfers of the leadership ------------------------------------------------------------------
+
+
+@mutant(PreferredLeader._answers_quickly, "balancing", protocols=JPAXOS + RAFT)
+def transfer_to_a_slow_host(_self: PreferredLeader, _now: float) -> bool:
+    """A leader hands over to the first host of its group, however slowly that answers."""
+    return True
+
+
+@mutant(PreferredLeader.on_heartbeat, "balancing", protocols=RAFT)
+def transfer_to_a_deaf_host(self: PreferredLeader, _executed: Instance, now: float) -> None:
+    """A leader stops proposing again and again, for a host that does not receive its messages."""
+    is_deaf = not self._peers.is_connected(self._preferred, now)
+    is_turn = now // self._peers.suspect_s % 2 == 1
+    self._consensus.successor = None
+    if self._consensus.is_leader and is_deaf and is_turn:
+        self._consensus.transfer_leadership(self._preferred)

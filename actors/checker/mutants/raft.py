@@ -224,6 +224,14 @@ def match_index_from_next_index(
     match_index_from_next_index.original(self, sender, sent, now)
 
 
+@mutant(Raft.on_append_ok, "late-answers", protocols=RAFT, replicas=(5,))
+def answer_of_an_earlier_term(self: Raft, sender: ReplicaId, message: AppendOk, now: float) -> None:
+    """A leader counts an answer to its earlier term, although its log has changed since."""
+    if message.term < self.current_term and message.match_index < self._log.end:
+        message = replace(message, term=self.current_term)
+    answer_of_an_earlier_term.original(self, sender, message, now)
+
+
 @mutant(Raft._conflict_index, protocols=RAFT)
 def conflict_not_skipped(self: Raft, index: Instance) -> Instance:
     """A follower names the end of its log also if its last entries conflict."""

@@ -8,16 +8,18 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from actors.checker.mutant import BOTH, RAFT, SPAXOS, mutant
+from actors.checker.mutant import BOTH, MENCIUS, RAFT, SPAXOS, mutant
 from actors.protocols.execution.executor import ExecutionDigests, Executor
 from actors.protocols.log.catch_up import CatchUp
 from actors.protocols.log.durable_state import (
+    AcceptNoOpsRecord,
     AcceptRecord,
     AnyRecord,
     Checkpoint,
     DurableState,
     LearnRecord,
     PromiseRecord,
+    TermRecord,
 )
 from actors.protocols.log.log import Log
 from actors.protocols.log.recovery import Recovery
@@ -75,6 +77,34 @@ def checkpoint_without_last_vote(self: DurableState, records: Sequence[AnyRecord
     """A checkpoint leaves out the vote in the highest instance (full)."""
     last = [record for record in records if isinstance(record, AcceptRecord)][-1:]
     checkpoint_without_last_vote.original(self, [each for each in records if each not in last])
+
+
+@mutant(DurableState.rewrite, "full", "plots-restarts", "checkpoints", protocols=RAFT)
+def checkpoint_without_candidate(self: DurableState, records: Iterable[AnyRecord]) -> None:
+    """A checkpoint of Raft has the term, but not the vote in it (full)."""
+    changed = [
+        TermRecord(record.view, None) if isinstance(record, TermRecord) else record
+        for record in records
+    ]
+    checkpoint_without_candidate.original(self, changed)
+
+
+@mutant(DurableState.rewrite, "full", "plots-restarts", "checkpoints", protocols=BOTH)
+def checkpoint_raises_views(self: DurableState, records: Sequence[AnyRecord]) -> None:
+    """A checkpoint stores each vote with the current view, not with its own (full)."""
+    view = max(record.view for record in records if isinstance(record, PromiseRecord))
+    changed = [
+        replace(record, view=view) if isinstance(record, AcceptRecord) else record
+        for record in records
+    ]
+    checkpoint_raises_views.original(self, changed)
+
+
+@mutant(DurableState.rewrite, "full", "plots-restarts", "checkpoints", protocols=MENCIUS)
+def checkpoint_without_no_ops(self: DurableState, records: Iterable[AnyRecord]) -> None:
+    """A checkpoint of Mencius leaves out the votes for the no-ops of revokers (full)."""
+    others = [record for record in records if not isinstance(record, AcceptNoOpsRecord)]
+    checkpoint_without_no_ops.original(self, others)
 
 
 @mutant(Simulator._perform, "full", "plots-full", protocols=BOTH)

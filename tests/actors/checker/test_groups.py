@@ -32,9 +32,8 @@ def test_only_protocols_whose_clients_go_to_a_leader_form_groups(
 @pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
 def test_several_cases_of_the_default_check_find_a_bug_of_groups(mutant: Mutant) -> None:
     seeds = signature(paxoscope.check).parameters["seeds"].default
-    likely = (
-        case for case in cases(["jpaxos"], (), seeds, "all") if case.scenario in mutant.scenarios
-    )
+    default = cases(mutant.protocols[:1], (), seeds, "all")
+    likely = (case for case in default if case.scenario in mutant.scenarios)
     with mutant.patched():
         failed = [*itertools.islice((case for case in likely if run_case(case).problems), 2)]
     assert [run_case(case).problems for case in failed] == [[], []]

@@ -152,6 +152,14 @@ def test_the_default_check_finds_a_mutant(name: str, protocol: str) -> None:
         ("checkpoint-without-last-vote", "jpaxos"),
         ("term-of-follower-ignored", "raft"),
         ("idle-leader-replaced", "raft"),
+        ("answer-of-an-earlier-term", "raft"),
+        ("checkpoint-without-candidate", "raft"),
+        ("checkpoint-raises-views", "jpaxos"),
+        ("checkpoint-without-no-ops", "mencius"),
+        ("snapshot-ends-at-a-gap", "spaxos"),
+        ("snapshot-hides-a-gap", "spaxos"),
+        ("log-truncated-during-a-transfer", "jpaxos"),
+        ("snapshot-without-its-leader", "raft"),
     ],
 )
 @pytest.mark.parametrize("count", [1, pytest.param(2, marks=pytest.mark.long)])

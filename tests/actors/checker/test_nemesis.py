@@ -23,6 +23,8 @@ ATTACK_SCENARIOS = (
     *("terms", "checkpoints"),
 )
 OWNER_SCENARIOS = ("skips", "fills", "revokers")
+DELAY_SCENARIOS = ("late-answers", "out-of-sequence")
+LONG_SCENARIOS = ("outages", "links", "idle", "lagging", "balancing")
 
 
 class FaultLog:
@@ -137,9 +139,10 @@ def test_every_scenario_has_faults_and_only_some_have_attacks(scenario: str, rep
     drawn = [_draw_faults(scenario, seed, "spaxos", replicas) for seed in range(SEEDS)]
     assert all(drawn)
     follow = [any(fault.follows for fault in faults) for faults in drawn]
-    assert all(follow) if scenario in ATTACK_SCENARIOS + OWNER_SCENARIOS else not any(follow)
+    has_attacks = scenario in (*ATTACK_SCENARIOS, *OWNER_SCENARIOS, *DELAY_SCENARIOS)
+    assert all(follow) if has_attacks else not any(follow)
     begin = [fault.at_s for faults in drawn for fault in faults if not fault.follows]
-    last_s = 60.0 if scenario in ("outages", "links", "idle") else 2 * FAULTS_S
+    last_s = 60.0 if scenario in LONG_SCENARIOS else 2 * FAULTS_S
     assert all(0 <= at_s <= last_s for at_s in begin)
     assert not any(faults[0].follows for faults in drawn)
 

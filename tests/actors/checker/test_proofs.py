@@ -115,6 +115,6 @@ def test_a_stall_with_groups_shows_the_views_of_the_stalled_group(
             deliver(self, group, sender, message, now)
 
     monkeypatch.setattr(GroupedReplica, "_deliver", ignore_requests)
-    violation, *_ = run_case(Case(1, "jpaxos", 3, "groups")).problems
+    violation, *_ = run_case(Case(1, "jpaxos", 3, "balancing")).problems
     assert {*re.findall(r"group (\d+) in view", violation)} == {"1"}
     assert about("group 1", violation) == [*proof_of(violation)] != []

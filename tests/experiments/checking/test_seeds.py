@@ -39,11 +39,12 @@ def test_all_scenarios_take_turns() -> None:
 
 
 def test_a_protocol_runs_only_the_extra_scenarios_that_concern_it() -> None:
-    common = set(extra_scenarios("spaxos"))
-    groups = {"groups", "groups-restarts"}
-    assert common == {"unsynced", "promises", "checkpoints", "idle"}
+    common = {"unsynced", "promises", "checkpoints", "idle", "lagging"}
+    groups = {"groups", "groups-restarts", "balancing"}
+    raft = {"split-votes", "terms", "late-answers"}
+    assert set(extra_scenarios("spaxos")) == common | {"out-of-sequence"}
     assert set(extra_scenarios("jpaxos")) == common | groups
-    assert set(extra_scenarios("raft")) == common | groups | {"split-votes", "terms"}
+    assert set(extra_scenarios("raft")) == common | groups | raft
     assert set(extra_scenarios("mencius")) == common | {"skips", "fills", "revokers"}
 
 

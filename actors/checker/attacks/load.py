@@ -1,0 +1,81 @@
+"""Faults that last for several timeouts under load, during which a connected leader must stay."""
+
+from collections.abc import Callable, Iterator
+from functools import partial
+from math import inf
+
+from actors.checker.attacks.steps import AttackSteps
+from actors.checker.faults import Fault
+from actors.protocols.quorums import bits
+from actors.protocols.registry import LEADER
+from actors.protocols.types import NodeId, ReplicaId
+
+
+class LoadAttacks(AttackSteps):
+    """Draws faults around catching up, and around transfers of the leadership."""
+
+    def _follower_returns(self) -> Iterator[Fault]:
+        """Let a follower miss more than the log retains. The leader may then depend on it."""
+        timeout_s = self._system.config.suspect_timeout_ms / 1e3
+        follower, *others = self._rng.sample(self._others(LEADER), len(self._hosts) - 1)
+        leaves_s = self._rng.uniform(0.0, timeout_s)
+        self.faults_s = returns_s = leaves_s + self._rng.uniform(2.0, 3.0) * timeout_s
+        yield self._division([follower], self._others(follower), after_s=leaves_s)
+        if not self._has_leader:  # A missing owner is revoked.
+            return
+        self.leader_stays_s = 0.0, inf
+        if self._rng.random() < 0.5:
+            needed = [LEADER, follower]
+            while not self._quorums.can_decide(bits(needed)):
+                needed.append(others.pop())
+            self.faults_s += 3 * timeout_s
+            yield self._reconnection(returns_s)
+            yield self._dependence(follower, others, returns_s + 0.3 * timeout_s)
+
+    def _dependence(self, follower: ReplicaId, unreached: list[ReplicaId], at_s: float) -> Fault:
+        """Make the leader depend on a slow follower, which restarts during its transfer if it may.
+
+        This is one fault, since the leader would lose its quorum if only a part of it happened.
+        """
+        delay_s = self._system.config.suspect_timeout_ms / 4e3
+
+        def act() -> None:
+            self._system.reconnect()
+            if self._any_may_crash:
+                self._system.crash(NodeId("replica", follower))
+                self._restart_if_down(follower)
+            self._system.slow(follower, LEADER, delay_s)
+            for host in unreached:
+                self._system.cut(LEADER, host)
+
+        how = "restart and slow" if self._any_may_crash else "slow"
+        hosts = ", ".join(map(str, unreached))
+        return Fault(at_s, f"{how} host {follower}, and cut host {LEADER} from {hosts}", act)
+
+    def _unfit_successor(self) -> Iterator[Fault]:
+        """Replace the first leader of a group. Then its host is slow, or deaf to the new leader."""
+        timeout_s = self._system.config.suspect_timeout_ms / 1e3
+        stand_in = 1  # It leads the next group, too.
+        at_s = self._rng.uniform(0.0, timeout_s / 4)
+        self.faults_s = at_s + 6 * timeout_s
+        harm: Callable[[], None]
+        if self._rng.random() < 0.5:
+            delay_s = self._rng.uniform(0.5, 0.7) * timeout_s
+            harm = partial(self._system.slow, LEADER, None, delay_s)
+            words = f"slow host {LEADER} by {delay_s * 1e3:g} ms"
+        else:
+            harm = partial(self._system.cut, stand_in, LEADER, one_way=True)
+            words = f"cut host {stand_in} from host {LEADER} one-way"
+
+        def act() -> None:
+            harm()
+            if self._leads(stand_in)() and self._has_leader:
+                self.leader_stays_s = self._world.now, self.faults_s
+                # By then its peers have reported whom they suspect.
+                self.service_stays_s = self._world.now + 3 * timeout_s, self.faults_s
+
+        # With these requests gone, the logs are equal, and Raft elects the candidate.
+        yield self._lost_clients(self._hosts)._replace(at_s=at_s)
+        yield self._suspicion(stand_in, at_s + 0.2 * timeout_s)
+        yield self._reconnection(at_s + 0.4 * timeout_s)
+        yield Fault(at_s + 0.5 * timeout_s, words, act)
