@@ -450,7 +450,12 @@ class FaultGenerator(
         return self._attacks(1, self._revokers_in_turn)
 
     @_scenario(
-        **GROUPS, **MANY_KEYS, **BACKPRESSURE, network=backpressure_network, extra_for="groups"
+        **GROUPS,
+        **MANY_KEYS,
+        regions=regions_in_turn,
+        **BACKPRESSURE,
+        network=backpressure_network,
+        extra_for="groups",
     )
     def groups(self) -> Iterator[Fault]:
         """Several groups share the hosts, which crash, pause and lose their links."""
@@ -501,7 +506,9 @@ class FaultGenerator(
 
     @_scenario(**STEADY_LOAD, **TWO_GROUPS, network=steady_network, extra_for="groups")
     def balancing(self) -> Iterator[Fault]:
-        """The first host of a group is slow or deaf, so it must not get the leadership back."""
+        """The first host of a group is slow or deaf, or the transfer back to it fails."""
+        if self._rng.random() < 0.2:
+            return self._failed_transfer()
         return self._unfit_successor()
 
     # --- Parts of scenarios ---

@@ -6,9 +6,13 @@ from math import inf
 
 from actors.checker.attacks.steps import AttackSteps
 from actors.checker.faults import Fault
+from actors.protocols.messages import InGroup, Message, TimeoutNow
 from actors.protocols.quorums import bits
 from actors.protocols.registry import LEADER
 from actors.protocols.types import NodeId, ReplicaId
+
+STAND_IN = 1
+"""The host that takes over the first group. It leads the second one, too."""
 
 
 class LoadAttacks(AttackSteps):
@@ -55,7 +59,6 @@ class LoadAttacks(AttackSteps):
     def _unfit_successor(self) -> Iterator[Fault]:
         """Replace the first leader of a group. Then its host is slow, or deaf to the new leader."""
         timeout_s = self._system.config.suspect_timeout_ms / 1e3
-        stand_in = 1  # It leads the next group, too.
         at_s = self._rng.uniform(0.0, timeout_s / 4)
         self.faults_s = at_s + 6 * timeout_s
         harm: Callable[[], None]
@@ -64,18 +67,37 @@ class LoadAttacks(AttackSteps):
             harm = partial(self._system.slow, LEADER, None, delay_s)
             words = f"slow host {LEADER} by {delay_s * 1e3:g} ms"
         else:
-            harm = partial(self._system.cut, stand_in, LEADER, one_way=True)
-            words = f"cut host {stand_in} from host {LEADER} one-way"
+            harm = partial(self._system.cut, STAND_IN, LEADER, one_way=True)
+            words = f"cut host {STAND_IN} from host {LEADER} one-way"
 
         def act() -> None:
             harm()
-            if self._leads(stand_in)() and self._has_leader:
+            if self._leads(STAND_IN)() and self._has_leader:
                 self.leader_stays_s = self._world.now, self.faults_s
                 # By then its peers have reported whom they suspect.
                 self.service_stays_s = self._world.now + 3 * timeout_s, self.faults_s
 
-        # With these requests gone, the logs are equal, and Raft elects the candidate.
-        yield self._lost_clients(self._hosts)._replace(at_s=at_s)
-        yield self._suspicion(stand_in, at_s + 0.2 * timeout_s)
-        yield self._reconnection(at_s + 0.4 * timeout_s)
+        yield from self._replacement(at_s)
         yield Fault(at_s + 0.5 * timeout_s, words, act)
+
+    def _failed_transfer(self) -> Iterator[Fault]:
+        """Replace the first leader of a group, and hold back the messages that would return it."""
+        self.faults_s = 6 * self._system.config.suspect_timeout_ms / 1e3
+
+        def act() -> None:
+            self._world.holds_back = _is_transfer
+
+        yield Fault(0.0, "hold back all TimeoutNow messages", act)
+        yield from self._replacement(self._short_delay(0.05))
+
+    def _replacement(self, at_s: float) -> Iterator[Fault]:
+        """Make `STAND_IN` lead the first group, within half a timeout."""
+        timeout_s = self._system.config.suspect_timeout_ms / 1e3
+        # Without requests, the logs become equal, and Raft elects the candidate.
+        yield self._lost_clients(self._hosts)._replace(at_s=at_s)
+        yield self._suspicion(STAND_IN, at_s + 0.2 * timeout_s)
+        yield self._reconnection(at_s + 0.4 * timeout_s)
+
+
+def _is_transfer(_sender: NodeId, _receiver: NodeId, message: Message) -> bool:
+    return type(message) is InGroup and type(message.message) is TimeoutNow
