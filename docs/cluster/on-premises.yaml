@@ -1,5 +1,5 @@
 # Three machines of your own, for Ray's cluster launcher: `ray up docs/cluster/on-premises.yaml`.
-# Enter their addresses and your user below. Each needs rsync, and Python 3.11 or newer with venv.
+# Enter their addresses, your user and your key. Each needs rsync, and Python 3.11 or newer with venv.
 # Run the launcher in the checkout: it copies the current folder to every machine.
 cluster_name: paxoscope
 # Anyone who can connect to Ray can run code on it. The launcher creates ~/.ray/auth_token if it is

@@ -54,7 +54,9 @@ def show_reproduction(ended: Reproduction, console: Terminal) -> None:
     for group, scores in in_groups(ended.scores).items():
         console.print(_group_table(group, scores))
         for score in scores:
-            if caveat := score.get("caveat"):
+            if score["verdict"] == "not measured":
+                console.print(Text(f"{score['claim']}: {score['reason']}"))
+            elif caveat := score.get("caveat"):
                 console.print(Text(f"{score['ours']}: {caveat}"))
         for source in group.sources:
             console.print(Text(f"source: {source.title}, {source.url}", "dim"), soft_wrap=True)

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from experiments.reproduction.groups import Group
+from experiments.reproduction.groups import PAPER, Group
 from experiments.reproduction.readings import Points, select
 from experiments.results.bounds import Bounded
 from experiments.results.claim_evidence import Evidence
@@ -35,13 +35,14 @@ class Claim(NamedTuple):
     """The suites without which it cannot be judged."""
     judge: Callable[[Points], Finding]
     """Raises NotMeasuredError if a point that it needs is missing."""
-    group: Group
     filter: Mapping[str, object] = MappingProxyType({})
     """The settings of the points that it is judged by; empty for all points of its suites."""
     columns: tuple[str, ...] = ("throughput_rps",)
     """The columns of the table of runs that it is judged by."""
     figure: str = ""
     """The id of the evaluation's figure that stands in if a scorecard has no evidence."""
+    group: Group = PAPER
+    """Who makes the claim."""
     caveat_suites: tuple[str, ...] = ()
     """The suites that show how much the verdict depends on an assumption."""
 
@@ -62,14 +63,23 @@ def grade(*, reproduced: bool, trend: bool) -> Verdict:
 def grade_minimum(measured: Bounded, *, reproduced_from: float, trend_from: float) -> Verdict:
     """Return the verdict on a claim that a value is high.
 
-    A lower bound can support such a claim, but not refute it. An upper bound can only refute it.
+    A lower bound can only confirm such a claim, and an upper bound can only refute it.
     """
     verdict = grade(
         reproduced=measured.value >= reproduced_from, trend=measured.value >= trend_from
     )
-    if verdict == "not reproduced":
-        return "undecided" if measured.may_be_higher else verdict
-    return "undecided" if measured.may_be_lower else verdict
+    if measured.may_be_higher and verdict != "reproduced":
+        return "undecided"
+    if measured.may_be_lower and verdict != "not reproduced":
+        return "undecided"
+    return verdict
+
+
+def if_exact(measured: Bounded, verdict: Verdict) -> Verdict:
+    """Return the verdict on a claim that a value is in a range. A bound leaves it undecided."""
+    if measured.bound == "exact":
+        return verdict
+    return "undecided"
 
 
 def format_rate(rate: Bounded) -> str:

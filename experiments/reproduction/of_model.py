@@ -2,9 +2,17 @@
 
 import pandas as pd
 
-from experiments.reproduction.claim import Claim, Finding, format_rate, format_ratio, grade
+from experiments.reproduction.claim import (
+    Claim,
+    Finding,
+    format_rate,
+    format_ratio,
+    grade,
+    if_exact,
+)
 from experiments.reproduction.groups import MODEL
 from experiments.reproduction.readings import (
+    COMPARED,
     NotMeasuredError,
     Points,
     measured,
@@ -14,7 +22,6 @@ from experiments.reproduction.readings import (
 from experiments.results.bounds import Bounded
 from experiments.results.claim_evidence import Evidence, Mark, Series
 
-_LABELS = {"jpaxos": "JPaxos", "spaxos": "S-Paxos"}
 _ON_RAY = "srds12_on_ray"
 
 
@@ -46,10 +53,10 @@ def _ray_ratio(points: Points) -> Finding:
     )
     return Finding(
         f"{format_ratio(on_ray)} on Ray, {format_ratio(simulated)} in the simulator",
-        verdict if agreement.bound == "exact" else "undecided",
+        if_exact(agreement, verdict),
         reason,
         evidence,
-        why_bounded("backend", *(measured(points, _ON_RAY, protocol) for protocol in _LABELS)),
+        why_bounded("backend", *(measured(points, _ON_RAY, protocol) for protocol in COMPARED)),
     )
 
 
@@ -74,9 +81,9 @@ def _model_ray(points: Points) -> Finding:
 def _at_100_mbit(points: Points, backend: str) -> pd.DataFrame:
     """Return the points of both protocols, by names such as "JPaxos with 3 hosts"."""
     rows = pd.concat(
-        measured(points, "ethernet_100mbit", protocol, backend=backend) for protocol in _LABELS
+        measured(points, "ethernet_100mbit", protocol, backend=backend) for protocol in COMPARED
     )
-    names = rows["protocol"].map(_LABELS) + rows["replicas"].map(" with {} hosts".format)
+    names = rows["protocol"].map(COMPARED) + rows["replicas"].map(" with {} hosts".format)
     return rows.set_index(names.rename("name"))
 
 
@@ -100,7 +107,7 @@ def _reaches_capacity(rows: pd.DataFrame) -> Finding:
 
 
 def _littles_law(points: Points) -> Finding:
-    rows = pd.concat(measured(points, "srds12_clients", protocol) for protocol in _LABELS)
+    rows = pd.concat(measured(points, "srds12_clients", protocol) for protocol in COMPARED)
     in_system = rows["throughput_rps"] * rows["latency_ms_mean"] * 1e-3
     percents = 100 * (in_system / rows["clients"] - 1)
     worst = percents.abs().max()
@@ -122,7 +129,7 @@ def _littles_law(points: Points) -> Finding:
 def _by_protocol(rows: pd.DataFrame, key: str) -> tuple[Series, ...]:
     """Return the column `percent` against a setting, as one series for each protocol."""
     series = []
-    for protocol, label in _LABELS.items():
+    for protocol, label in COMPARED.items():
         own = rows[rows["protocol"] == protocol].sort_values(key)
         series.append(Series.of(label, protocol, dict(zip(own[key], own["percent"], strict=True))))
     return tuple(series)
@@ -135,7 +142,7 @@ CLAIMS = (
         "within 10%",
         (_ON_RAY,),
         _ray_ratio,
-        MODEL,
+        group=MODEL,
     ),
     Claim(
         "model-simulation",
@@ -143,7 +150,7 @@ CLAIMS = (
         "90% to 100%",
         ("ethernet_100mbit",),
         _model_simulation,
-        MODEL,
+        group=MODEL,
         filter={"backend": "simulation"},
         figure="capacity_and_throughput",
     ),
@@ -153,7 +160,7 @@ CLAIMS = (
         "90% to 100%",
         ("ethernet_100mbit",),
         _model_ray,
-        MODEL,
+        group=MODEL,
         figure="capacity_and_throughput",
     ),
     Claim(
@@ -162,7 +169,7 @@ CLAIMS = (
         "within 2%",
         ("srds12_clients",),
         _littles_law,
-        MODEL,
+        group=MODEL,
         columns=("throughput_rps", "latency_ms_mean"),
         figure="latency_by_throughput",
     ),

@@ -6,9 +6,18 @@ import numpy as np
 import pandas as pd
 
 from experiments.checking import message_counts
-from experiments.reproduction.claim import Claim, Finding, format_rate, format_ratio, grade
+from experiments.reproduction.claim import (
+    Claim,
+    Finding,
+    format_rate,
+    format_ratio,
+    grade,
+    if_exact,
+    sentences,
+)
 from experiments.reproduction.groups import NOTES
 from experiments.reproduction.readings import (
+    COMPARED,
     NotMeasuredError,
     Points,
     fastest,
@@ -22,19 +31,18 @@ from experiments.results.claim_evidence import Evidence, Mark, Series
 EQUAL_LATENCY_MS = 10.0
 """The latency at which the throughputs are compared. Both protocols queue requests by then."""
 
-_LABELS = {"jpaxos": "JPaxos", "spaxos": "S-Paxos"}
 _MEDIAN, _TAIL = "latency_ms_p50", "latency_ms_p99"
 
 
 def _equal_latency(points: Points) -> Finding:
     curves = {
         protocol: measured(points, "srds12_equal_latency", protocol).sort_values("clients")
-        for protocol in _LABELS
+        for protocol in COMPARED
     }
     hosts = curves["spaxos"]["replicas"].iloc[0]
     at_peaks = {
         protocol: measured(points, "srds12_replicas", protocol, replicas=hosts)
-        for protocol in _LABELS
+        for protocol in COMPARED
     }
     at_median, at_tail = (
         _throughput_within(curves["spaxos"], key).over(_throughput_within(curves["jpaxos"], key))
@@ -50,12 +58,17 @@ def _equal_latency(points: Points) -> Finding:
     )
     reason = (
         f"With {hosts} hosts, the ratio of the peaks is {format_ratio(of_peaks)}. There, S-Paxos "
-        f"has {peak['clients']:,} clients and a median latency of {peak[_MEDIAN]:,.0f} ms. Below "
-        "the peaks, both protocols have the same window and batches."
+        f"has {peak['clients']:,} clients and a median latency of {peak[_MEDIAN]:,.0f} ms."
+    )
+    against_peak = _throughput_within(curves["spaxos"], _MEDIAN).over(peak_of(at_peaks["jpaxos"]))
+    untuned = (
+        "Both curves have the same fixed window and batches, which are not tuned for this latency. "
+        "If JPaxos reached its peak at that median, the ratio would be "
+        f"{format_ratio(against_peak)}."
     )
     series = []
-    for protocol, label in _LABELS.items():
-        rows = [*curves[protocol].to_dict("records"), fastest(at_peaks[protocol])]
+    for protocol, label in COMPARED.items():
+        rows = curves[protocol].to_dict("records")
         medians = {row["throughput_rps"]: row[_MEDIAN] for row in rows}
         tails = {row["throughput_rps"]: row[_TAIL] for row in rows}
         series.append(Series.of(f"{label}, p50", protocol, medians))
@@ -69,10 +82,10 @@ def _equal_latency(points: Points) -> Finding:
     )
     return Finding(
         ours,
-        verdict if remaining.bound == "exact" else "undecided",
+        if_exact(remaining, verdict),
         reason,
         evidence,
-        why_bounded("replicas", *at_peaks.values()),
+        sentences(untuned, why_bounded("replicas", *at_peaks.values())),
     )
 
 
@@ -94,10 +107,10 @@ def _throughput_within(curve: pd.DataFrame, latency_key: str) -> Bounded:
 def _different_workloads(points: Points) -> Finding:
     jpaxos, spaxos = (
         measured(points, "srds12_clients", protocol, clients=1000)["throughput_rps"].max()
-        for protocol in _LABELS
+        for protocol in COMPARED
     )
     series = []
-    for protocol, label in _LABELS.items():
+    for protocol, label in COMPARED.items():
         rows = points["srds12_clients"]
         rates = rows[rows["protocol"] == protocol].groupby("clients")["throughput_rps"].max()
         series.append(Series.of(label, protocol, rates.to_dict()))
@@ -180,7 +193,7 @@ CLAIMS = (
         "compare at equal latency",
         ("srds12_equal_latency", "srds12_replicas"),
         _equal_latency,
-        NOTES,
+        group=NOTES,
         filter={"replicas": 11},
         columns=("throughput_rps", _MEDIAN, _TAIL),
     ),
@@ -190,7 +203,7 @@ CLAIMS = (
         "different rates",
         ("srds12_clients",),
         _different_workloads,
-        NOTES,
+        group=NOTES,
         filter={"clients": 1000},
         figure="throughput_by_clients",
     ),
@@ -200,7 +213,14 @@ CLAIMS = (
         "substantially more",
         (),
         _network_load,
-        NOTES,
+        group=NOTES,
     ),
-    Claim("formulas", "Messages per request follow four formulas", "exactly", (), _formulas, NOTES),
+    Claim(
+        "formulas",
+        "Messages per request follow four formulas",
+        "exactly",
+        (),
+        _formulas,
+        group=NOTES,
+    ),
 )

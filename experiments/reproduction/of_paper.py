@@ -14,6 +14,7 @@ from experiments.reproduction.claim import (
     format_ratio,
     grade,
     grade_minimum,
+    if_exact,
     sentences,
 )
 from experiments.reproduction.groups import PAPER
@@ -39,6 +40,9 @@ CLAIMED_TO_GROW_UP_TO = 11
 ASSUMED_SHARE = 0.1
 """The share of execution in the CPU time of a request, as the profile `srds12` has it."""
 
+RESOLUTION_PERCENT = 2
+"""A search for a peak ignores smaller gains, so smaller differences between peaks prove little."""
+
 _REPLICAS, _SPLIT, _CLIENTS = "srds12_replicas", "srds12_split", "srds12_clients"
 
 _HOSTS = "Hosts (count)"
@@ -57,7 +61,7 @@ def _spaxos_ratio(points: Points) -> Finding:
     ratios = ratios_by("replicas", spaxos, jpaxos)
     claimed = [replicas for replicas in ratios if replicas <= CLAIMED_TO_GROW_UP_TO]
     hosts = max(claimed, key=lambda replicas: ratios[replicas].value)
-    reason = f"This is the ratio of the simulated peaks with {hosts} hosts."
+    reason = f"This is the ratio of the peaks with {hosts} hosts."
     with suppress(NotMeasuredError):  # A quick reproduction leaves it out.
         reason += f" On Ray actors it is {format_ratio(ratio_with_backend(points, 'ray'))}."
     by_share = _ratios_by_share(points)
@@ -102,7 +106,8 @@ def _spaxos_grows(points: Points) -> Finding:
 
 def _spaxos_peak(points: Points) -> Finding:
     spaxos = measured(points, _REPLICAS, "spaxos")
-    peak = peak_of(spaxos)
+    claimed = spaxos[spaxos["replicas"] <= CLAIMED_TO_GROW_UP_TO]
+    peak = peak_of(claimed)
     by_share = _peaks_by_share(points)
     evidence = Evidence(
         x_title=_HOSTS,
@@ -116,9 +121,10 @@ def _spaxos_peak(points: Points) -> Finding:
     return Finding(
         format_rate(peak),
         grade_minimum(peak, reproduced_from=450e3, trend_from=200e3),
-        f"This is the highest simulated peak, with {fastest(spaxos)['replicas']} hosts.",
+        f"This is the highest peak on up to {CLAIMED_TO_GROW_UP_TO} hosts. It has "
+        f"{fastest(claimed)['replicas']} hosts.",
         evidence,
-        sentences(why_bounded("replicas", spaxos), dependence),
+        sentences(why_bounded("replicas", claimed), dependence),
     )
 
 
@@ -154,6 +160,7 @@ def _leader_network(points: Points) -> Finding:
     ratios = ratios_by("request_bytes", spaxos, jpaxos)
     size = max(ratios)
     of_jpaxos = fastest(jpaxos[jpaxos["request_bytes"] == size])
+    # The paper names no number. With three hosts, the links allow a ratio of 2 at most.
     verdict = grade_minimum(ratios[size], reproduced_from=1.5, trend_from=1.1)
     if of_jpaxos["limited_by"] != limits.UPLINK:
         verdict = "undecided"
@@ -184,7 +191,8 @@ def _split_by_share(points: Points, protocol: str) -> dict[Any, pd.DataFrame]:
     rows = measured(points, _SPLIT, protocol)
     execution_us = rows["cpu_us_per_executed_request"]
     share = execution_us / (execution_us + rows["cpu_us_per_client_request"])
-    return dict(iter(rows.groupby(share.round(3))))
+    shares = share.round(3)
+    return {value: rows[shares == value] for value in sorted(shares.unique())}
 
 
 def _peaks_by_share(points: Points) -> ByShare:
@@ -264,7 +272,7 @@ def _jpaxos_saturates(points: Points) -> Finding:
     )
     return Finding(
         f"about {clients:,} clients",
-        verdict if peak.bound == "exact" else "undecided",
+        if_exact(peak, verdict),
         "There it reaches 95% of its peak. The number is interpolated between two runs.",
         evidence,
         why_bounded("replicas", at_peak),
@@ -288,17 +296,22 @@ def _jpaxos_replicas(points: Points) -> Finding:
         ratio = peak.over(peaks[fewest])
         changes[replicas] = Bounded(100 * (ratio.value - 1), ratio.bound)
     change = changes[most]
-    verdict = grade(reproduced=-20 <= change.value < -0.5, trend=-30 <= change.value <= 1)
+    verdict = grade(
+        reproduced=-20 <= change.value < -RESOLUTION_PERCENT, trend=-30 <= change.value <= 1
+    )
+    reason = "The leader sends each proposal to more followers, but batching amortizes that cost."
+    if abs(change.value) <= RESOLUTION_PERCENT:
+        reason += f" A search cannot tell peaks apart that are within {RESOLUTION_PERCENT}%."
     evidence = Evidence(
         x_title=_HOSTS,
         y_title=f"Change from {fewest} hosts (%)",
         series=(Series.of("JPaxos", "jpaxos", changes),),
-        mark=Mark("claimed: slightly lower", "y", -20, -0.5),
+        mark=Mark("claimed: slightly lower", "y", -20, -RESOLUTION_PERCENT),
     )
     return Finding(
         f"{change.qualify(f'{change.value:+.1f}%')} from {fewest} to {most} hosts",
-        verdict if change.bound == "exact" else "undecided",
-        "The leader sends each proposal to more followers, but batching amortizes that cost.",
+        if_exact(change, verdict),
+        reason,
         evidence,
         why_bounded("replicas", jpaxos),
     )
@@ -318,7 +331,7 @@ def _jpaxos_peak(points: Points) -> Finding:
     )
     return Finding(
         format_rate(peak),
-        verdict if peak.bound == "exact" else "undecided",
+        if_exact(peak, verdict),
         "The model was fitted to this number, so it is no evidence.",
         evidence,
         why_bounded("replicas", jpaxos),
@@ -356,7 +369,7 @@ CLAIMS = (
         "5 times",
         (_REPLICAS,),
         _spaxos_ratio,
-        PAPER,
+        group=PAPER,
         figure="throughput_by_replicas",
         caveat_suites=(_SPLIT,),
     ),
@@ -366,7 +379,7 @@ CLAIMS = (
         "up to 7 to 11 hosts",
         (_REPLICAS,),
         _spaxos_grows,
-        PAPER,
+        group=PAPER,
         filter={"protocol": "spaxos"},
         figure="throughput_by_replicas",
     ),
@@ -376,7 +389,7 @@ CLAIMS = (
         "500,000 requests/s",
         (_REPLICAS,),
         _spaxos_peak,
-        PAPER,
+        group=PAPER,
         filter={"protocol": "spaxos"},
         figure="calibration",
         caveat_suites=(_SPLIT,),
@@ -387,7 +400,7 @@ CLAIMS = (
         "+33%",
         ("srds12_unloaded",),
         _latency,
-        PAPER,
+        group=PAPER,
         columns=("latency_ms_mean",),
         figure="latency_without_load",
     ),
@@ -397,7 +410,7 @@ CLAIMS = (
         "more than JPaxos",
         ("srds12_request_size",),
         _leader_network,
-        PAPER,
+        group=PAPER,
         figure="throughput_by_request_size",
     ),
     Claim(
@@ -406,7 +419,7 @@ CLAIMS = (
         "1,000 clients",
         (_CLIENTS, _REPLICAS),
         _jpaxos_saturates,
-        PAPER,
+        group=PAPER,
         filter={"protocol": "jpaxos"},
         figure="throughput_by_clients",
     ),
@@ -416,7 +429,7 @@ CLAIMS = (
         "slightly lower",
         (_REPLICAS,),
         _jpaxos_replicas,
-        PAPER,
+        group=PAPER,
         filter={"protocol": "jpaxos"},
         figure="throughput_by_replicas",
     ),
@@ -426,7 +439,7 @@ CLAIMS = (
         "70,000 requests/s",
         (_REPLICAS,),
         _jpaxos_peak,
-        PAPER,
+        group=PAPER,
         filter={"protocol": "jpaxos"},
         figure="throughput_by_clients",
     ),
@@ -436,7 +449,7 @@ CLAIMS = (
         "lightly",
         (_CLIENTS,),
         _jpaxos_followers,
-        PAPER,
+        group=PAPER,
         filter={"protocol": "jpaxos"},
         columns=("throughput_rps", "cpu_cores_leader_host", "cpu_cores_other_hosts"),
         figure="usage_of_hosts",

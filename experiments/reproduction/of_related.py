@@ -82,7 +82,7 @@ CLAIMS = (
         "over 3 times",
         ("family",),
         _pigpaxos_ratio,
-        RELATED,
+        group=RELATED,
         figure="landscape",
     ),
     Claim(
@@ -91,7 +91,7 @@ CLAIMS = (
         "6 times",
         ("family",),
         _compartmentalized_ratio,
-        RELATED,
+        group=RELATED,
         figure="landscape",
     ),
     Claim(
@@ -100,6 +100,6 @@ CLAIMS = (
         "n instead of n^2",
         ("family",),
         _mandator_messages,
-        RELATED,
+        group=RELATED,
     ),
 )

@@ -15,6 +15,9 @@ from experiments.results.bounds import Bounded
 Points = Mapping[str, pd.DataFrame]
 """The result of `points_of` for each suite that was run, by its name."""
 
+COMPARED = {"jpaxos": "JPaxos", "spaxos": "S-Paxos"}
+"""The two protocols that the paper compares, each with its label."""
+
 
 class NotMeasuredError(Exception):
     """There is no measurement to judge a claim by. The message names the one that is missing."""

@@ -29,6 +29,11 @@ def test_throughputs_are_compared_where_both_curves_cross_the_same_latency(
     assert found["verdict"] == verdict
 
 
+def test_the_ratio_at_equal_latency_is_also_given_against_the_peak_of_jpaxos() -> None:
+    """S-Paxos has 180,000 requests/s at 10 ms, and the peak of JPaxos is 70,000."""
+    assert "2.6 times" in score("equal-latency", with_curves([8, 14]))["caveat"]
+
+
 def test_a_faster_system_gets_more_load_from_the_same_clients() -> None:
     assert score("different-workloads", saturating(1000))["verdict"] == "reproduced"
 

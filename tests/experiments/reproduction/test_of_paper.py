@@ -48,7 +48,7 @@ def test_s_paxos_is_judged_by_its_peak_its_ratio_and_its_growth(
     ("limited", "most_rps", "ours", "verdict"),
     [
         ("spaxos", 378e3, "at least 5.4 times", "reproduced"),
-        ("spaxos", 301e3, "at least 4.3 times", "trend"),
+        ("spaxos", 301e3, "at least 4.3 times", "undecided"),
         ("spaxos", 77e3, "at least 1.1 times", "undecided"),
         ("jpaxos", 378e3, "at most 5.4 times", "undecided"),
         ("jpaxos", 77e3, "at most 1.1 times", "not reproduced"),
@@ -81,6 +81,12 @@ def test_the_verdicts_on_s_paxos_come_with_their_range_over_the_assumed_share() 
     assert all(fact in ratio["caveat"] for fact in ("2.0 times", "40%", "10.0 times", " 0%"))
     assert all(fact in peak["caveat"] for fact in ("140,000", "700,000"))
     assert [series.y[-1] for series in ratio["evidence"].series] == pytest.approx([5.4, 10, 2])
+
+
+def test_the_peak_is_judged_on_as_many_hosts_as_the_ratio() -> None:
+    rows = table("replicas", (3, 11, 15), jpaxos=[70e3] * 3, spaxos=[170e3, 368e3, 460e3])
+    found = score("spaxos-peak", {"srds12_replicas": rows})
+    assert (found["ours"], found["verdict"]) == ("368,000 requests/s", "trend")
 
 
 def test_the_assumed_share_is_that_of_the_profile() -> None:
@@ -117,7 +123,8 @@ def test_jpaxos_saturates_where_it_comes_near_its_peak(at: int, ours: str, verdi
 
 
 @pytest.mark.parametrize(
-    ("last", "verdict"), [(66e3, "reproduced"), (70e3, "trend"), (90e3, "not reproduced")]
+    ("last", "verdict"),
+    [(66e3, "reproduced"), (69e3, "trend"), (70e3, "trend"), (90e3, "not reproduced")],
 )
 def test_only_a_slight_decrease_counts_as_slightly_lower(last: float, verdict: str) -> None:
     assert score("jpaxos-replicas", by_replicas(jpaxos=[70e3, 69e3, last]))["verdict"] == verdict

@@ -34,6 +34,9 @@ CLUSTER_FILE = "docs/cluster/on-premises.yaml"
 CHECKOUT = ("actors", "dashboards", "docs/cluster", "experiments", "paxoscope")
 FILES = ("pyproject.toml", "constraints.txt", "README.md", "LICENSE")
 
+REPRODUCTION_S = 3600
+"""The longest that the quick reproduction may take, beside other tests on a slow machine."""
+
 VARIABLES = {
     "PIP_NO_INDEX": "1",
     "PIP_CONFIG_FILE": os.devnull,
@@ -69,7 +72,7 @@ class Laptop:
         assert old in path.read_text()
         path.write_text(path.read_text().replace(old, new))
 
-    def run(self, line: str) -> str:
+    def run(self, line: str, timeout_s: float = 5 * TIMEOUT_S) -> str:
         """Run a command in the checkout, and return its output."""
         done = subprocess.run(
             self.hosts.laptop_command(shlex.split(line, comments=True)),
@@ -78,7 +81,7 @@ class Laptop:
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
-            timeout=5 * TIMEOUT_S,
+            timeout=timeout_s,
             check=False,
         )
         assert done.returncode == 0, f"{line}\n{done.stdout}"
@@ -139,14 +142,14 @@ def test_a_host_sees_neither_our_processes_nor_our_ray(hosts: SshHosts) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.timeout(1800)
+@pytest.mark.timeout(REPRODUCTION_S + 1200)
 def test_the_paper_is_reproduced_with_the_commands_of_the_guide(laptop: Laptop) -> None:
     """The cluster is then started again, without workers, so that a sweep has to ask for them."""
     up, submit, fetch, down = blocks(read("guides/cluster.md"), "console")[0].splitlines()
     head = laptop.hosts.address("host-0")
     laptop.run(up)
 
-    output = laptop.run(f"{submit} -- --figure latency_without_load")
+    output = laptop.run(submit, timeout_s=REPRODUCTION_S)
     assert f"on the Ray cluster at {head}:6379" in output
     assert "ray rsync-down" in output
     output, nodes = laptop.sweep()
@@ -156,7 +159,9 @@ def test_the_paper_is_reproduced_with_the_commands_of_the_guide(laptop: Laptop) 
     laptop.run(fetch)
     folder = laptop.checkout / "cluster-results/reproduction-quick"
     assert (folder / "report.html").stat().st_size > 0
-    assert "reproduced" in {score["verdict"] for score in read_scores(folder)}
+    verdicts = {score["id"]: score["verdict"] for score in read_scores(folder)}
+    assert verdicts["spaxos-ratio"] == "reproduced"
+    assert "not measured" not in verdicts.values()
     laptop.run(down)
 
     laptop.edit_cluster_file("\nprovider:", "\nmin_workers: 0\nprovider:")
