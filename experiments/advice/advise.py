@@ -14,6 +14,7 @@ from experiments.results.measures import MEAN_LATENCY
 from experiments.results.store import Row
 from experiments.results.tables import failure_reason, is_valid
 from experiments.runner.observer import SweepObserver
+from experiments.runner.ray_address import LOCAL
 from experiments.runner.suite_run import run_suite
 from experiments.suite import RunSpec
 from experiments.terminal import Terminal
@@ -27,13 +28,16 @@ def advise(
 ) -> Advice:
     """Return the simulated answer. `on_change` first gets the computed one, and then each better.
 
-    The runs and the answer go to `folder`. After an interruption, `command` resumes.
+    The runs and the answer go to `folder`. After an interruption, `command` resumes. The
+    simulations run on this machine, also if the environment names a cluster.
     """
     folder = folder or Path("results") / question.folder_name
     collector = _Collector(replace(Advice.computed(question), folder=str(folder)), on_change)
     on_change(collector.advice)
     quiet = Terminal(quiet=True)
-    ended = run_suite(question.suite(), folder, quiet, command=command, observers=[collector])
+    ended = run_suite(
+        question.suite(), folder, quiet, address=LOCAL, command=command, observers=[collector]
+    )
     for row in ended.rows.values():  # Also those that were stored before.
         collector.add(row)
     collector.publish()

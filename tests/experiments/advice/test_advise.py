@@ -130,7 +130,10 @@ def test_bad_input_gets_one_line(options: str, named: str, tmp_path: Path) -> No
 
 
 @pytest.mark.slow
-def test_the_command_and_the_function_confirm_the_computed_table(tmp_path: Path) -> None:
+def test_the_command_and_the_function_confirm_the_computed_table(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("RAY_ADDRESS", "127.0.0.1:0")  # Advice never uses a cluster.
     options = "--link", "100Mbit", "--request", "8 kB", "--one-order", "--out", str(tmp_path)
     result = CliRunner().invoke(app, ["advise", *options])
     assert result.exit_code == 0, result.output
