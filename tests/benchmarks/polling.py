@@ -58,8 +58,9 @@ def _paxoscope(*arguments: str) -> Iterator[subprocess.Popen[str]]:
         try:
             yield process
         finally:
-            process.terminate()
-            process.communicate()
+            if process.returncode is None:
+                process.terminate()
+                process.communicate()
 
 
 @contextmanager

@@ -76,7 +76,8 @@ def connect(app: Dash, results: ResultIndex) -> None:
         run = sweep.progress.run
         if run is None:  # Between two runs, the last one stays.
             return answer
-        answer["is_hidden"] = not run.is_live
+        if is_hidden == run.is_live:  # Even an equal value would ask for the next update at once.
+            answer["is_hidden"] = not run.is_live
         # Plotly cannot draw a hidden figure.
         return answer if is_hidden else answer | _updates(run, drawn)
 

@@ -235,3 +235,14 @@ def test_a_simulated_run_shows_no_numbers_before_its_end() -> None:
 def test_a_sweep_that_was_killed_says_how_to_continue() -> None:
     assert "is running" in current_run.describe(WatchedSweep(progress(), 0.5))
     assert "run the same command again" in current_run.describe(WatchedSweep(progress(), 12.0))
+
+
+def test_the_live_page_asks_for_nothing_while_nothing_changes(
+    browser: Browser, tmp_path: Path, folder: Path
+) -> None:
+    progress_file.write(folder, progress())
+    with open_site(browser, tmp_path) as site:
+        page = site.open("/live?folder=sweep")
+        wait_until(page, "it.data?.length == 12")
+        addresses = [page.wait_for_event("request").url for _ in range(12)]
+        assert all("/activity" in address for address in addresses[-6:])
