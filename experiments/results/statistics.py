@@ -592,7 +592,7 @@ def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
     of_all |= {"batch_bytes_mean": "median"} if "batch_bytes_mean" in valid else {}
     same = points.agg({"dilation": "max"} | of_all | observed)
     same = same.rename(columns=lambda column: column.replace("latency", "observed"))
-    return medians(valid, POINT, METRICS).assign(**same.reset_index(drop=True))
+    return medians(valid, POINT, METRICS).copy().assign(**same.reset_index(drop=True))
 
 
 def summarise(groups: Sequence[Sequence[Mapping[Any, Any]]]) -> list[dict[Any, Any]]:

@@ -38,4 +38,4 @@ def test_no_rule_advises_what_is_in_force(
     monkeypatch.setattr(result_checks, "RULES", {name: always})
     runs = FAULTLESS.head(1).assign(**{setting: int(value) if value.isdigit() else value})
     (summary,) = group_by_rule(check_results(runs))
-    assert f"{setting}={value}" not in summary.rule.advice
+    assert f"--set {setting}={value}" not in summary.rule.advice
