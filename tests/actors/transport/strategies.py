@@ -20,6 +20,7 @@ of_type: dict[object, st.SearchStrategy] = {
     bool: st.booleans(),
     int: integers,
     float: st.floats(allow_nan=False),
+    int | None: st.none() | integers,
     bytes: st.binary(),
     list[int]: st.lists(integers),
     list[bytes]: st.lists(st.binary()),

@@ -55,7 +55,7 @@ def out(tmp_path: Path) -> Path:
 def _assert_no_foreign_output(ended: Ended) -> None:
     """Check that nothing in the output comes from Ray or Python."""
     assert ended.err == ""
-    without_own = ended.out.replace(" on Ray ", " ")
+    without_own = ended.out.replace(" on Ray ", " ").replace(" on the Ray cluster at ", " ")
     assert not re.search(r"(?i:\bray\b|raylet|pid=|Traceback)|Warning:", without_own)
 
 
