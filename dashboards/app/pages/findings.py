@@ -65,7 +65,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
             " ticked: click.points[0].customdata })}` : dash_clientside.no_update",
             Output("address", "href", allow_duplicate=True),
             Input({"graph": name}, "clickData"),
-            State("findings-folder", "value"),
+            State("findings-folder", "value", allow_optional=True),  # Not on every page.
             prevent_initial_call=True,
         )
 

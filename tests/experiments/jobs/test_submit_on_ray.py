@@ -249,12 +249,18 @@ print("succeeded:", bool(results))
 """
 
 
+def _names_the_cluster(output: str, lab: Lab) -> bool:
+    """Return whether a sweep ran on the lab's head. Ray gives a job the address of its node."""
+    port = lab.head.gcs.rpartition(":")[2]
+    return re.search(rf"on the Ray cluster at [\d.]+:{port}\b", output) is not None
+
+
 @pytest.mark.long
 def test_a_script_under_ray_job_submit_uses_the_cluster(lab: Lab) -> None:
     (lab.folder / "script.py").write_text(SCRIPT)
     script = map(str, (lab.folder / "script.py", lab.suite, lab.home))
     shown = lab.ray_job("submit", "--", "python3", *script)
-    assert f"on the Ray cluster at {lab.head.gcs}" in shown
+    assert _names_the_cluster(shown, lab)
     assert "succeeded: True" in shown
 
 
@@ -265,7 +271,7 @@ def test_a_reproduction_runs_as_a_job_and_is_resumed_by_the_next(lab: Lab) -> No
     command += [f"--remote-dir={lab.folder}/head", "--dependencies=cluster", *lab._where()]
     done = Command(*command, folder=ROOT).ended()
     assert done.code == 0, done
-    assert f"on the Ray cluster at {lab.head.gcs}" in done.out
+    assert _names_the_cluster(done.out, lab)
     assert "reproduced" in {score["verdict"] for score in read_scores(lab.home)}
     assert done.out.endswith(f"report: {lab.home}/report.html\n")
     again = Command(*command, folder=ROOT).ended()

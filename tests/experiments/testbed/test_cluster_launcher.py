@@ -15,6 +15,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from rich.text import Text
 
 from experiments.errors import InputError
 from experiments.results import store
@@ -85,7 +86,7 @@ class Laptop:
             check=False,
         )
         assert done.returncode == 0, f"{line}\n{done.stdout}"
-        return done.stdout
+        return Text.from_ansi(done.stdout).plain  # `ray submit` gives its script a terminal.
 
     def sweep(self) -> tuple[str, list[int]]:
         """Submit a script with a run of three hosts; return its output and the column `nodes`."""
