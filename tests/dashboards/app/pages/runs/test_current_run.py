@@ -242,7 +242,7 @@ def test_the_live_page_asks_for_nothing_while_nothing_changes(
 ) -> None:
     progress_file.write(folder, progress())
     with open_site(browser, tmp_path) as site:
-        page = site.open("/live?folder=sweep")
+        page = site.open("/live", folder="sweep")
         wait_until(page, "it.data?.length == 12")
         addresses = [page.wait_for_event("request").url for _ in range(12)]
         assert all("/activity" in address for address in addresses[-6:])
