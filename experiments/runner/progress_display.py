@@ -37,7 +37,7 @@ from experiments.terminal import LiveProgress, PlainColumn, Terminal, numbers, t
 
 _WITHOUT_FAULTS = ("cpu_us_per_request",)
 _WITH_FAULTS = ("unavailability_s", "recovery_s", "catch_up_s")
-_OPTIONAL = ("cpu_us_per_request", "limited_by", "latency_ms_p50")
+_OPTIONAL = ("cpu_us_per_request", "limited_by", "latency_ms_p50", "catch_up_s")
 """The columns that a narrow terminal does not show, the least important first."""
 _SHORT_LIMITS = {
     **dict.fromkeys(WINDOWS, "window"),

@@ -102,9 +102,9 @@ def test_a_suite_with_faults_shows_waits_and_recovery_times() -> None:
         for run in expand(suite)
     }
     table = _printed(rows, suite)
-    assert re.search(r" wait +recovery +\n", table)
-    assert re.search(r" none .* 0\.800 +- +ok", table)
-    assert re.search(r" 0 kill host 1; 1 kill host leader .* 0\.800 +0\.900 +ok", table)
+    assert re.search(r" wait +recovery +catch-up +\n", table)
+    assert re.search(r" none .* 0\.800 +- +- +ok", table)
+    assert re.search(r" 0 kill host 1; 1 kill host leader .* 0\.800 +0\.900 +- +ok", table)
 
 
 def test_a_suite_without_faults_shows_no_waits() -> None:
