@@ -27,7 +27,7 @@ def without_those_in_force(advice: str, runs: Sequence[Facts]) -> str:
 
 
 def _is_in_force(name: str, value: str, runs: Sequence[Facts]) -> bool:
-    if not runs:
+    if not runs or any(name not in run for run in runs):
         return False
     if value.isdigit():
         return all(run[name] >= int(value) for run in runs)

@@ -170,8 +170,9 @@ def points_table(suite: Suite, rows: Mapping[str, Row], width: int = 80) -> Tabl
     console = Terminal(width=width)
     for count in range(len(_OPTIONAL)):
         table = _points_table(suite, rows, omitted=_OPTIONAL[:count])
-        head = islice(Segment.split_lines(console.render(table)), 5)
-        if max(map(Segment.get_line_length, head)) <= width:
+        head = list(islice(Segment.split_lines(console.render(table)), 7))
+        is_cut = any("\N{HORIZONTAL ELLIPSIS}" in part.text for line in head for part in line)
+        if not is_cut and max(map(Segment.get_line_length, head[:5])) <= width:
             return table
     return _points_table(suite, rows, omitted=_OPTIONAL)
 
