@@ -2,9 +2,11 @@
 
 import csv
 import json
+import math
 import re
 import subprocess
 import sys
+import time
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -13,21 +15,21 @@ from typer.testing import CliRunner
 
 from experiments.cli.app import app
 from experiments.teaching.exercises.catalogue import find_exercise
+from experiments.teaching.exercises.judge import judge_for
 from tests.experiments.teaching.exercises.solutions import solution
 from tests.experiments.teaching.exercises.test_hand_ins import zipped
 
-RULE = "return replicas > (len(self.others) + 1) / 2"
+TICK = '"""Do something every 50 milliseconds."""'
 
 
 def test_a_loop_that_sends_messages_forever_is_explained(tmp_path: Path) -> None:
     """It fills the memory bit by bit, so that none is left for an explanation."""
     exercise = find_exercise("", "lost_message")
     assert exercise is not None
-    start = '"""Do something every 50 milliseconds."""'
     loop = "while self.batches: self.out.broadcast(self.others, Copy(0, b''))"
-    text = exercise.source.replace(start, f"{start}\n        {loop}")
+    text = exercise.source.replace(TICK, f"{TICK}\n        {loop}")
     (tmp_path / "lost_message.py").write_text(text)
-    options = ["--memory", "50", "--seconds", "10"]
+    options = ["--memory", "50", "--seconds", "120"]
     shown = CliRunner().invoke(app, ["grade", str(tmp_path / "lost_message.py"), *options])
     line = text[: text.index(loop)].count("\n") + 1
     assert all(fact in " ".join(shown.output.split()) for fact in (f"Line {line}: ", "50 MB"))
@@ -38,9 +40,13 @@ def test_a_loop_that_sends_messages_forever_is_explained(tmp_path: Path) -> None
 def test_files_that_never_end_or_take_too_much_fail_alone(
     tmp_path: Path, is_stubborn: bool
 ) -> None:
-    exercise = find_exercise("", "small_quorum")
+    exercise = find_exercise("", "lost_message")
     assert exercise is not None
     right = solution(exercise)
+    began_s = time.process_time()
+    assert judge_for(exercise, right).passed
+    # The right file must be far from the limit on a machine of any speed.
+    seconds = 2 + math.ceil(3 * (time.process_time() - began_s))
     stubborn = """while True:
             try:
                 while True:
@@ -49,24 +55,25 @@ def test_files_that_never_end_or_take_too_much_fail_alone(
                 pass"""
     files = {
         "right": right,
-        "endless": right.replace(RULE, "while True: pass"),
-        "greedy": right.replace(RULE, "return [0] * 10**10"),
-        **({"stubborn": right.replace(RULE, stubborn)} if is_stubborn else {}),
+        "endless": right.replace(TICK, f"{TICK}\n        while True: pass"),
+        "greedy": right.replace(TICK, f"{TICK}\n        [0] * 10**10"),
         "unreadable": "\udcff",
     }
+    if is_stubborn:
+        files["stubborn"] = right.replace(TICK, f"{TICK}\n        {stubborn}")
     for name, text in files.items():
         (tmp_path / f"{name}.py").write_text(text, encoding="utf-8", errors="surrogateescape")
     paths = [str(tmp_path / f"{name}.py") for name in files]
     table = tmp_path / "grades" / "table.json"
-    shown = CliRunner().invoke(app, ["grade", *paths, "--seconds", "5", "--json", str(table)])
+    shown = CliRunner().invoke(app, ["grade", *paths, f"--seconds={seconds}", f"--json={table}"])
     assert f"1 of {len(files)} passed" in shown.output
     rows = {Path(row["file"]).stem: row for row in json.loads(table.read_text())}
     assert [*rows] == [*files]
     assert rows["right"]["passed"]
-    line = right.partition(RULE)[0].count("\n") + 1
-    assert re.match(rf"Line {line}: .* 5 s", rows["endless"]["reason"])
+    line = right.partition(TICK)[0].count("\n") + 2
+    assert re.match(rf"Line {line}: .* {seconds} s", rows["endless"]["reason"])
     assert re.match(rf"Line {line}: .* memory", rows["greedy"]["reason"])
-    assert not is_stubborn or re.search("crashed.* 5 s", rows["stubborn"]["reason"])
+    assert not is_stubborn or re.search(f"crashed.* {seconds} s", rows["stubborn"]["reason"])
     assert "UTF-8" in rows["unreadable"]["reason"]
 
 
