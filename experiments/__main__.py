@@ -8,14 +8,14 @@ import os
 import signal
 
 GC_OBJECTS = 50_000
-"""New objects between two searches for garbage. At Python's 700, imports take a fifth longer."""
+"""New objects between two garbage collections. With Python's 700, imports take a fifth longer."""
 
 
 def main() -> None:
     """Run the command `paxoscope` with the arguments in `sys.argv`, and then end the process."""
-    for each in (signal.SIGINT, signal.SIGTERM):
-        if signal.getsignal(each) != signal.SIG_IGN:
-            signal.signal(each, _exit)
+    for number in (signal.SIGINT, signal.SIGTERM):
+        if signal.getsignal(number) != signal.SIG_IGN:
+            signal.signal(number, _exit)
     gc.set_threshold(GC_OBJECTS)
     from experiments.cli import app  # noqa: PLC0415 # See above.
 

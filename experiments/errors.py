@@ -22,12 +22,13 @@ def brief(message: str) -> str:
 
 
 class OneLine(BaseException):
-    """An error that notebooks and programs show without a stack trace, too."""
+    """The base of errors that notebooks and programs show as one line, without a stack trace."""
 
     exit_code = EXIT_FAILED
-    """That of a program that does not catch the error."""
+    """The exit code of a program that does not catch the error."""
 
     def _render_traceback_(self) -> list[str]:
+        """Return what IPython shows in place of a stack trace."""
         return [f"{type(self).__name__}: {self}"]
 
 

@@ -1,4 +1,4 @@
-"""Prints to the terminal, where the text of users is only text."""
+"""Prints to the terminal, so that a user's text is never taken as markup or control codes."""
 
 from collections.abc import Iterable
 from functools import partial
@@ -18,18 +18,19 @@ _INVISIBLE = dict.fromkeys(_CONTROLS | _DIRECTIONS)
 
 
 def visible(text: str) -> str:
-    """Return a text without characters that could change what a terminal shows of others."""
+    """Return a text without the characters that move the cursor or reorder other characters."""
     return text.translate(_INVISIBLE)
 
 
 def titled_table(title: str | Text, *columns: Column | str, **look: Any) -> Table:
-    """Return a table with a line below its header, as all commands print it."""
-    return Table(*columns, title=title, title_justify="left", **{"box": box.SIMPLE_HEAD} | look)
+    """Return a table in the style of all commands. `look` are further options of `rich.Table`."""
+    look.setdefault("box", box.SIMPLE_HEAD)
+    return Table(*columns, title=title, title_justify="left", **look)
 
 
 def numbers(*headers: str) -> list[Column]:
-    """Return columns for numbers."""
-    return [Column(each, justify="right", no_wrap=True) for each in headers]
+    """Return a right-aligned column for each header."""
+    return [Column(header, justify="right", no_wrap=True) for header in headers]
 
 
 class Terminal(Console):
@@ -42,7 +43,7 @@ class Terminal(Console):
         super().__init__(markup=False, emoji=False, **options)
 
     def print_progress(self, text: str | Text) -> None:
-        """Print a line that is of no use later, except in a notebook, which keeps its outputs."""
+        """Print a line about the progress, except in a notebook, which would keep it for ever."""
         if not self.is_jupyter:
             self.print(text, soft_wrap=True)
 

@@ -46,12 +46,15 @@ def check(
         >>> paxoscope.check("raft", seeds=range(2), replicas=3, faults="network")
         2 cases, no failure
     """
-    for each in protocols:
-        if not isinstance(each, str | PathLike):
-            raise ArgumentError("protocols", each, "must be names or files, one in each argument")
-    names = [PROTOCOLS.name_of(fspath(each)) for each in protocols]
-    sizes, numbers = _whole_numbers("replicas", replicas), _whole_numbers("seeds", seeds)
-    result, console = CheckResult(), Terminal(stderr=True, highlight=False)
+    for protocol in protocols:
+        if not isinstance(protocol, str | PathLike):
+            reason = "must be names or files, one in each argument"
+            raise ArgumentError("protocols", protocol, reason)
+    names = [PROTOCOLS.name_of(fspath(protocol)) for protocol in protocols]
+    sizes = _whole_numbers("replicas", replicas)
+    numbers = _whole_numbers("seeds", seeds)
+    result = CheckResult()
+    console = Terminal(stderr=True, highlight=False)
     with signals_as_exceptions(), with_hint(lambda: repr(result)):
         check_seeds(names, sizes, numbers, faults, address=address, console=console, into=result)
     if not result:  # Outside of pytest, `assert` does not show its value.
@@ -98,8 +101,8 @@ def _whole_numbers(name: str, given: int | Iterable[int]) -> Sequence[int]:
     """Return one number, or several, as a sequence. Raise ArgumentError for anything else."""
     if isinstance(given, range):
         return given
-    found = [*given] if isinstance(given, Iterable) and not isinstance(given, str) else [given]
-    for each in found:
-        if not isinstance(each, Integral):
-            raise ArgumentError(name, each, "must be a whole number, or a list of them")
-    return [int(each) for each in found]
+    numbers = list(given) if isinstance(given, Iterable) and not isinstance(given, str) else [given]
+    for number in numbers:
+        if not isinstance(number, Integral):
+            raise ArgumentError(name, number, "must be a whole number, or a list of them")
+    return [int(number) for number in numbers]

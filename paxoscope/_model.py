@@ -70,9 +70,18 @@ def advise(
         >>> advice.recommended.name  # doctest: +SKIP
         'shared dissemination'
     """
-    hosts = {"replicas": replicas, "link_mbit_s": link_mbit_s, "cpu_us": cpu_us, "disk": disk}
-    load = {"request_bytes": request_bytes, "workload": workload, "regions": regions}
-    given = hosts | load | {"profile": profile, "crashes": crashes, "load_rps": load_rps}
+    given = {
+        "replicas": replicas,
+        "link_mbit_s": link_mbit_s,
+        "cpu_us": cpu_us,
+        "disk": disk,
+        "request_bytes": request_bytes,
+        "workload": workload,
+        "regions": regions,
+        "profile": profile,
+        "crashes": crashes,
+        "load_rps": load_rps,
+    }
     plain = from_python({key: value for key, value in given.items() if value is not None})
     question = Question.of({**plain, "one_order": one_order}, from_python(settings))
     folder = None if out is None else expand_home(out)

@@ -28,6 +28,8 @@ _NAMES = {
     "paxoscope._suites": "compare load run",
     "paxoscope._tables": "measurements runs",
 }
+"""The public names that each module defines, separated by spaces."""
+
 _MODULES = {name: module for module, names in _NAMES.items() for name in names.split()}
 
 PUBLIC = sorted(_MODULES)

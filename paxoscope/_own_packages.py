@@ -1,6 +1,7 @@
-"""Makes `actors`, `dashboards` and `experiments` the packages of Paxoscope, once it is imported.
+"""Makes sure that `actors`, `dashboards` and `experiments` are imported from Paxoscope.
 
-The folder of a user's program may have other packages or modules of these names.
+The folder of a user's program may have other packages or modules of these names. Importing this
+module installs a finder that prefers ours.
 """
 
 import sys
@@ -21,7 +22,7 @@ class _OwnPackages:
         if package not in _PACKAGES:
             return None
         found = PathFinder.find_spec(name, path or [str(_ROOT)])
-        if found is None:
+        if found is None:  # The user may mean a module of their own package. Say why that fails.
             _refuse_other(package, PathFinder.find_spec(package))
         return found
 

@@ -59,9 +59,12 @@ def run(
     """
     if parallel is not None and not (isinstance(parallel, Integral) and parallel > 0):
         raise ArgumentError("parallel", parallel, "must be a whole number from 1")
-    overrides, console = from_python(settings), Terminal(stderr=True, highlight=False)
+    overrides = from_python(settings)
+    console = Terminal(stderr=True, highlight=False)
+    # After an interruption, the user is shown this very call, which resumes the suite.
     given = {**overrides, "out": out and fspath(out), "address": address, "parallel": parallel}
-    arguments = [f"{key}={value!r}" for key, value in given.items() if value is not None]
+    keywords = [f"{key}={value!r}" for key, value in given.items() if value is not None]
+    arguments = ", ".join([repr(fspath(suite)), *keywords])
     with signals_as_exceptions():
         ended = run_suite(
             load_runnable(fspath(suite), overrides, console),
@@ -69,7 +72,7 @@ def run(
             console,
             address=address,
             parallel=parallel,
-            command=f"paxoscope.run({', '.join([repr(fspath(suite)), *arguments])})",
+            command=f"paxoscope.run({arguments})",
         )
     return Results(ended.folder, ended.runs, is_complete=ended.is_complete)
 
@@ -126,5 +129,6 @@ def compare(
         >>> comparison.points["verdict"].tolist()
         ['worse', 'worse']
     """
-    before, after = (each if isinstance(each, Results) else load(each) for each in (a, b))
+    before = a if isinstance(a, Results) else load(a)
+    after = b if isinstance(b, Results) else load(b)
     return Comparison.of(before.runs, after.runs, threshold)

@@ -6,7 +6,7 @@ from types import TracebackType
 
 from experiments import errors
 
-_show_other = sys.excepthook
+_previous_hook = sys.excepthook
 
 
 def _show_uncaught(
@@ -14,7 +14,7 @@ def _show_uncaught(
 ) -> None:
     """End a program that does not catch an error of Paxoscope with one line and its exit code."""
     if not isinstance(error, errors.OneLine):
-        _show_other(kind, error, stack)
+        _previous_hook(kind, error, stack)
         return
     from experiments.terminal import visible  # noqa: PLC0415 # Takes a tenth of a second.
 
@@ -23,8 +23,10 @@ def _show_uncaught(
         for frame, line in walk_tb(stack)
         if frame.f_globals.get("__name__") == "__main__"
     ]
-    print(visible(f"{''.join(places[-1:])}{str(error) or kind.__name__}"), file=sys.stderr)
-    if not hasattr(sys, "ps1"):  # Python's prompt stays open.
+    place = places[-1] if places else ""  # The line of the user's program that has called us.
+    print(visible(place + (str(error) or kind.__name__)), file=sys.stderr)
+    is_interactive = hasattr(sys, "ps1")
+    if not is_interactive:
         raise SystemExit(error.exit_code)
 
 

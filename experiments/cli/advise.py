@@ -6,7 +6,7 @@ from typing import Any
 
 from rich.console import Group
 from rich.live import Live
-from rich.table import Column, Table
+from rich.table import Table
 from rich.text import Text
 
 from experiments.advice.advise import advise
@@ -18,13 +18,17 @@ from experiments.terminal import Terminal
 
 DASHBOARD = "http://127.0.0.1:8050/design"
 
+_TEXT_COLUMNS = (0, 3)
+"""The positions of the design's name and of its limit. All other columns hold numbers."""
+
 
 def run(given: Mapping[str, Any], settings: Mapping[str, Any], out: Path | None) -> int:
     """Answer the question with these fields and settings; return the exit code."""
     try:
         question = Question.of(given, settings)
     except ArgumentError as error:
-        raise ArgumentError(option_of(error.name)[2:], error.value, error.reason) from error
+        option = option_of(error.name).removeprefix("--")
+        raise ArgumentError(option, error.value, error.reason) from error
     console = Terminal()
     # Other processes are forked meanwhile, so no thread refreshes the table.
     with Live(console=console, auto_refresh=False, transient=True) as live:
@@ -34,7 +38,7 @@ def run(given: Mapping[str, Any], settings: Mapping[str, Any], out: Path | None)
                 live.update(
                     _table(advice, f"Simulating: {advice.simulated_share:.0%}"), refresh=True
                 )
-            elif not advice.simulated_share:
+            elif not advice.simulated_share:  # A log gets only the first table, and the last.
                 console.print(_table(advice, "Simulating these designs.\n"))
 
         advice = advise(question, out, update)
@@ -53,19 +57,20 @@ def show(advice: Advice, console: Terminal) -> None:
     conclude(console, advice.sentence, advice.details)
 
 
-def _table(advice: Advice, last: str) -> Group:
-    texts = advice.HEADINGS[0], advice.HEADINGS[3]
-    columns = (
-        Column(
-            each if each in texts else "\n".join(each.split()),
-            justify="left" if each in texts else "right",
-            no_wrap=each not in texts,
-        )
-        for each in advice.HEADINGS
-    )
-    table = Table(*columns, box=None, padding=(0, 1, 0, 0), pad_edge=False)
+def _table(advice: Advice, status: str) -> Group:
+    """Return the table of the designs, with the hosts above it, and remarks and `status` below."""
+    table = Table(box=None, padding=(0, 1, 0, 0), pad_edge=False)
+    for index, heading in enumerate(advice.HEADINGS):
+        if index in _TEXT_COLUMNS:
+            table.add_column(heading)
+        else:  # A heading with one word a line keeps a column of numbers narrow.
+            table.add_column(heading.replace(" ", "\n"), justify="right", no_wrap=True)
     for design, row in zip(advice.designs, advice.rows(), strict=True):
-        style = "dim" if advice.why_excluded(design) else "bold" * (design is advice.recommended)
-        table.add_row(*row, style=style or None)
-    remarks = Text("\n".join(["", *advice.remarks, last]), "dim")
+        style = None
+        if advice.why_excluded(design):
+            style = "dim"
+        elif design is advice.recommended:
+            style = "bold"
+        table.add_row(*row, style=style)
+    remarks = Text("\n".join(["", *advice.remarks, status]), "dim")
     return Group(Text(f"{advice.hosts}\n"), table, remarks)

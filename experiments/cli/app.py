@@ -1,10 +1,10 @@
-"""Declares the commands, with their options and their help. Those of test beds are in `testbed`.
+"""Declares the commands, with their options and their help. `testbed` has those for test beds.
 
 A command here reads its options and calls typed functions of other packages. If it prints more than
-a few lines, it has a module in `experiments.cli`. It imports all these when it runs, because
-pandas, Plotly and Ray take seconds to import.
+a few lines, it has a module in `experiments.cli`. A command imports what it needs only when it
+runs, because pandas, Plotly and Ray take seconds to import.
 """
-# ruff: noqa: PLC0415, PLR0917 # See above. Users name the options of a command.
+# ruff: noqa: PLC0415, PLR0917 # Late imports, see above. Each option is a parameter.
 
 from pathlib import Path
 from typing import Annotated, Any, Literal
@@ -101,9 +101,10 @@ def reproduce(
     if evaluation == "validation":
         from experiments.reproduction.validation import validate
 
-        given = {"figure": figure, "claim": claim, "quick": quick}
-        given |= {"backend": bool(backend), "precision": bool(precision)}
-        options.refuse({key for key, value in given.items() if value}, "is not for the validation")
+        given = options.given(
+            figure=figure, claim=claim, quick=quick, backend=backend, precision=precision
+        )
+        options.refuse(given, "is not for the validation")
         show_validation(validate(out, console, address), console)
         return 0
     ended = reproduction.reproduce(
@@ -162,7 +163,8 @@ def dashboard(
     """Choose a design, and explore results, in a browser."""
     from dashboards.app import server
 
-    if not folder.is_dir() and (folder.exists() or folder != Path("results")):
+    is_created_later = folder == Path("results") and not folder.exists()
+    if not (folder.is_dir() or is_created_later):
         raise InputError(f"{folder}: no such folder; `paxoscope run demo` creates results")
     server.serve(folder, host, port)
 
@@ -257,15 +259,20 @@ def advise(
     """Recommend a design for your hosts, and say what it costs."""
     from experiments.cli import advise as command
 
-    hosts = {"replicas": replicas, "link_mbit_s": link, "cpu_us": cpu, "disk": disk}
-    others = {
+    question = {
+        "replicas": replicas,
+        "link_mbit_s": link,
+        "cpu_us": cpu,
+        "disk": disk,
         "request_bytes": request,
         "regions": regions,
         "workload": workload,
         "profile": profile,
+        "one_order": one_order,
+        "crashes": crashes,
+        "load_rps": load,
     }
-    needs = {"one_order": one_order, "crashes": crashes, "load_rps": load}
-    return command.run({**hosts, **others, **needs}, options.overrides(settings), out)
+    return command.run(question, options.overrides(settings), out)
 
 
 @app.command(rich_help_panel=_START)
@@ -339,7 +346,8 @@ def check(
     sizes = replicas or [3]
     if not protocol or len(protocol) != 1 or len(sizes) != 1:
         raise InputError("--seed replays one case: give one --protocol, and at most one --replicas")
-    scenario, skipped = scenario_of(seed, faults), parse_without(without)
+    scenario = scenario_of(seed, faults)
+    skipped = parse_without(without)
     case = Case(seed, protocol[0], sizes[0], scenario, requests, skipped)
     return command.replay(case, trace=trace)
 
@@ -358,8 +366,10 @@ def list_all(
     """List suites, protocols and services, or settings, or columns."""
     from experiments.cli import listing
 
-    if what:
-        {"settings": listing.show_settings, "columns": listing.show_columns}[what]()
+    if what == "settings":
+        listing.show_settings()
+    elif what == "columns":
+        listing.show_columns()
     else:
         listing.show(everything=everything)
 
@@ -560,7 +570,9 @@ def judge(
     verdict = judge_file(file, initial=initial, failed_cas=failed_cas)
     for line in repr(verdict).split("\n"):
         print(visible(line))
-    return {"linearizable": 0, "undecided": EXIT_UNDECIDED}.get(verdict.decision, EXIT_FAILED)
+    if verdict.decision == "undecided":
+        return EXIT_UNDECIDED
+    return 0 if verdict.decision == "linearizable" else EXIT_FAILED
 
 
 @app.command(rich_help_panel=_CHECK)

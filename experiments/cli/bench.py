@@ -18,7 +18,8 @@ from experiments.errors import EXIT_FAILED, InputError
 from experiments.results import store
 from experiments.results.store import ResultsWriter, Row
 from experiments.results.tables import is_valid
-from experiments.runner.progress_display import ProgressDisplay, points_table
+from experiments.runner.points_table import points_table
+from experiments.runner.progress_display import ProgressDisplay
 from experiments.runner.ray_address import describe_place, find_cluster
 from experiments.runner.ray_backend import RayBackend
 from experiments.runner.sweep import run_all
@@ -27,7 +28,7 @@ from experiments.suite.overrides import Overrides
 from experiments.terminal import Terminal, numbers, titled_table
 
 MEMORY_BASELINE_S = 10.0
-"""The final memory is compared with that at this time. A shorter run uses its warm-up instead."""
+"""When memory is first measured, to see if it grows. A shorter run uses the end of its warm-up."""
 
 ROLES = ("replica", "coordinator", "client_actor")
 

@@ -15,6 +15,7 @@ from actors.checker.mutant import DetectedMutant, find_failing_seed
 from actors.checker.mutants import MUTANTS
 from actors.checker.scenarios import Case, Outcome, run_case
 from actors.checker.violations import Severity, checker_of, proof_of, severity
+from actors.plugins.spelling import counted
 from actors.simulation.trace import Event
 from experiments.checking import case_options, workers
 from experiments.checking.case_options import SEED_MAX, describe, playground_link
@@ -25,7 +26,7 @@ from experiments.errors import EXIT_FAILED, ArgumentError
 from experiments.terminal import Terminal
 
 ALIKE_MAX = 5
-"""How many cases to name that fail like the one before."""
+"""How many further cases are named after a failure that they resemble."""
 
 _FAILING = {
     Severity.SAFETY: "Safety is violated in",
@@ -35,7 +36,7 @@ _FAILING = {
 }
 
 Findings = CheckResult
-"""Its name in programs of 0.1.0."""
+"""The name that programs for 0.1.0 use for `CheckResult`."""
 
 
 def parse_seeds(text: str) -> range:
@@ -62,7 +63,9 @@ def run_seeds(
     address: str | None,
 ) -> int:
     """Run all cases and print the results, also after an interruption; return the exit code."""
-    console, total, began_s = Terminal(), CheckResult(), time.monotonic()
+    console = Terminal()
+    total = CheckResult()
+    began_s = time.monotonic()
     try:
         check_seeds(
             protocols, replicas, seeds, scenario, address=address, console=console, into=total
@@ -78,17 +81,9 @@ def _show(console: Terminal, total: CheckResult, seconds: float) -> None:
     console.print(f"{total.cases:,} cases in {seconds:.1f} s: {rate:,.1f} cases/s")
     console.print("\n".join(describe_coverage(total.coverage)))
     for number, (case, *others) in enumerate(_alike(total.worst_failures)):
-        problem = total.failures[case][0]
-        console.print(f"\n{describe(case)}: {problem}", style="red")
-        for line in as_lines(proof_of(problem)) if number == 0 else ():
-            console.print(line, highlight=False)
-        console.print(f"  replay: {case_options.replay_command(case)}", soft_wrap=True)
-        if not case.has_groups:
-            console.print(f"  watch:  {playground_link(case)}", soft_wrap=True)
+        _show_failure(console, case, total.failures[case][0], with_proof=number == 0)
         if others:
-            cases = [describe(each).removeprefix(f"{case.protocol} ") for each in others]
-            rest = ", ..." if len(cases) > ALIKE_MAX else ""
-            console.print(f"  {len(cases)} more like this: {', '.join(cases[:ALIKE_MAX])}{rest}")
+            _show_alike(console, others)
     if total.failures:
         console.print()
     watchable = (case for case in total.failures if not case.has_groups)
@@ -96,8 +91,27 @@ def _show(console: Terminal, total: CheckResult, seconds: float) -> None:
         console.print(f"To open these links, start `{server}`.")
     worst = Counter(severity(problems[0]) for problems in total.failures.values())
     for kind, count in sorted(worst.items()):
-        console.print(f"{_FAILING[kind]} {count} case{'s' * (count > 1)}.", style="red")
+        console.print(f"{_FAILING[kind]} {counted(count, 'case')}.", style="red")
     console.print(total.summary, style="green" if total else "red")
+
+
+def _show_failure(console: Terminal, case: Case, problem: str, *, with_proof: bool) -> None:
+    """Print the worst problem of a case, and how to replay and watch the case."""
+    console.print(f"\n{describe(case)}: {problem}", style="red")
+    if with_proof:
+        for line in as_lines(proof_of(problem)):
+            console.print(line, highlight=False)
+    console.print(f"  replay: {case_options.replay_command(case)}", soft_wrap=True)
+    if not case.has_groups:  # The playground shows one log.
+        console.print(f"  watch:  {playground_link(case)}", soft_wrap=True)
+
+
+def _show_alike(console: Terminal, cases: Sequence[Case]) -> None:
+    """Name cases that fail like the one just printed, without repeating its protocol."""
+    names = [describe(case).removeprefix(f"{case.protocol} ") for case in cases[:ALIKE_MAX]]
+    if len(cases) > ALIKE_MAX:
+        names.append("...")
+    console.print(f"  {len(cases)} more like this: {', '.join(names)}")
 
 
 def _alike(failures: Mapping[Case, str]) -> Iterable[list[Case]]:
@@ -113,7 +127,8 @@ def _alike(failures: Mapping[Case, str]) -> Iterable[list[Case]]:
 
 def replay(case: Case, *, trace: bool) -> int:
     """Run one case, minimize it if it fails, and print the result. `trace` prints all events."""
-    console, outcome = Terminal(highlight=False, soft_wrap=True), case_options.replay(case)
+    console = Terminal(highlight=False, soft_wrap=True)
+    outcome = case_options.replay(case)
     if outcome.problems:
         case, _ = minimize(case, outcome)
     events: list[Event] = []
@@ -150,7 +165,8 @@ def _show_violations(console: Terminal, outcome: Outcome, events: Sequence[Event
     if by_checker:
         console.print("\nOther violations, which may follow from this one:")
     for first, *others in by_checker.values():
-        console.print(f"  {first}" + f" (and {len(others):,} more)" * bool(others))
+        more = f" (and {len(others):,} more)" if others else ""
+        console.print(f"  {first}{more}")
 
 
 # --- Deliberate bugs ----------------------------------------------------------------------------
@@ -165,12 +181,14 @@ def test_mutants(address: str | None) -> int:
         with workers.progress_bar(console, "mutants") as progress:
             task = progress.add_task("mutants", total=len(MUTANTS), failed=0)
             for number, caught in workers.results_of(_hunt, range(len(MUTANTS)), address):
-                survivors += caught is None
+                mutant = MUTANTS[number]
+                if caught is None:
+                    survivors += 1
+                    table.add_row(mutant.name, mutant.what, Text("nothing", "red"), "", "")
+                else:
+                    how = caught.caught_by, str(caught.seeds), describe(caught.case)
+                    table.add_row(mutant.name, mutant.what, *how)
                 progress.update(task, advance=1, failed=survivors)
-                cells: tuple[Text | str, ...] = (Text("nothing", "red"), "", "")
-                if caught:
-                    cells = (caught.caught_by, str(caught.seeds), describe(caught.case))
-                table.add_row(MUTANTS[number].name, MUTANTS[number].what, *cells)
     finally:
         if tried := table.row_count:
             console.print(table)
@@ -180,5 +198,8 @@ def test_mutants(address: str | None) -> int:
 
 
 def _hunt(number: int) -> tuple[int, DetectedMutant | None]:
-    """Search a failing case. Workers receive only a number, because a mutant has functions."""
+    """Return the index of a mutant and its first failing case, if any.
+
+    Workers receive the index, because a mutant holds functions and cannot be pickled.
+    """
     return number, find_failing_seed(MUTANTS[number])

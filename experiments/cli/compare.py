@@ -64,15 +64,15 @@ def _changes_table(changed: pd.DataFrame) -> RenderableType:
     for width in (13, 20, None, None):
         table.add_column(width=width, overflow="fold")
     table.add_row("", *(Text(head, "bold") for head in ("what changed", "A", "B")))
-    kinds = changed["kind"].where(~changed["kind"].duplicated(), "")
+    kinds = changed["kind"].mask(changed["kind"].duplicated(), "")  # Each is named only once.
     for kind, row in zip(kinds, changed.to_dict("records"), strict=True):
         table.add_row(kind, *(Text(row[key]) for key in ("what", "a", "b")))
     return Padding(table, (1, 0, 0, 0))
 
 
 def _points(points: Sequence[_Point]) -> Iterator[RenderableType]:
-    """Yield the header, some lines for each point that both have, and a line for each other."""
-    yield _grid([[Text(each) for each in ("", "A", "B", "change", "95% interval", "")]])
+    """Yield the header, some lines for each common point, and a line for each unmatched one."""
+    yield _grid([[Text(head) for head in ("", "A", "B", "change", "95% interval", "")]])
     for point in points:
         verdict, name = point["verdict"], point["point"]
         if verdict in comparison.UNMATCHED:  # These come last.
@@ -110,9 +110,8 @@ def _grid(rows: Sequence[Sequence[Text]]) -> Table:
 
 def _interval(point: _Point, measure: str) -> str:
     low, high = (point[f"{measure}_change_{end}"] for end in ("low", "high"))
-    repeats = [point[f"repeats_{side}"] for side in ("a", "b")]
-    if min(repeats) < comparison.REPEATS_MIN:
-        return f"none, repeats {repeats[0]}, {repeats[1]}"
+    if min(point["repeats_a"], point["repeats_b"]) < comparison.REPEATS_MIN:
+        return f"none, repeats {point['repeats_a']}, {point['repeats_b']}"
     return "none" if math.isnan(low) else f"{_percent(low)} to {_percent(high)}"
 
 
@@ -127,12 +126,15 @@ def _warnings(sides: Mapping[str, pd.DataFrame]) -> Iterator[RenderableType]:
 
 
 def _totals(compared: comparison.Comparison) -> RenderableType:
-    verdicts = {*compared.points["verdict"]}
-    meanings = [f"\n{each}: {meaning}." for each, meaning in _MEANINGS.items() if each in verdicts]
+    """Return the summary, and the meaning of each verdict that needs an explanation."""
+    shown = set(compared.points["verdict"])
+    meanings = [f"\n{word}: {meaning}." for word, meaning in _MEANINGS.items() if word in shown]
     return Text.assemble((f"\n{compared.summary}", "bold" if compared else "bold red"), *meanings)
 
 
 def _percent(share: float) -> str:
-    if not math.isfinite(share):
-        return "-" if math.isnan(share) else "from 0"
+    if math.isnan(share):
+        return "-"
+    if math.isinf(share):
+        return "from 0"
     return f"{share:+,.1%}" if abs(share) < 1 else f"{share:+,.0%}"

@@ -28,10 +28,11 @@ def write_exercises(folder: Path) -> None:
     table = Table("file", "exercise", box=None)
     for exercise in EXERCISES:
         path = folder / f"{exercise.name}.py"
-        is_new = not path.exists()
-        if is_new:
+        if path.exists():
+            table.add_row(str(path), f"{exercise.title} (exists, not changed)")
+        else:
             replace_file(path, exercise.source.encode())
-        table.add_row(str(path), exercise.title + ("" if is_new else " (exists, not changed)"))
+            table.add_row(str(path), exercise.title)
     Terminal().print(table)
 
 
@@ -54,7 +55,7 @@ def grade(
         make_folder(path.parent)
     console = Terminal()
     verdicts = _judge(hand_ins, limits, wanted, console)
-    paths = [*(each.path for each in hand_ins), *skipped]
+    paths = [*(hand_in.path for hand_in in hand_ins), *skipped]
     folder = os.path.commonpath([os.path.dirname(os.path.abspath(path)) for path in paths])
     for other in skipped:
         console.print(f"not graded: {os.path.relpath(other, folder)}", soft_wrap=True)
@@ -67,7 +68,8 @@ def grade(
     if csv_file is not None:
         replace_file(csv_file, as_csv(verdicts))
     if len(verdicts) == 1:
-        _help(*next(iter(verdicts.items())), hint, console)
+        hand_in, verdict = next(iter(verdicts.items()))
+        _show_help(hand_in, verdict, hint, console)
     return 0 if passed == len(verdicts) else EXIT_FAILED
 
 
@@ -76,7 +78,7 @@ def _exercise_named(text: str) -> Exercise:
     for number, exercise in enumerate(EXERCISES, 1):
         if text in (exercise.name, f"{exercise.name}.py", str(number)):
             return exercise
-    names = [each.name for each in EXERCISES]
+    names = [exercise.name for exercise in EXERCISES]
     right = f"must be 1 to {len(names)}, or one of {', '.join(names)}"
     raise ArgumentError("exercise", text, right + did_you_mean(text, names))
 
@@ -85,55 +87,76 @@ def _judge(
     hand_ins: Sequence[HandIn], limits: Limits, exercise: Exercise | None, console: Terminal
 ) -> Mapping[HandIn, Verdict]:
     """Return the verdict on each hand-in, and show the progress."""
-    found = {
-        each: failure(exercise or each.exercise, each.problem) for each in hand_ins if each.problem
-    }
-    files = [each for each in hand_ins if not each.problem]
+    found: dict[HandIn, Verdict] = {}
+    files = []
+    for hand_in in hand_ins:
+        if hand_in.problem:  # It fails without being run.
+            found[hand_in] = failure(exercise or hand_in.exercise, hand_in.problem)
+        else:
+            files.append(hand_in)
     columns = (BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
     with Progress(*columns, console=console, transient=True) as progress:
         task = progress.add_task("files", total=len(files))
         for hand_in, verdict in judge_files(files, limits, exercise):
             found[hand_in] = verdict
             progress.advance(task)
-    return {each: found[each] for each in hand_ins}
+    return {hand_in: found[hand_in] for hand_in in hand_ins}  # In their first order.
 
 
 def _table(verdicts: Mapping[HandIn, Verdict], folder: str) -> Table:
-    """Return the verdicts. The exercises have a column if not all files are named after theirs."""
-    has_students = any(each.student for each in verdicts)
-    are_named = all(each.stem == verdict.exercise for each, verdict in verdicts.items())
+    """Return a table of the verdicts. Files are named relative to `folder`."""
+    has_students = any(hand_in.student for hand_in in verdicts)
+    files_name_exercises = all(
+        hand_in.stem == verdict.exercise for hand_in, verdict in verdicts.items()
+    )
+    shows_exercises = has_students or not files_name_exercises
     table = Table(box=None)
     table.add_column("student" if has_students else "file", overflow="fold")
-    if has_exercises := has_students or not are_named:
+    if shows_exercises:
         table.add_column("exercise", no_wrap=True)
     table.add_column("result", no_wrap=True)
     table.add_column("reason", overflow="fold")
-    rows = Counter((each.student, each.student_id, one.exercise) for each, one in verdicts.items())
-    for each, verdict in verdicts.items():
-        exercise = [verdict.exercise or "?"] * has_exercises
+    attempts = Counter(
+        (hand_in.student, hand_in.student_id, verdict.exercise)
+        for hand_in, verdict in verdicts.items()
+    )
+    for hand_in, verdict in verdicts.items():
+        is_one_of_several = attempts[hand_in.student, hand_in.student_id, verdict.exercise] > 1
+        cells = [_label(hand_in, folder, with_path=is_one_of_several)]
+        if shows_exercises:
+            cells.append(verdict.exercise or "?")
         result = Text("passed", "green") if verdict.passed else Text("failed", "red")
-        who = f"{each.student} ({each.student_id})" if each.student_id else each.student
-        if not who or rows[each.student, each.student_id, verdict.exercise] > 1:
-            who = f"{who}\n{os.path.relpath(each.path, folder)}".lstrip()
-        table.add_row(who, *exercise, result, verdict.reason)
+        table.add_row(*cells, result, verdict.reason)
     return table
+
+
+def _label(hand_in: HandIn, folder: str, *, with_path: bool) -> str:
+    """Return the student of a hand-in, and its path if that is asked or no student is known."""
+    student = hand_in.student
+    if hand_in.student_id:
+        student += f" ({hand_in.student_id})"
+    if student and not with_path:
+        return student
+    return f"{student}\n{os.path.relpath(hand_in.path, folder)}".lstrip()
 
 
 def _as_json(verdicts: Mapping[HandIn, Verdict]) -> bytes:
     rows = [
-        {"file": each.path, "student": each.student, "id": each.student_id}
+        {"file": hand_in.path, "student": hand_in.student, "id": hand_in.student_id}
         | msgspec.to_builtins(verdict)
-        for each, verdict in verdicts.items()
+        for hand_in, verdict in verdicts.items()
     ]
     return msgspec.json.format(msgspec.json.encode(rows)) + b"\n"
 
 
-def _help(hand_in: HandIn, verdict: Verdict, hint: int | None, console: Terminal) -> None:
-    """Say how to go on with a file: by a hint, and by the play of its failure."""
+def _show_help(hand_in: HandIn, verdict: Verdict, hint: int | None, console: Terminal) -> None:
+    """Print the hint that was asked for, and a link that shows the failure in the playground."""
     exercise = find_exercise("", verdict.exercise)
     if exercise and hint:
         console.print(f"hint {hint}: {exercise.hints[hint - 1]}")
-    if verdict.play and Path(hand_in.path).resolve() == Path(f"{verdict.exercise}.py").resolve():
+    # The playground loads a protocol from the current folder, by its name.
+    can_be_loaded = Path(hand_in.path).resolve() == Path(f"{verdict.exercise}.py").resolve()
+    if verdict.play and can_be_loaded:
         moment = {} if verdict.moment_ms is None else {"t": f"{verdict.moment_ms:.3f}"}
         link = playground_address(verdict.play | moment)
         command = playground_command(verdict.exercise)

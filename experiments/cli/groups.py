@@ -67,7 +67,10 @@ def exit_with_error(line: object, code: int = errors.EXIT_USAGE) -> NoReturn:
 
 def _how_to_set(error: typer.TyperException) -> str:
     """Return a hint if something unknown may be a setting, as in `run demo --clients 5`."""
-    options = {option.name for option in getattr(getattr(error, "cmd", None), "params", ())}
+    command = getattr(error, "cmd", None)  # Only errors of usage know their command.
+    has_set_option = any(option.name == "settings" for option in getattr(command, "params", ()))
+    # Typer exports no types for these errors, so only its wording tells them apart.
     is_unknown = error.format_message().startswith(("No such option", "Got unexpected extra"))
-    is_setting = is_unknown and "settings" in options
-    return "; to change a setting, write --set KEY=VALUE" if is_setting else ""
+    if is_unknown and has_set_option:
+        return "; to change a setting, write --set KEY=VALUE"
+    return ""

@@ -39,29 +39,19 @@ _SUITES = {
 }  # fmt: skip
 """The suites by their purpose. The others are parts of `paxoscope reproduce`, or variants."""
 
+_EXTENSIONS: dict[str, Extensions[Any]] = {
+    "Protocols": PROTOCOLS,
+    "Real systems": SYSTEMS,
+    "Services": SERVICES,
+}
+
+_Tables = dict[str, dict[str, str]]
+"""By the title of a table: the description of each name."""
+
 
 def show(*, everything: bool = False) -> None:
-    """Print the first steps, and then the names by purpose, or `everything` with descriptions."""
-    kinds: dict[str, Extensions[Any]] = {"Protocols": PROTOCOLS, "Real systems": SYSTEMS}
-    kinds["Services"] = SERVICES
-    if everything:
-        tables = {"Suites": {name: _describe_suite(name) for name in shipped_suites()}}
-        tables |= {title: _own(each) | _shipped(each) for title, each in kinds.items()}
-    else:
-        tables = {
-            "Start here": {f"paxoscope {step}": text for step, text in _FIRST_STEPS.items()},
-            "Suites, for paxoscope run": {use: ", ".join(each) for use, each in _SUITES.items()},
-            "For --set protocol= and service=": {
-                title.lower(): ", ".join(each.shipped()) for title, each in kinds.items()
-            },
-            "In this folder": {
-                name: text for e in kinds.values() for name, text in _own(e).items()
-            },
-            "More": {
-                "paxoscope list --all": "Describe each of these, and the suites of papers",
-                "paxoscope list settings": "Describe the settings; columns: those of results",
-            },
-        }
+    """Print an overview of commands and names, or with `everything` a description of each name."""
+    tables = _all_descriptions() if everything else _overview()
     console = Terminal()
     for title, descriptions in tables.items():
         table = titled_table(title, Column(no_wrap=True), "", show_header=False, box=None)
@@ -92,18 +82,46 @@ def show_columns() -> None:
             _define(console, f"{names} ({details})" if details else names, column.meaning)
 
 
+def _overview() -> _Tables:
+    own: dict[str, str] = {}
+    for extensions in _EXTENSIONS.values():
+        own |= _own(extensions)
+    return {
+        "Start here": {f"paxoscope {step}": text for step, text in _FIRST_STEPS.items()},
+        "Suites, for paxoscope run": {use: ", ".join(names) for use, names in _SUITES.items()},
+        "For --set protocol= and service=": {
+            kind.lower(): ", ".join(extensions.shipped())
+            for kind, extensions in _EXTENSIONS.items()
+        },
+        "In this folder": own,
+        "More": {
+            "paxoscope list --all": "Describe each of these, and the suites of papers",
+            "paxoscope list settings": "Describe the settings; columns: those of results",
+        },
+    }
+
+
+def _all_descriptions() -> _Tables:
+    tables = {"Suites": {name: _describe_suite(name) for name in shipped_suites()}}
+    for kind, extensions in _EXTENSIONS.items():
+        tables[kind] = _own(extensions) | _shipped(extensions)
+    return tables
+
+
 def _define(console: Terminal, term: str, meaning: str) -> None:
     console.print(term, style="bold")
     console.print(Padding.indent(meaning, 4))
 
 
 def _describe_suite(name: str) -> str:
-    runs = expand(suite := load_suite(name))
-    # The time of a search is known only after its first guess, which takes too long here.
-    size = f"{len(runs) // suite.runs_per_point} peaks"
-    if not suite.peak:
+    suite = load_suite(name)
+    runs = expand(suite)
+    if suite.peak:  # Its time is known only after a first guess, which takes too long here.
+        size = f"{len(runs) // suite.runs_per_point} peaks"
+    else:
         size = f"{len(runs)} runs, about {format_duration(expected_s(runs))}"
-    return f"{split_description(suite.description)[0]} ({size})"
+    summary, _ = split_description(suite.description)
+    return f"{summary} ({size})"
 
 
 def _own(extensions: Extensions[Any]) -> dict[str, str]:
@@ -118,4 +136,4 @@ def _own(extensions: Extensions[Any]) -> dict[str, str]:
 
 
 def _shipped(extensions: Extensions[Any]) -> dict[str, str]:
-    return {name: each.description for name, each in extensions.shipped().items()}
+    return {name: shipped.description for name, shipped in extensions.shipped().items()}

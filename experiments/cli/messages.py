@@ -20,7 +20,8 @@ _narrow_table = partial(titled_table, padding=(0, 1, 0, 0), show_edge=False, pad
 
 def run(protocols: Sequence[str], replicas: Sequence[int], json_file: Path | None) -> int:
     """Print both tables. Return the exit code, which is 1 if a count differs from its formula."""
-    protocols, console = protocols or replicated_protocols(), Terminal()
+    protocols = protocols or replicated_protocols()
+    console = Terminal()
     counts = message_counts.count_all(protocols, replicas or REPLICAS)
     if json_file is not None:
         json_file.write_text(f"{json.dumps([row._asdict() for row in counts], indent=1)}\n")
@@ -36,14 +37,22 @@ def _counts_table(counts: Iterable[MessageCount]) -> Table:
     right = numbers("n", "formula", "", "messages", "network", "")
     table = _narrow_table(title, "protocol", "accept_to", *right)
     for row in counts:
-        expected, verdict = "", Text()
+        expected = ""
+        verdict = Text()
         if row.formula is not None:
             expected = str(row.formula)
             is_right = row.messages == row.formula
             verdict = Text("ok", "green") if is_right else Text("differs", "bold red")
-        counted = str(row.messages), str(row.network_messages)
-        cells = str(row.replicas), row.formula_text, expected, *counted
-        table.add_row(row.protocol, row.accept_to, *cells, verdict)
+        table.add_row(
+            row.protocol,
+            row.accept_to,
+            str(row.replicas),
+            row.formula_text,
+            expected,
+            str(row.messages),
+            str(row.network_messages),
+            verdict,
+        )
     return table
 
 
@@ -52,13 +61,19 @@ def _load_table(loaded: pd.DataFrame) -> Table:
     of_all = numbers("clients", "req/s", "messages", "frames", "bytes")
     of_busiest = numbers("busiest\nhost:\nmessages", "busiest\nhost:\nbytes")
     table = _narrow_table(title, "protocol", *of_all, *of_busiest)
-    protocols = loaded["protocol"].nunique()
+    per_request_columns = loaded.columns[3:]
+    protocols = loaded["protocol"].nunique()  # Each load has a section, with a row for each.
     for number, row in enumerate(loaded.to_dict("records"), start=1):
         table.add_row(
             row["protocol"],
             f"{row['clients']:,}",
             f"{row['throughput_rps']:,.0f}",
-            *(f"{row[key]:#.3g}".rstrip(".") for key in loaded.columns[3:]),
+            *(_three_digits(row[column]) for column in per_request_columns),
             end_section=protocols > 1 and number % protocols == 0,
         )
     return table
+
+
+def _three_digits(number: float) -> str:
+    """Return a number with three significant digits, such as 4.00 or 120."""
+    return f"{number:#.3g}".rstrip(".")

@@ -34,7 +34,11 @@ def _expand_paths(value: Any) -> Any:
 
 
 def overrides(texts: list[str] | None, **options: Any) -> "Overrides":
-    """Return the overrides of `--set`, and of those options for single settings that are given."""
+    """Return the settings that the user overrides.
+
+    `texts` are the values of `--set`. `options` are options that each stand for one setting, and
+    are None if they were not given.
+    """
     from experiments.suite.overrides import from_texts
 
     given = {key: value for key, value in options.items() if value is not None}
@@ -69,12 +73,12 @@ def _names_of(labels: list[str] | None) -> list[str] | None:
 
 
 def given(**values: object) -> set[str]:
-    """Return the names of those options that the user has given, which makes their values true."""
+    """Return the names of the options that the user has given: those whose values are true."""
     return {name for name, value in values.items() if value}
 
 
 def refuse(options: set[str], reason: str) -> None:
-    """Raise InputError with the reason if there are any options."""
+    """Raise InputError if `options` is not empty. It names one of them, followed by `reason`."""
     if options:
         raise InputError(f"--{min(options)} {reason}")
 

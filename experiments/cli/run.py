@@ -10,7 +10,8 @@ from rich.text import Text
 from experiments.analysis.result_checks import Severity, at_percentile, check_results, group_by_rule
 from experiments.errors import EXIT_FAILED
 from experiments.results import statistics, store
-from experiments.runner.progress_display import peak_settings, points_table
+from experiments.runner.points_table import points_table
+from experiments.runner.progress_display import peak_settings
 from experiments.runner.suite_run import load_runnable, run_suite
 from experiments.suite.definition import split_description
 from experiments.suite.overrides import Overrides
@@ -37,16 +38,19 @@ def run(
     """Run a suite, and print its points, warnings and main finding; return the exit code."""
     console = Terminal()
     suite = load_runnable(path_or_name, overrides, console)
-    if introduction := split_description(suite.description)[1]:
+    _, introduction = split_description(suite.description)
+    if introduction:
         console.print(Text(f"{introduction}\n"))
     ended = run_suite(suite, out, console, address=address, parallel=parallel)
-    suite, of_suite = ended.suite, ended.runs
-    if len(of_suite) > POINTS_MAX * suite.runs_per_point:
+    of_suite = ended.runs
+    if len(of_suite) > POINTS_MAX * ended.suite.runs_per_point:
         console.print("There are too many points for a table. See the report or the dashboard.")
     else:
-        console.print(points_table(suite, ended.rows, console.width))
-        if 0 < len(chosen := [*peak_settings(suite)]) <= PEAKS_MAX:
-            console.print(Text("\n  ".join(["Settings at the peaks:", *chosen])), soft_wrap=True)
+        console.print(points_table(ended.suite, ended.rows, console.width))
+        peaks = list(peak_settings(ended.suite))
+        if 0 < len(peaks) <= PEAKS_MAX:
+            console.print(Text("\n  ".join(["Settings at the peaks:", *peaks])), soft_wrap=True)
+    # The folder may also hold runs with earlier settings. Warnings and findings need those, too.
     of_folder = store.distinct(ended.stored)
     warnings = check_results(of_folder)
     shown = at_percentile(warnings[warnings["run_id"].isin(of_suite["run_id"])])
@@ -57,7 +61,6 @@ def run(
         # Plotly is slow to import, and not needed until here.
         from dashboards.findings import find  # noqa: PLC0415
 
-        # As in the report.
         found = find(of_folder, statistics.aggregate_repeats(of_folder), ended.folder)
         conclude(console, found.sentence, [found.reason, found.conditions])
         write_report(ended.folder, warnings)
@@ -67,8 +70,8 @@ def run(
 def conclude(console: Terminal, sentence: str, details: Sequence[str]) -> None:
     """Print a finding, and below it those details that are not empty."""
     console.print(Text(sentence, "bold"), soft_wrap=True)
-    for each in filter(None, details):
-        console.print(Text(each), soft_wrap=True)
+    for detail in filter(None, details):
+        console.print(Text(detail), soft_wrap=True)
 
 
 def warnings_table(title: str, warnings: pd.DataFrame) -> Table:

@@ -20,7 +20,7 @@ from experiments.terminal import Terminal, numbers, titled_table, visible
 
 def show_calibration(calibration: Calibration, console: Terminal) -> None:
     """Print the measured and the predicted points, and the finding; write the report."""
-    table = _table("system", "point")
+    table = _peaks_table("system", "point")
     for point in calibration.points:
         if point.name == calibration.main and not point.measured_rps:
             continue  # The table of the designs has it.
@@ -38,7 +38,7 @@ def show_calibration(calibration: Calibration, console: Terminal) -> None:
 
 def show_validation(validation: Validation, console: Terminal) -> None:
     """Print the scorecard of the model, and write its report."""
-    table = _table("point")
+    table = _peaks_table("point")
     for study in validation.studies:
         table.add_row(Text(study.name, "bold"))
         for point in study.points:
@@ -77,12 +77,16 @@ def _group_table(group: Group, scores: Sequence[Score]) -> Table:
     return table
 
 
-def _table(*names: str) -> Table:
+def _peaks_table(*names: str) -> Table:
+    """Return an empty table for `_cells`, whose first columns have these headers."""
     columns = *numbers("measured", "model", "error"), Column("fit", no_wrap=True)
     return titled_table("Peaks in requests/s", *names, *columns, padding=(0, 1, 0, 0))
 
 
 def _cells(point: Point, *, has_error: bool) -> list[Text | str]:
+    """Return the name of a point, its measured and modelled peaks, their error and its role."""
     measured = f"{point.measured_rps:,.0f}" if point.measured_rps else ""
-    error = Text(format_error(point.error), "red" if point.is_miss else "") if has_error else Text()
+    error = Text()
+    if has_error:
+        error = Text(format_error(point.error), "red" if point.is_miss else "")
     return [point.name, measured, f"{point.model_rps:,.0f}", error, point.role]

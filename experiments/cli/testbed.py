@@ -95,7 +95,7 @@ def down(
     """Remove test beds, including incomplete ones."""
     from experiments.testbed import testbed
 
-    chosen = [testbed.find(number) for number in numbers or ()] or testbed.list_testbeds()
+    chosen = [testbed.find(number) for number in numbers] if numbers else testbed.list_testbeds()
     if len(chosen) > 1 and not (numbers or everything):
         names = ", ".join(str(bed.number) for bed in chosen)
         raise InputError(f"test beds {names} are up; name one, or use --all")

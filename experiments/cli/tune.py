@@ -31,8 +31,10 @@ def run(
     address: str | None,
 ) -> int:
     """Tune each protocol and case of a suite, and print the best settings; return the exit code."""
-    suite, console = load_suite(path_or_name, overrides), Terminal()
-    folder, show = out or suite.default_folder, partial(_print_trial, console)
+    suite = load_suite(path_or_name, overrides)
+    folder = out or suite.default_folder
+    console = Terminal()
+    show = partial(_print_trial, console)
     console.print_progress(f"{suite.name}: tuning {describe_place(address)}")
     searches = tune(suite, folder, p99_ms=p99_ms, trials=trials, address=address, on_trial=show)
     console.print(_table(searches, p99_ms))
@@ -53,9 +55,11 @@ def _name(suite: Suite) -> str:
 
 def _describe(trial: Trial) -> str:
     settings = " ".join(f"{key}={format_value(value)}" for key, value in trial.settings.items())
-    rate, p99 = (brief(trial.point, key) for key in _SHOWN)
-    is_overloaded = Estimate.of(trial.point, _SHOWN[1]).is_overloaded
-    return f"{settings}: {rate} req/s, {'overloaded' if is_overloaded else f'p99 {p99} ms'}"
+    if Estimate.of(trial.point, "latency_ms_p99").is_overloaded:
+        latency = "overloaded"
+    else:
+        latency = f"p99 {brief(trial.point, 'latency_ms_p99')} ms"
+    return f"{settings}: {brief(trial.point, 'throughput_rps')} req/s, {latency}"
 
 
 def _table(searches: Sequence[Search], p99_ms: float) -> Table:
@@ -63,14 +67,16 @@ def _table(searches: Sequence[Search], p99_ms: float) -> Table:
     shown = numbers(*(MEASURES[key].brief for key in _SHOWN))
     table = titled_table(title, "protocol", *shown, Column("settings", overflow="fold"), "tried")
     for search in searches:
-        suite, tried = search
-        points = len(list(suite.points()))
+        tried = len(search.trials)
+        points = len(list(search.suite.points()))
         if best := search.best:
             measures = [brief(best.point, key) for key in _SHOWN]
-            settings = "\n".join(f"{k} = {format_value(v)}" for k, v in best.settings.items())
+            lines = [f"{key} = {format_value(value)}" for key, value in best.settings.items()]
+            settings = "\n".join(lines)
         else:
-            measures, settings = ["", ""], "none meets the latency limit"
-        table.add_row(_name(suite), *measures, settings, f"{len(tried):,} of {points:,}")
-        if len(tried) < points:
+            measures = ["", ""]
+            settings = "none meets the latency limit"
+        table.add_row(_name(search.suite), *measures, settings, f"{tried:,} of {points:,}")
+        if tried < points:
             table.caption = "Points that were not tried may be better. Raise --trials to try more."
     return table

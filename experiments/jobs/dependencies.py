@@ -38,37 +38,44 @@ def pip_requirements(client: RayJobClient, dependencies: Dependencies) -> list[s
         return []
     installed = _versions_on_head(client)
     python = _supported_python(client, installed)
-    there = {"python_version": _release(python), "python_full_version": python}
-    wanted = [
-        each
-        for each in environment.requirements()
-        if each.name != "ray"  # The cluster has its own.
-        and (each.marker is None or each.marker.evaluate(there))
+    wanted = _requirements_for(python)
+    if dependencies == "auto":
+        lacking = sorted(str(needed) for needed in wanted if not _is_met(needed, installed))
+        if not lacking:
+            return []
+        print(f"installing packages for this job, because the head lacks {', '.join(lacking)}")
+    return sorted(map(str, wanted))
+
+
+def _requirements_for(python: str) -> list[Requirement]:
+    """Return what Paxoscope needs on a head with this version of Python, apart from Ray."""
+    markers = {"python_version": _release(python), "python_full_version": python}
+    needed = [
+        requirement
+        for requirement in environment.requirements()
+        if requirement.name != "ray"  # The cluster has its own.
+        and (requirement.marker is None or requirement.marker.evaluate(markers))
     ]
     ours = _release(platform.python_version())
-    if _release(python) == ours:
-        names = (canonicalize_name(each.name) for each in wanted)
-        wanted = [Requirement(f"{name}=={metadata.version(name)}") for name in names]
-    else:
+    if _release(python) != ours:
         print(
             f"the head has Python {_release(python)} and this machine {ours}, "
             "so the job may use other versions of packages"
         )
-    lacking = sorted(str(each) for each in wanted if not _is_met(each, installed))
-    if lacking and dependencies == "auto":
-        print(f"installing packages for this job, because the head lacks {', '.join(lacking)}")
-    return sorted(map(str, wanted)) if lacking or dependencies == "pinned" else []
+        return needed
+    names = [canonicalize_name(requirement.name) for requirement in needed]
+    return [Requirement(f"{name}=={metadata.version(name)}") for name in names]
 
 
 def _versions_on_head(client: RayJobClient) -> dict[str, str]:
     """Return the versions of `python` and of all packages on the head, by name."""
     job_id = f"paxoscope-versions-{secrets.token_hex(6)}"
-    # Unlike -P, this variable does not end a Python before 3.11, whose version is needed, too.
+    # A Python before 3.11 refuses the option -P, but ignores this variable and reports its version.
     client.submit(job_id, f"PYTHONSAFEPATH=1 python3 -c {shlex.quote(_PRINT_VERSIONS)}")
     client.wait(job_id)
     versions: dict[str, str] = {}
-    for each in client.log(job_id).split():
-        name, _, version = each.partition("==")
+    for word in client.log(job_id).split():
+        name, _, version = word.partition("==")
         if version[:1].isdigit():  # The log also repeats the command.
             versions.setdefault(canonicalize_name(name), version)  # Python imports the first.
     return versions

@@ -47,7 +47,9 @@ def attach(job_id: str, address: str, out: Path | None, on_results: OnResults | 
             print(f"results: {where}. If it does not fetch them:")
             print(f"  {_fetch_command(job_id, address, folder)}")
             return code
-    return code if code or has_results else EXIT_FAILED
+    if code == 0 and not has_results:
+        return EXIT_FAILED
+    return code
 
 
 def fetch(job_id: str, address: str, out: Path | None, on_results: OnResults | None = None) -> None:
@@ -84,7 +86,9 @@ def stop(job_id: str, address: str) -> None:
 
 def _follow(job_id: str, client: RayJobClient, folder: Path) -> JobDetails:
     """Print the log of a job and copy its progress file, for the dashboard, until the job ends."""
-    copy, latest, printed = ProgressFile(folder), None, 0
+    copy = ProgressFile(folder)
+    latest: bytes | None = None
+    printed = 0  # Characters of the log.
     terminal = Terminal(highlight=False, soft_wrap=True)
     try:
         while True:
@@ -96,9 +100,9 @@ def _follow(job_id: str, client: RayJobClient, folder: Path) -> JobDetails:
                 return job
             content = client.read_result_file(job, PROGRESS_FILE)
             if content and content != latest:
-                with suppress(msgspec.DecodeError, UnicodeDecodeError):  # Of another version.
+                with suppress(msgspec.DecodeError, UnicodeDecodeError):  # Another version wrote it.
                     progress = msgspec.json.decode(content, type=Progress)
-                    # The clock of the cluster may differ.
+                    # The dashboard compares this time with our clock, not with the cluster's.
                     copy.write(msgspec.structs.replace(progress, updated_at_s=time.time()))
             latest = content
             time.sleep(POLL_S)

@@ -24,7 +24,7 @@ from experiments.runner.ray_connection import TOKEN_HINT
 POLL_S = 1.0
 
 TIMEOUTS_S = (5.0, 20.0)
-"""To connect, and for a response: a busy head is slow."""
+"""The timeouts to connect and to get a response. A busy head is slow to respond."""
 
 FILE_TIMEOUT_S = 600
 
@@ -36,7 +36,7 @@ class RayJobClient:
     """Submits, reads and stops the jobs of the cluster at `address`, such as http://HEAD:8265.
 
     Every method, and the constructor, raises ConnectionFailed if the head does not respond, and
-    InputError if it refuses the request, or if the address is none of Ray's dashboard. If the
+    InputError if it refuses the request, or if the address is not Ray's dashboard. If the
     connection is lost later, methods that only read try again for `RECONNECT_S`.
     """
 
@@ -46,8 +46,9 @@ class RayJobClient:
         self._session = requests.Session()
         # Otherwise requests replaces the token by a password of ~/.netrc.
         self._session.trust_env = False
-        bundles = map(os.environ.get, ("REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE"))
-        self._session.verify = next(filter(None, bundles), True)
+        # Without the environment, it needs to be told of the user's certificates and proxies.
+        certificates = os.environ.get("REQUESTS_CA_BUNDLE") or os.environ.get("CURL_CA_BUNDLE")
+        self._session.verify = certificates or True
         try:
             self._session.proxies = _proxies(self.address)
             mode = self._request("GET", "/api/authentication_mode").json()["authentication_mode"]
@@ -123,7 +124,7 @@ class RayJobClient:
         try:
             content = self._request("GET", "/api/v0/logs/file", params=query).content
         except ConnectionFailed as error:
-            if "A file is not found" in str(error):
+            if "A file is not found" in str(error):  # Ray reports that as an internal error.
                 return None
             raise
         return content or None  # Ray sometimes serves a missing file as empty.
@@ -160,12 +161,14 @@ class RayJobClient:
             return response
         if response.status_code in (http.HTTPStatus.UNAUTHORIZED, http.HTTPStatus.FORBIDDEN):
             raise InputError(f"{self._place}: needs a token; {TOKEN_HINT}")
-        *_, reason = ["unknown error", *response.text.splitlines()]  # The last line of a traceback.
+        lines = response.text.splitlines()
+        reason = lines[-1] if lines else "unknown error"  # The last line of a traceback.
         if response.status_code >= http.HTTPStatus.INTERNAL_SERVER_ERROR:
             raise ConnectionFailed(f"{self._place}: internal error: {reason}")
         raise InputError(f"{self._place}: {reason}")
 
     def _unreachable(self, error: BaseException) -> Exception:
+        """Return the error that the user sees for a request without a response."""
         while error.__context__:  # The messages of requests are long, and repeat the first cause.
             error = error.__context__
         if isinstance(error, BadStatusLine) and not isinstance(error, ConnectionError):
@@ -209,7 +212,8 @@ def _authorization() -> str:
     try:
         return ray_internals.authorization()
     except AuthenticationError as error:  # Such as a wrong RAY_AUTH_TOKEN_PATH.
-        raise InputError(str(error).partition(". ")[0]) from error
+        first_sentence, _, _ = str(error).partition(". ")
+        raise InputError(first_sentence) from error
 
 
 def _proxies(address: str) -> dict[str, str]:
@@ -227,7 +231,7 @@ def exit_code(job: JobDetails) -> int:
     if job.status == JobStatus.STOPPED:
         return EXIT_TERMINATED
     code = job.driver_exit_code or EXIT_FAILED
-    return code if code > 0 else 128 - code
+    return code if code > 0 else 128 - code  # A negative code is the number of a signal.
 
 
 def _path(job_id: str) -> str:

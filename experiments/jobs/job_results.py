@@ -33,7 +33,7 @@ class JobResults(Protocol):
 
     @property
     def default_folder(self) -> Path:
-        """The folder here into which the same command would have stored them."""
+        """The local folder that the job's command would have used on this machine."""
 
     def check_folder(self, folder: Path) -> None:
         """Create a folder. Raise InputError if it cannot hold these results."""
@@ -65,7 +65,7 @@ class SuiteResults:
     def check_folder(self, folder: Path) -> None:
         """Create a folder. Raise InputError if it holds anything but results of this suite."""
         with suppress(store.FolderInUse), store.ResultsWriter(folder, self._suite):
-            pass
+            pass  # Opening the folder does both.
 
     def download(self, folder: Path) -> Download | None:
         """Copy the finished runs that a folder lacks into it."""
@@ -96,8 +96,8 @@ class ReproductionResults:
             return None
         self.check_folder(folder)
         suites = {Path(name).parts[0] for name in names if name.endswith(f"/{store.SUITE_FILE}")}
-        # The report is written here, from the results. The scorecard comes after the runs that it
-        # is about, and is read before them, so that it is about no later ones.
+        # The report is not copied, but written here from the results. The scorecard is read before
+        # the runs and written after them, so it never judges runs that are missing here.
         skipped = {*suites, store.REPORT_FILE, PROGRESS_FILE}
         others = {name: self._read(name) for name in names if Path(name).parts[0] not in skipped}
         files = {folder / name: content for name, content in others.items() if content}

@@ -35,19 +35,22 @@ def parse_suite(job_id: str | None, text: str | bytes) -> Suite:
 
 def download_runs(read: ReadFile, suite: Suite, folder: Path) -> Download | None:
     """Copy the finished runs that a folder lacks into it. Return None if the job has none."""
-    journal = read(JOURNAL_FILE) or b""  # First: its rows may join the table meanwhile.
+    # The job moves rows from the journal to the table. Reading in this order misses none.
+    journal = read(JOURNAL_FILE) or b""
     table = read(store.RUNS_FILE)
     if table is None:
         return None
     with store.ResultsWriter(folder, suite) as results, tempfile.TemporaryDirectory() as copy:
         (Path(copy) / JOURNAL_FILE).write_bytes(journal)
         (Path(copy) / store.RUNS_FILE).write_bytes(table)
-        there = store.all_runs(copy)
-        finished = finished_runs(there["run_id"], results)
-        count, size_bytes = 0, len(table)
-        for row in there[~there["run_id"].isin(finished)].to_dict("records"):
+        remote_runs = store.all_runs(copy)
+        already_here = finished_runs(remote_runs["run_id"], results)
+        missing = remote_runs[~remote_runs["run_id"].isin(already_here)]
+        count = 0
+        size_bytes = len(table)
+        for row in missing.to_dict("records"):
             files = {name: read(f"{name}/{row['run_id']}.parquet") or b"" for name in store.TABLES}
-            # The run may have started again meanwhile.
+            # The files do not match the row if the run has started again meanwhile.
             if all(files.values()) and row["checksums"] in {"", store.checksums(files)}:
                 results.save_evidence(row["run_id"], _read_evidence(read, row))
                 results.copy_run({str(key): value for key, value in row.items()}, files)
@@ -60,6 +63,7 @@ def _read_evidence(read: ReadFile, run: Mapping[Any, Any]) -> dict[str, bytes]:
     """Return the files that an unsafe run has kept."""
     if run["safety"] in ("", OK):
         return {}
-    names = [store.HISTORY_FILE, *map(store.LOG_FILE.format, range(run["replicas"]))]
+    logs = [store.LOG_FILE.format(replica) for replica in range(run["replicas"])]
+    names = [store.HISTORY_FILE, *logs]
     found = {name: read(f"{store.EVIDENCE_FOLDER}/{run['run_id']}/{name}") for name in names}
     return {name: content for name, content in found.items() if content is not None}

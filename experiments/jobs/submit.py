@@ -80,7 +80,7 @@ def submit(
     folder = out or suite.default_folder
     with ResultsWriter(folder, suite) as results:
         missing = pending_runs(suite, results)
-        replaced = {*stored_ids(missing, results).values()}
+        replaced = set(stored_ids(missing, results).values())  # Failed runs, which are repeated.
         rows = rows_of(expand(at_peaks(suite, results)), results).values()
     if not missing:
         print(visible(f"{suite.name}: all runs are finished"))
@@ -122,7 +122,9 @@ def start_job(
     hints = hints_for(job_id, destination.address, folder)
     with with_hint(lambda: f"this does not stop the job\n{hints}"), TemporaryDirectory() as package:
         _build_job_package(Path(package), work.copy_previous)
-        runtime_env = {"working_dir": package, **({"pip": requirements} if requirements else {})}
+        runtime_env: dict[str, object] = {"working_dir": package}
+        if requirements:
+            runtime_env["pip"] = requirements
         entrypoint = _entrypoint(job_id, destination.remote_dir, work.arguments)
         client.submit(job_id, entrypoint, runtime_env, work.metadata)
     print(hints)
@@ -131,7 +133,7 @@ def start_job(
 
 def _check_ray_version(client: RayJobClient) -> None:
     version = client.ray_version()
-    needed = next(each for each in environment.requirements() if each.name == "ray")
+    needed = next(package for package in environment.requirements() if package.name == "ray")
     if not needed.specifier.contains(version):
         raise InputError(f"{client.address}: runs Ray {version}; Paxoscope needs {needed}")
 
@@ -139,8 +141,10 @@ def _check_ray_version(client: RayJobClient) -> None:
 def _entrypoint(job_id: str, remote_dir: str, arguments: str) -> str:
     """Return the shell command of a job."""
     folder = f"{remote_dir.rstrip('/')}/{job_id}"
-    # A shell expands ~ only outside of quotes.
-    quoted = f"~/{shlex.quote(folder[2:])}" if folder[0] == "~" else shlex.quote(folder)
+    if folder.startswith("~/"):  # A shell expands ~ only outside of quotes.
+        quoted = "~/" + shlex.quote(folder.removeprefix("~/"))
+    else:
+        quoted = shlex.quote(folder)
     return (
         f"folder={quoted}; "
         f'mkdir -p "$folder" && cp -R {_PREVIOUS_RESULTS}/. "$folder" && '

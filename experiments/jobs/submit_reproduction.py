@@ -1,6 +1,6 @@
 """`paxoscope submit reproduction`: run `paxoscope reproduce` as a job on a Ray cluster.
 
-The job gets all that the folder here already has, because it judges the claims by all runs.
+The job gets a copy of the results in the local folder, because it judges the claims by all runs.
 """
 
 import shlex

@@ -22,36 +22,47 @@ def backends_for(
 ) -> list[tuple[Backend, list[RunSpec]]]:
     """Return the backends that `runs` need, in order, each with its runs.
 
-    They run where `find_cluster` says for `address`. `telemetry` receives metrics of live runs. At
-    most `at_once` simulated runs run at the same time. Raises InputError if a run needs a cluster,
-    or more CPUs than the Ray that the program is connected to.
+    They use the cluster that `find_cluster(address)` returns, or else this machine. `telemetry`
+    receives metrics of live runs. At most `at_once` simulated runs run at the same time. Raises
+    InputError if a run needs a cluster, or more CPUs than the Ray that the program is connected to.
     """
     cluster = find_cluster(address)
     simulated = [run for run in runs if run.config.backend == "simulation"]
     live = [run for run in runs if run.config.backend != "simulation"]
     backends: list[tuple[Backend, list[RunSpec]]] = []
-    # Ray is slow to import, and not always needed.
     if simulated:  # First, since nothing else may use the machine during a live run.
         backends.append((SimulatedBackend(worker_pool(address), at_once), simulated))
     if live:
         _check_systems(live, cluster)
         if cluster is None:
             _check_nodes(live)
+        # Ray is slow to import, and not always needed.
         from experiments.runner.ray_backend import RayBackend  # noqa: PLC0415
         from experiments.runner.ray_connection import check_own_ray  # noqa: PLC0415
 
-        # The first run starts the actors that the later ones reuse.
-        live.insert(0, live.pop(live.index(max(live, key=_first_with_most_actors))))
-        check_own_ray(cluster, max(run.config.replicas + run.config.client_actors for run in live))
-        backends.append((RayBackend(cluster, telemetry), live))
+        cpus_needed = max(run.config.replicas + run.config.client_actors for run in live)
+        check_own_ray(cluster, cpus_needed)
+        backends.append((RayBackend(cluster, telemetry), _largest_first(live)))
     return backends
 
 
-def _first_with_most_actors(run: RunSpec) -> tuple[int, int, bool]:
+def _largest_first(runs: Sequence[RunSpec]) -> list[RunSpec]:
+    """Move the run with the most actors to the front, so that later runs can reuse its actors.
+
+    Only the runs of the earliest repeat are candidates.
+    """
+    earliest_repeat = min(run.repeat for run in runs)
+    largest = max((run for run in runs if run.repeat == earliest_repeat), key=_actors_needed)
+    others = list(runs)
+    others.remove(largest)
+    return [largest, *others]
+
+
+def _actors_needed(run: RunSpec) -> tuple[int, bool]:
+    """Return how many actors the hosts and clients of a run need, and if it needs node agents."""
     config = run.config
     per_host = 2 if registry.find_protocol(config.protocol).coordinator else 1
-    actors = per_host * config.replicas + config.client_actors
-    return -run.repeat, actors, config.is_limited  # Hosts with limits also need node agents.
+    return per_host * config.replicas + config.client_actors, config.is_limited
 
 
 def worker_pool(address: str | None) -> WorkerPool:

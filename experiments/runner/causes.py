@@ -1,10 +1,9 @@
 """Finds the limit of a simulated run by experiment, where its counters leave doubt.
 
 A bottleneck is what helps when it is relaxed, and not what is busiest (Curtsinger and Berger, Coz,
-SOSP 2015). So each suspect is relaxed in a short run, and the one that gains most is the limit.
+SOSP 2015). So each suspected setting is doubled in a short run, and the one that raises the
+throughput most is the limit.
 """
-
-from contextlib import suppress
 
 from msgspec.structs import replace
 
@@ -21,7 +20,10 @@ GAIN_ENOUGH = 1.7
 """A suspect with this gain is the limit, whatever others would gain."""
 
 ROUND_TRIPS = 24
-"""How many replies each client gets in an experiment, and at least a quarter with more clients."""
+"""How many replies each client gets in an experiment.
+
+If the experiment adds clients, each of them still gets at least a quarter as many.
+"""
 
 _KEYS_MAX = 256
 """A larger store would take longer to load than the experiment takes."""
@@ -32,9 +34,11 @@ def cause(config: RunConfig, run: Row) -> str:
     suspects = limits.suspects(run)
     if len(suspects) < 2:
         return str(run["limited_by"])
-    latency_s = min(config.clients, run["in_flight"] or config.clients) / run["throughput_rps"]
+    in_flight = min(config.clients, run["in_flight"] or config.clients)
+    latency_s = in_flight / run["throughput_rps"]
 
     def gain(*relaxed: str) -> float:
+        """Return the factor by which the throughput grows if all these limits are relaxed."""
         changed = replace(config, kv_keys=min(config.kv_keys, _KEYS_MAX))
         for limit in relaxed:
             changed = relax(changed, limit, latency_s)
@@ -55,31 +59,38 @@ def cause(config: RunConfig, run: Row) -> str:
         return settings[-1]
     if run["busiest_share"] < limits.SATURATED_SHARE:  # It is no peak, whatever helps.
         return str(run["limited_by"])
-    # Batches may fill only with many times the clients.
-    return limits.CLIENTS if gain(*settings, *[limits.CLIENTS] * 2) >= GAIN_MIN else resource
+    # Batches may fill only with many more clients, so these are doubled twice more.
+    if gain(*settings, limits.CLIENTS, limits.CLIENTS) >= GAIN_MIN:
+        return limits.CLIENTS
+    return resource
 
 
 def relax(config: RunConfig, limit: str, latency_s: float) -> RunConfig:
-    """Return the settings with one of them, or the size of batches, doubled.
+    """Return the configuration with the setting behind `limit` doubled.
 
-    A window grows by more, because its batches shrink meanwhile. A delay of batches becomes at
-    least a part of the mean latency, for which requests wait anyway.
+    A window grows eightfold instead, because its batches shrink meanwhile. A batch delay becomes at
+    least a quarter of the mean latency, for which requests wait anyway.
     """
     names = batch_settings(config)
     key = names.size if limit == limits.BATCH_SIZE else limit
     factor = 8 if key in limits.WINDOWS else 2
     least = 1e3 * latency_s / 4 if key == names.delay else 0
-    return replace(config, **{key: in_range(key, max(least, factor * getattr(config, key)))})
+    relaxed = max(least, factor * getattr(config, key))
+    return replace(config, **{key: in_range(key, relaxed)})
 
 
 def _throughput_rps(config: RunConfig, load_s: float) -> float:
     """Return the throughput of a short run; 0 if these settings do not work."""
-    if not any(conflicts(config)):
-        with suppress(SimulationError):
-            measured = simulate_run(config.workload_config(), load_s, load_store_first=True)
-            first = round(measured.window_start_s / BIN_S) if measured.window_start_s > 0 else 0
-            replies = sum(int(each.completed[first:].sum()) for each in measured.latencies.values())
-            # Each client has one more reply after the load. Unless it has loaded a store, it lacks
-            # half of one at the start.
-            return (replies - config.clients / (1 if first else 2)) / load_s
-    return 0.0
+    if any(conflicts(config)):
+        return 0.0
+    try:
+        measured = simulate_run(config.workload_config(), load_s, load_store_first=True)
+    except SimulationError:
+        return 0.0
+    # The window starts later than the run only if the clients have loaded a store first.
+    first_bin = round(measured.window_start_s / BIN_S) if measured.window_start_s > 0 else 0
+    replies = sum(int(table.completed[first_bin:].sum()) for table in measured.latencies.values())
+    # Each client gets one more reply after the load has ended. In a window that starts with the
+    # run, half of that is offset, because no request is under way yet.
+    surplus = config.clients if first_bin else config.clients / 2
+    return (replies - surplus) / load_s

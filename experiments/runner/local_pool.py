@@ -1,6 +1,7 @@
-"""Calls a function on many items at the same time, in processes of this machine or as Ray tasks.
+"""Calls a function on many items at the same time, in processes of this machine.
 
-A process that dies fails its own call and no other.
+`WorkerPool` is the interface, which `ray_pool` also implements with Ray tasks. A process that dies
+fails its own call and no other.
 """
 
 import multiprocessing
@@ -72,10 +73,11 @@ def map_unordered(
     at_once: int | None = None,
     tries: int = 1,
 ) -> Iterator[tuple[T, R | Exception | Report | None]]:
-    """Yield each item with None when its call starts, and again with what it returned or raised.
+    """Call `work` on each item, and yield pairs of an item and an event of its call.
 
-    In between, it comes with each `Report` of its call. At most `at_once` calls run at the same
-    time. A call that is lost starts again, up to `tries` times in all.
+    The events of a call are, in this order: None when it starts, any number of `Report`s, and what
+    it returned or raised. At most `at_once` calls run at the same time. A call whose process dies
+    starts again, up to `tries` times in all.
     """
     items = iter(items)
     limit = min(workers.count, at_once or workers.count)
@@ -91,10 +93,11 @@ def map_unordered(
             return
         ended = []
         for call, result in workers.wait(list(running)):
+            item, tried = running[call]
             if isinstance(result, Report):
-                yield running[call][0], result
+                yield item, result
                 continue
-            item, tried = running.pop(call)
+            del running[call]
             if isinstance(result, WorkerLost) and tried < tries:
                 running[workers.submit(work, item)] = item, tried + 1
             else:
@@ -117,7 +120,8 @@ class LocalWorkerPool(WorkerPool):
             process.kill()
         for process in self._processes.values():
             process.join()
-        self._processes, self._idle = {}, []
+        self._processes = {}
+        self._idle = []
 
     def submit(self, work: Callable[[T], R], item: T) -> Connection:
         """Start `work(item)` in an idle process, or in a new one."""
@@ -161,18 +165,20 @@ class LocalWorkerPool(WorkerPool):
 
 @contextmanager
 def _without_users_code() -> Iterator[None]:
-    """Let new processes search for the code of this one before the packages of a user's folder.
+    """Keep the processes that start in this block from importing a user's code by accident.
 
-    Nor do they import the user's program, which would start runs of its own.
+    They find Paxoscope's packages before those of the same name in a user's folder. And they do not
+    import the user's main program, which would start runs of its own.
     """
-    first, program = str(environment.ROOT), sys.modules["__main__"]
-    sys.path.insert(0, first)
+    our_folder = str(environment.ROOT)
+    program = sys.modules["__main__"]
+    sys.path.insert(0, our_folder)
     sys.modules["__main__"] = ModuleType("__main__")
     try:
         yield
     finally:
         sys.modules["__main__"] = program
-        sys.path.remove(first)
+        sys.path.remove(our_folder)
 
 
 def _serve(connection: Connection) -> None:
@@ -191,7 +197,7 @@ def _serve(connection: Connection) -> None:
 
 
 def _reporter(connection: Connection) -> Callable[[float], None]:
-    """Return the function that sends the reports of a call that begins now, but not too many."""
+    """Return a function that sends a call's reports, at most one every `REPORT_INTERVAL_S`."""
     sent_at = time.monotonic()
 
     def send(done: float) -> None:

@@ -4,9 +4,10 @@ A thread reads the live metrics and writes the file twice a second, even if noth
 the file is no longer updated, the sweep was killed. An error ends this thread, but not the sweep.
 
 Ray exports the metrics at its Prometheus endpoints. All are gauges of the driver, including the
-latency buckets. Ray's histogram accepts only one latency per call, and its counters stay at the
-endpoint for ever. Gauges disappear soon after they were last set, and finished runs with them.
-Prometheus computes rates and quantiles from all buckets that grow and have a label `le`.
+latency buckets, for two reasons. Ray's histogram accepts only one latency per call. And Ray's
+counters stay at the endpoint for ever, whereas a gauge disappears soon after it was last set, so
+finished runs disappear, too. Prometheus computes rates and quantiles from any series that grow and
+have a label `le`.
 """
 
 import time
@@ -39,10 +40,11 @@ if TYPE_CHECKING:  # Ray is slow to import, and not needed until a run on it is 
 MAX_SAMPLES = 300
 """Number of samples of a run that are kept: those of the last two minutes or more."""
 
-HOST_MOMENTS_MAX = 20_000
+HOST_SAMPLES_MAX = 20_000
 """Maximum of samples times hosts. Without it, many hosts would make the file too large."""
 
 EVENTS_MAX = 1000
+"""Number of a run's latest events that the file shows."""
 
 RUN_LABELS = ("suite", "run_id", "protocol")
 """Labels of every metric."""
@@ -73,18 +75,21 @@ METRICS = {
 }
 """All metrics by name. Ray adds the prefix `ray_`."""
 
+# Prometheus gets a coarser histogram than ours, because each of its buckets is a time series.
 _BUCKETS_PER_BOUND = 16
-_BOUNDS = 64  # Each is a time series of its own.
-_LAST_BELOW_BOUND = np.append(np.arange(1, _BOUNDS) * _BUCKETS_PER_BOUND, BUCKETS) - 1
+_BOUND_COUNT = 64
+_LAST_BELOW_BOUND = np.append(np.arange(1, _BOUND_COUNT) * _BUCKETS_PER_BOUND, BUCKETS) - 1
+"""For each upper bound of that histogram, the index of the last of our buckets below it."""
 BOUNDS = (*(f"{end_s:.4g}" for end_s in bucket_end_s(_LAST_BELOW_BOUND[:-1])), "+Inf")
 """Values of `le`, in seconds: eight a decade, from 1.3 microseconds to 75 seconds."""
 
 
 class ProgressWriter(SweepProgress):
-    """Shows the progress of `runs` of a suite in the folder of a command, while entered.
+    """Writes the progress of `runs` of a suite into the folder of a command, while entered.
 
-    `telemetry` receives the live metrics of its runs. `name` is that of the command, if it is not
-    that of the suite. `estimate` are options of `SweepProgress`.
+    The attribute `telemetry` receives the live metrics of the runs. `name` is the name of the
+    command, if that differs from the name of the suite. Further keyword arguments go to
+    `SweepProgress`.
     """
 
     def __init__(
@@ -104,8 +109,8 @@ class ProgressWriter(SweepProgress):
         self._suite = suite
         self._sweep_folder = "."
         self._failed = 0
-        self._moments: deque[progress_file.ProgressSample] = deque()
-        self._latencies: Counts  # Those that the samples so far contain.
+        self._samples: deque[progress_file.ProgressSample] = deque()
+        self._latencies: Counts  # The histogram of the current run at its last sample.
         self._lock = Lock()  # No sample of a run may get among those of the next one.
         self._over = Event()
         self._writer = Thread(target=self._keep_writing, name="monitor", daemon=True)
@@ -130,13 +135,15 @@ class ProgressWriter(SweepProgress):
         """Show `run`, and discard all earlier samples."""
         with self._lock:
             self.telemetry.reset()
-            self._moments = deque(maxlen=min(MAX_SAMPLES, HOST_MOMENTS_MAX // run.config.replicas))
+            kept = min(MAX_SAMPLES, HOST_SAMPLES_MAX // run.config.replicas)
+            self._samples = deque(maxlen=kept)
             self._latencies = np.zeros(BUCKETS, np.int64)
             super().started(run)
 
     def finished(self, run: RunSpec, row: Row) -> None:
         """Count `run` among those that ended."""
-        self._failed += not is_valid(row)
+        if not is_valid(row):
+            self._failed += 1
         super().finished(run, row)
 
     # --- The thread -----------------------------------------------------------------------------
@@ -146,16 +153,17 @@ class ProgressWriter(SweepProgress):
             with self._lock:
                 under_way = list(self.under_way.values())
                 if under_way:
-                    self._take_moment(under_way[0])
+                    self._take_sample(under_way[0])
                 progress = self._progress(under_way)
             self._file.write(progress)
 
-    def _take_moment(self, run: RunSpec) -> None:
-        """Add a sample of the latest metrics, if there are new ones of the clients."""
+    def _take_sample(self, run: RunSpec) -> None:
+        """Add a sample of the latest metrics, if the clients have reported since the last one."""
         update = self.telemetry.latest(models_cpu=run.config.models_cpu)
-        if update is None or (self._moments and update.time_s <= self._moments[-1].time_s):
+        if update is None or (self._samples and update.time_s <= self._samples[-1].time_s):
             return
-        latencies, self._latencies = update.latencies - self._latencies, update.latencies
+        new_latencies = update.latencies - self._latencies
+        self._latencies = update.latencies
         hosts = {
             number: progress_file.HostUsage(
                 cpu_cores=host["cpu_cores"],
@@ -164,17 +172,14 @@ class ProgressWriter(SweepProgress):
             )
             for number, host in update.hosts.items()
         }
-        p50_ms, p99_ms = (
-            1000 * percentile_s(latencies, q) if latencies.any() else None for q in (50, 99)
-        )
-        moment = progress_file.ProgressSample(
+        sample = progress_file.ProgressSample(
             time_s=update.time_s,
             throughput_rps=update.throughput_rps,
-            latency_ms_p50=p50_ms,
-            latency_ms_p99=p99_ms,
+            latency_ms_p50=_percentile_ms(new_latencies, 50),
+            latency_ms_p99=_percentile_ms(new_latencies, 99),
             hosts=hosts,
         )
-        self._moments.append(moment)
+        self._samples.append(sample)
         self._export(run, update)
 
     def _progress(self, under_way: Sequence[RunSpec]) -> progress_file.Progress:
@@ -196,7 +201,7 @@ class ProgressWriter(SweepProgress):
             run_id=run.run_id,
             name=describe_run(self._suite, run),
             config=run.config,
-            moments=tuple(self._moments),
+            moments=tuple(self._samples),
             events=tuple(self.telemetry.events[-EVENTS_MAX:]),
         )
 
@@ -215,6 +220,11 @@ class ProgressWriter(SweepProgress):
             name: Gauge(name, metric.description, RUN_LABELS + metric.labels)
             for name, metric in METRICS.items()
         }
+
+
+def _percentile_ms(latencies: Counts, percent: int) -> float | None:
+    """Return a percentile of a histogram of latencies, or None if it is empty."""
+    return 1000 * percentile_s(latencies, percent) if latencies.any() else None
 
 
 def samples(update: TelemetryUpdate) -> Iterator[tuple[str, float, dict[str, str]]]:

@@ -6,7 +6,7 @@ from experiments.suite import RunSpec
 
 
 class SweepObserver:
-    """Receives what happens to the runs of a sweep, and ignores it unless a subclass does not."""
+    """Receives what happens to the runs of a sweep. A subclass overrides the events it needs."""
 
     def started(self, run: RunSpec) -> None:
         """Take into account that `run` has started, perhaps again."""

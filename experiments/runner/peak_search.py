@@ -23,7 +23,11 @@ from experiments.suite.run_config import RunConfig, has_peak
 
 
 class Search:
-    """The search for the peak of one point. `loads` are the numbers of clients that were asked."""
+    """The search for the peak of one point.
+
+    `loads` are the numbers of clients that the user has asked for. They are measured after the
+    search, with the other settings of the peak.
+    """
 
     def __init__(self, suite: Suite, settings: PeakSettings, loads: Sequence[int]) -> None:
         self._suite = suite
@@ -31,7 +35,7 @@ class Search:
         self._loads = loads
         self.trials: list[Trial] = []
         self.next: RunSpec | None = None
-        """The trial that is to run or under way; None when the search has ended."""
+        """The trial that runs next or is under way; None when the search has ended."""
         self._plan()
 
     def add(self, row: Row) -> None:
@@ -48,16 +52,19 @@ class Search:
         """Yield the lower loads and then the peak, once the search has ended."""
         peak = self._settings.chosen(self.trials, is_precise=self._suite.precision > 0)
         rates = [row["throughput_rps"] for _, row in self.trials if is_valid(row)]
-        rate = max(rates, default=math.nan)
-        loads = self._settings.lower_loads(peak, rate, self._suite.loads_below_peak)
+        peak_rps = max(rates, default=math.nan)
+        loads = self._settings.lower_loads(peak, peak_rps, self._suite.loads_below_peak)
         for clients in sorted({*loads, *self._loads} - {peak.clients}):
-            yield self._settings.below(peak, rate, clients)
+            yield self._settings.below(peak, peak_rps, clients)
         yield peak
 
     def runs_after_trials(self) -> list[RunSpec]:
         """Return the runs of `points` that no trial has carried out already."""
-        repeats = range(self._suite.repeats)
-        runs = [run_of(self._suite, point, each) for point in self.points() for each in repeats]
+        runs = [
+            run_of(self._suite, point, repeat)
+            for point in self.points()
+            for repeat in range(self._suite.repeats)
+        ]
         return [run for run in runs if not _repeats_a_trial(run)]
 
 
@@ -73,18 +80,20 @@ class SuiteAtPeaks(Suite, frozen=True, kw_only=True):
 
 def with_points(suite: Suite, points: Iterable[RunConfig]) -> Suite:
     """Return a suite that has these points instead of its own, and searches no peaks."""
-    return SuiteAtPeaks(**asdict(suite) | {"peak": False}, found=tuple(points))
+    fields = asdict(suite) | {"peak": False}
+    return SuiteAtPeaks(**fields, found=tuple(points))
 
 
 class PeakPlan(SweepObserver):
-    """The searches of a suite, given the rows of trials that have ended.
+    """The searches of a suite, continued from the `rows` of the trials that have ended.
 
-    It observes a sweep, and changes what `progress` expects with each result.
+    It observes a sweep. After each trial, it tells the trackers in `progress` which runs to expect
+    next.
     """
 
     def __init__(self, suite: Suite, rows: Mapping[str, Row]) -> None:
         self._suite = suite
-        self.searches = [*_searches(suite)]
+        self.searches = list(_searches(suite))
         for search in self.searches:
             while search.next is not None and search.next.run_id in rows:
                 search.add(rows[search.next.run_id])
@@ -97,31 +106,42 @@ class PeakPlan(SweepObserver):
         return [search.next for search in self.searches if search.next is not None]
 
     def suite_at_peaks(self) -> Suite:
-        """Return the suite of the points that the searches which have ended have found.
+        """Return the suite with the points that the finished searches have found.
 
-        Points that have no peak stay as they are.
+        Points that have no peak, such as those with faults, stay as they are.
         """
-        found = [point for each in self.searches if not each.next for point in each.points()]
-        found += [point for point in self._suite.points() if not has_peak(point)]
-        return with_points(self._suite, found)
+        finished = [search for search in self.searches if search.next is None]
+        found = [point for search in finished for point in search.points()]
+        without_peak = [point for point in self._suite.points() if not has_peak(point)]
+        return with_points(self._suite, found + without_peak)
 
     def parts(self, runs: Iterable[RunSpec]) -> Iterator[Iterator[RunSpec]]:
-        """Yield trials to carry out one part after the other, of the searches that `runs` begin."""
-        first = {run.run_id for run in runs}
-        searches = [each for each in self.searches if each.next and each.next.run_id in first]
-        while any(search.next for search in searches):
-            yield self._choose(searches)
+        """Yield the trials of the searches whose next trial is among `runs`, in parts.
 
-    def _choose(self, searches: Sequence[Search]) -> Iterator[RunSpec]:
-        while waiting := {
-            each.next: each
-            for each in searches
-            if each.next is not None and each.next.run_id not in self._under_way
-        }:
+        A part ends when every unfinished search waits for the result of a trial. The caller
+        finishes the trials of a part before it takes the next part.
+        """
+        run_ids = {run.run_id for run in runs}
+        searches = [
+            search for search in self.searches if search.next and search.next.run_id in run_ids
+        ]
+        while any(search.next for search in searches):
+            yield self._start_trials(searches)
+
+    def _start_trials(self, searches: Sequence[Search]) -> Iterator[RunSpec]:
+        """Yield the trials that can start, the longest first, and mark each as under way."""
+        while True:
+            waiting = {
+                search.next: search
+                for search in searches
+                if search.next is not None and search.next.run_id not in self._under_way
+            }
+            if not waiting:
+                return
             # A long simulation that starts last would leave other cores idle.
-            run = max(waiting, key=lambda each: run_s(each.config))
-            self._under_way[run.run_id] = waiting[run]
-            yield run
+            longest = max(waiting, key=lambda trial: run_s(trial.config))
+            self._under_way[longest.run_id] = waiting[longest]
+            yield longest
 
     def finished(self, run: RunSpec, row: Row) -> None:
         """Expect the next trial of the search that `run` belongs to, or the runs at its peak."""
@@ -134,38 +154,49 @@ class PeakPlan(SweepObserver):
                 progress.expect_later(search.runs_after_trials())
 
 
-_settings = lru_cache(maxsize=4096)(PeakSettings)
+_cached_settings = lru_cache(maxsize=4096)(PeakSettings)
 """A first guess computes many capacities, and a sweep makes its plan several times."""
 
 
 def _searches(suite: Suite) -> Iterator[Search]:
     """Yield a search for each point. Points that differ only in their clients share one."""
+    # By a point without its clients and the settings that the user has fixed: numbers of clients.
     loads: dict[tuple[RunConfig, frozenset[str]], list[int]] = {}
     for point, fixed in suite.asked():
         if has_peak(point):
-            loads.setdefault((replace(point, clients=1), fixed), []).append(point.clients)
+            without_clients = replace(point, clients=1)
+            loads.setdefault((without_clients, fixed), []).append(point.clients)
     for (point, fixed), clients in loads.items():
-        settings = _settings(replace(point, clients=max(clients)), fixed)
-        yield Search(suite, settings, clients if "clients" in fixed else ())
+        settings = _cached_settings(replace(point, clients=max(clients)), fixed)
+        asked_loads = clients if "clients" in fixed else []
+        yield Search(suite, settings, asked_loads)
 
 
 def peak_plan(suite: Suite, results: ResultsWriter, *, again: bool = True) -> PeakPlan:
-    """Return the plan of a suite with `peak`. Failed trials run `again`, or end their search."""
-    rows = {key: row for key, row in results.rows().items() if row["outcome"] == OK or not again}
+    """Return the plan of a suite with `peak`, continued from its stored trials.
+
+    With `again`, a trial that has failed is repeated. Otherwise it ends its search.
+    """
+    rows = results.rows()
+    if again:
+        rows = {run_id: row for run_id, row in rows.items() if row["outcome"] == OK}
     return PeakPlan(suite, rows)
 
 
 def at_peaks(suite: Suite, results: ResultsWriter) -> Suite:
-    """Return the suite that the stored trials make of one with `peak`, or any other as it is."""
-    return peak_plan(suite, results, again=False).suite_at_peaks() if suite.peak else suite
+    """Return the suite at the peaks of its stored trials. A suite without `peak` is unchanged."""
+    if not suite.peak:
+        return suite
+    return peak_plan(suite, results, again=False).suite_at_peaks()
 
 
 def _repeats_a_trial(run: RunSpec) -> bool:
+    """Return whether a run is the first repeat at a simulated peak, which equals its best trial."""
     return run.config.peak_role == AT and run.config.backend == "simulation" and not run.repeat
 
 
 def copy_trials(suite: Suite, runs: Iterable[RunSpec], results: ResultsWriter) -> None:
-    """Store the results of those runs at peaks that would only repeat a simulated trial."""
+    """Store a trial's result for each run that would only simulate that trial again."""
     rows = results.rows()
     for run in filter(_repeats_a_trial, runs):
         trial = rows.get(run_of(suite, replace(run.config, peak_role=TRIAL)).run_id)

@@ -1,8 +1,9 @@
 """Chooses the next run of a suite with a precision, until each point is as exact as asked.
 
-Two protocols at the same point are compared. Their comparison is open while both are exact, but
-their intervals overlap although their medians differ by more than asked. The next run goes to the
-point that is expected to need most further runs, for its own intervals or for an open comparison.
+A point also needs more runs while its comparison with another protocol is open: both points are
+exact, but their confidence intervals overlap although their medians differ by more than the
+precision. Such points are *rivals*. The next run goes to the point that is expected to need the
+most further runs, for its own intervals or for an open comparison.
 """
 
 import math
@@ -25,7 +26,10 @@ from experiments.suite.run_config import RunConfig
 
 
 class PointPlan:
-    """The runs of one point: those that have ended, and those that are expected to follow."""
+    """The runs of one point: those that have ended, and those that are expected to follow.
+
+    `rows` are the stored results by run_id. The runs whose ids are in `again` are repeated.
+    """
 
     def __init__(
         self, suite: Suite, point: RunConfig, rows: Mapping[str, Row], again: Collection[str]
@@ -37,64 +41,75 @@ class PointPlan:
         self._repeats_min = min(max(suite.repeats, precision.REPEATS_MIN), len(runs))
         self._again = [run for run in runs if run.run_id in rows and run.run_id in again]
         self._waiting = [*self._again, *(run for run in runs if run.run_id not in rows)]
-        self._rows = [rows[each] for each in self.run_ids if each in rows and each not in again]
+        kept_ids = [run_id for run_id in self.run_ids if run_id in rows and run_id not in again]
+        self._rows = [rows[run_id] for run_id in kept_ids]
         self._under_way = 0
-        # A long simulation that starts last would leave other cores idle.
         self._simulation_s = run_s(point) if point.backend == "simulation" else 0.0
         self.rivals: dict[str, int] = {}
-        """The protocols with which its comparison is open, with the valid repeats it needs."""
+        """By the protocol of each rival: how many valid repeats this point needs to beat noise."""
         self._judge()
 
     def _judge(self) -> None:
+        """Compute from the rows how exact each measure is, and which is the least exact."""
         self._valid = [row for row in self._rows if is_valid(row)]
-        changes = max((row["leader_changes"] for row in self._valid), default=0)
-        self._is_random = precision.is_random(self.config, changes)
-        self._least = self._repeats_min if self._is_random else 1  # Else one run is enough.
+        leader_changes = max((row["leader_changes"] for row in self._valid), default=0)
+        self._is_random = precision.is_random(self.config, leader_changes)
+        # If all repeats have the same result, one is enough.
+        self._fewest_runs = self._repeats_min if self._is_random else 1
         self._by_measure = {
-            key: self._exactness(key, self._asked_share) for key in precision.MEASURES
+            measure: self._exactness(measure, self._asked_share) for measure in precision.MEASURES
         }
         self.exactness = max(self._by_measure.values())
 
     def _exactness(self, measure: str, asked_share: float) -> precision.Exactness:
         if self._is_random or not self._valid:
             most = len(self.run_ids)
-            return precision.exactness(self._valid, measure, asked_share, self._least, most)
+            return precision.exactness(self._valid, measure, asked_share, self._fewest_runs, most)
         return precision.exactness_without_chance(self._valid[0], measure)
 
     def compare(self, other: "PointPlan") -> None:
-        """Make both points rivals if the comparison of their protocols is open."""
+        """Make both points rivals if the comparison of their protocols is open in any measure."""
         if not (self._is_random or other._is_random):
             return
         for measure in precision.MEASURES:
-            both = self._by_measure[measure], other._by_measure[measure]
-            if max(both).share == math.inf:
+            own = self._by_measure[measure]
+            theirs = other._by_measure[measure]
+            if math.inf in (own.share, theirs.share):  # One has no interval yet.
                 continue
-            medians, shares = np.array([(each.median, each.share) for each in both]).T
-            asked = precision.reaches_apart(medians, shares * medians, self._asked_share) / medians
-            if asked.max() == math.inf:
+            medians = np.array([own.median, theirs.median])
+            half_widths = np.array([own.share, theirs.share]) * medians
+            allowed = precision.reaches_apart(medians, half_widths, self._asked_share)
+            own_share, their_share = allowed / medians
+            if math.inf in (own_share, their_share):  # The comparison is not open.
                 continue
-            for point, rival, share in zip((self, other), (other, self), asked, strict=True):
-                needed = point._exactness(measure, float(share)).repeats_needed
-                protocol = rival.config.protocol
-                point.rivals[protocol] = max(needed, point.rivals.get(protocol, 0))
+            self._add_rival(other, measure, float(own_share))
+            other._add_rival(self, measure, float(their_share))
+
+    def _add_rival(self, rival: "PointPlan", measure: str, share: float) -> None:
+        """Plan the repeats that shrink the interval of a measure to this share of its median."""
+        needed = self._exactness(measure, share).repeats_needed
+        protocol = rival.config.protocol
+        self.rivals[protocol] = max(needed, self.rivals.get(protocol, 0))
 
     @property
     def expected(self) -> list[RunSpec]:
         """The runs that are expected to start, in order; none if more of them would not help."""
         failed = len(self._rows) - len(self._valid)
-        by_measure = [each.repeats_needed for each in self._by_measure.values()]
+        by_measure = [exactness.repeats_needed for exactness in self._by_measure.values()]
         needed = max(*by_measure, *self.rivals.values())
         missing = needed - len(self._valid) - self._under_way
-        if not self._valid:  # Others would probably fail, too.
+        if not self._valid:  # Further runs would probably fail too, so failed ones count.
             missing -= failed
         return self._waiting[: max(missing, len(self._again), 0)]
 
     def urgency(self) -> tuple[bool, int, float, list[str]]:
         """Return the key by which points are ordered: the largest goes first.
 
-        Among equals, ids are as good as random. So a drifting machine favours no point.
+        First come points without an interval, then those that need most runs. Then come long
+        simulations, which would leave other cores idle if they started last. The ids break ties as
+        if at random, so that a drifting machine favours no point.
         """
-        has_interval = len(self._rows) + self._under_way >= self._least
+        has_interval = len(self._rows) + self._under_way >= self._fewest_runs
         return not has_interval, len(self.expected), self._simulation_s, self.run_ids
 
     @property
@@ -111,15 +126,16 @@ class PointPlan:
     @property
     def shortfall(self) -> str:
         """Why the point is less exact than asked; empty if it is exact, or if all runs failed."""
-        known, after = self.exactness, counted(len(self._rows), "run")
+        known = self.exactness
+        runs = counted(len(self._rows), "run")
         if known.share <= self._asked_share and self.rivals:
             others = " and ".join(self.rivals)
-            return f"{known} after {after}, but intervals overlap those of {others}"
+            return f"{known} after {runs}, but intervals overlap those of {others}"
         if known.share <= self._asked_share or not known.reason:
             return ""
         if known.share == math.inf:
             return f"{known.measure} has no reliable interval, because {known.reason}"
-        return f"{known} after {after}, because {known.reason}"
+        return f"{known} after {runs}, because {known.reason}"
 
     def start(self) -> RunSpec:
         """Return the first of `expected`, which is under way from now on."""
@@ -135,10 +151,10 @@ class PointPlan:
 
 
 class PrecisionPlan(SweepObserver):
-    """The runs that a suite with a precision still needs, given the rows of those that ended.
+    """The runs that a suite with a precision still needs, given the `rows` of those that ended.
 
-    Of these, the runs `again` are repeated. It observes a sweep, and changes what `progress`
-    expects with each result.
+    The runs whose ids are in `again` are repeated. The plan observes a sweep. After each result, it
+    tells the trackers in `progress` which runs to expect.
     """
 
     def __init__(self, suite: Suite, rows: Mapping[str, Row], again: Collection[str] = ()) -> None:
@@ -147,8 +163,8 @@ class PrecisionPlan(SweepObserver):
         self._compared: dict[RunConfig, list[PointPlan]] = defaultdict(list)
         for point in dict.fromkeys(self._points.values()):
             self._compared[_without_protocol(point.config)].append(point)
-        for each in self._compared.values():
-            _compare(each)
+        for compared in self._compared.values():
+            _compare(compared)
         self.progress: tuple[SweepProgress, ...] = ()
 
     def point_of(self, run: RunSpec) -> PointPlan:
@@ -162,36 +178,39 @@ class PrecisionPlan(SweepObserver):
         return [run for point in points for run in point.expected]
 
     def parts(self, runs: Iterable[RunSpec]) -> Iterator[Iterator[RunSpec]]:
-        """Yield runs to carry out one part after the other.
+        """Yield the runs that are needed, in parts.
 
-        They are of the points of `runs`, and of those that these are compared with. A part ends if
-        none but its last runs could ask for more.
+        They belong to the points of `runs`, and to the points that these are compared with. A part
+        ends when no further run is expected, although the runs under way may still ask for more.
+        The caller finishes the runs of a part before it takes the next part.
         """
         groups = dict.fromkeys(_without_protocol(self.point_of(run).config) for run in runs)
         points = [point for group in groups for point in self._compared[group]]
         while any(point.expected for point in points):
-            yield self._choose(points)
+            yield self._start_runs(points)
 
-    def _choose(self, points: Sequence[PointPlan]) -> Iterator[RunSpec]:
+    def _start_runs(self, points: Sequence[PointPlan]) -> Iterator[RunSpec]:
         while candidates := [point for point in points if point.expected]:
             yield max(candidates, key=PointPlan.urgency).start()
 
     def finished(self, run: RunSpec, row: Row) -> None:
-        """Expect more runs of the points that `run` tells about, or fewer."""
-        point = self.point_of(run)
-        points = self._compared[_without_protocol(point.config)]
-        before = [each.expected for each in points]
-        point.end(row)
+        """Update the runs that are expected of this run's point, and of those compared with it."""
+        ended = self.point_of(run)
+        points = self._compared[_without_protocol(ended.config)]
+        expected_before = [point.expected for point in points]
+        ended.end(row)
         _compare(points)
-        for earlier, each in zip(before, points, strict=True):
-            more, fewer = each.expected[len(earlier) :], earlier[len(each.expected) :]
+        for point, before in zip(points, expected_before, strict=True):
+            # Both lists begin with the same runs.
+            added = point.expected[len(before) :]
+            dropped = before[len(point.expected) :]
             for progress in self.progress:
-                progress.expect(more, instead_of=fewer)
+                progress.expect(added, instead_of=dropped)
 
 
 def _without_protocol(point: RunConfig) -> RunConfig:
     """Return what the points of several protocols have in common if they are compared."""
-    if point.peak_role == AT:
+    if point.peak_role == AT:  # Each protocol has its own tuned settings there.
         point = replace(point, **{key: getattr(RunConfig(), key) for key in point.tuned.split()})
     return replace(point, protocol="", own_files="", run_length="fixed")
 

@@ -38,13 +38,13 @@ TOKEN_HINT = "set RAY_AUTH_TOKEN to what `ray get-auth-token` shows on the head"
 """What to do if a cluster denies access."""
 
 FOLDER_PREFIX = "paxoscope-ray-"
-"""How the folder of a local Ray is named where that for temporary files does not do."""
+"""The start of the name of a fallback folder, for a local Ray that cannot use its usual one."""
 
 _FOLDERS = operating_system.SHORT_TEMPORARY_FOLDERS
-"""Where such a folder may be. Names of Ray's sockets there are short enough for Linux."""
+"""Where a fallback folder may be. The paths of Ray's sockets there are short enough for Linux."""
 
 FOLDER_BYTES_MIN = 10_000_000
-"""The free space that such a folder needs, for the logs of a short sweep."""
+"""The free space that a fallback folder needs, for the logs of a short sweep."""
 
 LOCAL_CPUS = 1024
 """Logical CPUs of a local Ray: enough for any number of actors."""
@@ -90,10 +90,11 @@ class RayConnection:
         where = "a local Ray" if self._address is None else self._address
         if where == "auto" and (given := os.environ.get("RAY_ADDRESS")):
             where = f"{given}, as RAY_ADDRESS says"
-        return f"cannot connect to {where}: {' '.join(str(error).split()).removesuffix('.')}"
+        in_one_line = " ".join(str(error).split()).removesuffix(".")
+        return f"cannot connect to {where}: {in_one_line}"
 
     def renew(self) -> None:
-        """Start a local Ray that has died again; raises ConnectionFailed if that fails."""
+        """Replace a local Ray that has died by a new one; raises ConnectionFailed if that fails."""
         if self._address is not None or not self._is_open:
             raise ConnectionFailed("Ray has stopped answering")
         self.__exit__()
@@ -134,7 +135,8 @@ def _check_same_cluster(address: str | None) -> None:
     if wanted is None or wanted == "auto":
         return
     current = ray.get_runtime_context().gcs_address
-    (host, port), (current_host, current_port) = parse_address(wanted), parse_address(current)
+    host, port = parse_address(wanted)
+    current_host, current_port = parse_address(current)
     if port != current_port or _machine(host) != _machine(current_host):
         raise InputError(
             f"cannot connect to {wanted}: this program is connected to the Ray at {current}; call "
@@ -143,10 +145,10 @@ def _check_same_cluster(address: str | None) -> None:
 
 
 def _machine(host: str) -> str:
-    """Return the IP address of a host, and the same text for all addresses of this machine."""
+    """Return the IP address of a host, or "localhost" if that is an address of this machine."""
     with suppress(OSError):
         host = socket.gethostbyname(host)
-    own = {each.address for interface in psutil.net_if_addrs().values() for each in interface}
+    own = {entry.address for interface in psutil.net_if_addrs().values() for entry in interface}
     return "localhost" if host in own else host
 
 
@@ -181,17 +183,17 @@ def _connect(address: str, options: dict[str, Any]) -> None:
 
 
 def _start_local_ray(options: dict[str, Any], undo: ExitStack) -> None:
-    """Start a local Ray, twice if needed: on a busy machine the first start may time out.
+    """Start a local Ray, and try again once: on a busy machine the first start may time out.
 
-    The second one is in a folder of its own: that for temporary files may have too long a path,
-    be full, or not be writable.
+    The second try uses a fallback folder, because the usual folder for temporary files may be full,
+    not be writable, or have too long a path.
     """
     # By default the workers of Ray have a low priority. Here their speed is measured.
     os.environ.setdefault("RAY_worker_niceness", "0")
     ray_internals.lean_local_ray(undo)
     before = psutil.Process().children(recursive=True)
     for is_last_try in (False, True):
-        with signals_deferred():  # As above.
+        with signals_deferred():  # A signal could leave processes of Ray behind.
             try:
                 ray.init(address="local", num_cpus=LOCAL_CPUS, include_dashboard=False, **options)
                 return
@@ -217,7 +219,7 @@ def _kill_children(spared: Collection[psutil.Process]) -> None:
 
 def _private_folder() -> "tempfile.TemporaryDirectory[str]":
     """Return a new folder that other users cannot enter. Raise OSError if all disks are full."""
-    writable = [each for each in _FOLDERS if os.access(each, os.W_OK)]
+    writable = [folder for folder in _FOLDERS if os.access(folder, os.W_OK)]
     where = next(filter(_has_space, writable), None)
     if writable and where is None:
         # Ray itself would time out, and not say why.

@@ -1,8 +1,8 @@
-"""All private parts of Ray that a connection uses, and how its changes to the process are undone.
+"""Holds every use of Ray's private API that a connection needs.
 
-A later version of Ray may lack any of them. So each is looked up by its name when it is needed, and
-the connection goes on without those that are missing. Each function that changes something adds the
-way back to `undo`.
+A later version of Ray may lack any of these names. So each is looked up when it is needed, and the
+connection goes on without those that are missing. A function that changes something in Ray adds a
+callback to `undo` that restores it.
 """
 
 import os
@@ -135,6 +135,7 @@ def _restore(variables: Mapping[str, str | None]) -> None:
 
 
 def _replace(undo: ExitStack, owner_name: str, name: str, value: object) -> None:
+    """Set an attribute of a module or class of Ray until `undo` closes, if it exists."""
     with suppress(*_MISSING):
         owner = _find(owner_name)
         undo.callback(setattr, owner, name, getattr(owner, name))
@@ -146,6 +147,7 @@ def _tokens() -> Any:
 
 
 def _find(name: str) -> Any:
+    """Return the module "a.b", or the object "a.b:c" in it."""
     return pkgutil.resolve_name(name if ":" in name else f"{name}:")
 
 

@@ -31,7 +31,7 @@ ANSWER_TIMEOUT_S = 60.0
 
 
 class RayWorkerPool:
-    """Workers (`local_pool`) on the cluster at `address`, or on a local Ray of its own."""
+    """A `WorkerPool` of tasks on the cluster at `address`, or on a local Ray of its own."""
 
     def __init__(self, address: str | None) -> None:
         self._connection = RayConnection(address)
@@ -112,10 +112,11 @@ def _count_cores() -> int:
                 raise RunFailed(f"a node has other code than this command; {OTHER_CODE_ADVICE}")
             cores[machine] |= of_node
             quotas[machine].add(quota)
-    return sum(
-        math.ceil(min(len(cores[each]), sum(quota.cores for quota in quotas[each])))
-        for each in cores
-    )
+    total = 0
+    for machine, allowed in cores.items():
+        quota_cores = sum(quota.cores for quota in quotas[machine])
+        total += math.ceil(min(len(allowed), quota_cores))
+    return total
 
 
 @ray.remote(num_cpus=0)

@@ -18,32 +18,36 @@ _Handler = Callable[[int, FrameType | None], Any] | int | None
 
 @contextmanager
 def _handled_by(on_interrupt: _Handler, on_termination: _Handler) -> Iterator[None]:
-    """Handle these signals, unless they are ignored. Only the main thread can."""
+    """Set the handlers of SIGINT, and of SIGTERM and SIGHUP, for a block.
+
+    A signal that is ignored stays so. In any thread but the main one, nothing changes.
+    """
     handlers = {
         signal.SIGINT: on_interrupt,
         signal.SIGTERM: on_termination,
         signal.SIGHUP: on_termination,
     }
-    is_main = threading.current_thread() is threading.main_thread()
-    before = {each: signal.getsignal(each) for each in handlers if is_main}
-    for each, former in before.items():
+    before = {}
+    if threading.current_thread() is threading.main_thread():
+        before = {number: signal.getsignal(number) for number in handlers}
+    for number, former in before.items():
         if former != signal.SIG_IGN:
-            signal.signal(each, handlers[each])
+            signal.signal(number, handlers[number])
     try:
         yield
     finally:
-        for each, former in before.items():
-            signal.signal(each, former)
+        for number, former in before.items():
+            signal.signal(number, former)
 
 
 def signals_as_exceptions() -> AbstractContextManager[None]:
-    """Raise KeyboardInterrupt on Ctrl-C and Terminated on the others, unless these are ignored."""
+    """Raise KeyboardInterrupt on Ctrl-C, and Terminated on SIGTERM and SIGHUP, in a block."""
     # With Python's own handler, asyncio cancels its main task on Ctrl-C, so that it can clean up.
     return _handled_by(signal.default_int_handler, _raise)
 
 
 def signals_ignored() -> AbstractContextManager[None]:
-    """Ignore these signals, also in processes that are started meanwhile."""
+    """Ignore Ctrl-C, SIGTERM and SIGHUP in a block, also in processes that it starts."""
     return _handled_by(signal.SIG_IGN, signal.SIG_IGN)
 
 
@@ -65,7 +69,10 @@ def signals_deferred() -> Iterator[None]:
 
 @contextmanager
 def with_hint(hint: Callable[[], str]) -> Iterator[None]:
-    """Add how to continue to KeyboardInterrupt, Terminated, ConnectionFailed and OSError."""
+    """Append `hint()`, which says how to resume, to the message of whatever stops a block.
+
+    That covers KeyboardInterrupt, Terminated, ConnectionFailed and OSError.
+    """
     try:
         yield
     except KeyboardInterrupt as end:
@@ -83,17 +90,18 @@ def run_async(work: Coroutine[Any, Any, T]) -> T:
 
     Signals cancel it, so that it can clean up. Then they raise their exceptions.
     """
-    started: Future[Callable[..., None]] = Future()
+    canceller: Future[Callable[..., None]] = Future()  # Hands `cancel` to the calling thread.
 
     async def run() -> T:
-        loop, task = asyncio.get_running_loop(), asyncio.current_task()
+        loop = asyncio.get_running_loop()
+        task = asyncio.current_task()
         assert task is not None, "this is a task"
 
         def cancel(*_: object) -> None:
             task.cancel()
             loop.call_soon_threadsafe(lambda: None)  # Wakes the loop.
 
-        started.set_result(cancel)
+        canceller.set_result(cancel)
 
         # For Ctrl-C asyncio has such a handler already.
         with _handled_by(signal.getsignal(signal.SIGINT), cancel):
@@ -111,7 +119,8 @@ def run_async(work: Coroutine[Any, Any, T]) -> T:
             try:
                 return result.result()
             except KeyboardInterrupt:  # Only this thread receives signals.
-                started.result()()
+                cancel_work = canceller.result()
+                cancel_work()
                 raise
     except asyncio.CancelledError as end:
         raise Terminated from end

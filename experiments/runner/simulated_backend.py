@@ -32,11 +32,13 @@ class SimulatedBackend:
 
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
         """Carry out the runs and yield what happens to them."""
-        for run, ended in map_unordered(self._workers, _simulate, runs, self._at_once):
-            if isinstance(ended, Exception):  # The process has died.
-                yield run, carry_out(partial(failure, ended))
-            else:
-                yield run, ended.done if isinstance(ended, Report) else ended
+        for run, event in map_unordered(self._workers, _simulate, runs, self._at_once):
+            if isinstance(event, Exception):  # The process has died.
+                yield run, carry_out(partial(failure, event))
+            elif isinstance(event, Report):
+                yield run, event.done
+            else:  # None at the start, and the result at the end.
+                yield run, event
 
 
 def run_parallel(configs: Sequence[RunConfig]) -> list[RunResult]:

@@ -1,8 +1,9 @@
 """Estimates the CPU time of a simulated run from its settings.
 
-The simulator pays for events, and little for the requests in them. So the estimate first finds the
-throughput: the least of what the clients, the offered rate, the window and the computed capacity
-allow. From that follows how many frames and batches there are in a second of virtual time.
+The simulator's time depends on the number of events, and little on the requests in them. So the
+estimate first finds the throughput: the least of what the clients, the offered rate, the window and
+the computed capacity allow. From that follows how many frames and batches there are in a second of
+virtual time.
 
 `python -m tests.benchmarks.time_estimate` compares the estimates with measurements.
 """
@@ -25,19 +26,22 @@ from experiments.suite.run_config import BIN_S, RunConfig, settings_with
 
 
 class Work(NamedTuple):
-    """What the simulator does in a second of virtual time, or the CPU time of each in seconds."""
+    """A number for each kind of work that the simulator does.
+
+    It is either how often that work occurs in a second of virtual time, or what it costs (`CPU_S`).
+    """
 
     heartbeats: float
-    """Those between all pairs of hosts, and the samples of metrics."""
+    """Heartbeats between all pairs of hosts, and samples of metrics."""
     client_frames: float
     queued_frames: float
     """Frames of clients that wait for a busy network interface or CPU."""
     drawn_frames: float
-    """Frames of clients whose commands a workload draws."""
+    """Frames of clients whose commands a workload generates at random."""
     executed_batches: float
     """Counted at each replica."""
     messages: float
-    """Those between hosts."""
+    """Messages between hosts."""
     executed_requests: float
     stored_requests: float
     """Executed requests of a service that has state."""
@@ -55,7 +59,7 @@ CPU_S = Work(
     stored_requests=4e-6,
     copied_bytes=1.4e-9,
 )
-"""Fitted to the shipped suites, on one core of a cloud machine."""
+"""The CPU time of one unit of each work, fitted to the shipped suites on a cloud machine."""
 
 FIXED_S = 0.05
 """CPU time to set up a run and to make its tables."""
@@ -67,8 +71,9 @@ AS_NEEDED_S_MIN = 1.5
 def cpu_s(config: RunConfig) -> float:
     """Return the CPU time that it takes to simulate a run."""
     load = _load(config)
-    each_s = sum(count * cost for count, cost in zip(_work(config, load), CPU_S, strict=True))
-    return FIXED_S + _virtual_s(config, load) * each_s
+    counts = _work(config, load)
+    cpu_s_per_virtual_s = sum(count * cost_s for count, cost_s in zip(counts, CPU_S, strict=True))
+    return FIXED_S + _virtual_s(config, load) * cpu_s_per_virtual_s
 
 
 @lru_cache(maxsize=1024)  # A run that is under way asks with each report.
@@ -88,13 +93,14 @@ class _Load(NamedTuple):
 
 
 def _load(config: RunConfig) -> _Load:
-    to_leader_s, to_quorum_s = (
-        (config.network_delay_ms + config.jitter_ms + each) / 1e3
-        for each in _region_delays_ms(config.regions, config.replicas)
-    )
+    to_leader_ms, to_quorum_ms = _region_delays_ms(config.regions, config.replicas)
+    link_ms = config.network_delay_ms + config.jitter_ms
+    to_leader_s = (link_ms + to_leader_ms) / 1e3
+    to_quorum_s = (link_ms + to_quorum_ms) / 1e3
     order_s = 2 * to_quorum_s
     if config.crash_model == "full":
-        order_s += 2e-3 * config.disk_sync_ms or DISK_SYNC_MAX_S
+        two_syncs_s = 2e-3 * config.disk_sync_ms
+        order_s += two_syncs_s or DISK_SYNC_MAX_S
     latency_s = 2 * to_leader_s + order_s
     capacity_rps = _capacity_rps(config)
     rates = [config.clients / latency_s, config.arrival_rate_rps or math.inf, capacity_rps]
@@ -112,7 +118,7 @@ def _region_delays_ms(text: str, replicas: int) -> tuple[float, float]:
     """Return the mean delay from clients to the leader, and that from it to its nearest quorum."""
     places = regions.parse(text)
     to_hosts = sorted(places.delay_ms(LEADER, host) for host in range(replicas))
-    to_clients = (places.delay_ms(LEADER, each) for each in range(len(places.names)))
+    to_clients = (places.delay_ms(LEADER, region) for region in range(len(places.names)))
     return fmean(to_clients), to_hosts[replicas // 2]
 
 
@@ -132,48 +138,60 @@ def _capacity_rps(config: RunConfig) -> float:
 
 
 _CAPACITY_SETTINGS = (*HostLimits.__struct_fields__, *settings_with(Trait.CAPACITY))
-"""Those that change the capacity most. Points that differ only in others share its computation."""
+"""The settings that change the capacity most. Points that agree in them share its computation."""
 
 _cached_capacity = cache(capacity)
 
 
 def _work(config: RunConfig, load: _Load) -> Work:
-    hosts, frames = config.group_size, _client_frames(config, load)
+    """Return how often each kind of work occurs in a second of virtual time."""
+    hosts = config.group_size
+    frames = _client_frames(config, load)
     batches = _batches(config, load, frames)
-    formulas = PROTOCOLS.find(config.protocol).formulas
-    formula = formulas.get(config.accept_to) or formulas.get("leader")
-    messages = formula.value(hosts) - 2 if formula else 3 * (hosts - 1)  # Without those of clients.
-    executed, has_state = load.rate_rps * hosts, config.service != "null"
+    heartbeats = config.group_count * hosts**2 * 1e3 / config.heartbeat_interval_ms
+    samples = (config.replicas + config.client_actors) / BIN_S
+    executed = load.rate_rps * hosts
+    has_state = config.service != "null"
     return Work(
-        heartbeats=config.group_count * hosts**2 * 1e3 / config.heartbeat_interval_ms
-        + (config.replicas + config.client_actors) / BIN_S,
+        heartbeats=heartbeats + samples,
         client_frames=frames,
         queued_frames=frames * load.utilisation,
-        drawn_frames=frames * has_state,
+        drawn_frames=frames if has_state else 0.0,
         executed_batches=batches * hosts,
-        messages=batches * messages,
+        messages=batches * _messages_per_batch(config),
         executed_requests=executed,
-        stored_requests=executed * has_state,
+        stored_requests=executed if has_state else 0.0,
         copied_bytes=executed * config.request_bytes,
     )
 
 
+def _messages_per_batch(config: RunConfig) -> float:
+    """Return how many messages between hosts it takes to order a batch."""
+    formulas = PROTOCOLS.find(config.protocol).formulas
+    formula = formulas.get(config.accept_to) or formulas.get("leader")
+    if not formula:
+        return 3 * (config.group_size - 1)  # Proposals, votes and decisions.
+    return formula.value(config.group_size) - 2  # Without the client's request and its reply.
+
+
 def _client_frames(config: RunConfig, load: _Load) -> float:
     """Return how many frames of requests the clients send in a second."""
-    shared = load.rate_rps / (config.requests_per_frame or config.clients)
-    shared = min(load.rate_rps, shared * config.group_count)  # The groups split each frame.
+    full_frames = load.rate_rps / (config.requests_per_frame or config.clients)
+    # Consensus groups split each frame.
+    closed_loop_frames = min(load.rate_rps, full_frames * config.group_count)
     if not config.arrival_rate_rps:
-        return shared
+        return closed_loop_frames
     # Open-loop clients send each request when it arrives, until an overload has occupied them all.
-    single = min(config.arrival_rate_rps, config.client_actors / MIN_POLL_INTERVAL_S)
+    open_loop_frames = min(config.arrival_rate_rps, config.client_actors / MIN_POLL_INTERVAL_S)
     backlog = (config.arrival_rate_rps - load.rate_rps) * config.load_s
-    free_share = config.clients / max(config.clients, backlog)
-    return free_share * single + (1 - free_share) * shared
+    open_loop_share = config.clients / max(config.clients, backlog)
+    return open_loop_share * open_loop_frames + (1 - open_loop_share) * closed_loop_frames
 
 
 def _batches(config: RunConfig, load: _Load, frames: float) -> float:
     """Return how many batches are executed in a second."""
-    orders_ids, origins = PROTOCOLS.find(config.protocol).orders_ids, batch_settings(config).hosts
+    orders_ids = PROTOCOLS.find(config.protocol).orders_ids
+    origins = batch_settings(config).hosts
     batch_requests, open_max = open_batches(config)
     # The waiting requests are spread over the open batches, and those that are being filled.
     batches = min(frames, (open_max + origins) / load.latency_s)
@@ -184,13 +202,16 @@ def _batches(config: RunConfig, load: _Load, frames: float) -> float:
 
 
 def _virtual_s(config: RunConfig, load: _Load) -> float:
-    """Return for how long the clients run. `steady_window` has the rules of `as_needed`."""
-    is_loaded = config.service == "kv" and config.kv_writes != "mixed" and not config.kv_trace
-    loading_s = is_loaded * config.kv_keys / load.rate_rps
+    """Return for how many seconds of virtual time the clients run."""
+    loads_store = config.service == "kv" and config.kv_writes != "mixed" and not config.kv_trace
+    loading_s = config.kv_keys / load.rate_rps if loads_store else 0.0
     longest_s = config.load_s + max(0.0, loading_s - config.warmup_s)
     if config.run_length == "fixed":
         return longest_s
-    batch_s = max(1, open_batches(config)[0]) / load.rate_rps
-    window_s = max(100 * SLOWER_MIN / load.rate_rps, min(batch_s, load.latency_s) / BURST_SHARE_MAX)
-    steady_s = max(loading_s, ROUND_TRIPS_MIN * load.latency_s) + window_s
-    return min(longest_s, max(AS_NEEDED_S_MIN, steady_s))
+    # The run ends once it is steady. These are the rules of `steady_window`.
+    warmup_s = max(loading_s, ROUND_TRIPS_MIN * load.latency_s)
+    enough_for_p99_s = 100 * SLOWER_MIN / load.rate_rps
+    batch_requests, _ = open_batches(config)
+    burst_s = min(max(1, batch_requests) / load.rate_rps, load.latency_s)
+    window_s = max(enough_for_p99_s, burst_s / BURST_SHARE_MAX)
+    return min(longest_s, max(AS_NEEDED_S_MIN, warmup_s + window_s))

@@ -50,13 +50,13 @@ class Finished(NamedTuple):
     stored: pd.DataFrame
     """All rows of the folder, also those of other settings."""
     rows: Mapping[str, Row]
-    """The row of each run of the suite, by its run_id today."""
+    """The row of each run of the suite, by the run_id that this version gives the run."""
     is_complete: bool
     """False if runs are missing because the user's files changed during the sweep."""
 
     @property
     def runs(self) -> pd.DataFrame:
-        """The runs of the suite that count."""
+        """The rows of the suite's runs, each run only once."""
         run_ids = [row["run_id"] for row in self.rows.values()]
         return store.distinct(self.stored[self.stored["run_id"].isin(run_ids)])
 
@@ -92,9 +92,10 @@ def run_suite(
 ) -> Finished:
     """Run the missing runs of a suite into a folder, by default its own, and show the progress.
 
-    They run where `find_cluster` says for `address`. At most `parallel` simulated runs run at
-    the same time. KeyboardInterrupt, ConnectionFailed and OSError name the `command` that resumes
-    the suite, by default that of this process.
+    They run on the cluster that `find_cluster(address)` returns, or else on this machine. At most
+    `parallel` simulated runs run at the same time. The messages of KeyboardInterrupt,
+    ConnectionFailed and OSError name the `command` that resumes the suite, by default the command
+    line of this process.
     """
     folder = folder or suite.default_folder
     with Command(
@@ -110,9 +111,9 @@ def run_suite(
 class Command:
     """Runs suites into `folder` or below it, and shows their progress as that of one task.
 
-    `plan` them, and then `run` each while the command is entered. `name` is shown in the terminal
-    and in the dashboard. The other options are those of `run_suite`, whose `command` is
-    `resume_with`.
+    Pass all suites to `plan`, and then each to `run`, while the command is entered. `name` is shown
+    in the terminal and in the dashboard. `address` and `parallel` are as in `run_suite`.
+    `resume_with` is the command line that the user is told to run after an interruption.
 
     The folder is marked as unfinished from the first run on, until the command is left without an
     error and without missing runs.
@@ -159,7 +160,7 @@ class Command:
 
     @property
     def has_run(self) -> bool:
-        """Whether any run was missing so far."""
+        """Whether the command has started any sweep so far."""
         return self._progress is not None
 
     def plan(self, suites: Mapping[Path, Suite]) -> None:
@@ -201,7 +202,7 @@ class Command:
             known = searches.suite_at_peaks()  # Some points need no search, or no further one.
             after = Sweep(known, results.folder, pending_runs(known, results))
             self._sweep(Sweep(suite, results.folder, trials), searches, results, observers, [after])
-            # It starts anew if the user's files have changed meanwhile.
+            # Read the plan again: if the user's files have changed meanwhile, it starts anew.
             searches = peak_plan(suite, results, again=False)
         at_peaks = searches.suite_at_peaks()
         copy_trials(at_peaks, pending_runs(at_peaks, results), results)
@@ -220,25 +221,32 @@ class Command:
         `then` are the further sweeps of the same suite.
         """
         begins_planned_suite = self._planned.pop(sweep.folder, None) is not None
-        display, monitor = self._show(sweep, [*then, *self._planned.values()])
+        display, monitor = self._begin_progress(sweep, [*then, *self._planned.values()])
         if begins_planned_suite:
             heading = Text.assemble((sweep.suite.name, "bold"), f": {sweep.suite.description}")
             self._console.print(heading)
         display.plan = plan
         if plan:
             plan.progress = display, monitor
-        told = [display, monitor, *observers]
+        observers = [display, monitor, *observers]
         needed = backends.backends_for(sweep.runs, self._address, monitor.telemetry, self._parallel)
-        for new, runs in needed:
+        for new_backend, runs in needed:
             # A cluster is shared and may change, so each sweep connects to it anew.
-            opened = new if self._is_on_cluster else self._backends.use(new, runs)
+            opened = new_backend if self._is_on_cluster else self._backends.use(new_backend, runs)
             with opened as backend:
                 run_all(
-                    sweep.suite, runs, backend=backend, results=results, observers=told, plan=plan
+                    sweep.suite,
+                    runs,
+                    backend=backend,
+                    results=results,
+                    observers=observers,
+                    plan=plan,
                 )
 
-    def _show(self, sweep: Sweep, later: Sequence[Sweep]) -> tuple[ProgressDisplay, ProgressWriter]:
-        """Return the progress, which continues with `sweep`. The first sweep starts it."""
+    def _begin_progress(
+        self, sweep: Sweep, later: Sequence[Sweep]
+    ) -> tuple[ProgressDisplay, ProgressWriter]:
+        """Start the progress bar and file with `sweep`, or continue them with it. Return both."""
         if self._progress is not None:
             for progress in self._progress:
                 progress.begin_sweep(sweep, later)
@@ -282,15 +290,16 @@ def _may_grow(sweep: Sweep) -> bool:
 def _resume_hint(
     suite: Suite, results: ResultsWriter, command: str, runs: Sequence[RunSpec] = ()
 ) -> str:
-    """Return how many runs are saved, given those that were missing, and how to resume."""
-    outcomes, resume = results.outcomes(), f"resume with: {command}"
+    """Return how many runs are saved, and how to resume. `runs` were missing at the start."""
+    outcomes = results.outcomes()
     if outcomes and not (results.folder / RUNS_FILE).is_file():  # Someone has removed them.
         return f"no run is saved; start again with: {command}"
-    if suite.precision or suite.peak:
-        return f"{sum(each == OK for each in outcomes.values())} runs are saved; {resume}"
-    count = suite.repeats * sum(1 for _ in suite.points())
-    saved = count - sum(outcomes.get(run.run_id) != OK for run in runs)
-    return f"{saved} of {count} runs are saved; {resume}"
+    if suite.precision or suite.peak:  # The total is not known in advance.
+        saved = sum(outcome == OK for outcome in outcomes.values())
+        return f"{saved} runs are saved; resume with: {command}"
+    total = suite.repeats * len(list(suite.points()))
+    missing = sum(outcomes.get(run.run_id) != OK for run in runs)
+    return f"{total - missing} of {total} runs are saved; resume with: {command}"
 
 
 def this_command() -> str:

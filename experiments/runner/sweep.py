@@ -57,7 +57,8 @@ def failure(error: Exception) -> RunResult:
 
 def carry_out(measure: Callable[[], RunResult]) -> RunResult:
     """Call `measure` and return its result, or the reason why there is none, with the time."""
-    started_at, started_s = datetime.now(UTC), time.monotonic()
+    started_at = datetime.now(UTC)
+    started_s = time.monotonic()
     try:
         measured = measure()
     except Exception as error:  # One broken run must not stop a sweep of many hours.
@@ -68,8 +69,12 @@ def carry_out(measure: Callable[[], RunResult]) -> RunResult:
 
 
 RunEvent = tuple[RunSpec, RunResult | str | float | None]
-"""A run, and its result. Before that: None when it starts, how many seconds it has simulated, or
-the reason why it will start again.
+"""A run, and what has happened to it:
+
+- None: it has started.
+- A float: it has simulated so many seconds.
+- A str: it will start again, for this reason.
+- A `RunResult`: it has ended.
 """
 
 
@@ -79,14 +84,15 @@ class Backend(AbstractContextManager["Backend"], Protocol):
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
         """Carry out the runs in any order and yield what happens to them.
 
-        Each is taken when it can start, since the choice may depend on earlier results.
+        A run is taken from `runs` only when it can start, since a plan may choose it by earlier
+        results.
 
         Raises ConnectionFailed if no further run is possible.
         """
 
 
 def is_finished(row: Row | None) -> bool:
-    """Return whether a run with this row succeeded: for programs of 0.1.0."""
+    """Return whether a run with this row succeeded. Only programs for 0.1.0 call this."""
     return row is not None and row["outcome"] == OK
 
 
@@ -126,25 +132,27 @@ def plan_of(
 
 
 def stored_ids(runs: Sequence[RunSpec], results: ResultsWriter) -> dict[str, str]:
-    """Return the id that each run has in the results, by its run_id; empty if it is not there.
+    """Return the id under which each run is stored, by its run_id; "" if it is not stored.
 
-    Older results do not know the contents of a user's files, and have regions as they were typed.
+    The two differ for results of older versions. Their ids did not cover the contents of a user's
+    files, and covered regions as they were typed.
     """
-    known = {run_id: run_id for run_id in results.outcomes()}
-    if any(run.config.regions and run.run_id not in known for run in runs):
+    stored_id_of = {run_id: run_id for run_id in results.outcomes()}
+    if any(run.config.regions and run.run_id not in stored_id_of for run in runs):
         rows = results.rows().items()
-        known = {run_id_of(row): run_id for run_id, row in rows if row["regions"]} | known
-    return {
-        run.run_id: next(
-            (known[each] for each in (run.run_id, *run.earlier_ids) if each in known), ""
-        )
-        for run in runs
-    }
+        with_regions = {run_id_of(row): stored_id for stored_id, row in rows if row["regions"]}
+        stored_id_of = with_regions | stored_id_of
+    ids = {}
+    for run in runs:
+        known = [run_id for run_id in (run.run_id, *run.earlier_ids) if run_id in stored_id_of]
+        ids[run.run_id] = stored_id_of[known[0]] if known else ""
+    return ids
 
 
 def rows_of(runs: Sequence[RunSpec], results: ResultsWriter) -> dict[str, Row]:
     """Return the row of each run that has one, by the run_id of `runs`."""
-    rows, ids = results.rows(), stored_ids(runs, results)
+    rows = results.rows()
+    ids = stored_ids(runs, results)
     return {run_id: rows[stored] for run_id, stored in ids.items() if stored}
 
 
@@ -163,11 +171,14 @@ def run_all(
     written, and ConnectionFailed if the backend is lost.
     """
     provenance = environment.describe()
-    parts, observers = (plan.parts(runs), [plan, *observers]) if plan else ([runs], observers)
+    parts: Iterable[Iterable[RunSpec]] = [runs]
+    if plan:
+        parts = plan.parts(runs)
+        observers = [plan, *observers]
     for run, event in chain.from_iterable(map(backend.run_all, parts)):
         if isinstance(event, RunResult):
             with signals_deferred():  # The run may have taken minutes.
-                row = _store(suite, run, _of_one_version(run, event), provenance, results)
+                row = _store(suite, run, _fail_if_files_changed(run, event), provenance, results)
         for observer in observers:
             match event:
                 case None:
@@ -180,9 +191,9 @@ def run_all(
                     observer.finished(run, row)
 
 
-def _of_one_version(run: RunSpec, measured: RunResult) -> RunResult:
-    """Return the result of a run, or a failure if the user's files have changed since its id."""
-    with suppress(OSError):  # One was removed.
+def _fail_if_files_changed(run: RunSpec, measured: RunResult) -> RunResult:
+    """Return the result of a run, or a failure if the user's files no longer match its id."""
+    with suppress(OSError):  # A file was removed, which is a change, too.
         if digest_own_files(run.config) == run.config.own_files:
             return measured
     reason = "your protocol, service or trace has changed since the sweep began; run it again"
@@ -221,9 +232,8 @@ def row_of(suite: Suite, run: RunSpec, measured: RunResult, provenance: Row) -> 
         **provenance,
     }
     facts |= _limit_columns(run.config, measured, facts)
-    return {
-        key: facts[key] for key in dict.fromkeys([*FIRST_COLUMNS, *CONFIGURATION_COLUMNS, *facts])
-    }
+    column_order = dict.fromkeys([*FIRST_COLUMNS, *CONFIGURATION_COLUMNS, *facts])
+    return {key: facts[key] for key in column_order}
 
 
 def limit_of(config: RunConfig, measured: RunResult) -> Row:
@@ -233,11 +243,13 @@ def limit_of(config: RunConfig, measured: RunResult) -> Row:
 
 
 def _measured_columns(config: RunConfig, measured: RunResult) -> Row:
-    timed, outage = measured.measured_config(config), ""
+    timed = measured.measured_config(config)
     numbers = statistics.run_metrics(timed, measured.tables)
+    outage = ""
     if measured.outcome == OK:
         outage = health.outage(timed, measured.tables, measured.frequent_error)
-    if outage and not config.faults and measured.safety == OK:  # After a fault, it is a result.
+    # An outage after a fault is a result. Without a fault, it means that the run has failed.
+    if outage and not config.faults and measured.safety == OK:
         measured = measured._replace(outcome=outage, safety="")
     if measured.outcome != OK:
         numbers = dict.fromkeys(numbers, math.nan)

@@ -27,11 +27,11 @@ RAY_START_S = 7.0
 START_S = 1.5
 """Assumed time until the first simulated run begins."""
 
-AFTER_FIRST_TRIAL, AFTER_LATER_TRIAL = 0.5, 3.0
-"""The work that a search still needs after a trial, in multiples of that trial.
+AFTER_FIRST_TRIAL = 0.5
+"""How many trials are expected after the first of a search. Most first guesses reach the peak."""
 
-Most first guesses reach the peak. Other searches go on with more load until they gain nothing.
-"""
+AFTER_LATER_TRIAL = 3.0
+"""How many trials are expected after a later one. Such a search goes on until it gains nothing."""
 
 
 class Sweep(NamedTuple):
@@ -43,7 +43,10 @@ class Sweep(NamedTuple):
 
 
 class Kind(NamedTuple):
-    """Runs for which the first guess errs alike."""
+    """A class of runs whose times differ from their first guess by about the same factor.
+
+    With only `is_simulated` given, it stands for all runs of that backend.
+    """
 
     is_simulated: bool
     protocol: str = ""
@@ -60,9 +63,10 @@ class Corrections:
 
     def add(self, kind: Kind, guessed_s: float, taken_s: float) -> None:
         """Take into account a run, or a part of one."""
-        for each in (kind, Kind(kind.is_simulated)):
-            self._guessed_s[each] += guessed_s
-            self._taken_s[each] += taken_s
+        whole_backend = Kind(kind.is_simulated)
+        for key in (kind, whole_backend):
+            self._guessed_s[key] += guessed_s
+            self._taken_s[key] += taken_s
 
     def factor(self, kind: Kind) -> float:
         """Return the factor of a kind; that of its backend if none of this kind has begun."""
@@ -73,21 +77,23 @@ class Corrections:
 def expected_s(
     runs: Sequence[RunSpec], at_once: int | None = None, suite: Suite | None = None
 ) -> float:
-    """Return the time in seconds that `runs` take in all; with their `suite`, also after trials.
+    """Return the time in seconds that `runs` take in all.
 
-    At most `at_once` simulated runs run at the same time, by default one on each core.
+    Given their `suite`, that includes the runs that follow the trials of peak searches. At most
+    `at_once` simulated runs run at the same time, by default one on each core.
     """
     return SweepProgress(runs, lambda: 0.0, at_once or available_cores(), suite=suite).remaining_s()
 
 
 @dataclass
-class _Left:
+class _PendingRun:
     """A run that has not ended."""
 
     kind: Kind
     guessed_s: float
-    runs: float = 1.0
-    """How many runs like it it stands for: further ones follow a trial."""
+    """The first guess of its time."""
+    weight: float = 1.0
+    """The work that it stands for, in runs like it. A trial also stands for what follows it."""
     runs_after: int = 0
     """How many runs follow a trial if it is the last of its search."""
     done_share: float = 0.0
@@ -97,28 +103,42 @@ class _Left:
     reported_at_s: float | None = None
 
     @classmethod
-    def of(cls, run: RunSpec, suite: Suite | None = None, further_trials: float = 0.0) -> "_Left":
+    def of(
+        cls, run: RunSpec, suite: Suite | None = None, further_trials: float = 0.0
+    ) -> "_PendingRun":
         """Return the first guess for a run. With its `suite`, a trial includes what follows it."""
         config = run.config
         kind = Kind(config.backend == "simulation", config.protocol, config.case, config.groups)
-        left = cls(kind, run_s(config) + (0.0 if kind.is_simulated else OVERHEAD_S))
+        overhead_s = 0.0 if kind.is_simulated else OVERHEAD_S
+        pending = cls(kind, run_s(config) + overhead_s)
         if suite is not None and config.peak_role == "trial":
-            left.runs_after = suite.repeats * (1 + suite.loads_below_peak)
+            pending.runs_after = suite.repeats * (1 + suite.loads_below_peak)
             if kind.is_simulated:
-                left.runs_after -= 1  # The trial serves as the first repeat at the peak.
-            left.runs += further_trials + left.runs_after
-        return left
+                pending.runs_after -= 1  # The trial serves as the first repeat at the peak.
+            pending.weight += further_trials + pending.runs_after
+        return pending
 
     @property
     def left_s(self) -> float:
-        return (self.runs - self.done_share) * self.guessed_s
+        """The first guess of the time that its work still takes."""
+        return (self.weight - self.done_share) * self.guessed_s
+
+
+@dataclass
+class _BackendState:
+    """What is known about the simulator, or about Ray."""
+
+    start_s: float
+    """The assumed time until its processes are up."""
+    has_started: bool = False
+    pending_runs: int = 0
 
 
 class SweepProgress(SweepObserver):
     """Tracks the runs of a sweep, and estimates the time that is left, better with each report.
 
-    With their `suite`, counts and time include what follows on the trials of searches for peaks.
-    After `begin_sweep`, they are those of a whole command.
+    Given their `suite`, the counts and the time include the runs that follow the trials of peak
+    searches. After `begin_sweep`, they cover a whole command.
     """
 
     def __init__(
@@ -136,14 +156,13 @@ class SweepProgress(SweepObserver):
         self.under_way: dict[str, RunSpec] = {}  # By run_id, in the order in which they started.
         self._clock_s = clock_s
         self._at_once = at_once
-        self._trials_of = suite
+        self._peak_suite = suite
         self._corrections = corrections or Corrections()
-        self._left: dict[str, _Left] = {}
+        self._pending: dict[str, _PendingRun] = {}
         self._left_s: defaultdict[Kind, float] = defaultdict(float)
-        """The first guesses of all that is left."""
-        self._counts = {True: 0, False: 0}
-        self._has_started = {True: False, False: False}
-        """Each by `is_simulated`: the runs that are left, and whether their processes are up."""
+        """The sum of the first guesses of all work that is left, by kind."""
+        self._simulator = _BackendState(START_S)
+        self._ray = _BackendState(RAY_START_S)
         for run in runs:
             self._add(run, AFTER_FIRST_TRIAL)
         self._update_estimate()
@@ -154,36 +173,44 @@ class SweepProgress(SweepObserver):
         The runs that have ended still count, and so does what they have shown about the pace.
         """
         self.runs = self.ended
-        self._trials_of = sweep.suite
-        self._left.clear()
+        self._peak_suite = sweep.suite
+        self._pending.clear()
         self._left_s.clear()
-        self._counts = {True: 0, False: 0}
+        self._simulator.pending_runs = 0
+        self._ray.pending_runs = 0
         for run in sweep.runs:
             self._add(run, AFTER_FIRST_TRIAL)
         for later_sweep in later:
             for run in later_sweep.runs:
-                self._count(_Left.of(run, later_sweep.suite, AFTER_FIRST_TRIAL), 1)
+                self._count(_PendingRun.of(run, later_sweep.suite, AFTER_FIRST_TRIAL), 1)
         self._update_estimate()
 
     def started(self, run: RunSpec) -> None:
         """Take into account that `run` has started, perhaps again and with more dilation."""
-        left, now_s = self._left[run.run_id], self._clock_s()
-        left.started_at_s = now_s if left.started_at_s is None else left.started_at_s
-        left.wasted_s = now_s - left.started_at_s
+        pending = self._pending[run.run_id]
+        now_s = self._clock_s()
+        if pending.started_at_s is None:
+            pending.started_at_s = now_s
+        pending.wasted_s = now_s - pending.started_at_s
         self.under_way[run.run_id] = run
         self._at_once = max(self._at_once, len(self.under_way))
         self._update_estimate()
 
     def advanced(self, run: RunSpec, simulated_s: float) -> None:
         """Learn the pace of `run` from the time since its last report."""
-        left, now_s = self._left[run.run_id], self._clock_s()
+        pending = self._pending[run.run_id]
+        now_s = self._clock_s()
         # A run may need longer than expected to become steady, or to answer its last requests.
         share = simulated_s / max(simulation_cost.virtual_s(run.config), 1.1 * simulated_s)
-        guessed_s = (share - left.done_share) * left.guessed_s
-        if left.reported_at_s is not None:  # Before the first, its process may have been starting.
-            self._corrections.add(left.kind, guessed_s, now_s - left.reported_at_s)
-        self._left_s[left.kind] -= guessed_s
-        left.done_share, left.reported_at_s, self._has_started[True] = share, now_s, True
+        guessed_s = (share - pending.done_share) * pending.guessed_s
+        if (
+            pending.reported_at_s is not None
+        ):  # The first report may include the start of a process.
+            self._corrections.add(pending.kind, guessed_s, now_s - pending.reported_at_s)
+        self._left_s[pending.kind] -= guessed_s
+        pending.done_share = share
+        pending.reported_at_s = now_s
+        self._simulator.has_started = True
         self._update_estimate()
 
     def expect(self, more: Iterable[RunSpec], instead_of: Iterable[RunSpec]) -> None:
@@ -191,56 +218,63 @@ class SweepProgress(SweepObserver):
         for run in more:
             self._add(run, AFTER_LATER_TRIAL)
         for run in instead_of:
-            self._count(self._left.pop(run.run_id), -1)
+            self._count(self._pending.pop(run.run_id), -1)
         self._update_estimate()
 
     def expect_later(self, runs: Iterable[RunSpec]) -> None:
         """Expect runs that a later sweep will carry out."""
         for run in runs:
-            self._count(_Left.of(run), 1)
+            self._count(_PendingRun.of(run), 1)
         self._update_estimate()
 
     def finished(self, run: RunSpec, row: dict[str, Any]) -> None:
         """Take into account that `run` has ended, with this row of the results."""
         del self.under_way[run.run_id]
-        self._count(left := self._left.pop(run.run_id), -1)
+        pending = self._pending.pop(run.run_id)
+        self._count(pending, -1)
         self.ended += 1
         self.runs += 1  # It is no longer expected, but still counts.
-        if left.kind.is_simulated or self._has_started[False]:  # The first on Ray starts actors.
-            self._corrections.add(left.kind, left.guessed_s, left.wasted_s + row["wall_s"])
-        self._has_started[left.kind.is_simulated] = True
+        if (
+            pending.kind.is_simulated or self._ray.has_started
+        ):  # The first run on Ray starts actors.
+            self._corrections.add(pending.kind, pending.guessed_s, pending.wasted_s + row["wall_s"])
+        self._backend_of(pending.kind).has_started = True
         self._update_estimate()
 
     def remaining_s(self) -> float:
         """Return the time from now to the expected end, in seconds; never below 0."""
         return max(0.0, self._ends_at_s - self._clock_s())
 
-    def _add(self, run: RunSpec, further_trials: float) -> None:
-        left = self._left[run.run_id] = _Left.of(run, self._trials_of, further_trials)
-        self._count(left, 1)
+    def _backend_of(self, kind: Kind) -> _BackendState:
+        return self._simulator if kind.is_simulated else self._ray
 
-    def _count(self, left: _Left, sign: int) -> None:
-        """Add a run to the totals of what is left, or subtract it."""
-        self.runs += sign * (1 + left.runs_after)
-        self._counts[left.kind.is_simulated] += sign
-        self._left_s[left.kind] += sign * left.left_s
+    def _add(self, run: RunSpec, further_trials: float) -> None:
+        pending = _PendingRun.of(run, self._peak_suite, further_trials)
+        self._pending[run.run_id] = pending
+        self._count(pending, 1)
+
+    def _count(self, pending: _PendingRun, sign: int) -> None:
+        """Add a run to the totals of what is left (sign 1), or subtract it (sign -1)."""
+        self.runs += sign * (1 + pending.runs_after)
+        self._backend_of(pending.kind).pending_runs += sign
+        self._left_s[pending.kind] += sign * pending.left_s
 
     def _update_estimate(self) -> None:
-        self._ends_at_s = self._clock_s() + sum(map(self._backend_s, (True, False)))
+        left_s = self._backend_s(self._simulator) + self._backend_s(self._ray)
+        self._ends_at_s = self._clock_s() + left_s
 
-    def _backend_s(self, is_simulated: bool) -> float:
-        """Return the time of the simulated runs, or of those on Ray."""
-        if not (count := self._counts[is_simulated]):
+    def _backend_s(self, backend: _BackendState) -> float:
+        """Return the time that the pending runs of a backend still take."""
+        if not backend.pending_runs:
             return 0.0
         factor = self._corrections.factor
-        kinds = [each for each in self._left_s if each.is_simulated == is_simulated]
-        work_s = sum(factor(each) * self._left_s[each] for each in kinds)
-        if is_simulated:  # Even in parallel, a run takes its own time.
-            running = [self._left[each] for each in self.under_way]
-            longest_s = max((factor(each.kind) * each.left_s for each in running), default=0.0)
-            work_s = max(work_s / min(self._at_once, count), longest_s)
-        start_s = START_S if is_simulated else RAY_START_S
-        return work_s + (0.0 if self._has_started[is_simulated] else start_s)
+        kinds = [kind for kind in self._left_s if self._backend_of(kind) is backend]
+        work_s = sum(factor(kind) * self._left_s[kind] for kind in kinds)
+        if backend is self._simulator:  # Runs share the cores, but each one takes its own time.
+            running = [self._pending[run_id] for run_id in self.under_way]
+            longest_s = max((factor(run.kind) * run.left_s for run in running), default=0.0)
+            work_s = max(work_s / min(self._at_once, backend.pending_runs), longest_s)
+        return work_s if backend.has_started else work_s + backend.start_s
 
 
 def run_s(config: RunConfig) -> float:

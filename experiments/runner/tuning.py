@@ -6,9 +6,9 @@ any suite. So finished runs are never repeated, and an interrupted search resume
 
 import math
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from itertools import filterfalse, product
+from itertools import product
 from pathlib import Path
 from typing import NamedTuple
 
@@ -27,7 +27,7 @@ from experiments.runner.backends import backends_for
 from experiments.runner.peak_search import with_points
 from experiments.runner.signals import with_hint
 from experiments.runner.suite_run import this_command
-from experiments.runner.sweep import pending_runs, plan_of, rows_of, run_all
+from experiments.runner.sweep import Backend, pending_runs, plan_of, rows_of, run_all
 from experiments.suite import Suite, repeats
 from experiments.suite.run_config import KINDS, Value
 
@@ -63,8 +63,10 @@ class Search(NamedTuple):
     @property
     def best(self) -> Trial | None:
         """The trial with the highest throughput among those within the latency limit."""
-        fast = [each for each in self.trials if each.is_within(self.suite.p99_ms_max)]
-        return max(fast, key=lambda each: (each.throughput_rps, -each.latency_ms_p99), default=None)
+        allowed = [trial for trial in self.trials if trial.is_within(self.suite.p99_ms_max)]
+        return max(
+            allowed, key=lambda trial: (trial.throughput_rps, -trial.latency_ms_p99), default=None
+        )
 
 
 def tune(
@@ -83,7 +85,7 @@ def tune(
     suite = replace(suite, p99_ms_max=p99_ms, peak=False)
     if "backend" in suite.axes:
         raise InputError(f"{suite.name}: backend: must be one value, not a list")
-    searches = [Search(part, []) for part in _parts(suite)]
+    searches = [Search(part, []) for part in _suites_to_search(suite)]
     if not all(search.suite.axes for search in searches):
         example = "--set 'window=[1, 10, 50]'"
         raise InputError(f"{suite.name}: has no settings to choose from; add some: {example}")
@@ -98,13 +100,14 @@ def tune(
     return searches
 
 
-def _parts(suite: Suite) -> Iterator[Suite]:
+def _suites_to_search(suite: Suite) -> Iterator[Suite]:
     """Yield a suite for each case and protocol, with the axes to choose from."""
     for case, settings in (suite.cases or {"": {}}).items():
-        axes = {key: each for key, each in suite.axes.items() if key not in ("protocol", *settings)}
+        cases = {case: settings} if suite.cases else {}
+        fixed = {"protocol", *settings}
+        axes = {key: values for key, values in suite.axes.items() if key not in fixed}
         for protocol in suite.axes.get("protocol", [""]):
-            base = suite.base | ({"protocol": protocol} if protocol else {})
-            cases = {case: settings} if suite.cases else {}
+            base = suite.base | {"protocol": protocol} if protocol else suite.base
             yield _with_own_batches(replace(suite, base=base, axes=axes, cases=cases))
 
 
@@ -116,35 +119,51 @@ def _with_own_batches(suite: Suite) -> Suite:
     """
     if not find_protocol(next(suite.points()).protocol).orders_ids:
         return suite
-    free = KINDS.keys() - suite.axes.keys()
-    axes = {
-        own if (own := f"dissemination_{key}") in free else key: values
-        for key, values in suite.axes.items()
-    }
+    axes = {}
+    for key, values in suite.axes.items():
+        counterpart = f"dissemination_{key}"
+        if counterpart in KINDS and counterpart not in suite.axes:
+            axes[counterpart] = values
+        else:
+            axes[key] = values
     return replace(suite, axes=axes)
 
 
 def _search(
     suite: Suite, results: ResultsWriter, trials: int, address: str | None
 ) -> Iterator[Trial]:
-    """Try different points of a suite, each as the suite of that point would run."""
-    plan, point = TuningPlan(suite), next(suite.points())
-    ((backend, _),) = backends_for(repeats(suite, point), address)
-    cores = available_cores() if point.backend == "simulation" else 1
-    trials = min(trials, math.prod(map(len, suite.axes.values())))
-    at_once = max(1, min(cores, trials // ROUNDS_MIN))  # Guesses cost more than idle cores.
+    """Yield up to `trials` trials of a suite, in rounds that each learn from the earlier ones."""
+    plan = TuningPlan(suite)
+    any_point = next(suite.points())
+    backend, _ = backends_for(repeats(suite, any_point), address)[0]  # All points use the same.
+    cores = available_cores() if any_point.backend == "simulation" else 1
+    combinations = math.prod(len(values) for values in suite.axes.values())
+    trials = min(trials, combinations)
+    # Trials of one round cannot learn from each other, which costs more than idle cores.
+    round_size = max(1, min(cores, trials // ROUNDS_MIN))
     with backend:
-        for first in range(0, trials, at_once):
-            choices = [plan.choose() for _ in range(min(at_once, trials - first))]
-            points = [next(replace(suite, base=suite.base | e, axes={}).points()) for e in choices]
-            chosen = with_points(suite, points)
-            runs = pending_runs(chosen, results)
-            repeating = plan_of(chosen, results, runs) if suite.precision else None
-            run_all(chosen, runs, backend=backend, results=results, plan=repeating)
-            rows = (rows_of(repeats(suite, each), results).values() for each in points)
-            medians = summarise([[*filter(is_valid, each)] for each in rows])
-            for settings, found in zip(choices, medians, strict=True):
-                yield plan.learn(Trial(settings, found[THROUGHPUT], found[_LATENCY], found))
+        for done in range(0, trials, round_size):
+            choices = [plan.choose() for _ in range(min(round_size, trials - done))]
+            for trial in _measure(suite, choices, backend, results):
+                plan.learn(trial)
+                yield trial
+
+
+def _measure(
+    suite: Suite, choices: Sequence[dict[str, Value]], backend: Backend, results: ResultsWriter
+) -> Iterator[Trial]:
+    """Run the point of each choice of settings, with the repeats or the precision of the suite."""
+    points = [
+        next(replace(suite, base=suite.base | settings, axes={}).points()) for settings in choices
+    ]
+    chosen = with_points(suite, points)
+    runs = pending_runs(chosen, results)
+    precision_plan = plan_of(chosen, results, runs) if suite.precision else None
+    run_all(chosen, runs, backend=backend, results=results, plan=precision_plan)
+    rows_by_point = [rows_of(repeats(suite, point), results).values() for point in points]
+    medians = summarise([list(filter(is_valid, rows)) for rows in rows_by_point])
+    for settings, found in zip(choices, medians, strict=True):
+        yield Trial(settings, found[THROUGHPUT], found[_LATENCY], found)
 
 
 class TuningPlan:
@@ -156,37 +175,42 @@ class TuningPlan:
         self._study = optuna.create_study(direction="maximize", sampler=sampler)
         self._suite = suite
         self._tried: set[tuple[int, ...]] = set()
+        """Each choice so far, as the index of its value on each axis."""
         self._under_way: deque[optuna.Trial] = deque()
 
     def choose(self) -> dict[str, Value]:
         """Return settings that were not tried yet: the sampler's choice, or the nearest to it."""
         axes = self._suite.axes
-        trial, places = self._ask()
-        if places in self._tried:
+        trial, indexes = self._ask()
+        if indexes in self._tried:
             self._study.tell(trial, state=optuna.trial.TrialState.FAIL)
-            every = product(*(range(len(values)) for values in axes.values()))
-            nearest = min(
-                filterfalse(self._tried.__contains__, every), key=partial(math.dist, places)
-            )
+            nearest = self._nearest_untried(indexes)
             self._study.enqueue_trial(dict(zip(axes, nearest, strict=True)))
-            trial, places = self._ask()
-        self._tried.add(places)
+            trial, indexes = self._ask()
+        self._tried.add(indexes)
         self._under_way.append(trial)
-        return {key: axes[key][at] for key, at in zip(axes, places, strict=True)}
+        return {key: axes[key][index] for key, index in zip(axes, indexes, strict=True)}
 
     def _ask(self) -> tuple[optuna.Trial, tuple[int, ...]]:
-        trial, axes = self._study.ask(), self._suite.axes.items()
+        """Return a new trial of the sampler, and the index that it chooses on each axis."""
+        trial = self._study.ask()
+        axes = self._suite.axes.items()
         return trial, tuple(trial.suggest_int(key, 0, len(values) - 1) for key, values in axes)
 
-    def learn(self, measured: Trial) -> Trial:
-        """Take the result of the earliest choice that has none into account, and return it."""
-        trial, bound_ms = self._under_way.popleft(), self._suite.p99_ms_max
+    def _nearest_untried(self, indexes: tuple[int, ...]) -> tuple[int, ...]:
+        grid = product(*(range(len(values)) for values in self._suite.axes.values()))
+        untried = (choice for choice in grid if choice not in self._tried)
+        return min(untried, key=partial(math.dist, indexes))
+
+    def learn(self, measured: Trial) -> None:
+        """Tell the sampler the result of the oldest choice that has no result yet."""
+        trial = self._under_way.popleft()
         if math.isnan(measured.throughput_rps):
             self._study.tell(trial, state=optuna.trial.TrialState.FAIL)
-            return measured
+            return
+        bound_ms = self._suite.p99_ms_max
         excess_ms = measured.latency_ms_p99 - bound_ms
-        if not (measured.is_within(bound_ms) or excess_ms > 0):  # Its latency is not known.
-            excess_ms = bound_ms
-        trial.set_constraint("p99_ms", excess_ms)
+        is_known = measured.is_within(bound_ms) or excess_ms > 0
+        # A latency that is not known counts as twice the bound.
+        trial.set_constraint("p99_ms", excess_ms if is_known else bound_ms)
         self._study.tell(trial, measured.throughput_rps)
-        return measured

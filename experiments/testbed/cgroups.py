@@ -6,7 +6,7 @@ from contextlib import suppress
 from pathlib import Path
 
 V1 = Path("/sys/fs/cgroup/cpu")
-"""The CPU controller of version 1. Nothing else sets quotas there."""
+"""The CPU controller of version 1. Where it exists, version 2 cannot set quotas."""
 
 V2 = Path("/sys/fs/cgroup")
 """The root of version 2."""
@@ -29,15 +29,25 @@ def cgroup_root() -> Path | None:
     if (V1 / "cpu.cfs_quota_us").is_file():
         return V1
     with suppress(OSError):  # Most containers mount it read-only.
-        # Only the machine's root has no type. A container's accepts `+cpu` despite its processes,
-        # but then becomes "domain threaded", and no process can enter its children.
-        kind, processes = V2 / "cgroup.type", V2 / "cgroup.procs"
-        if kind.exists() and (kind.read_text().strip() != "domain" or processes.read_text()):
+        if _is_busy_container_root():
             return None
         if "cpu" in (V2 / "cgroup.controllers").read_text().split():
             (V2 / "cgroup.subtree_control").write_text("+cpu")
             return V2
     return None
+
+
+def _is_busy_container_root() -> bool:
+    """Return whether the root of version 2 is that of a container, and cannot have child groups.
+
+    Such a root accepts `+cpu` although it has processes. But it then becomes "domain threaded", and
+    no process can enter its children.
+    """
+    type_file = V2 / "cgroup.type"
+    if not type_file.exists():  # Only the root of the whole machine has no type.
+        return False
+    is_threaded = type_file.read_text().strip() != "domain"
+    return is_threaded or bool((V2 / "cgroup.procs").read_text())
 
 
 def remove_cgroup(group: Path, timeout_s: float = 10.0) -> None:

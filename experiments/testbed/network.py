@@ -33,8 +33,11 @@ RATE_MBIT_S_MIN = 0.1
 RATE_MBIT_S_MAX = 100_000
 
 SINGLE_PACKETS_MBIT_S_MAX = 100
-"""Faster links keep segmentation offload: without it, a core moves only about 700 Mbit/s. With it,
-a veth counts one header for many segments, so a saturated link reads 96%."""
+"""Links up to this rate send single packets, so that the header of each one is counted.
+
+Faster links keep segmentation offload, because a core moves only about 700 Mbit/s without it. Linux
+then counts one header for many segments, so a saturated link appears to be 96% used.
+"""
 
 QUEUE_MS = 50
 """How long data may wait for an interface before more of it is dropped."""
@@ -103,7 +106,8 @@ class Network:
 
     def add_host(self, host: str, address: str, limits: Limits) -> None:
         """Create a host with an address such as 198.18.0.1/24."""
-        namespace, switch = self._namespace(host), self._namespace(_SWITCH)
+        namespace = self._namespace(host)
+        switch = self._namespace(_SWITCH)
         _call(f"ip netns add {namespace}")
         _call(f"ip -netns {namespace} link set dev lo up")
         port = f"name {host} netns {switch}"
@@ -129,7 +133,7 @@ class Network:
 
     def hosts(self) -> list[str]:
         """Return the names of all hosts."""
-        return sorted({*self._hosts_and_switch()} - {_SWITCH})
+        return sorted(set(self._hosts_and_switch()) - {_SWITCH})
 
     def command(self, host: str, arguments: Sequence[str]) -> list[str]:
         """Return the command that runs a command on a host."""
@@ -167,8 +171,10 @@ class Network:
 
     def remove(self) -> None:
         """Kill all processes and remove everything that exists of this network."""
-        groups = [*self._group.glob("*/")] if self._group else []
-        self.kill(*{*self._hosts_and_switch(), *(group.name for group in groups)})
+        groups = list(self._group.glob("*/")) if self._group else []
+        # An incomplete host may have only a namespace, or only a control group.
+        hosts = set(self._hosts_and_switch()) | {group.name for group in groups}
+        self.kill(*hosts)
         for host in self._hosts_and_switch():
             _call(f"ip netns delete {self._namespace(host)}")
         for group in groups:
@@ -186,7 +192,7 @@ class Network:
         return f"{self.name}.{host}"
 
     def _hosts_and_switch(self) -> list[str]:
-        return [path.suffix[1:] for path in _NAMESPACES.glob(self._namespace("*"))]
+        return [path.suffix.removeprefix(".") for path in _NAMESPACES.glob(self._namespace("*"))]
 
 
 def _wait_for_end(processes: Iterable[int]) -> None:

@@ -60,7 +60,8 @@ class SshHosts:
 
     def address(self, host: str) -> str:
         """Return the IP address of a host, or of `LAPTOP`."""
-        return f"198.18.{self.bed.number}.{1 + [LAPTOP, *self.names].index(host)}"
+        last_byte = 1 + [LAPTOP, *self.names].index(host)
+        return f"198.18.{self.bed.number}.{last_byte}"
 
     def home(self, host: str) -> Path:
         """Return the home folder of `USER` on a host, or on `LAPTOP`."""

@@ -32,7 +32,8 @@ NAME = "paxoscope-"
 NUMBER_MAX = 255
 
 HEAD = "head"
-RAY_PORT, JOBS_PORT = 6379, 8265
+RAY_PORT = 6379
+JOBS_PORT = 8265
 
 START_TIMEOUT_S = 120.0
 """Ray starts on a host within seconds, but the machine may be busy."""
@@ -75,7 +76,7 @@ class Testbed:
     @property
     def hosts(self) -> list[str]:
         """The hosts with limits, in order."""
-        return sorted({*self.network.hosts()} - {HEAD}, key=_index)
+        return sorted(set(self.network.hosts()) - {HEAD}, key=_index)
 
     def start(self, count: int, limits: Limits) -> None:
         """Create so many hosts and start Ray on them. If it raises RunFailed, parts may exist."""
@@ -96,11 +97,12 @@ class Testbed:
         If it fails on a host, try again up to `restarts` times, one host after the other.
         """
         starts = {host: self._begin_start(host) for host in hosts}
-        for host in [host for host, start in starts.items() if not _is_successful(host, start)]:
+        failed = [host for host, start in starts.items() if not _is_successful(host, start)]
+        for host in failed:
             if not restarts:
-                output = self._log(host).read_text(errors="replace").strip()
-                *_, reason = ["it printed no reason", *output.splitlines()]
-                raise RunFailed(f"{host}: Ray does not start: {reason.strip()}")
+                lines = self._log(host).read_text(errors="replace").strip().splitlines()
+                reason = lines[-1].strip() if lines else "it printed no reason"
+                raise RunFailed(f"{host}: Ray does not start: {reason}")
             self.network.kill(host)
             self.start_ray([host], restarts - 1)
 
@@ -115,7 +117,7 @@ class Testbed:
         return self.network.command(HEAD, arguments)
 
     def environment(self) -> Mapping[str, str]:
-        """Return the environment for that command. It contains Ray's addresses."""
+        """Return the environment for a command on the head. It contains Ray's addresses."""
         jobs_address = f"http://{self._ip(HEAD)}:{JOBS_PORT}"
         addresses = {"RAY_ADDRESS": self.address, "RAY_API_SERVER_ADDRESS": jobs_address}
         return {**os.environ, **_ENVIRONMENT, **addresses}
@@ -135,44 +137,58 @@ class Testbed:
                 continue  # The terminal has sent it the same signal.
 
     def _begin_start(self, host: str) -> subprocess.Popen[bytes]:
-        folder = self.folder / host
-        folder.mkdir(exist_ok=True)
+        """Run `ray start` on a host, without waiting for it."""
+        (self.folder / host).mkdir(exist_ok=True)
+        with self._log(host).open("wb") as log:
+            return subprocess.Popen(  # noqa: S603 # No shell, and our own arguments.
+                self.network.command(host, self._start_command(host)),
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=subprocess.STDOUT,
+                env=self._node_environment(host),
+                start_new_session=True,  # Ctrl-C must not reach it.
+            )
+
+    def _start_command(self, host: str) -> list[str]:
+        role = "client_actor" if host == HEAD else "host"
+        command = list(ray_start.COMMAND)
         options = {
             "node-ip-address": self._ip(host),
-            "temp-dir": folder,
-            "labels": f"paxoscope={'client_actor' if host == HEAD else 'host'},node={host}",
+            "temp-dir": self.folder / host,
+            "labels": f"paxoscope={role},node={host}",
             "num-cpus": NODE_CPUS,
             "object-store-memory": OBJECT_STORE_BYTES,
             "include-log-monitor": False,
         }
         if host == HEAD:
+            command.append("--head")
             options |= {"port": RAY_PORT, "dashboard-port": JOBS_PORT}
             options |= {"include-dashboard": True, "dashboard-host": self._ip(HEAD)}
         else:
             options |= {"address": self.address}
-        start = [*ray_start.COMMAND, *(["--head"] if host == HEAD else [])]
-        start += [f"--{option}={value}" for option, value in options.items()]
-        # Jobs run `python3`, which must be the one that has Ray.
-        path = os.pathsep.join([str(Path(sys.executable).parent), os.environ.get("PATH", "")])
+        return command + [f"--{option}={value}" for option, value in options.items()]
+
+    def _node_environment(self, host: str) -> dict[str, str]:
+        """Return the environment of Ray on a host, which tells actors the limits of the host."""
         limits = network.UNLIMITED if host == HEAD else self._limits
-        own = {"PATH": path, "TMPDIR": str(folder), LINK_VARIABLE: f"{limits.rate_mbit_s:g}"}
-        own[CORES_VARIABLE] = f"{limits.cores if cgroups.cgroup_root() else 0:g}"
-        with self._log(host).open("wb") as log:
-            return subprocess.Popen(  # noqa: S603 # No shell, and our own arguments.
-                self.network.command(host, start),
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=subprocess.STDOUT,
-                env={**os.environ, **_ENVIRONMENT, **own},
-                start_new_session=True,  # Ctrl-C must not reach it.
-            )
+        cores = limits.cores if cgroups.cgroup_root() else 0
+        return {
+            **os.environ,
+            **_ENVIRONMENT,
+            # Jobs run `python3`, which must be the one that has Ray.
+            "PATH": os.pathsep.join([str(Path(sys.executable).parent), os.environ.get("PATH", "")]),
+            "TMPDIR": str(self.folder / host),
+            LINK_VARIABLE: f"{limits.rate_mbit_s:g}",
+            CORES_VARIABLE: f"{cores:g}",
+        }
 
     def _log(self, host: str) -> Path:
         """Return the file with the output of the last start of Ray on a host."""
         return self.folder / f"{host}.log"
 
     def _ip(self, host: str) -> str:
-        return f"198.18.{self.number}.{1 if host == HEAD else 2 + _index(host)}"
+        last_byte = 1 if host == HEAD else 2 + _index(host)
+        return f"198.18.{self.number}.{last_byte}"
 
 
 def create(hosts: int, limits: Limits) -> Testbed:

@@ -146,7 +146,7 @@ def test_a_run_keeps_its_latest_samples_and_none_of_earlier_runs(
     monitor.started(RUNS[0])
     for second in range(1, MAX_SAMPLES + 6):
         watched.latest = update(second, [])
-        monitor._take_moment(RUNS[0])
+        monitor._take_sample(RUNS[0])
     full = monitor._progress(RUNS[:1]).run
     monitor.started(RUNS[1])
     empty = monitor._progress(RUNS[1:]).run

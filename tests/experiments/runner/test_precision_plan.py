@@ -10,8 +10,8 @@ from experiments.errors import RunFailed
 from experiments.results import statistics, store
 from experiments.results.tables import RunResult
 from experiments.runner import backends
+from experiments.runner.points_table import points_table
 from experiments.runner.precision_plan import PrecisionPlan
-from experiments.runner.progress_display import points_table
 from experiments.runner.suite_run import run_suite
 from experiments.suite import RunSpec, Suite
 from experiments.suite.run_config import RunConfig

@@ -11,7 +11,8 @@ from experiments.cli.run import warnings_table
 from experiments.results.measures import WAITS
 from experiments.results.store import Row
 from experiments.results.tables import OK
-from experiments.runner.progress_display import ProgressDisplay, points_table
+from experiments.runner.points_table import points_table
+from experiments.runner.progress_display import ProgressDisplay
 from experiments.suite import Suite, describe_run, expand, load_suite, shipped_suites
 from experiments.terminal import Terminal
 from tests.dashboards.result_set import failed, runs_of

@@ -24,12 +24,8 @@ from experiments.results.steady_window import Window
 from experiments.results.store import EVENTS_COLUMNS, TABLES, ResultsWriter
 from experiments.results.tables import RunResult
 from experiments.runner import sweep
-from experiments.runner.ray_backend import (
-    DOUBLINGS_MAX,
-    STOOD_STILL,
-    RayBackend,
-    _invalidate_if_late,
-)
+from experiments.runner.machine_speed import invalidate_if_late
+from experiments.runner.ray_backend import DOUBLINGS_MAX, RayBackend
 from experiments.runner.ray_connection import RayConnection
 from experiments.runner.sweep import pending_runs, run_all
 from experiments.suite import Suite, expand
@@ -457,27 +453,33 @@ def test_hosts_without_limits_are_not_slowed_down(
     assert store.runs(tmp_path)["limited_by"].to_list() == [limits.MACHINE]
 
 
+class PausedMachine(Machine):
+    """Stands still for the whole window of each run."""
+
+    def run(self, config: RunConfig, _run_id: str) -> RunResult:
+        found = super().run(config, _run_id)
+        end_s = config.warmup_s + config.duration_s
+        counters = found.tables["counters"].assign(samples=1, sampled_late_s=0.0)
+        late = counters.groupby("actor").tail(1)
+        late = late.assign(time_s=end_s + 20.0, sampled_late_s=20.0 + config.duration_s)
+        tables = {**found.tables, "counters": pd.concat([counters, late], ignore_index=True)}
+        return invalidate_if_late(config, found._replace(tables=tables))
+
+
 def test_a_run_on_a_machine_that_was_paused_is_repeated_at_the_same_speed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    machine = Machine(keeps_up_from=1000)
-    machine.late = f"{STOOD_STILL} for 1.0 s of the window"
+    machine = PausedMachine()
     reports = [reason for reason, _ in machine.sweep(tmp_path, monkeypatch).reports]
     assert machine.dilations == [2] * (DOUBLINGS_MAX + 1)
-    assert reports[1] == "the machine stood still for 1.0 s of the window; repeating it"
+    assert re.fullmatch(
+        r"the machine stood still for \S+ s of the window; repeating it", reports[1]
+    )
 
 
 def test_a_run_during_which_the_machine_stood_still_is_invalid() -> None:
     """On hosts without limits, too: their throughput would be too low."""
-    config = RunConfig(**SHORT)
-    paused = measured(config)
-    end_s = config.warmup_s + config.duration_s
-    samples = pd.DataFrame(
-        {"actor": "replica-0", "host": 0, "time_s": [0.1, end_s + 20.0], "samples": 1}
-    ).assign(sampled_late_s=[0.0, 20.0 + config.duration_s])
-    paused = paused._replace(tables={**paused.tables, "counters": samples})
-    found = _invalidate_if_late(config, paused)
-    assert found.outcome.startswith(STOOD_STILL)
+    assert "stood still" in PausedMachine().run(RunConfig(**SHORT), "").outcome
 
 
 @pytest.mark.parametrize(
@@ -505,7 +507,7 @@ def test_a_lag_makes_a_run_invalid_only_if_it_changes_the_results(
         .assign(batches=1, batch_bytes=65_000, batch_requests=2300, batcher_requests=queued),
     }
     found = found._replace(tables={**found.tables, **tables})
-    assert (_invalidate_if_late(run.config, found).outcome == "ok") == is_valid
+    assert (invalidate_if_late(run.config, found).outcome == "ok") == is_valid
 
 
 def test_an_unsafe_run_is_never_repeated(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

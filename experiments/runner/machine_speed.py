@@ -1,0 +1,101 @@
+"""Judges whether the real machine was fast enough for a live run.
+
+Modelled hosts run on real cores. If those are too slow or pause, messages and timers are late, and
+the run measures the machine instead of the model.
+"""
+
+from contextlib import suppress
+
+from experiments.results import limits, statistics
+from experiments.results.tables import OK, RunResult
+from experiments.runner.sweep import limit_of
+from experiments.suite.run_config import RunConfig
+
+LAG_MS_MAX = 1.0
+"""The mean lateness that limited hosts may always have: timers alone fire up to 1 ms late."""
+
+REGIONS_LAG_MS_MAX = 0.25
+"""The mean lateness that hosts in regions may always have.
+
+It is smaller, because their latencies are compared with round trips.
+"""
+
+LATE_MESSAGES = 6
+"""How many messages a request waits for, one after the other. Their lateness adds up."""
+
+LAG_ERROR_SHARE_MAX = 0.05
+"""By how much a larger lateness may raise the median latency, and so lower the throughput."""
+
+QUEUED_LAG_SHARE_MAX = 0.1
+"""The allowed lateness at a peak, as a share of the median latency. It only shortens a queue."""
+
+STANDSTILL_SHARE_MAX = 0.05
+"""The share of the measurement window for which all actors may stand still."""
+
+STANDSTILL_S_MIN = 0.25
+"""All actors may always stand still for so long, as on any busy machine, or for half the window."""
+
+BUSY_SHARE = 0.6
+"""Utilization of a modelled resource, and of real cores, from which a slower run may reach a peak.
+
+Far below the peak, messages are small and frequent, and real cores stay busy at any dilation.
+"""
+
+BACKGROUND_SHARE_MAX = limits.REAL_SATURATED_SHARE / 2
+"""Above this share, other programs are the main load of a machine. Dilation does not slow them."""
+
+
+def invalidate_if_late(config: RunConfig, found: RunResult) -> RunResult:
+    """Return the result, as invalid if the machine was paused or slower than the modelled hosts."""
+    if has_stood_still(config, found):
+        still_s = _standstill_s(config, found)
+        return found._replace(outcome=f"the machine stood still for {still_s:.1f} s of the window")
+    lags_ms = statistics.lateness_ms(config, found.tables["counters"], found.tables["events"])
+    if not config.is_limited or not lags_ms:
+        return found
+    slowest = max(lags_ms, key=lags_ms.__getitem__)
+    allowed_ms = REGIONS_LAG_MS_MAX if config.regions else LAG_MS_MAX
+    if lags_ms[slowest] > allowed_ms:
+        allowed_ms = max(allowed_ms, _harmless_lag_ms(config, found))
+    if lags_ms[slowest] <= allowed_ms:
+        return found
+    reason = f"{slowest} was {lags_ms[slowest]:.3g} ms late on average, {allowed_ms:.3g} ms allowed"
+    return found._replace(outcome=f"the machine cannot keep up with the model: {reason}")
+
+
+def has_stood_still(config: RunConfig, found: RunResult) -> bool:
+    """Return whether all actors stood still for too much of the measurement window."""
+    always_allowed_s = min(STANDSTILL_S_MIN, config.duration_s / 2)
+    allowed_s = max(always_allowed_s, STANDSTILL_SHARE_MAX * config.duration_s)
+    return _standstill_s(config, found) > allowed_s
+
+
+def has_missed_peak(config: RunConfig, measured: RunResult) -> bool:
+    """Return whether real cores kept modelled hosts just below their peak in a valid run."""
+    if not config.is_limited or measured.outcome != OK or measured.safety != OK:
+        return False
+    if measured.background_cpu_share > BACKGROUND_SHARE_MAX:
+        return False
+    # No error is lost: the sweep computes the same when it stores the result, and reports it then.
+    with suppress(Exception):
+        limit = limit_of(config, measured)
+        # Busy cores delay each message, so closed-loop clients seem too few before cores saturate.
+        is_delayed = limit["limited_by"] == limits.CLIENTS and limit["machine_share"] >= BUSY_SHARE
+        is_held_back = is_delayed or limit["limited_by"] in limits.HARNESS
+        return is_held_back and limit["busiest_share"] >= BUSY_SHARE
+    return False
+
+
+def _standstill_s(config: RunConfig, found: RunResult) -> float:
+    return statistics.standstill_s(config, found.tables["counters"], found.tables["events"])
+
+
+def _harmless_lag_ms(config: RunConfig, found: RunResult) -> float:
+    """Return the lateness that hardly changes the results of a run, as far as that is known."""
+    row = limit_of(config, found)
+    if limits.is_peak(row) and not config.arrival_rate_rps:
+        # The saturated resource sets the throughput of closed-loop clients, and so their latency.
+        return float(QUEUED_LAG_SHARE_MAX * row["latency_ms_p50"])
+    if row["limited_by"] in (limits.CLIENTS, limits.OFFERED_RATE):
+        return float(LAG_ERROR_SHARE_MAX * row["latency_ms_p50"] / LATE_MESSAGES)
+    return 0.0  # Requests queue for something that the lag slows down, such as a window.
