@@ -14,7 +14,7 @@ import pytest
 import ray
 from numpy.typing import NDArray
 
-from actors.cluster import ray_nodes
+from actors.cluster import autoscaler, ray_nodes
 from actors.protocols.clients.latency_histogram import bucket_value_s
 from actors.protocols.registry import PROTOCOLS
 from actors.transport.clock import TIMER_RESOLUTION_S
@@ -335,7 +335,6 @@ class Machine:
     """
 
     def __init__(self, keeps_up_from: float = 1, deaths: int = 0, is_own: bool = True) -> None:
-        self.late = "too late"
         self.dilations: list[float] = []
         self.is_ray_there = True
         self._keeps_up_from = keeps_up_from
@@ -347,7 +346,11 @@ class Machine:
         if len(self.dilations) <= self._deaths:
             self.is_ray_there = False
             raise RunFailed("replica-0 died")
-        return measured(config, "ok" if config.dilation >= self._keeps_up_from else self.late)
+        if config.dilation >= self._keeps_up_from:
+            return measured(config)
+        late = measured(config, "too late")
+        counters = late.tables["counters"].assign(samples=1, sampled_late_s=0.005)
+        return late._replace(tables={**late.tables, "counters": counters})
 
     def renew(self) -> None:
         if not self._is_own:
@@ -363,6 +366,7 @@ class Machine:
         monkeypatch.setattr(backend._connection, "renew", self.renew)
         monkeypatch.setattr(ray_nodes, "is_ray_there", lambda: self.is_ray_there)
         monkeypatch.setattr(ray_nodes, "CHECK_AGAIN_S", 0.0)
+        monkeypatch.setattr(autoscaler, "wait_for_nodes", lambda _: None)
         with ResultsWriter(folder, suite) as writer:
             runs = pending_runs(suite, writer)
             run_all(suite, runs, backend=backend, results=writer, observers=[recorder])
