@@ -36,7 +36,8 @@ class PreferredLeader(Part):
         super().__init__(context)
         self._consensus, self._lease, self._preferred = consensus, lease, preferred
         self._waiting_since = 0.0
-        self._executed_then: Instance = 0
+        self._executed_goal: Instance = 0
+        """What this replica had executed one timeout before the wait ends."""
         self._wait_timeouts = 1
         self._attempt_began_at: float | None = None
         self._other_led_at = 0.0
@@ -52,10 +53,12 @@ class PreferredLeader(Part):
             self._continue_attempt(self._attempt_began_at, executed, now)
         elif now >= due_at:
             self._consider_attempt(due_at, executed, now)
+        elif now <= due_at - self._peers.suspect_s:
+            self._executed_goal = executed  # A longer wait must not tolerate a longer lag.
 
     def _consider_attempt(self, due_at: float, executed: Instance, now: float) -> None:
         """Begin a transfer if the preferred replica keeps up with the log and answers quickly."""
-        lags = self._peers[self._preferred].executed < self._executed_then
+        lags = self._peers[self._preferred].executed < self._executed_goal
         if lags or now > due_at + self._peers.suspect_s:
             self._wait_anew(executed, now)
         elif self._answers_quickly(now):
@@ -74,7 +77,7 @@ class PreferredLeader(Part):
 
     def _wait_anew(self, executed: Instance, now: float) -> None:
         self._waiting_since = now
-        self._executed_then = executed
+        self._executed_goal = executed
         self._attempt_began_at = None
         self._lease.is_renewed = True
         self._consensus.successor = None

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.messages import TimeoutNow
+from actors.protocols.messages import AppendEntries, TimeoutNow
 from actors.protocols.registry import PROTOCOLS
 from actors.simulation.network import Network
 from actors.simulation.system import System
@@ -126,3 +126,17 @@ def test_each_failed_transfer_doubles_the_wait() -> None:
         waits.append(int((system.world.now - began_at) / TIMEOUT_S))
         assert system.world.wait(lambda: raft.successor is None, 2 * TIMEOUT_S, STEP_S)
     assert waits == [1, 2, 4]
+
+
+def test_a_longer_wait_tolerates_no_longer_lag() -> None:
+    system = after_a_crash(protocol="raft", clients=1, client_actors=1)
+    raft = stand_in_of(system)._consensus
+    system.restart(0)
+    handlers = system.replicas[0].replicas[0].ordering._handlers
+    handlers[TimeoutNow] = lambda *_: None
+    for _ in range(2):
+        assert system.world.wait(lambda: raft.successor == 0, 4 * TIMEOUT_S, STEP_S)
+        assert system.world.wait(lambda: raft.successor is None, 2 * TIMEOUT_S, STEP_S)
+    system.world.run(TIMEOUT_S)
+    handlers[AppendEntries] = lambda *_: None
+    assert not system.world.wait(lambda: raft.successor == 0, 5 * TIMEOUT_S, STEP_S)
