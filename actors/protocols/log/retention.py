@@ -7,6 +7,10 @@ snapshot, and so on for ever. etcd and TiKV had the same fault, and also pause t
   snapshot, and `frame_bytes_max` for the round trips. That suffices if the writes take up to half
   of the receiver's link. Several receivers share the largest of these reserves.
 - The reserve ends when the receiver has caught up, or has been silent for `suspect_timeout_ms`.
+  The receiver of a large snapshot may be silent for longer, because it sends nothing while it
+  restores and stores the snapshot.
+- If a reserve overflows, the transfer starts again. That needs no backoff: each new snapshot
+  follows writes of more than twice its size.
 """
 
 from dataclasses import dataclass
@@ -17,7 +21,10 @@ from actors.protocols.types import Instance, ReplicaId
 RETENTION = "retention"
 
 SNAPSHOTS_RESERVED = 2
-"""The size of a reserve, in snapshots."""
+"""How large a reserve is, as a multiple of the size of its snapshot."""
+
+INSTALL_BYTES_PER_S = 1_000_000
+"""The slowest rate at which a receiver is expected to restore a snapshot and to store it."""
 
 
 @dataclass(slots=True)
@@ -26,9 +33,11 @@ class _Reserve:
 
     size_bytes: int
     goal: Instance
-    """It has caught up if its next heartbeat reports that it has executed up to here."""
+    """The receiver has caught up if its next heartbeat reports that it has executed up to here."""
     contact_at: float
-    """When its last query arrived. A recovering replica sends no heartbeats."""
+    """When the receiver's last query arrived. A recovering replica sends no heartbeats."""
+    silence_max_s: float
+    """How long the receiver may send nothing before this reserve ends."""
 
 
 class Retention(Part):
@@ -41,11 +50,15 @@ class Retention(Part):
     def reserve(
         self, receiver: ReplicaId, snapshot_bytes: int, executed: Instance, now: float
     ) -> None:
-        """Retain more for a replica that fetches a snapshot. This one has reached `executed`."""
+        """Retain more of the log for a replica that fetches a snapshot.
+
+        This replica has executed the instances below `executed`.
+        """
         size_bytes = SNAPSHOTS_RESERVED * snapshot_bytes + self._config.frame_bytes_max
-        self._reserves[receiver] = _Reserve(size_bytes, executed, now)
+        silence_max_s = max(self._peers.suspect_s, snapshot_bytes / INSTALL_BYTES_PER_S)
+        self._reserves[receiver] = _Reserve(size_bytes, executed, now, silence_max_s)
         self._update_reserved_bytes()
-        self._out.wake_by(RETENTION, now + self._peers.suspect_s)
+        self._out.wake_by(RETENTION, now + silence_max_s)
 
     def record_contact(self, receiver: ReplicaId, now: float) -> None:
         """Record that a recovering replica is up."""
@@ -55,7 +68,8 @@ class Retention(Part):
     def record_progress(self, receiver: ReplicaId, reported: Instance, executed: Instance) -> None:
         """End the reserve if the receiver is no further behind than one heartbeat.
 
-        It has executed the instances below `reported`, and this replica those below `executed`.
+        The receiver has executed the instances below `reported`, and this replica those below
+        `executed`.
         """
         reserve = self._reserves.get(receiver)
         if reserve is None:
@@ -70,7 +84,7 @@ class Retention(Part):
         """End the reserves of silent receivers."""
         for receiver, reserve in list(self._reserves.items()):
             heard_at = max(reserve.contact_at, self._peers[receiver].heard_at)
-            ends_at = heard_at + self._peers.suspect_s
+            ends_at = heard_at + reserve.silence_max_s
             if now < ends_at:
                 self._out.wake_by(RETENTION, ends_at)
             else:

@@ -9,6 +9,7 @@ import pytest
 from actors.protocols.config import Config
 from actors.protocols.log.log import ENTRY_BYTES
 from actors.protocols.log.peers import Peers
+from actors.protocols.log.retention import INSTALL_BYTES_PER_S
 from actors.protocols.log.snapshot_transfer import (
     SNAPSHOT,
     SNAPSHOT_BYTES_MAX,
@@ -496,6 +497,22 @@ def test_a_source_retains_more_until_its_receiver_is_silent(protocol: str) -> No
     nodes.pass_time(1)
     gauges = nodes.replicas[0].gauges()
     assert gauges["log_instances"] == gauges.get("stored_batches", 0) == 0
+
+
+@BOTH
+def test_a_receiver_may_be_silent_for_longer_while_it_stores_a_large_snapshot(
+    protocol: str,
+) -> None:
+    nodes = RestartableSystem(protocol, retained_log_bytes_max=1)
+    nodes.services[0].executed.append(bytes(3 * INSTALL_BYTES_PER_S))
+    nodes.crash(R2)
+    nodes.give(R2, R0, SnapshotQuery(0, 0))
+    nodes.services[0].executed.clear()
+    nodes.serve(0, (0, 1))
+    nodes.pass_time(2.5)
+    assert nodes.replicas[0].gauges()["log_instances"] == 1
+    nodes.pass_time(1)
+    assert nodes.replicas[0].gauges()["log_instances"] == 0
 
 
 @BOTH
