@@ -20,6 +20,7 @@ from itertools import islice
 from actors.protocols.log.consensus import NO_OP, RETRANSMIT
 from actors.protocols.log.context import Context, Part
 from actors.protocols.log.log import ENTRY_BYTES
+from actors.protocols.log.postponed import Postponed
 from actors.protocols.log.retransmission import Retransmitter
 from actors.protocols.mencius.messages import Learn, Refuse, Skip, Suggest, SuggestOk
 from actors.protocols.mencius.turns import TurnLog
@@ -50,6 +51,7 @@ class Mencius(Part):
         self._announce_s = config.catch_up_delay_ms / 2e3
         self._backlog_bytes_max = config.frame_bytes_max // 2
         self._value_bytes_max = 0  # The largest value so far.
+        self._postponed = Postponed[tuple[ReplicaId, Suggest | SuggestOk | Learn | Skip]](config)
         self._log = log
         self._retransmitter = Retransmitter[Instance](
             RETRANSMIT, config.retransmit_timeout_ms, self._peers, self._out
@@ -93,7 +95,8 @@ class Mencius(Part):
         self._skip_below(instance)
         if self._is_too_far_behind(message.undecided):
             self._announce_skips((NodeId("replica", sender),))
-            return  # Catch-up is in progress.
+            self._postponed.add((sender, message), len(message.value))  # Catch-up is in progress.
+            return
         self._learn_skips(sender, message.skipped_from, instance)
         if instance < turns.promised_end:
             self._out.send(NodeId("replica", sender), Refuse(turns.promised, turns.promised_end))
@@ -120,6 +123,7 @@ class Mencius(Part):
         """Count the vote, and learn what its sender has skipped."""
         # An owner must count every vote, because it does not ask that voter again.
         if self._log.find(message.instance) is None and self._is_too_far_behind(message.undecided):
+            self._postponed.add((sender, message))
             return
         self._retransmitter.record_answer(message.instance, sender, now)
         self._learn_skips(sender, message.skipped_from, message.instance)
@@ -139,11 +143,19 @@ class Mencius(Part):
                 if not self._accepts_to_all:
                     self._out.broadcast(self._others, Learn(instance))
 
-    def on_learn(self, _sender: ReplicaId, message: Learn, _now: float) -> None:
+    def on_learn(self, sender: ReplicaId, message: Learn, _now: float) -> None:
         """Record the decision if the suggestion is here. Otherwise catch-up fetches it."""
-        entry = self._log.find(message.instance)
-        if entry is not None and entry.accepted_view >= 0 and not entry.decided:
-            self._log.decide(message.instance, entry.value)
+        if not self._learn_accepted(message.instance) and self._postponed.first is not None:
+            self._postponed.add((sender, message))  # Its suggestion may be postponed.
+
+    def _learn_accepted(self, instance: Instance) -> bool:
+        """Record that the value accepted in an instance is decided. Return whether there is one."""
+        entry = self._log.find(instance)
+        if entry is None or entry.accepted_view < 0:
+            return False
+        if not entry.decided:
+            self._log.decide(instance, entry.value)
+        return True
 
     def take_lost(self) -> list[bytes]:
         """Rule 4: return the values to suggest again, and free the window of decided suggestions.
@@ -160,11 +172,28 @@ class Mencius(Part):
         return lost
 
     def _is_too_far_behind(self, undecided: Instance) -> bool:
-        """Return whether to store nothing from a replica that knows decisions up to `undecided`."""
+        """Return whether to postpone a message whose sender has decided up to `undecided`."""
         if undecided <= self._log.first_undecided:
             return False  # Catch-up could not replace its message.
         fitting = self._backlog_bytes_max // (self._value_bytes_max + ENTRY_BYTES)
         return self._log.backlog > max(2 * self._replicas * self._config.window, fitting)
+
+    def handle_postponed(self, now: float) -> None:
+        """Handle the messages that came too early, as far as this replica has caught up."""
+        while (first := self._postponed.first) is not None:
+            sender, message = first
+            if not isinstance(message, Learn) and self._is_too_far_behind(message.undecided):
+                return
+            self._postponed.drop_first()
+            match message:
+                case Suggest():
+                    self.on_suggest(sender, message, now)
+                case SuggestOk():
+                    self.on_suggest_ok(sender, message, now)
+                case Learn():
+                    self._learn_accepted(message.instance)
+                case Skip():
+                    self.on_skip(sender, message, now)
 
     # --- Skips ---
 
@@ -183,13 +212,16 @@ class Mencius(Part):
         if first < below:
             self._log.decide_no_ops(first, self._log.next_turn(owner, below))
 
-    def on_skip(self, _sender: ReplicaId, message: Skip, _now: float) -> None:
+    def on_skip(self, sender: ReplicaId, message: Skip, _now: float) -> None:
         """Record the no-ops, and skip as far as the sender has."""
         if not self._log.reaches(max([message.log_end, *(end for _, end in message.ranges)])):
             return
         for first, end in message.ranges:
             self._log.owner_of(first, end)
-            if not self._is_too_far_behind(message.undecided):
+        if self._is_too_far_behind(message.undecided):
+            self._postponed.add((sender, message))
+        else:
+            for first, end in message.ranges:
                 self._log.decide_no_ops(first, end)
         self._skip_below(message.log_end)
 

@@ -39,7 +39,7 @@ from actors.protocols.mencius.messages import (
 )
 from actors.protocols.mencius.revocation import REVOKE, Revocation
 from actors.protocols.mencius.turns import TurnLog
-from actors.protocols.messages import Alive, Message
+from actors.protocols.messages import Alive, CatchUpResponse, Message
 from actors.protocols.node import EffectBuffer
 from actors.protocols.registry import quorums_of
 from actors.protocols.types import Instance, NodeId, ReplicaId
@@ -135,6 +135,7 @@ class MenciusLog(Learner):
             self.lost_owners.on_disconnect(peer.number, now)
 
     def _on_heartbeat(self, now: float) -> None:
+        self.owner.handle_postponed(now)
         self._truncate()
         self.log.drop_decided_ranges()
         self.lost_owners.on_heartbeat(now)
@@ -147,6 +148,12 @@ class MenciusLog(Learner):
         self.catch_up.record_peer_progress(sender, message.undecided, now)
         self._record_progress(sender, message)
         self.lost_owners.on_alive(sender, message, now)
+
+    def _on_catch_up_response(
+        self, sender: ReplicaId, message: CatchUpResponse, now: float
+    ) -> None:
+        super()._on_catch_up_response(sender, message, now)
+        self.owner.handle_postponed(now)
 
     def _on_revoke_ok(self, sender: ReplicaId, message: RevokeOk, now: float) -> None:
         self.catch_up.record_peer_progress(sender, message.undecided, now)

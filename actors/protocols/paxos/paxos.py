@@ -8,7 +8,7 @@
   gaps with no-ops. Only then does it open new instances.
 - A value is decided once a quorum has accepted it in one view.
 - A replica accepts the proposals of a view in any order, but only so far ahead that everything it
-  has accepted fits one promise.
+  has accepted fits one promise. It keeps later ones until it has caught up (`log.postponed`).
 """
 
 from collections.abc import Mapping
@@ -17,6 +17,7 @@ from actors.protocols.log.consensus import ACCEPTED_BYTES, NO_OP, RETRANSMIT, Co
 from actors.protocols.log.context import Context
 from actors.protocols.log.durable_state import PromiseRecord
 from actors.protocols.log.log import Log
+from actors.protocols.log.postponed import Postponed
 from actors.protocols.log.recovery import IncarnationVector
 from actors.protocols.messages import (
     Accept,
@@ -46,6 +47,7 @@ class Paxos(Consensus):
         self._epochs = epochs
         self._promises: dict[ReplicaId, PrepareOk] | None = None  # Only candidates collect them.
         self._last_decide = Decide(-1, 0)
+        self._postponed = Postponed[Propose](context.config)  # Only those of the current view.
 
     @property
     def promises(self) -> int:
@@ -163,7 +165,8 @@ class Paxos(Consensus):
             return
         self.learn_decided_below(message.view, message.undecided)
         if self.is_too_far_ahead(message.instance, message.value):
-            return  # Catch-up is in progress.
+            self._postpone(message)  # Catch-up is in progress.
+            return
         if message.instance >= self._log.first_retained:
             self._accept(message.instance, message.view, message.value)
         accept = Accept(message.view, message.instance)
@@ -175,6 +178,22 @@ class Paxos(Consensus):
         decide = self._last_decide
         if decide.view == message.view and message.instance < decide.undecided:
             self.learn_decided_below(decide.view, decide.undecided)  # It has overtaken a relay.
+
+    def _postpone(self, proposal: Propose) -> None:
+        """Keep a proposal that is too far ahead, unless it is a copy or was overtaken."""
+        last = self._postponed.last
+        if last is None or proposal.instance > last.instance:
+            self._postponed.add(proposal, len(proposal.value))
+
+    def accept_postponed(self, now: float) -> None:
+        """Accept the proposals that came too early, as far as this replica has caught up."""
+        while (proposal := self._postponed.first) is not None:
+            self.learn_decided_below(proposal.view, proposal.undecided)
+            if self.is_too_far_ahead(proposal.instance, proposal.value):
+                return
+            self._postponed.drop_first()
+            if proposal.instance >= self._log.first_undecided:
+                self.on_propose(self.leader, proposal, now)
 
     def _accept(self, instance: Instance, view: View, value: bytes) -> None:
         entry = self._log.entry(instance)
@@ -249,6 +268,7 @@ class Paxos(Consensus):
             self.leader = leader_of(view, self._replicas)
             self.is_leader = False
             self._promises = None
+            self._postponed.clear()
             self.retransmitter.unanswered.clear()
 
     def on_retransmit(self, now: float) -> None:

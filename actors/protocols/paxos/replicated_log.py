@@ -70,8 +70,10 @@ class ReplicatedLog(LeaderLog):
     def _on_progress_report(self, sender: ReplicaId, message: Alive, now: float) -> None:
         if sender == self.leader and message.view == self.view:
             self._consensus.learn_decided_below(message.view, message.undecided)
+        self._consensus.accept_postponed(now)
         self.catch_up.record_peer_progress(sender, message.undecided, now)
         self._leadership.catch_up_now(sender, now)
 
     def _on_fetched(self, now: float) -> None:
+        self._consensus.accept_postponed(now)
         self._consensus.try_become_leader(now)

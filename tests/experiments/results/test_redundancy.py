@@ -69,3 +69,24 @@ def test_a_distant_follower_catches_up_under_load_at_half_the_speed_of_its_link(
     timing = catch_up.measure(protocol, needs_snapshot=needs_snapshot)
     assert timing.snapshots == needs_snapshot
     assert timing.catch_up_s <= 2 * timing.link_s + 4 * catch_up.ROUND_TRIP_S
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("protocol", "arrival_rate_rps"), [("jpaxos", 30), ("mencius", 37)])
+def test_a_follower_catches_up_although_new_values_take_half_of_its_link(
+    protocol: str, arrival_rate_rps: int
+) -> None:
+    run = run_with(
+        "1 cut host 2; +4 heal",
+        protocol=protocol,
+        arrival_rate_rps=arrival_rate_rps,
+        clients=100,
+        client_timeout_ms=2000,
+        request_bytes=50_000,
+        egress_mbit_s=25,
+        ingress_mbit_s=25,
+        frame_bytes_max=4 << 20,
+        window=4,
+        duration_s=13,
+    )
+    assert run["catch_up_s"] < 7
