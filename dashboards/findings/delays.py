@@ -107,10 +107,16 @@ def _after(faults: str, cases: set[str]) -> str:
 
 
 def _new_leader(lineup: _Lineup) -> str:
-    """Report how long there was no leader, if all points lost one."""
-    if not all(point["leaderless_s"] >= 0 for point in lineup.points):
-        return ""
-    return f"The time until a new leader takes over is {range_of(lineup.points, 'leaderless_s')}."
+    """Report the two parts of the wait, for the points whose leader was replaced."""
+    openings = {
+        "leaderless_s": "The time until a new leader takes over is",
+        "retry_wait_s": "The further time until the client retries is",
+    }
+    sentences = []
+    for measure, opening in openings.items():
+        if known := [point for point in lineup.points if point[measure] >= 0]:
+            sentences.append(f"{opening} {range_of(known, measure)}.")
+    return " ".join(sentences)
 
 
 def below_the_peak(study: Study) -> Findings | None:

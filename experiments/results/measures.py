@@ -79,7 +79,11 @@ _ALL = (
     Measure("lag_ms", "lag of the modelled hosts", "ms", "mean lateness of the latest actor"),
     Measure("leaderless_s", "time without a leader", "s",
             "longest from a fault that stopped or isolated the leader until another replica led; "
-            "nan if that never happened", "Without a leader (s)"),
+            "nan if that never happened", "Without a leader (s)", "election s"),
+    Measure("retry_wait_s", "time until the client retried", "s",
+            "the part of the longest wait from the election of a new leader until the client last "
+            "retransmitted its request; nan if no leader was replaced, if the wait is a lower "
+            "bound, with several groups, and for real systems", "Until the retry (s)", "retry s"),
     Measure("unavailability_s", "longest wait", "s", "of a client for a reply",
             "Longest wait (s)", "wait s"),
     *(
@@ -118,7 +122,10 @@ USUAL = (THROUGHPUT, "latency_ms_p50", "latency_ms_p99")
 WAITS = ("read_unavailability_s", "write_unavailability_s")
 """The longest wait of each kind of request, if the workload distinguishes them."""
 
-AFTER_FAULTS = ("leaderless_s", WAIT, "recovery_s", "catch_up_s")
+WAIT_PARTS = ("leaderless_s", "retry_wait_s")
+"""The parts of the longest wait in a failover: that of the protocol, and that of the client."""
+
+AFTER_FAULTS = (*WAIT_PARTS, WAIT, "recovery_s", "catch_up_s")
 """The measures that only runs with faults show."""
 
 DIAGNOSTICS = (

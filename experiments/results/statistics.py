@@ -18,6 +18,7 @@ from actors.protocols.clients.regions import parse
 from actors.services.kv_filling import filling_requests, filling_share
 from experiments.results import health, measures, precision, window_latency
 from experiments.results.capacity import open_batches
+from experiments.results.client_retry import retry_wait_s
 from experiments.results.offered_load import NOISE_SIGMAS, overloaded
 from experiments.results.precision import Floats
 from experiments.results.redundancy import redundancy
@@ -85,7 +86,7 @@ def run_metrics(config: RunConfig, tables: Mapping[str, pd.DataFrame]) -> dict[s
     throughput = {"throughput_rps": completed / config.duration_s}
     before_window = float(in_window(timeline, 0.0, config.warmup_s)["completed"].sum())
     waits, longest_s = health.columns(config, tables), unavailability_s(config, replies, latency)
-    return {
+    metrics = {
         **throughput,
         "latency_ms_mean": _ratio(float(window["latency_ms_sum"].sum()), completed),
         **percentiles(window, latency, sum(span)),
@@ -121,6 +122,7 @@ def run_metrics(config: RunConfig, tables: Mapping[str, pd.DataFrame]) -> dict[s
         **{f"{column}_leader_host": float(leader[column]) for column in USAGE},
         **{f"{column}_other_hosts": float(others[column]) for column in USAGE},
     }
+    return metrics | {"retry_wait_s": retry_wait_s(config, tables, metrics)}
 
 
 def _errors_of_window(config: RunConfig, latency: pd.DataFrame) -> dict[str, float]:

@@ -9,7 +9,7 @@ from rich.table import Column, Table
 from rich.text import Text
 
 from experiments.results.limits import BACKPRESSURE, DELAYS, WINDOWS
-from experiments.results.measures import MEASURES, USUAL
+from experiments.results.measures import MEASURES, USUAL, WAIT_PARTS
 from experiments.results.statistics import summarise
 from experiments.results.store import Row
 from experiments.results.tables import OK, failure_reason, is_valid
@@ -21,7 +21,7 @@ from experiments.suite.run_config import RunConfig, format_value
 from experiments.terminal import Terminal, numbers, titled_table
 
 _MEASURES_WITHOUT_FAULTS = (*USUAL, "cpu_us_per_request")
-_MEASURES_WITH_FAULTS = (*USUAL, "unavailability_s", "recovery_s", "catch_up_s")
+_MEASURES_WITH_FAULTS = (*USUAL, "unavailability_s", *WAIT_PARTS, "recovery_s", "catch_up_s")
 
 _OPTIONAL = ("cpu_us_per_request", "limited_by", "latency_ms_p50", "catch_up_s")
 """The columns that a narrow terminal does not show, the least important first."""
@@ -45,13 +45,17 @@ def points_table(suite: Suite, rows: Mapping[str, Row], width: int = 80) -> Tabl
     """Return a table of the points: medians over the valid runs in `rows`, which are by run_id.
 
     As many of the `_OPTIONAL` columns are omitted as are needed to fit into `width` characters.
+    The parts of a wait are shown only if some run has them, and if all columns fit.
     """
-    for count in range(len(_OPTIONAL)):
-        table = _table_without(_OPTIONAL[:count], suite, rows)
+    omissions = [(*WAIT_PARTS, *_OPTIONAL[:count]) for count in range(len(_OPTIONAL))]
+    if any(is_valid(row) and row["retry_wait_s"] >= 0 for row in rows.values()):
+        omissions.insert(0, ())
+    for omitted in omissions:
+        table = _table_without(omitted, suite, rows)
         _forbid_cutting(table)
         if _printed_width(table, width) <= width:
             return table
-    return _table_without(_OPTIONAL, suite, rows)
+    return _table_without((*WAIT_PARTS, *_OPTIONAL), suite, rows)
 
 
 def _forbid_cutting(table: Table) -> None:

@@ -11,7 +11,7 @@ from rich.text import Text
 from experiments.results import environment
 from experiments.results.estimate import MISSING_VALUE, Estimate
 from experiments.results.limits import is_undecided, limit_name
-from experiments.results.measures import WAIT, WAITS, has_own_waits
+from experiments.results.measures import WAIT, WAIT_PARTS, WAITS, has_own_waits
 from experiments.results.peaks import AT
 from experiments.results.store import Row
 from experiments.results.tables import failure_reason, is_valid
@@ -179,10 +179,13 @@ def _describe_latency(row: Row) -> str:
 
 def _describe_wait(row: Row) -> str:
     longest = f"longest wait {brief(row, WAIT)} s"
-    if not has_own_waits(row):
-        return longest
-    reads, writes = (brief(row, measure) for measure in WAITS)
-    return f"{longest} (reads {reads} s, writes {writes} s)"
+    if has_own_waits(row):
+        reads, writes = (brief(row, measure) for measure in WAITS)
+        return f"{longest} (reads {reads} s, writes {writes} s)"
+    if row["retry_wait_s"] > 0:
+        leaderless, retry = (brief(row, measure) for measure in WAIT_PARTS)
+        return f"{longest} ({leaderless} s without a leader, {retry} s until the client retried)"
+    return longest
 
 
 def _describe_cpu(row: Row) -> str:

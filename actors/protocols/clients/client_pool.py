@@ -285,6 +285,14 @@ class ClientPool(Load):
             self.service_times.record(self._service_times_s, time_s)
         self._response_times_s = self._service_times_s = None
 
+    def gauges(self) -> dict[str, float]:
+        """Return the gauges of any load, and the times of the longest wait for a retransmission."""
+        from_s = at_s = 0.0
+        if retry := self._requests.longest_retry:
+            from_s = retry.first_sent_at - self.started_at
+            at_s = retry.resent_at - self.started_at
+        return {**super().gauges(), "longest_retry_from_s": from_s, "longest_retry_at_s": at_s}
+
     def counts(self) -> dict[str, float]:
         """Return the numbers of completed and of retransmitted requests."""
         return {"completed": self._completed, "retried": self._router.retried}

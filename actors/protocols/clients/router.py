@@ -11,7 +11,7 @@ replies again. Now and then a client repeats its last request there.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
 import numpy as np
 from numpy.typing import NDArray
@@ -27,6 +27,18 @@ from actors.protocols.request_batch import U32, RequestBatch, U32s
 from actors.protocols.types import NodeId, RemoteProtocolError, ReplicaId, Role
 
 SendMessage = Callable[[NodeId, Message], None]
+
+
+class Retry(NamedTuple):
+    """A retransmission of a request."""
+
+    first_sent_at: float
+    resent_at: float
+
+    @property
+    def waited_s(self) -> float:
+        """How long the request had been waiting for its reply."""
+        return self.resent_at - self.first_sent_at
 
 
 class LastRequests:
@@ -46,6 +58,16 @@ class LastRequests:
         """Whether the request needs no order."""
         self.groups = np.zeros(clients, np.int16)
         """The group that orders the request."""
+        self.longest_retry: Retry | None = None
+        """Of all retransmissions so far, the one whose request had been waiting longest."""
+
+    def record_retry(self, clients: U32s, now: float) -> None:
+        """Record that these clients, if any, retransmit their requests."""
+        if not len(clients):
+            return
+        retry = Retry(float(self.sent_at[clients].min()), now)
+        if self.longest_retry is None or retry.waited_s > self.longest_retry.waited_s:
+            self.longest_retry = retry
 
 
 def index_of(clients: U32s) -> U32s | slice:
@@ -280,6 +302,7 @@ class Router:
 
     def _resend(self, rows: U32s) -> None:
         self.retried += len(rows)
+        self._requests.record_retry(rows, self._now)
         self._timeouts.sent_at[rows] = self._now
         if self._follows_leader:
             self._target_host[rows] = self._leader_choice.leader

@@ -37,7 +37,7 @@ from experiments.analysis.result_checks import PERCENTILE, RULES, at_percentile,
 from experiments.results import limits, statistics, store
 from experiments.results.estimate import in_words
 from experiments.results.limits import Row
-from experiments.results.measures import MEASURES, THROUGHPUT, WAIT
+from experiments.results.measures import MEASURES, THROUGHPUT, WAIT, WAIT_PARTS
 from experiments.results.store import ResultsError
 from experiments.suite.run_config import DECLARED, RunConfig, format_value
 
@@ -147,6 +147,8 @@ def _verdict(found: pd.DataFrame, measured: Mapping[str, pd.DataFrame]) -> Itera
 
 def _numbers(run: Row, warnings: pd.DataFrame) -> Iterator[Any]:
     shown = [*_TILES, *([WAIT, "recovery_s", "catch_up_s"] if run["faults"] else [])]
+    if run["retry_wait_s"] >= 0:
+        shown += WAIT_PARTS
     texts = {key: in_words(run, key) for key in shown} | {_TILES[-1]: cpu_per_request(run)}
     tiles = [tile(MEASURES[key].label, text, *_badge(warnings, key)) for key, text in texts.items()]
     safety = {"ok": "passed", "": "not checked"}.get(run["safety"], "broken")

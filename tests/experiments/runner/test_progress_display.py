@@ -30,6 +30,7 @@ def _row(throughput_rps: float = 1000.0, outcome: str = OK, safety: str = OK) ->
     measures = ("latency_ms_p50", "latency_ms_p95", "latency_ms_p99", "cpu_us_per_request")
     verdicts = {"outcome": outcome, "safety": safety, "faults": "", "wall_s": 9.0, "dilation": 1.0}
     verdicts |= {"outage": "", "failed": 0, "unknown": 0} | dict.fromkeys(WAITS, math.nan)
+    verdicts["retry_wait_s"] = math.nan
     limit = {
         "limited_by": "uplink",
         "busiest_resource": "uplink of the leader",
@@ -108,6 +109,17 @@ def test_a_suite_with_faults_shows_waits_and_recovery_times() -> None:
     assert re.search(r" 0 kill host 1; 1 kill host leader .* 0\.800 +0\.900 +- +ok", table)
 
 
+def test_a_failover_shows_both_parts_of_its_wait_or_neither() -> None:
+    suite = msgspec.structs.replace(SUITE, axes={"faults": ["1 kill host leader"]})
+    waits = {"unavailability_s": 0.9, "leaderless_s": 0.6, "retry_wait_s": 0.25}
+    rows = {run.run_id: _row() | waits for run in expand(suite)}
+    shown = {
+        frozenset({"0.600", "0.250"}.intersection(_printed(rows, suite, width=width).split()))
+        for width in range(80, 130, 5)
+    }
+    assert shown == {frozenset(), frozenset({"0.600", "0.250"})}
+
+
 def test_a_suite_without_faults_shows_no_waits() -> None:
     assert " wait " not in _printed({})
 
@@ -159,11 +171,12 @@ def test_measured_values_keep_three_digits() -> None:
 def test_each_warning_has_its_reason_the_number_of_runs_and_advice() -> None:
     runs = failed(runs_of(clients=(16_000,)), 0, outcome="no [bold]quorum", safety="")
     warnings = check_results(runs.assign(duration_s=5.0, warmup_s=0.0))
-    lines = _rendered(warnings_table("Warnings", warnings)).splitlines()
+    lines = _rendered(warnings_table("Warnings", warnings, runs)).splitlines()
     assert lines[0].strip() == "Warnings"
     text = " ".join(" ".join(lines).split())
     for fact in ("error invalid-run: ", "no [bold]quorum", "0 s", "5 runs", "--set warmup_s="):
         assert fact in text
+    assert "protocol=jpaxos" in text, "the point of the failed run"
     assert max(map(len, lines)) <= 80
 
 

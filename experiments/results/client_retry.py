@@ -1,0 +1,53 @@
+"""Measures how much of a failover is due to the clients, and not to the protocol.
+
+A new leader does not have the requests that were sent to the old one. They wait until their clients
+retransmit them, which depends on `client_timeout_ms`. So the wait of such a request has two parts:
+
+    leader fails           new leader          client retransmits   reply
+         |---- leaderless_s ----|---- retry_wait_s ----|-------------|
+"""
+
+import math
+from collections.abc import Mapping
+
+import pandas as pd
+
+from actors.faults.schedule import BY_TRANSFER
+from experiments.suite.run_config import RunConfig
+
+_GAUGES = ["longest_retry_from_s", "longest_retry_at_s"]
+
+
+def retry_wait_s(
+    config: RunConfig, tables: Mapping[str, pd.DataFrame], metrics: Mapping[str, float]
+) -> float:
+    """Return how long after a failover the request that waited longest was last retransmitted.
+
+    It is 0 if no request had to be retransmitted once there was a new leader. `metrics` are the
+    other columns of the run. The result is nan if the wait cannot be split:
+
+    - No leader was replaced, or the end of the run cut the wait short.
+    - There are several groups, each with its own leader.
+    - The clients do not record their retransmissions, as those of real systems.
+    """
+    is_cut_short = metrics["unanswered"] > 0 or metrics["unrecovered"] > 0
+    if math.isnan(metrics["leaderless_s"]) or is_cut_short or config.group_count > 1:
+        return math.nan
+    retries = tables["counters"].reindex(columns=_GAUGES).dropna().drop_duplicates()
+    if retries.empty:
+        return math.nan
+    if 0 < retries["longest_retry_at_s"].max() < config.warmup_s:
+        return math.nan  # A longer wait in the warm-up hides that of the failover.
+    elections_s = _elections_s(tables["events"])
+    longest_s = 0.0
+    for first_sent_s, retried_s in retries.itertuples(index=False):
+        meanwhile_s = elections_s[elections_s.between(first_sent_s, retried_s)]
+        if not meanwhile_s.empty:
+            longest_s = max(longest_s, retried_s - meanwhile_s.max())
+    return longest_s
+
+
+def _elections_s(events: pd.DataFrame) -> "pd.Series[float]":
+    """Return the times at which a replica became the leader, other than by a transfer."""
+    is_election = (events["event"] == "view") & ~events["detail"].str.endswith(BY_TRANSFER)
+    return events.loc[is_election, "time_s"]
