@@ -191,13 +191,18 @@ def empty_state(title: str, text: str, command: str) -> Any:
     return dmc.Alert([dmc.Text(text), dmc.Code(command, block=True)], title=title, color="blue")
 
 
-def warnings_alert(warnings: pd.DataFrame) -> Any | None:
-    """Return an alert with warnings about runs; None if there are none."""
+def warnings_alert(warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> Any | None:
+    """Return an alert with warnings, which name their points among `runs`; None without any."""
     if warnings.empty:
         return None
     lines = [
-        dmc.ListItem([f"{each.words}.", dmc.Text(each.rule.advice, inherit=True, fw=600)])
-        for each in group_by_rule(warnings)
+        dmc.ListItem(
+            [
+                f"{summary.words}. {summary.affected}".strip(),
+                dmc.Text(summary.rule.advice, inherit=True, fw=600),
+            ]
+        )
+        for summary in group_by_rule(warnings, runs)
     ]
     listed = dmc.List(lines, size="sm", spacing="xs")
     return dmc.Alert(listed, title="Warnings", color=severity_colour(warnings))

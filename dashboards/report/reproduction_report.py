@@ -24,9 +24,9 @@ from dashboards.plots.catalogue import CATALOGUE
 from dashboards.plots.claim_evidence import draw_evidence
 from dashboards.report import html, provenance, suite_report
 from dashboards.report.failures import Failure, attempt
-from dashboards.report.run_table import environment, summarise_warnings
+from dashboards.report.run_table import environment
 from dashboards.style.phrases import span
-from experiments.analysis.result_checks import at_percentile, check_results
+from experiments.analysis.result_checks import at_percentile, check_results, group_by_rule
 from experiments.reproduction.claims import in_groups
 from experiments.reproduction.figures import DEFAULT, EVALUATIONS, FIGURES, Evaluation, Figure
 from experiments.reproduction.groups import PAPER, RELATED, tested
@@ -135,7 +135,7 @@ def _provenance(runs: pd.DataFrame, figures: Sequence[Figure]) -> Mapping[str, A
         "profiles": profiles,
         "limits": provenance.limits(runs, profiles),
         "excluded": provenance.excluded_runs(runs, figures),
-        "warnings": summarise_warnings(_warnings(runs), runs),
+        "warnings": group_by_rule(_warnings(runs), runs),
         "durations": provenance.durations(runs),
         "environment": environment(runs),
     }

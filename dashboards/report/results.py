@@ -142,7 +142,7 @@ class Results:
 
     def __repr__(self) -> str:
         """Return the findings, the warnings, and where the results are."""
-        words = [f"{each.rule.severity}: {each.words}. {each.rule.advice}" for each in self._rules]
+        words = [f"{each.rule.severity}: {each.text}" for each in self._rules]
         total = [f"{count([len(self.runs)], 'run')} in {self.folder}"]
         total += [f"{len(self.failures):,} failed"] if len(self.failures) else []
         total += [] if self.is_complete else ["some are missing"]
@@ -151,8 +151,7 @@ class Results:
     def _ipython_display_(self) -> None:
         from IPython.display import display  # noqa: PLC0415 # Only notebooks have it.
 
-        rules = [(each, "") for each in self._rules]
-        text = html.render("notebook.html", found=self.findings, warnings=rules)
+        text = html.render("notebook.html", found=self.findings, warnings=self._rules)
         display({"text/plain": repr(self), "text/html": text}, raw=True)
         # On a terminal, IPython would open a browser for it.
         if Terminal().is_jupyter and self.figures:
@@ -160,4 +159,4 @@ class Results:
 
     @property
     def _rules(self) -> list[RuleSummary]:
-        return group_by_rule(self.warnings)
+        return group_by_rule(self.warnings, self.runs)

@@ -1,7 +1,6 @@
 """Tables of the runs with their results, warnings, settings and environment."""
 
 from collections.abc import Sequence
-from html import unescape
 from typing import Any, NamedTuple
 
 import msgspec
@@ -9,7 +8,7 @@ import pandas as pd
 
 from dashboards.plots.curves import SETTINGS, distinguishing_settings
 from dashboards.style import setting_labels, theme
-from experiments.analysis.result_checks import RuleSummary, at_percentile, group_by_rule
+from experiments.analysis.result_checks import at_percentile
 from experiments.results.limits import is_real, limit_name
 from experiments.results.measures import in_tables
 from experiments.results.peaks import AT
@@ -20,8 +19,6 @@ from experiments.suite import SHOWN_CHOICES
 from experiments.suite.run_config import SYSTEM_SETTINGS, RunConfig, format_value
 
 _SETTINGS = ("protocol", *SETTINGS, "clients")
-_VALUES_MAX = 3
-"""How many values of a setting are listed for a warning."""
 
 _SYSTEM = "system_version"
 _OF_SYSTEMS = {
@@ -114,23 +111,3 @@ def _format_cell(key: str, value: Any) -> str:
     if key == "memory_bytes":
         return f"{theme.format_si(value)}B"
     return format_value(value) if value != "" else theme.MISSING_VALUE
-
-
-def summarise_warnings(warnings: pd.DataFrame, runs: pd.DataFrame) -> list[tuple[RuleSummary, str]]:
-    """Return a summary of the warnings of each rule, and which runs it concerns; empty if all."""
-    return [
-        (summary, _concerned(warnings[warnings["rule"] == summary.name], runs))
-        for summary in group_by_rule(warnings)
-    ]
-
-
-def _concerned(warnings: pd.DataFrame, runs: pd.DataFrame) -> str:
-    """Return the values of settings that runs with these warnings have, if others have more."""
-    found = runs.merge(warnings[[key for key in ("suite", "run_id") if key in warnings]])
-    texts = []
-    for key in distinguishing_settings(runs, ("suite", *_SETTINGS)):
-        values = found[key].unique()
-        if len(values) <= min(_VALUES_MAX, runs[key].nunique() - 1):
-            labels = (setting_labels.label(key, value, found["service"]) for value in values)
-            texts.append(unescape(" or ".join(labels)))
-    return ", ".join(texts)

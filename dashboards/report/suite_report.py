@@ -21,13 +21,12 @@ from dashboards.report.run_table import (
     environment,
     peak_table,
     run_table,
-    summarise_warnings,
 )
 from dashboards.style import theme
 from dashboards.style.markup import shorten
 from experiments.advice.answer import Advice
 from experiments.analysis.placement import placement
-from experiments.analysis.result_checks import at_percentile, check_results
+from experiments.analysis.result_checks import at_percentile, check_results, group_by_rule
 from experiments.results import statistics, store
 from experiments.results.store import ResultsError
 from experiments.suite.definition import split_description
@@ -68,7 +67,7 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
         notes=[*_predictions(runs), *_places(runs)],
         unread=unread,
         failures=failures,
-        warnings=summarise_warnings(at_percentile(warnings), runs),
+        warnings=group_by_rule(at_percentile(warnings), runs),
         figures=figures,
         has_intervals=not points.empty and points["repeats"].max() > 1,
         advice=advice,

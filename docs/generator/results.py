@@ -6,7 +6,8 @@ from collections.abc import Iterator
 from typing import get_args
 
 from docs.generator.markdown import code, facts, fence, prose, sentence, table
-from experiments.analysis.result_checks import RULES, Severity
+from experiments.analysis.rule import Severity
+from experiments.analysis.rules import RULES
 from experiments.results import store
 from experiments.results.columns import described_tables
 
@@ -17,7 +18,9 @@ per second). Results of an earlier release have nan, or an empty text, in column
 
 _WARNINGS = """\
 Warnings appear in the terminal, the reports and the dashboard. An *error* means that the numbers do
-not count, a *warning* that they may mislead, and a *note* that they may be incomplete."""
+not count, a *warning* that they may mislead, and a *note* that they may be incomplete. In a sweep,
+each warning names the *affected points* by their settings. A point is one combination of settings,
+with all its repeats. Below, dots stand for the values of the runs."""
 
 
 def columns_page() -> Iterator[str]:

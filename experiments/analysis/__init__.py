@@ -1,1 +1,1 @@
-"""Analysis of results: comparisons between folders, warnings, and the warm-up."""
+"""Analysis of results: comparisons between folders, warnings, and descriptions of settings."""

@@ -30,69 +30,91 @@ def first_verb(faults: str) -> str:
 def only_slows(faults: str) -> bool:
     """Return whether a schedule delays messages, and stops nothing."""
     try:
-        return {event.action.verb for event in parse(faults)} - {"heal"} == {"slow"}
+        verbs = {event.action.verb for event in parse(faults)}
     except FaultError:  # Stored results can hold any text.
         return False
+    return verbs - {"heal"} == {"slow"}
 
 
 def name_faults(faults: str) -> str:
     """Return a short title for a schedule: its first event, without the time."""
     action = parse(faults)[0].action
-    subject = _name(action.targets[0], "") if action.targets else ""
+    subject = _name_target(action.targets[0]) if action.targets else ""
     if action.verb == "slow":
         title = f"{subject} was {action.delay_ms:,g} ms slower"
     else:
-        title = _action(action, subject)
+        title = _describe_action(action, subject)
     return title[0].upper() + title[1:]
 
 
 def _clauses(events: Sequence[Event]) -> Iterator[str]:
-    before: Event | None = None
+    """Yield a clause for each event, and a single one for links that are cut together."""
+    previous: Event | None = None
     subject = ""
-    for first, *others in _simultaneous(events):
-        subject = _name(first.action.targets[0], subject) if first.action.targets else subject
-        if others:
-            what = _links([each.action for each in (first, *others)])
+    is_named_by_number = False
+    for group in _group_simultaneous_cuts(events):
+        first = group[0]
+        if first.action.targets:
+            target = first.action.targets[0]
+            # `it` keeps a name with a number. A leader, however, may have lost its role since.
+            keeps_subject = target.who == "it" and is_named_by_number
+            if not keeps_subject:
+                subject = _name_target(target)
+                is_named_by_number = isinstance(target.who, int)
+        if len(group) > 1:
+            what = _describe_cuts([event.action for event in group])
         else:
-            what = _action(first.action, subject)
-        yield f"{what} {_time(first, before)}"
-        before = first
+            what = _describe_action(first.action, subject)
+        yield f"{what} {_describe_time(first, previous)}"
+        previous = first
 
 
-def _simultaneous(events: Sequence[Event]) -> list[list[Event]]:
-    """Return the events in groups. A group of several cuts links in the same way at one time."""
+def _group_simultaneous_cuts(events: Sequence[Event]) -> list[list[Event]]:
+    """Return the events in groups. Only links that are cut together share a group."""
     groups: list[list[Event]] = []
     for event in events:
-        if groups and _cut_together(groups[-1][0], event):
+        if groups and _are_cut_together(groups[-1][0], event):
             groups[-1].append(event)
         else:
             groups.append([event])
     return groups
 
 
-def _cut_together(one: Event, other: Event) -> bool:
-    are_links = all(
-        each.action.verb == "cut"
-        and [type(target.who) for target in each.action.targets] == [int, int]
-        and not (each.follows or each.until_s)
-        for each in (one, other)
+def _are_cut_together(one: Event, other: Event) -> bool:
+    """Return whether two events each cut a link, at the same times and in the same way."""
+    return (
+        _cuts_link_at_fixed_time(one)
+        and _cuts_link_at_fixed_time(other)
+        and one.time_s == other.time_s
+        and one.every_s == other.every_s
+        and one.action.one_way == other.action.one_way
     )
-    kinds = {(each.time_s, each.every_s, each.action.one_way) for each in (one, other)}
-    return are_links and len(kinds) == 1
 
 
-def _links(cuts: Sequence[Action]) -> str:
-    between = " to " if cuts[0].one_way else "\N{EN DASH}"
-    *some, last = (between.join(str(target.who) for target in cut.targets) for cut in cuts)
-    links = f"{', '.join(some)} and {last}"
-    if cuts[0].one_way:
+def _cuts_link_at_fixed_time(event: Event) -> bool:
+    """Return whether an event cuts the link between two hosts that it names by their numbers."""
+    if event.action.verb != "cut" or event.follows or event.until_s:
+        return False
+    targets = event.action.targets
+    return len(targets) == 2 and all(isinstance(target.who, int) for target in targets)
+
+
+def _describe_cuts(cuts: Sequence[Action]) -> str:
+    """Return a clause for several cuts of single links, without their time."""
+    is_one_way = cuts[0].one_way
+    between = " to " if is_one_way else "\N{EN DASH}"
+    pairs = [f"{cut.targets[0].who}{between}{cut.targets[1].who}" for cut in cuts]
+    links = f"{', '.join(pairs[:-1])} and {pairs[-1]}"
+    if is_one_way:
         return f"messages from host {links} were blocked"
     return f"the links between hosts {links} were cut"
 
 
-def _action(action: Action, subject: str) -> str:
-    other = _name(action.targets[1], "the host of the previous event") if action.targets[1:] else ""
-    others = other or "all other hosts"
+def _describe_action(action: Action, subject: str) -> str:
+    """Return a clause for an action, without its time. `subject` names its first target."""
+    others = "all other hosts"
+    if len(action.targets) > 1:
+        others = _name_target(action.targets[1])
     match action.verb:
         case "heal":
             return "all links were restored"
@@ -105,27 +127,34 @@ def _action(action: Action, subject: str) -> str:
     return f"{subject} {_VERBS[action.verb]}"
 
 
-def _name(target: Target, previous: str) -> str:
-    """Return the name of a target. `previous` is that of the event before."""
+def _name_target(target: Target) -> str:
+    """Return the name of a target, such as "host 2" or "the leader's replica"."""
     part = _PARTS.get(target.part, target.part)
     match target.who:
-        case "it":  # A leader may have lost its role since.
-            return previous if previous[-1:].isdigit() else f"the same {part}"
+        case "it":
+            return f"the same {part}"
         case "leader":
             return f"the leader's {part}"
         case "follower":
             return f"a follower's {part}"
-    return f"the Ray node of host {target.who}" if target.part == "node" else f"{part} {target.who}"
+    if target.part == "node":
+        return f"the Ray node of host {target.who}"
+    return f"{part} {target.who}"
 
 
-def _time(event: Event, before: Event | None) -> str:
-    time = f"{event.time_s:,g} s"
+def _describe_time(event: Event, previous: Event | None) -> str:
+    """Return when an event happened, such as "at 2 s" or "1 s later and then every 5 s"."""
+    amount = f"{event.time_s:,g} s"
     if event.until_s is not None:
-        time = f"a random time between {event.time_s:,g} and {event.until_s:,g} s"
+        amount = f"a random time between {event.time_s:,g} and {event.until_s:,g} s"
     if not event.follows:
-        time = f"at {time}"
-    elif before and before.action.verb == "restart":
-        time = f"{time} after that restart had completed"
+        when = f"at {amount}"
+    elif previous and previous.action.verb == "restart":
+        when = f"{amount} after that restart had completed"
+    elif event.time_s or event.until_s:
+        when = f"{amount} later"
     else:
-        time = f"{time} later" if event.time_s or event.until_s else "at the same time"
-    return f"{time} and then every {event.every_s:,g} s" if event.every_s else time
+        when = "at the same time"
+    if event.every_s:
+        return f"{when} and then every {event.every_s:,g} s"
+    return when

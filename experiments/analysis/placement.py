@@ -17,12 +17,13 @@ class Placement(NamedTuple):
 
 
 def placement(regions: str, replicas: int, client_actors: int) -> Placement:
-    """Return the placement that the settings of these names give."""
+    """Return where the hosts and client actors of a run with these three settings are."""
     table = parse(regions)
-    others = range(max(replicas, client_actors))
-    delays_ms = {table.delay_ms(host, other) for host in range(replicas) for other in others}
+    # A client actor is in the same region as the host with its number.
+    peers = range(max(replicas, client_actors))
+    delays_ms = {table.delay_ms(host, peer) for host in range(replicas) for peer in peers}
     return Placement(
-        [*map(table.name, range(replicas))],
-        [*map(table.name, range(client_actors))],
-        sorted(2 * each for each in delays_ms if each),
+        hosts=[table.name(host) for host in range(replicas)],
+        client_actors=[table.name(actor) for actor in range(client_actors)],
+        round_trips_ms=sorted(2 * delay_ms for delay_ms in delays_ms if delay_ms > 0),
     )

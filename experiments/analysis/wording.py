@@ -8,10 +8,11 @@ range, and a text becomes its alternatives. A sentence is left out if one of its
     {nodes:node|nodes}    the singular or the plural
     {runs}, {points}      "the run" or "3 runs"; {count} is the size of the group alone
 
-Without these, the warning about a group begins with "In 3 runs". Templates lack the last full stop,
-as the column `words` does.
+If a template has neither {runs} nor {points}, the warning about a group begins with "In 3 runs".
+Templates lack the last full stop, as the column `words` does.
 """
 
+import math
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
@@ -21,6 +22,9 @@ Facts = Mapping[Any, Any]
 
 _TEXTS_MAX = 3
 """How many alternatives a sentence lists."""
+
+_SUBJECTS = {"runs": "run", "points": "point"}
+"""The fields that stand for the group itself, each with its singular."""
 
 
 class Words(str):
@@ -32,7 +36,7 @@ class Words(str):
 
 def columns(template: str) -> list[str]:
     """Return the columns that a template names."""
-    return sorted({*_names(template)} - {"count", "runs", "points"})
+    return sorted(_fields(template) - {"count", *_SUBJECTS})
 
 
 def of_run(template: str, facts: Facts) -> Words:
@@ -45,16 +49,22 @@ def of_run(template: str, facts: Facts) -> Words:
 def of_group(template: str, group: Sequence[Facts], count: int) -> str:
     """Return the warning about a group of runs, which are `count` runs or points."""
     values = {
-        name: _Values([run[name] for run in group if _is_known(run[name])])
-        for name in columns(template)
+        column: _Values([run[column] for run in group if _is_known(run[column])])
+        for column in columns(template)
     }
-    unknown = {name for name, each in values.items() if not each.known}
-    whom = {f"{e}s": f"the {e}" if count == 1 else f"{count:,} {e}s" for e in ("run", "point")}
-    if count > 1 and whom.keys().isdisjoint(_names(template)):
-        template = f"In {{runs}}, {template[0].lower()}{template[1:]}"
-    sentences = (each for each in template.split(". ") if unknown.isdisjoint(_names(each)))
-    text = ". ".join(sentences).format(count=_Values([count]), **whom, **values)
+    if count > 1 and _fields(template).isdisjoint(_SUBJECTS):
+        template = "In {runs}, " + template[0].lower() + template[1:]
+    unknown = {column for column in values if not values[column].known}
+    sentences = [part for part in template.split(". ") if _fields(part).isdisjoint(unknown)]
+    text = ". ".join(sentences).format(count=_Values([count]), **_subjects(count), **values)
     return text[:1].upper() + text[1:]
+
+
+def _subjects(count: int) -> dict[str, str]:
+    """Return the texts of the fields `_SUBJECTS` for a group of this size."""
+    if count == 1:
+        return {plural: f"the {singular}" for plural, singular in _SUBJECTS.items()}
+    return {plural: f"{count:,} {plural}" for plural in _SUBJECTS}
 
 
 class _Values(NamedTuple):
@@ -75,18 +85,31 @@ class _Values(NamedTuple):
         return max(self.known)
 
     def __format__(self, spec: str) -> str:
-        singular, is_noun, plural = spec.partition("|")
-        if is_noun:
-            return singular if {*self.known} == {1} else plural
-        if not isinstance(self.first, str):
-            return " to ".join(dict.fromkeys(format(end, spec) for end in (self.min, self.max)))
-        texts = [*dict.fromkeys(format(text, spec) for text in self.known)]
-        return " or ".join(texts if len(texts) <= _TEXTS_MAX else [*texts[:_TEXTS_MAX], "others"])
+        if "|" in spec:
+            singular, plural = spec.split("|")
+            return singular if set(self.known) == {1} else plural
+        if isinstance(self.first, str):
+            return self._alternatives(spec)
+        return self._range(spec)
+
+    def _alternatives(self, spec: str) -> str:
+        texts = list(dict.fromkeys(format(text, spec) for text in self.known))
+        if len(texts) > _TEXTS_MAX:
+            texts[_TEXTS_MAX:] = ["others"]
+        return " or ".join(texts)
+
+    def _range(self, spec: str) -> str:
+        low = format(self.min, spec)
+        high = format(self.max, spec)
+        return low if low == high else f"{low} to {high}"
 
 
 def _is_known(value: object) -> bool:
-    return value == value and value not in ("", None)  # noqa: PLR0124 # Only nan differs from itself.
+    if isinstance(value, float):
+        return not math.isnan(value)
+    return value not in ("", None)
 
 
-def _names(template: str) -> list[str]:
-    return re.findall(r"\{(\w+)", template)
+def _fields(template: str) -> set[str]:
+    """Return the names of all fields in a template."""
+    return set(re.findall(r"\{(\w+)", template))

@@ -122,7 +122,8 @@ def _warnings(sides: Mapping[str, pd.DataFrame]) -> Iterator[RenderableType]:
     found["A and B"] = check_comparable(pd.concat(folders, ignore_index=True))
     for name, warnings in found.items():
         if len(warnings):
-            yield Padding(warnings_table(f"Warnings about {name}", warnings), (1, 0, 0, 0))
+            table = warnings_table(f"Warnings about {name}", warnings, sides.get(name))
+            yield Padding(table, (1, 0, 0, 0))
 
 
 def _totals(compared: comparison.Comparison) -> RenderableType:

@@ -56,7 +56,7 @@ def run(
     shown = at_percentile(warnings[warnings["run_id"].isin(of_suite["run_id"])])
     if len(shown):
         title = "Notes" if (shown["severity"] == "note").all() else "Warnings"
-        console.print(warnings_table(title, shown), "")
+        console.print(warnings_table(title, shown, of_suite), "")
     if report:
         # Plotly is slow to import, and not needed until here.
         from dashboards.findings import find  # noqa: PLC0415
@@ -74,12 +74,12 @@ def conclude(console: Terminal, sentence: str, details: Sequence[str]) -> None:
         console.print(Text(detail), soft_wrap=True)
 
 
-def warnings_table(title: str, warnings: pd.DataFrame) -> Table:
-    """Return a table of the warnings of `check_results`, a line for each rule."""
+def warnings_table(title: str, warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> Table:
+    """Return a table of warnings, with a line for each rule that names its points among `runs`."""
     table = titled_table(title, Column(no_wrap=True), "", show_header=False, box=None)
-    for each in group_by_rule(warnings):
-        severity = Text(each.rule.severity, _SEVERITIES[each.rule.severity])
-        table.add_row(severity, Text(f"{each.name}: {each.words}. {each.rule.advice}"))
+    for summary in group_by_rule(warnings, runs):
+        severity = Text(summary.rule.severity, _SEVERITIES[summary.rule.severity])
+        table.add_row(severity, Text(f"{summary.name}: {summary.text}"))
     return table
 
 

@@ -45,8 +45,8 @@ def test_released_results_read_as_in_their_golden_file(
         f"Findings: {case}": findings_of(rows, folder) for case, rows in runs.groupby("case")
     }
     sections["Warnings"] = "\n".join(
-        f"{each.name}: {each.words}. {each.rule.advice}"
-        for each in group_by_rule(at_percentile(check_results(runs)))
+        f"{each.name}: {each.text}"
+        for each in group_by_rule(at_percentile(check_results(runs)), runs)
     )
     sections["Methods"] = methods(runs, PLAIN, folder)
     golden(f"{name}.txt", as_file(sections))

@@ -112,7 +112,7 @@ def _page(results: ResultIndex, names: list[str], name: str, percentile: str) ->
     if cards := facts + claims:
         cells.append(html.Div(cards, className="facts"))
     yield html.Div(cells, className="findings")
-    if alert := warnings_alert(_warnings(results, name, findings.comparison)):
+    if alert := warnings_alert(_warnings(results, name, findings.comparison), results.runs([name])):
         yield alert
 
 

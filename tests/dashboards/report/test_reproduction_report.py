@@ -114,11 +114,11 @@ def test_a_figure_has_a_caption_and_a_description_of_its_runs(page: str) -> None
 def test_warnings_name_their_suites_and_compare_no_suites(folder: Path) -> None:
     write_suite(folder, "srds12_clients", runs_of(clients=(1, 10), repeats=1))
     settled = runs_of(clients=(16_000,)).assign(duration_s=5.0, requests_per_frame_max=1)
-    write_suite(folder, "srds12_replicas", failed(settled, 0, outcome="late"))
+    write_suite(folder, "srds12_replicas", failed(settled, 0, outcome="overdue"))
     html = render(folder, "throughput-clients", "throughput-replicas")
     warnings = words_of(html[html.index('<ul class="warnings">') :])
     assert re.search(r"few-repeats 5 points", warnings)
-    assert "late" not in warnings[: warnings.index("Running time")]
+    assert "overdue" not in warnings[: warnings.index("Running time")]
     assert "mixed-frames" not in warnings
 
 

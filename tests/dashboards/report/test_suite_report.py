@@ -248,7 +248,7 @@ def test_a_warning_names_the_runs_that_it_concerns() -> None:
     """Otherwise it seems to doubt the headline."""
     runs = runs_of(clients=(100, 16_000)).assign(duration_s=5.0)
     words = re.sub(r"<[^>]*>", "", render(runs.assign(dropped=1.0 * (runs["clients"] == 100))))
-    assert ": clients = 100." in words
+    assert ": clients=100." in words
 
 
 @pytest.mark.usefixtures("no_figures")

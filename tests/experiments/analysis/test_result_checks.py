@@ -326,6 +326,12 @@ def test_a_rate_above_the_computed_capacity_is_reported_although_nearly_all_is_a
     assert numbers(found["above-capacity"]) == ["10,000", "9,850"]
 
 
+def test_the_latency_of_an_overloaded_run_is_not_shown_so_only_the_overload_is_reported() -> None:
+    slow = OPEN.assign(throughput_rps=9_000.0, latency_ms_p99=2_000.0, retried=7.0)
+    assert {"too-short", "lost-messages"} <= rules(slow.assign(overloaded=0.0)).keys()
+    assert rules(slow.assign(overloaded=1.0)).keys() == {"offered-rate-missed", "few-repeats"}
+
+
 def test_requests_that_a_fault_keeps_waiting_are_reported_and_not_taken_for_overload() -> None:
     stalled = OPEN.assign(faults="3 pause host leader", throughput_rps=6_000.0)
     found = rules(stalled.assign(unanswered=20_000.0, lower_bound_percentile=95.0))
@@ -467,6 +473,20 @@ def test_resent_requests_and_dropped_frames_are_reported() -> None:
     for retried in (0, 7):
         (words,) = rules(FAULTLESS.assign(retried=float(retried), dropped=100.0)).values()
         assert numbers(words) == ["100", str(retried)]
+
+
+@pytest.mark.parametrize(
+    ("retry_wait_s", "latency_ms", "is_reported"),
+    [(0.3, 8.0, True), (0.1, 8.0, False), (0.3, 150.0, False), (math.nan, 8.0, False)],
+)
+def test_a_wait_that_is_largely_due_to_the_timeout_of_the_clients_is_reported(
+    retry_wait_s: float, latency_ms: float, is_reported: bool
+) -> None:
+    failover = FAULTLESS.assign(faults="1 kill host leader", unavailability_s=0.52)
+    found = rules(failover.assign(retry_wait_s=retry_wait_s, latency_ms_p50=latency_ms))
+    assert numbers(found.get("late-retry", "")) == (
+        ["0.30", "0.52", "2,000"] if is_reported else []
+    )
 
 
 def test_losses_caused_by_injected_faults_are_not_reported() -> None:

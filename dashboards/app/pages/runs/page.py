@@ -320,7 +320,7 @@ def _drawn(chosen: Selection) -> dict[str, Any]:
         "axes": controls.axes_style(name),
         "comparison": _comparison(chosen),
         "command": _command(chosen),
-        "warnings": warnings_alert(_warnings(chosen)),
+        "warnings": warnings_alert(_warnings(chosen), chosen.results.runs(chosen.state.folders)),
     }
 
 

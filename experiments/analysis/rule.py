@@ -1,0 +1,85 @@
+"""What a rule for warnings consists of. The module `rules` lists them."""
+
+from collections.abc import Callable, Sequence
+from typing import Literal, NamedTuple
+
+import pandas as pd
+
+from experiments.analysis.wording import Facts
+
+Severity = Literal["error", "warning", "note"]
+"""error: the numbers do not count. warning: they may mislead. note: they may be incomplete."""
+
+Scope = Literal["invalid runs", "valid runs", "latencies", "percentiles"]
+"""The rows that a rule examines. The module `run_facts` adds columns to them.
+
+- invalid runs: the runs that failed or violated safety.
+- valid runs: all other runs.
+- latencies: the valid runs whose latencies are shown. Those of an overloaded run are not.
+- percentiles: a row for each percentile of those latencies, in runs without faults.
+"""
+
+
+class AdvisedSetting(NamedTuple):
+    """A value that a rule advises for a setting. A number is a minimum."""
+
+    name: str
+    value: int | str
+    template: str
+    """A sentence in which `{option}` stands for the option that sets this value."""
+
+    @property
+    def sentence(self) -> str:
+        """The advice to use this value."""
+        return self.template.format(option=f"--set {self.name}={self.value}")
+
+    def is_in_force(self, run: Facts) -> bool:
+        """Return whether a run has this value already."""
+        if isinstance(self.value, int):
+            return bool(run[self.name] >= self.value)
+        return bool(run[self.name] == self.value)
+
+
+class Rule(NamedTuple):
+    """A reason why numbers may mislead, and what to do about it."""
+
+    condition: str
+    """When the rule applies, in words for the manual."""
+    finds: Callable[[pd.DataFrame], "pd.Series[bool]"]
+    """Returns to which rows of its `scope` the rule applies."""
+    words: str
+    """What was observed, and what that means for the result, as a template of `wording`."""
+    remedy: str = ""
+    """What to do in any case."""
+    settings: tuple[AdvisedSetting, ...] = ()
+    """What to do unless it has been done already."""
+    concerns: tuple[str, ...] = ()
+    """The prefixes of the columns that may mislead; empty if all may."""
+    severity: Severity = "warning"
+    scope: Scope = "valid runs"
+    counts_points: bool = False
+    """Whether the warning about several runs counts their points, instead of the runs."""
+
+    @property
+    def advice(self) -> str:
+        """All that the rule advises, as sentences."""
+        sentences = [self.remedy, *(setting.sentence for setting in self.settings)]
+        return " ".join(sentences).strip()
+
+    @property
+    def is_specific(self) -> bool:
+        """Whether the rule is about one kind of numbers, and not about the whole run."""
+        return len(self.concerns) == 1
+
+    def is_about(self, column: str) -> bool:
+        """Return whether the rule is about the number in this column of the table of runs."""
+        return not self.concerns or column.startswith(self.concerns)
+
+    def without_settings_in_force(self, runs: Sequence[Facts]) -> "Rule":
+        """Return this rule without the advice to use a setting that all these runs have."""
+        new_settings = tuple(
+            setting
+            for setting in self.settings
+            if not all(setting.is_in_force(run) for run in runs)
+        )
+        return self._replace(settings=new_settings)

@@ -1,0 +1,494 @@
+"""The rules for warnings: when each applies, what it says, and what it advises.
+
+A rule reads the columns of the table of runs, and those that `run_facts` adds. The manual's page of
+warnings is generated from this list.
+"""
+
+from collections.abc import Mapping
+
+from actors.services.kv_filling import FILLING_SHARE_MAX
+from experiments.analysis.rule import AdvisedSetting, Rule
+from experiments.analysis.run_facts import SAMPLES_MIN
+from experiments.results import limits, offered_load
+from experiments.results.peaks import AT
+
+TOO_SHORT = "too-short"
+"""The name of the only rule that is checked for each percentile."""
+
+MIXED_FRAMES = "mixed-frames"
+"""The name of the only rule that also applies between several result folders."""
+
+_OFFER_LESS = "To measure latency, lower the offered rate with --set arrival_rate_rps=NUMBER."
+
+_ABOUT_INVALID_RUNS = {
+    "invalid-run": Rule(
+        condition="The run failed.",
+        finds=lambda runs: (runs["outcome"] != "ok") & ~runs["was_too_slow"],
+        words="{runs} failed, so {count:its|their} numbers do not count. The {count:|first }error "
+        "was: {outcome.first}",
+        remedy="Fix the cause, then run the same command again. It repeats only the failed runs.",
+        severity="error",
+        scope="invalid runs",
+    ),
+    "unsafe-run": Rule(
+        condition="The run violated safety. It is not repeated, because it proves a bug.",
+        finds=lambda runs: runs["outcome"] == "ok",
+        words="{runs} violated safety, so {count:its|their} numbers do not count. The "
+        "{count:|first }violation was: {safety.first}",
+        remedy="Fix the bug in the protocol, system or service, then run the command again with "
+        "another --out folder. Each history that is not linearizable is stored below unsafe/ in "
+        "the result folder.",
+        severity="error",
+        scope="invalid runs",
+    ),
+    "machine-too-slow": Rule(
+        condition="The machine was too slow to model the hosts in real time, or it stalled for 5% "
+        "of the measurement window.",
+        finds=lambda runs: runs["was_too_slow"],
+        words="This machine was too slow for {runs}, so {count:its|their} numbers do not count. "
+        "The {count:|first }error was: {outcome.first}",
+        remedy="Close other programs and run the same command again.",
+        settings=(AdvisedSetting("backend", "simulation", "Or use the simulator with {option}."),),
+        severity="error",
+        scope="invalid runs",
+    ),
+}
+
+_ABOUT_FAULTS = {
+    "outage": Rule(
+        condition="After a fault, the service was down.",
+        finds=lambda runs: runs["outage"] != "",
+        words="The service was down in {runs}: {outage.first}",
+        remedy="Read the numbers as those of an outage, not of a working service.",
+    ),
+    "replica-behind": Rule(
+        condition="After a fault, a live replica had not caught up when the measurement window "
+        "ended.",
+        finds=lambda runs: runs["replicas_behind"] != "",
+        words="When the load ended, {replicas_behind} had not caught up with the others. The "
+        "system was less redundant than its throughput suggests, so a further crash could have "
+        "stalled it",
+        remedy="End the fault earlier, reduce the load, or measure longer with --set "
+        "duration_s=SECONDS.",
+        concerns=("catch_up",),
+    ),
+    "late-retry": Rule(
+        condition="After a failover, `retry_wait_s` exceeds a third of the longest wait, and 3 "
+        "median latencies.",
+        finds=lambda runs: (
+            (runs["retry_wait_s"] > runs["unavailability_s"] / 3)
+            # A few round trips to find the new leader take as long with any timeout.
+            & (1e3 * runs["retry_wait_s"] > 3 * runs["latency_ms_p50"])
+        ),
+        words="A client retransmitted its request only {retry_wait_s:.2f} s after a new leader had "
+        "been elected. So the longest wait of {unavailability_s:.2f} s depends on the clients' "
+        "timeout of {client_timeout_ms:,g} ms, and not only on the protocol",
+        remedy="To compare protocols, lower that timeout with --set client_timeout_ms=NUMBER.",
+        concerns=("unavailability",),
+    ),
+    "short-timeout": Rule(
+        condition="A round trip, a sync to disk, or both together take at least "
+        "`suspect_timeout_ms`.",
+        finds=lambda runs: runs["timeout_conflict"] != "",
+        words="Hosts may suspect each other although none has failed: {timeout_conflict.first}",
+        remedy="Raise the timeout with --set suspect_timeout_ms=NUMBER.",
+    ),
+    "skipped-fault": Rule(
+        condition="A fault was aimed at the leader while there was no leader.",
+        finds=lambda runs: runs["skipped_faults"] > 0,
+        words="There was no leader when a fault was due to hit it, so {skipped_faults:.0f} "
+        "{skipped_faults:event|events} of the schedule {skipped_faults:was|were} skipped",
+        remedy="Inject the fault later, or name a host by its number.",
+    ),
+}
+
+_ABOUT_THE_MEASUREMENT = {
+    "lagging-follower": Rule(
+        condition="A follower fell ever further behind, so the column `limited_by` is `lagging "
+        "follower`.",
+        finds=lambda runs: runs["limited_by"] == limits.LAGGING,
+        words="A follower received {follower_lag_share:.0%} less data than it needed, so it fell "
+        "ever further behind. This throughput cannot be sustained, so it does not count as a peak",
+        remedy="Use fewer clients.",
+        concerns=("throughput",),
+    ),
+    "lag": Rule(
+        condition="On Ray, hosts with limits received their messages later than the model "
+        "prescribes, by more than 10% of the median latency.",
+        finds=lambda runs: runs["is_limited"] & (runs["lag_ms"] > 0.1 * runs["latency_ms_p50"]),
+        words="This machine delivered messages {lag_ms:.2f} ms late on average, which inflates a "
+        "median latency of {latency_ms_p50:.2f} ms",
+        settings=(
+            AdvisedSetting("backend", "simulation", "Use the simulator with {option}."),
+            AdvisedSetting("dilation", 10, "Or run the hosts in slow motion with {option}."),
+        ),
+        concerns=("latency",),
+        scope="latencies",
+    ),
+    "no-warmup": Rule(
+        condition="There was no warm-up, it was shorter than 3 mean latencies, or it ended before "
+        "the store was loaded. The latencies of runs with faults or overload do not count.",
+        finds=lambda runs: (
+            (runs["warmup_s"] == 0)
+            # After three latencies, clients that started together have spread out.
+            | (runs["warmup_s"] < 3 * runs["steady_latency_s"])
+            | (runs["loading_share"] > 0.01)
+            | (runs["keys_to_load"] > runs["throughput_rps"] * runs["warmup_s"])
+        ),
+        words="The warm-up of {warmup_s:g} s may have ended before the system reached a steady "
+        "state, so the results may include its start-up",
+        remedy="Warm up longer with --set warmup_s=SECONDS.",
+    ),
+    TOO_SHORT: Rule(
+        condition="Fewer than 10 requests were slower than a percentile, or the measurement window "
+        "is shorter than 10 times that percentile. On Ray, the window must also last 1 s, because "
+        "one stall of the machine delays many requests. Runs with faults or overload are exempt.",
+        finds=lambda runs: runs["samples"] < SAMPLES_MIN,
+        words="Only {samples:.0f} independent {samples:sample lies|samples lie} above the "
+        "{percentile_name} latency, so its value may be noise. Collecting 10 takes a measurement "
+        "of at least {needed_s.max:,.0f} s",
+        remedy="Measure longer with --set duration_s=SECONDS, or use a lower percentile.",
+        concerns=("latency",),
+        scope="percentiles",
+    ),
+    "few-batches": Rule(
+        condition="One batch can hold more than 10% of the measured requests.",
+        finds=lambda runs: runs["batch_share"] > 0.1,
+        words="A single batch holds up to {batch_share.max:.0%} of the measured requests, so the "
+        "throughput may be off by as much",
+        remedy="Measure longer with --set duration_s=SECONDS.",
+        concerns=("throughput", "cpu"),
+    ),
+    "few-repeats": Rule(
+        condition="A point has fewer than 3 valid runs. Simulated points in which nothing is "
+        "random are exempt, because all their runs would be equal.",
+        finds=lambda runs: (runs["repeats"] < 3) & runs["is_random"],
+        words="{points} {count:has|have} only {repeats} {repeats:repeat|repeats}, so "
+        "{count:its|their} differences from other points may be noise",
+        settings=(AdvisedSetting("repeats", 3, "Use {option}."),),
+        severity="note",
+        counts_points=True,
+    ),
+    "saturated-client-actor": Rule(
+        condition="A client actor, which is a process that runs clients, used at least 85% of a "
+        "core.",
+        # It also inflates the latency of a run that something else limits.
+        finds=lambda runs: runs["cpu_cores_busiest_client_actor"] >= limits.REAL_SATURATED_SHARE,
+        words="A process that runs clients used {cpu_cores_busiest_client_actor:.0%} of a core, so "
+        "the results may show the limit of the clients, and not that of the protocol",
+        remedy="Spread the clients over more cores with --set client_actors=NUMBER, or use fewer "
+        "clients.",
+        concerns=("throughput", "latency"),
+    ),
+    "busy-machine": Rule(
+        condition="Other programs used more than 10% of a machine's CPU, in a run on Ray without a "
+        "modelled CPU.",
+        # Ray itself takes a few percent.
+        finds=lambda runs: (runs["background_cpu_share"] > 0.1) & ~runs["models_cpu"],
+        words="Other programs used {background_cpu_share:.0%} of the CPU during {runs}, which may "
+        "have lowered the throughput",
+        remedy="Close other programs, then run the command again with another --out folder.",
+        concerns=("throughput", "latency"),
+    ),
+}
+
+_ABOUT_THE_LOAD = {
+    "missed-reads": Rule(
+        condition="More than 1% of the reads found no value, although the store was loaded first "
+        "or the workload has no writes.",
+        finds=lambda runs: (
+            (runs["missed_read_share"] > 0.01)
+            & (runs["kv_trace"] == "")  # The misses of a trace are recorded ones.
+            # Without writes, nothing ever fills the store.
+            & ((runs["kv_writes"] != "mixed") | (runs["kv_get_fraction"] == 1))
+        ),
+        words="{missed_read_share:.0%} of the reads found no value. Their replies are short, which "
+        "inflates the throughput",
+        remedy="If some clients are slower than others, the fast ones read keys that are not "
+        "written yet, so use clients that are equally fast.",
+        settings=(AdvisedSetting("kv_writes", "put", "Load the store first with {option}."),),
+        concerns=("throughput", "latency"),
+    ),
+    "filling-store": Rule(
+        condition="More than 3% of the requests found no value, because the store started empty "
+        "and was still filling.",
+        finds=lambda runs: runs["filling_share"] > FILLING_SHARE_MAX,
+        words="The store was still filling when the measurement began, so about "
+        "{filling_share:.0%} of the requests found no value. Their replies are short, which "
+        "inflates the throughput. Filling the store takes about {filling_rounded:,.0f} requests, "
+        "or at least {filling_s:,.1f} s",
+        remedy="Use fewer keys with --set kv_keys=NUMBER, or warm up longer with --set "
+        "warmup_s=SECONDS.",
+        settings=(AdvisedSetting("kv_writes", "put", "Or load the store first with {option}."),),
+        concerns=("throughput", "latency"),
+    ),
+    "unanswered-requests": Rule(
+        condition="So many requests were unanswered at the end that a percentile is only a lower "
+        "bound.",
+        finds=lambda runs: runs["is_cut_short"],
+        words="When the load ended, {unanswered:,.0f} {unanswered:request was|requests were} still "
+        "unanswered, so p{lower_bound_percentile.min:g} and all higher percentiles of the latency "
+        "are only lower bounds",
+        remedy="End the fault earlier, or measure longer with --set duration_s=SECONDS.",
+        concerns=("latency",),
+        scope="latencies",
+    ),
+    # The next three explain why a latency is not shown, so they apply to all valid runs.
+    offered_load.RATE_MISSED: Rule(
+        condition="Less than 97% of the requests of open-loop clients were answered, and random "
+        "arrivals do not explain the difference.",
+        finds=lambda runs: (
+            (runs["overload_sign"] == offered_load.RATE_MISSED) & ~runs["is_cut_short"]
+        ),
+        words="The throughput was only {answered_share:.1%} of the offered {arrival_rate_rps:,.0f} "
+        "requests/s. The system is overloaded, so its latency grows with the length of the run",
+        remedy=_OFFER_LESS,
+        concerns=("latency",),
+    ),
+    offered_load.GROWING_QUEUE: Rule(
+        condition="The throughput matched the offered rate, but the number of unanswered requests "
+        "grew by more than 20% from the first third of the measurement window to the last, and "
+        "random arrivals do not explain that.",
+        finds=lambda runs: (
+            (runs["overload_sign"] == offered_load.GROWING_QUEUE) & (runs["faults"] == "")
+        ),
+        words="The number of requests in flight grew from {in_flight_first_third.min:,.0f} to "
+        "{in_flight_last_third.max:,.0f} during the measurement, so the latency has no steady "
+        "state",
+        remedy="Lower the offered rate with --set arrival_rate_rps=NUMBER, or warm up longer.",
+        concerns=("latency",),
+    ),
+    offered_load.ABOVE_CAPACITY: Rule(
+        condition="The offered rate exceeds the capacity that the limits of the hosts allow, but "
+        "by so little that the run shows no growing queue yet.",
+        finds=lambda runs: runs["overload_sign"] == offered_load.ABOVE_CAPACITY,
+        words="The offered {arrival_rate_rps:,.0f} requests/s exceed the computed capacity of "
+        "{capacity_rps:,.0f} requests/s. The system is overloaded, so its latency grows with the "
+        "length of the run",
+        remedy=_OFFER_LESS,
+        concerns=("latency",),
+    ),
+}
+
+_ABOUT_INCIDENTS = {
+    "lost-messages": Rule(
+        condition="Clients retransmitted requests, or hosts dropped messages, in a run without "
+        "faults.",
+        finds=lambda runs: (
+            (runs["faults"] == "")
+            & (runs["system_version"] == "")
+            & ((runs["retried"] > 0) | (runs["dropped"] > 0))
+        ),
+        words="Although no fault was injected, hosts dropped {dropped:,.0f} "
+        "{dropped:message|messages} and clients retransmitted {retried:,.0f} "
+        "{retried:request|requests}. The tail latency therefore includes timeouts",
+        remedy="Allow longer queues with --set queue_bytes_max=BYTES, or longer timeouts with "
+        "--set client_timeout_ms=NUMBER.",
+        concerns=("latency_ms_p9",),
+        scope="latencies",
+    ),
+    "lost-operations": Rule(
+        condition="Operations of a real system failed or timed out, in a run without faults.",
+        finds=lambda runs: (runs["faults"] == "") & (runs["lost_operations"] > 0),
+        words="Although no fault was injected, {lost_operations:,.0f} "
+        "{lost_operations:operation|operations} failed or timed out. The tail latency therefore "
+        "includes retries. The most frequent error was {frequent_error.first}",
+        remedy="Fix the cause of the errors. If they are timeouts, use fewer clients, or raise the "
+        "timeout with --set client_timeout_ms=NUMBER.",
+        concerns=("throughput", "latency"),
+    ),
+    "weak-verdict": Rule(
+        condition="The check of the replies could not decide whether they are linearizable.",
+        finds=lambda runs: runs["weakness_of_verdict"] != "",
+        words="The check could not decide whether the replies are linearizable, because "
+        "{weakness_of_verdict.first}",
+        remedy="The check is quicker if fewer clients share a key.",
+        settings=(
+            AdvisedSetting("kv_writes", "put", "It is also quicker with {option}."),
+            AdvisedSetting("service", "kv", "It needs the key-value store, so use {option}."),
+        ),
+        concerns=("safety",),
+        severity="note",
+    ),
+    "changing-leader": Rule(
+        condition="The leader changed in a run without faults.",
+        finds=lambda runs: (runs["faults"] == "") & (runs["leader_changes"] > 0),
+        words="The leader changed {leader_changes:.0f} {leader_changes:time|times}, although no "
+        "fault was injected. Each change stalls requests and lowers the throughput",
+        remedy="Reduce the load.",
+        settings=(
+            AdvisedSetting("suspect_timeout_ms", 8000, "Or raise the timeout with {option}."),
+        ),
+        concerns=("throughput", "latency"),
+    ),
+    "uneven-leaders": Rule(
+        condition="At the end of a run with groups, one host led at least two groups more than "
+        "another.",
+        finds=lambda runs: runs["uneven_leaders"] != "",
+        words="The hosts ended up leading {uneven_leaders} groups. The host with the most groups "
+        "was then saturated, and the throughput was {imbalance_loss_share:.0%} lower than at the "
+        "start",
+        remedy="A host can get its groups back only if it is up again and answers quickly.",
+        settings=(AdvisedSetting("group_leaders", "balanced", "It also needs {option}."),),
+        concerns=("throughput",),
+        severity="note",
+    ),
+    "rejected-connections": Rule(
+        condition="The actors rejected more than 30 connections/s from outside of the run.",
+        # Each takes 0.3 ms, so these take 1% of a core.
+        finds=lambda runs: runs["rejected_per_s"] > 30,
+        words="Another program tried to connect {rejected_per_s:,.0f} times/s. Rejecting these "
+        "connections took CPU time from the run",
+        remedy="Stop that program, then run the command again with another --out folder.",
+    ),
+}
+
+_ABOUT_LIMITS = {
+    "full-window": Rule(
+        condition="A window or backpressure limited the throughput. Of runs that differ only in "
+        "their clients, the rule examines the one with the most.",
+        finds=lambda runs: (
+            runs["is_highest_set_load"]
+            & runs["limited_by"].isin([*limits.WINDOWS, limits.BACKPRESSURE])
+        ),
+        words="Requests queued because of {limiting_setting}, so this setting limited the "
+        "throughput, and not the protocol. The busiest link, CPU or disk was only "
+        "{busiest_share:.0%} used",
+        remedy="Use --peak to tune this setting. If the suite sets it, also add --set NAME=auto.",
+        concerns=("throughput", "latency"),
+    ),
+    "window-between-regions": Rule(
+        condition="In a run with regions, the leader's window of open instances was full for two "
+        "thirds of the time, although it did not limit the throughput.",
+        finds=lambda runs: (
+            (runs["regions"] != "")
+            & (runs["window_full_share"] > limits.WINDOW_FULL_SHARE_MAX)
+            & runs["limited_by"].isin([limits.CLIENTS, limits.OFFERED_RATE])
+        ),
+        words="The leader's window of open instances was full for {window_full_share:.0%} of the "
+        "time, so requests waited for up to a round trip between regions. The latency depends on "
+        "this setting",
+        remedy="Use a larger window.",
+        settings=(
+            AdvisedSetting("window", 64, "Try {option}."),
+            AdvisedSetting("dissemination_window", 64, "For S-Paxos, add {option}."),
+        ),
+        concerns=("latency",),
+        scope="latencies",
+    ),
+    "small-batches": Rule(
+        condition="The size or the delay of batches limited the throughput. Of runs that differ "
+        "only in their clients, the rule examines the one with the most.",
+        finds=lambda runs: (
+            runs["is_highest_set_load"]
+            & runs["limited_by"].isin([limits.BATCH_SIZE, *limits.DELAYS])
+        ),
+        words="The {busiest_resource} was saturated, but small batches wasted "
+        "{batch_loss_share:.0%} of its capacity, so the throughput is below the peak",
+        remedy="Use --peak to tune the batches. If the suite sets their size or delay, also add "
+        "--set NAME=auto.",
+        concerns=("throughput",),
+    ),
+    "client-bound": Rule(
+        condition="The number of clients limited the throughput. Of runs that differ only in their "
+        "clients, the rule examines the one with the most. It is exempt if half as many clients "
+        "reached three quarters of its throughput. Runs with regions, or with at most one client "
+        "per host, are exempt because they measure latency.",
+        finds=lambda runs: (
+            runs["is_highest_set_load"]
+            & (runs["limited_by"] == limits.CLIENTS)
+            & ~runs["is_on_plateau"]
+            & ~runs["measures_latency"]
+        ),
+        words="The throughput with {clients:,} clients is below the peak, and more clients may "
+        "raise it. The busiest link, CPU or disk was {busiest_share:.0%} used",
+        remedy="Use --peak. If the suite sets the number of clients, also add --set clients=auto.",
+        concerns=("throughput",),
+        severity="note",
+    ),
+    "peak-not-reached": Rule(
+        condition="A search for the peak ended at a run that a setting limited, and not a "
+        "saturated resource.",
+        finds=lambda runs: (
+            (runs["peak_role"] == AT)
+            & runs["limited_by"].isin(limits.OF_SETTINGS)
+            & ~runs["measures_latency"]
+        ),
+        words="The search for the peak ended at a run that was limited by {limiting_setting}. Its "
+        "throughput is only a lower bound of the peak",
+        remedy="If the suite sets this limit or the duration, let the search choose it with --set "
+        "NAME=auto. Otherwise raise the limit.",
+        concerns=("throughput",),
+    ),
+    "unmodelled-disk": Rule(
+        condition="Simulated replicas wrote to disks without limits, in a run without faults.",
+        finds=lambda runs: (
+            (runs["crash_model"] == "full")
+            & (runs["backend"] == "simulation")
+            & (runs["faults"] == "")
+            & (runs["disk_sync_ms"] + runs["disk_mb_s"] == 0)
+        ),
+        words="The simulated disks synced any amount of data within 2 ms, so real disks may give a "
+        "lower throughput",
+        settings=(
+            AdvisedSetting("disk", "ssd", "Model a real disk with {option}."),
+            AdvisedSetting("disk", "cloud-volume", "For a slower one, use {option}."),
+        ),
+        concerns=("throughput", "latency"),
+        severity="note",
+    ),
+}
+
+_ABOUT_COMPARABILITY = {
+    MIXED_FRAMES: Rule(
+        condition="Compared runs differ in `requests_per_frame_max`, the number of requests that "
+        "clients may send in one message.",
+        finds=lambda runs: runs["frame_limits"] != "",
+        words="The runs have different limits on the requests that clients send in one message "
+        "({frame_limits}), so the results of {runs} are not comparable with each other",
+        remedy="Run all of them with the same --set requests_per_frame_max=NUMBER.",
+    ),
+    "mixed-code": Rule(
+        condition="The latest run in the folder used another commit of Paxoscope.",
+        finds=lambda runs: runs["code"] != runs["latest_code"],
+        words="{runs} used commit {code:.9} of Paxoscope and the latest run used "
+        "{latest_code:.9}, so their results are not comparable",
+        remedy="Run the suite again with another --out folder.",
+    ),
+    "mixed-placement": Rule(
+        condition="The hosts ran on fewer Ray nodes than in other runs with the same `replicas` "
+        "and placement.",
+        finds=lambda runs: (runs["nodes"] > 0) & (runs["nodes"] < runs["nodes_max"]),
+        words="{runs} had only {nodes} of the {nodes_max} Ray nodes that other runs had, so their "
+        "results are not comparable",
+        remedy="Restart the lost nodes, and run the suite again.",
+        settings=(
+            AdvisedSetting(
+                "placement",
+                "strict_spread",
+                "With {option}, a run fails if a node is missing, and the same command repeats it.",
+            ),
+        ),
+    ),
+    "shared-nodes": Rule(
+        condition="The hosts ran on several Ray nodes, but some shared a node.",
+        finds=lambda runs: (runs["nodes"] > 1) & (runs["nodes"] < runs["replicas"]),
+        words="{replicas} hosts shared {nodes} Ray nodes, so some competed for cores, and their "
+        "messages did not cross the network",
+        remedy="Add nodes.",
+        settings=(
+            AdvisedSetting("placement", "strict_spread", "Then run the suite again with {option}."),
+        ),
+    ),
+}
+
+RULES: Mapping[str, Rule] = {
+    **_ABOUT_INVALID_RUNS,
+    **_ABOUT_FAULTS,
+    **_ABOUT_THE_MEASUREMENT,
+    **_ABOUT_THE_LOAD,
+    **_ABOUT_INCIDENTS,
+    **_ABOUT_LIMITS,
+    **_ABOUT_COMPARABILITY,
+}
+"""Every rule, by its name."""
