@@ -136,7 +136,9 @@ def has_stopped(process: int) -> bool:
         threads = [path.read_text() for path in Path(f"/proc/{process}/task").glob("*/stat")]
     except OSError:  # One has just ended.
         return False
-    return all(thread.rpartition(")")[2].split()[0] in "TtZX" for thread in threads)
+    # The state follows the name of the program, which is in parentheses and may contain anything.
+    states = [stat.rpartition(")")[2].split()[0] for stat in threads]
+    return all(state in ("T", "t", "Z", "X") for state in states)  # Stopped, traced, zombie, dead.
 
 
 def limit_memory(more_bytes: int) -> None:
@@ -227,22 +229,45 @@ def tcp_connections() -> dict[int, TcpCounts]:
     found: dict[int, TcpCounts] = {}
     if not is_linux():
         return found
-    with suppress(OSError), socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, _SOCK_DIAG) as kernel:
+    with (
+        suppress(OSError),
+        socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, _NETLINK_SOCK_DIAG) as kernel,
+    ):
         for family in (socket.AF_INET, socket.AF_INET6):  # Java uses IPv6 sockets for both.
-            kernel.send(_TCP_REQUEST.pack(_TCP_REQUEST.size, *_DUMP, family, *_ESTABLISHED_TCP))
-            while _read_connections(kernel.recv(1 << 16), found):
-                pass
+            kernel.send(_request_for_connections(family))
+            has_more = True
+            while has_more:
+                has_more = _read_connections(kernel.recv(1 << 16), found)
     return found
 
 
-_SOCK_DIAG = 4
-_TCP_REQUEST = struct.Struct("=IHH8xBBBxI48x")
-_DUMP = 20, 0x301
-"""SOCK_DIAG_BY_FAMILY, with NLM_F_REQUEST and NLM_F_DUMP."""
-_ESTABLISHED_TCP = 6, 1 << 1, 1 << 1
-"""IPPROTO_TCP, the attribute INET_DIAG_INFO, and the state TCP_ESTABLISHED."""
-_MESSAGE, _SOCKET_ID, _ATTRIBUTE = map(struct.Struct, ("=IH", "=84xI", "=HH"))
-_TCP_INFO, _TCP_COUNTS = 2, struct.Struct("=124xQQII")
+# The numbers and the structures of the kernel's headers, under their names there.
+_NETLINK_SOCK_DIAG = 4
+_SOCK_DIAG_BY_FAMILY = 20
+_NLM_F_REQUEST = 0x1
+_NLM_F_DUMP = 0x300
+_IPPROTO_TCP = 6
+_INET_DIAG_INFO = 2
+_TCP_ESTABLISHED = 1
+
+_REQUEST = struct.Struct("=IHH8xBBBxI48x")
+"""`nlmsghdr` (size, type, flags) and `inet_diag_req_v2` (family, protocol, attributes, states)."""
+_MESSAGE = struct.Struct("=IH")
+"""The size and the type in `nlmsghdr`."""
+_SOCKET_ID = struct.Struct("=84xI")
+"""The inode at the end of `nlmsghdr` and `inet_diag_msg`. Attributes follow it."""
+_ATTRIBUTE = struct.Struct("=HH")
+"""The size and the type in `nlattr`."""
+_TCP_COUNTS = struct.Struct("=124xQQII")
+"""The fields of `TcpCounts` in an attribute that holds `tcp_info`."""
+
+
+def _request_for_connections(family: int) -> bytes:
+    """Return the request for all established TCP connections of a family, with their counts."""
+    header = _REQUEST.size, _SOCK_DIAG_BY_FAMILY, _NLM_F_REQUEST | _NLM_F_DUMP
+    attributes = 1 << (_INET_DIAG_INFO - 1)
+    states = 1 << _TCP_ESTABLISHED
+    return _REQUEST.pack(*header, family, _IPPROTO_TCP, attributes, states)
 
 
 def _read_connections(reply: bytes, found: dict[int, TcpCounts]) -> bool:
@@ -250,15 +275,15 @@ def _read_connections(reply: bytes, found: dict[int, TcpCounts]) -> bool:
     start = 0
     while start < len(reply):
         size, kind = _MESSAGE.unpack_from(reply, start)
-        if kind != _DUMP[0]:
+        if kind != _SOCK_DIAG_BY_FAMILY:  # The end of the reply, or an error.
             return False
         at = start + _SOCKET_ID.size
         while at < start + size:
             length, attribute = _ATTRIBUTE.unpack_from(reply, at)
-            if attribute == _TCP_INFO and length >= _TCP_COUNTS.size:
+            if attribute == _INET_DIAG_INFO and length >= _TCP_COUNTS.size:
                 (socket_id,) = _SOCKET_ID.unpack_from(reply, start)
                 found[socket_id] = TcpCounts(*_TCP_COUNTS.unpack_from(reply, at))
-            at += length + -length % 4
+            at += length + -length % 4  # Attributes begin at multiples of 4 bytes.
         start += size
     found.pop(0, None)  # Connections that nobody has accepted yet.
     return True
@@ -271,5 +296,5 @@ def socket_ids(process: int) -> set[int]:
         for descriptor in os.scandir(f"/proc/{process}/fd"):
             with suppress(OSError):
                 if (target := os.readlink(descriptor)).startswith("socket:["):
-                    found.add(int(target[8:-1]))
+                    found.add(int(target.removeprefix("socket:[").removesuffix("]")))
     return found

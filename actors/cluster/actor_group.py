@@ -57,7 +57,7 @@ class ActorGroup:
 
     def __init__(self) -> None:
         self.members: dict[NodeId, Member] = {}
-        """By address. An actor that is removed from here may die."""
+        """The actors by address. One that is removed from here may die without failing the run."""
 
     @asynccontextmanager
     async def run_supervised(self) -> AsyncIterator[None]:
@@ -69,7 +69,8 @@ class ActorGroup:
             async with asyncio.TaskGroup() as self._tasks:
                 self.spawn(ray_nodes.watch_ray)
                 yield
-                raise ActorRemoved  # This cancels the background tasks.
+                # A task group waits for its tasks, unless an exception makes it cancel them.
+                raise ActorRemoved
         except BaseExceptionGroup as failures:
             if not isinstance(failures.exceptions[0], ActorRemoved):
                 raise failures.exceptions[0] from None
@@ -90,8 +91,11 @@ class ActorGroup:
         return [address for address in self.members if address.role in roles]
 
     def running(self, addresses: Iterable[NodeId]) -> list[NodeId]:
-        """Return those of the actors that listen. They may be paused."""
-        return [each for each in addresses if each in self.members and self.members[each].endpoint]
+        """Return those of the actors that have started and listen. They may be paused."""
+        members = self.members
+        return [
+            address for address in addresses if address in members and members[address].endpoint
+        ]
 
     def watch(self, address: NodeId) -> None:
         """Fail the run as soon as an actor, which must listen already, dies or stops."""
@@ -111,12 +115,14 @@ class ActorGroup:
     async def call_all(
         self, addresses: Iterable[NodeId], method: str, *arguments: object, work_s: float = 0.0
     ) -> dict[NodeId, Any]:
-        """Call actors, which have work for so long, and return their answers by address.
+        """Call a method of several actors, and return their answers by address.
 
-        Answers of actors that are paused, or removed meanwhile, are not awaited. Raise ClusterError
-        if another one fails, or does not answer in time.
+        `work_s` is how long the method is expected to take, and extends the timeout. Answers of
+        actors that are paused, or removed meanwhile, are not awaited. Raise ClusterError if another
+        one fails, or does not answer in time.
         """
-        addresses, timeout_s = list(addresses), CALL_TIMEOUT_S + work_s
+        addresses = list(addresses)
+        timeout_s = CALL_TIMEOUT_S + work_s
         answers: dict[NodeId, Any] = {}
 
         async def collect(address: NodeId) -> None:
@@ -131,13 +137,22 @@ class ActorGroup:
             async with asyncio.timeout(timeout_s):
                 await asyncio.gather(*map(collect, addresses))
         except TimeoutError:
-            awaited = [x for x in addresses if x in self.members and not self.members[x].is_paused]
-            silent = [each for each in awaited if each not in answers]
-            nodes = {self.members[each].ray_node for each in silent}
-            problems = await asyncio.gather(*map(ray_nodes.diagnose, nodes))
-            reasons = [f"{method} timed out after {timeout_s:g} s", *filter(None, problems)]
-            raise ClusterError(f"{', '.join(map(str, silent))}: {'; '.join(reasons)}") from None
+            unanswered = [address for address in addresses if address not in answers]
+            reason = f"{method} timed out after {timeout_s:g} s"
+            raise ClusterError(await self._explain_silence(unanswered, reason)) from None
         return {address: answers[address] for address in addresses if address in answers}
+
+    async def _explain_silence(self, unanswered: Iterable[NodeId], reason: str) -> str:
+        """Return which actors should have answered, and what is wrong with their Ray nodes."""
+        silent = [
+            address
+            for address in unanswered
+            if address in self.members and not self.members[address].is_paused
+        ]
+        nodes = {self.members[address].ray_node for address in silent}
+        problems = await asyncio.gather(*map(ray_nodes.diagnose, nodes))
+        reasons = [reason, *filter(None, problems)]
+        return f"{', '.join(map(str, silent))}: {'; '.join(reasons)}"
 
     async def call(self, address: NodeId, method: str, *arguments: object) -> Any:
         """Call one actor and return its answer. Raise ClusterError if it fails, or ActorRemoved."""
@@ -189,5 +204,6 @@ def failure_reason(error: RayError) -> str:
     if isinstance(error, WorkerCrashedError) or "Worker unexpectedly exits" in str(error):
         return "its process has crashed or was killed, perhaps for lack of memory"
     never_ran = "The actor never ran - it was cancelled before it started running."
-    reason = str(error).replace(never_ran, "").strip().splitlines()[-1].strip()
-    return re.sub(r"^(\w+\.)+(?=\w+:)", "", reason.partition(" Some common causes")[0])
+    last_line = str(error).replace(never_ran, "").strip().splitlines()[-1].strip()
+    reason, _, _ = last_line.partition(" Some common causes")
+    return re.sub(r"^(\w+\.)+(?=\w+:)", "", reason)  # "ray.exceptions.Name: x" becomes "Name: x".

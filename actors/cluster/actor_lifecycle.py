@@ -18,22 +18,21 @@ import ray
 from actors.cluster import ray_nodes
 from actors.cluster.actor_group import ActorGroup, Member
 from actors.cluster.actor_pool import ActorKind, ActorPool
+from actors.cluster.code_version import code_digest
 from actors.cluster.node_actors import (
     ClientActor,
     CoordinatorActor,
     ReplicaActor,
-    addresses,
-    code_digest,
-    peers_of,
 )
 from actors.cluster.node_agent import NodeAgents
 from actors.cluster.placement import PlacementConfig, PlacementGroups
+from actors.cluster.topology import addresses, peers_of
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.types import NodeId, ReplicaId, Role, View
 
 START_TIMEOUT_S = 60.0
 START_S_PER_ACTOR = 3.0
-"""By how much each actor extends that: their processes start side by side, on however few cores."""
+"""What each actor adds to the timeout of a start, because their processes may share few cores."""
 
 RECONNECT_TIMEOUT_S = 1.0
 """How long a restarted actor waits for its peers, which may be down or cut off."""
@@ -98,23 +97,27 @@ class ActorLifecycle:
         self._starting.difference_update(addresses)
 
     async def _launch(self, addresses: Collection[NodeId]) -> set[NodeId]:
-        """Create actors; return those that have not been killed meanwhile."""
+        """Create actors, or reuse idle ones; return those that have not been killed meanwhile."""
         call_all = partial(self.group.call_all, work_s=_start_timeout_s(addresses))
-        pool = None if self._kinds else self._pool  # A restart takes as long in every run.
-        reused = {}
+        # A restart always gets a new process, so that it takes equally long in every run.
+        is_restart = bool(self._kinds)
+        pool = None if is_restart else self._pool
+        reused: dict[NodeId, tuple[object, ...]] = {}  # With the arguments of their new run.
         for address in addresses:
-            peers = sum(map(len, peers_of(address, self._config)))
+            dialled, dialling = peers_of(address, self._config)
             ray_node = self.placement.node_of_actor(address)
-            kind = self._kinds[address] = ActorKind.of(self._classes[address.role], ray_node, peers)
+            kind = ActorKind.of(self._classes[address.role], ray_node, len(dialled) + len(dialling))
+            self._kinds[address] = kind
             arguments = await self._arguments(address, ray_node)
-            if pool is not None and (handle := await pool.take(kind)) is not None:
-                reused[address] = arguments
-            else:
+            handle = None if pool is None else await pool.take(kind)
+            if handle is None:
                 handle = kind.create(*arguments)
+            else:
+                reused[address] = arguments
             self.group.members[address] = Member(handle, ray_node)
         if pool is not None:
             pool.trim()
-        await asyncio.gather(*(call_all([each], "reuse", *reused[each]) for each in reused))
+        await asyncio.gather(*(call_all([actor], "reuse", *reused[actor]) for actor in reused))
         launched = await call_all(addresses, "launch", code_digest())
         alive = launched.keys() & self.group.members.keys()
         for address in alive:
@@ -182,12 +185,13 @@ class ActorLifecycle:
     def actors_on_node_of(self, host: ReplicaId) -> list[NodeId]:
         """Return the actors on the Ray node of a host."""
         node = self.placement.node_of_actor(NodeId("replica", host))
-        return [each for each, member in self.group.members.items() if member.ray_node == node]
+        return [actor for actor, member in self.group.members.items() if member.ray_node == node]
 
     def can_restart(self, address: NodeId) -> bool:
         """Return whether an actor is down, does not restart already, and its Ray node is up."""
         is_lost = self.placement.node_of_actor(address) in self._lost_nodes
-        return address not in self.group.members.keys() | self._starting and not is_lost
+        is_down = address not in self.group.members and address not in self._starting
+        return is_down and not is_lost
 
     async def set_paused(self, addresses: Iterable[NodeId], is_paused: bool) -> bool:
         """Suspend or continue the processes of actors; return whether that changed any."""
@@ -215,7 +219,7 @@ class ActorLifecycle:
         if (pool := self._pool) is not None:
             members = self.group.members
             await asyncio.gather(
-                *(pool.put_back(self._kinds[each], members[each].handle) for each in members)
+                *(pool.put_back(self._kinds[actor], members[actor].handle) for actor in members)
             )
             members.clear()
 

@@ -67,7 +67,8 @@ class ActorPool:
         """Kill all actors if they could bias a run. `own_files` is a digest of its user's files."""
         point = replace(config, seed=0, dilation=1.0)
         is_repeat = self._seeds.get(point, config.seed) != config.seed
-        if is_repeat or (own_files and self._own_files not in ("", own_files)):
+        has_imported_others = self._own_files not in ("", own_files)
+        if is_repeat or (own_files and has_imported_others):
             self.shut_down()
         self._seeds[point] = config.seed
         self._own_files = own_files or self._own_files
@@ -99,7 +100,8 @@ class ActorPool:
         """Kill all idle actors, and wait until they are gone."""
         handles = [handle for of_kind in self._idle.values() for handle in of_kind]
         self._idle.clear()
-        self._seeds, self._own_files = {}, ""
+        self._seeds = {}
+        self._own_files = ""
         if handles and not ray_nodes.is_ray_gone():  # Otherwise calls would end this process.
             kill_actors(handles)
 

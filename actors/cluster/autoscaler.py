@@ -25,17 +25,17 @@ QUIET_ROUNDS = 3
 """Reports in a row that must show no pending node. Two may lack a node that was just requested."""
 
 QUIET_ROUNDS_AFTER_REQUEST = QUIET_ROUNDS + 2
-"""The first report after a request is older than it, and the second round may have begun before."""
+"""Quiet reports after a request for nodes. The first two may not know of the request yet."""
 
 POLL_S = 0.5
 
 BUNDLE = {"CPU": 0.01}
-"""A request is for nodes, whether their CPUs are busy or not."""
+"""What is requested on each node: almost nothing, so that a busy node counts, too."""
 
 _log = logging.getLogger(__name__)
 
 _settled: set[tuple[frozenset[str], tuple[NodeSelector, ...]]] = set()
-"""The nodes that a cluster had after waiting, each with the hosts that still had none.
+"""What earlier waits ended with: the nodes of the cluster, and the hosts still without a node.
 
 A command connects once for each suite, but should wait only once.
 """
@@ -93,11 +93,14 @@ def _requesting(hosts: Sequence[NodeSelector], matched: int) -> Iterator[None]:
 def _wait_until_quiet(rounds: int) -> None:
     """Wait until so many reports in a row show no pending node, for a limited time."""
     began_s = reported_s = time.monotonic()
-    latest_round, quiet_rounds, has_announced = None, 0, False
+    latest_round = None
+    quiet_rounds = 0
+    has_announced = False
     while report := cluster_status.autoscaler_report():
         now_s = time.monotonic()
         if report.round_id not in (None, latest_round):
-            latest_round, reported_s = report.round_id, now_s
+            latest_round = report.round_id
+            reported_s = now_s
             quiet_rounds = 0 if report.pending_nodes else quiet_rounds + 1
         if quiet_rounds >= rounds or now_s - reported_s > SILENCE_S_MAX:
             return

@@ -51,8 +51,8 @@ class Cluster:
     """The actors of one run, from `async with` to its end.
 
     Raise ClusterError as soon as an actor dies that no fault has killed. Logs name the `run_id`.
-    `agents` may serve several runs. Without them the run has its own. `classes` are those of its
-    actors. They come from the `pool` and return to it, if there is one.
+    Pass `agents` to share node agents between runs; otherwise the run starts its own. `classes` has
+    the actor class of each role. With a `pool`, actors are taken from it and returned to it.
     """
 
     _lifecycle_class = ActorLifecycle
@@ -129,7 +129,8 @@ class Cluster:
         work: list[Coroutine[Any, Any, object]] = [self._group.call_all(hosts, "start_measuring")]
         loaded_s = 0.0
         if load_store_first and loading_requests(self._workload()):
-            _, loaded_s = await asyncio.gather(work.pop(), self._load_store())
+            hosts_start_measuring = work.pop()  # The load begins here already.
+            _, loaded_s = await asyncio.gather(hosts_start_measuring, self._load_store())
         if end_of_bin_s(loaded_s) > window_start_s:
             self._postponed_start_s = end_of_bin_s(loaded_s)
             load_s += self._postponed_start_s - window_start_s
@@ -153,22 +154,25 @@ class Cluster:
         """Return what was measured, and whether the replicas that are up have executed the same."""
         await self._collect(list(self._group.members))
         safety, verdict = await self._verdicts()
-        found = self._results if self._config.arrival_rate_rps else {}
+        clients = self._results.items()
+        service_times = {}
+        if self._config.arrival_rate_rps:  # For closed-loop clients, they equal the latencies.
+            service_times = {client: results.service_times for client, results in clients}
+        cpu_of_actors = [used for _, used in self._measured.values()]
+        cpu_of_driver = self._cpu_used_before, cpu_used()
         return RunMetrics(
-            [(actor, metrics) for (actor, _), (metrics, _) in self._measured.items()],
-            {client: results.latencies for client, results in self._results.items()},
-            {client: results.service_times for client, results in found.items()},
-            join_problems(safety, verdict.safety),
-            verdict.checked,
-            sorted(self._events),
-            self._lifecycle.placement.node_count,
-            background_cpu_share(
-                [used for _, used in self._measured.values()], (self._cpu_used_before, cpu_used())
-            ),
-            [results.operations for results in self._results.values()],
-            self._postponed_start_s,
-            {client: each.unsent for client, each in self._results.items() if each.unsent},
-            verdict,
+            actor_metrics=[(actor, table) for (actor, _), (table, _) in self._measured.items()],
+            latencies={client: results.latencies for client, results in clients},
+            service_times=service_times,
+            safety_violation=join_problems(safety, verdict.safety),
+            linearizability_checked=verdict.checked,
+            events=sorted(self._events),
+            nodes=self._lifecycle.placement.node_count,
+            background_cpu_share=background_cpu_share(cpu_of_actors, cpu_of_driver),
+            operations=[results.operations for results in self._results.values()],
+            window_start_s=self._postponed_start_s,
+            unsent={client: results.unsent for client, results in clients if results.unsent},
+            verdict=verdict,
         )
 
     async def _verdicts(self) -> tuple[str, HistoryVerdict]:
@@ -178,14 +182,14 @@ class Cluster:
         for results in self._results.values():
             by_clock[results.clock].append(results.answers)
         acknowledged, reads = self._answered_per_client(summaries)
-        histories = histories_of(summaries, reads, self._workload(), [*by_clock.values()])
+        histories = histories_of(summaries, reads, self._workload(), list(by_clock.values()))
         keys = histories.to_read_back()
-        found = [
-            await self._group.call(NodeId("replica", each.host), "read_back", each, keys)
-            for each in most_advanced(summaries).values()
-            if len(keys)
-        ]
-        verdict = histories.judge(np.concatenate([keys[:0], *found]))
+        final_values = [keys[:0]]  # An empty array of the right type.
+        if len(keys):
+            for summary in most_advanced(summaries).values():
+                replica = NodeId("replica", summary.host)
+                final_values.append(await self._group.call(replica, "read_back", summary, keys))
+        verdict = histories.judge(np.concatenate(final_values))
         return check_safety(summaries, acknowledged, reads), verdict
 
     async def _execution_summaries(self) -> list[ExecutionSummary]:
@@ -208,7 +212,9 @@ class Cluster:
     async def _load(self, load_s: float, is_enough: EnoughRule | None, loaded_s: float) -> None:
         run_s = (load_s + drain_timeout_s(self._config)) * self._config.dilation
         clients = self._group.with_role("client_actor")
-        judging = is_enough and asyncio.ensure_future(self._end_load_when(is_enough, loaded_s))
+        judging = None
+        if is_enough is not None:
+            judging = asyncio.ensure_future(self._end_load_when(is_enough, loaded_s))
         try:
             answered = await self._group.call_all(clients, "run", load_s, work_s=run_s)
         finally:
@@ -234,14 +240,15 @@ class Cluster:
         for client, is_answered in answered.items():
             if not is_answered:
                 reason = f"{client} still has outstanding requests after the run"
-                reasons = "the service never recovered: " + reason, timeout_conflict(self._config)
-                raise ClusterError("; ".join(filter(None, reasons)))
+                if conflict := timeout_conflict(self._config):
+                    reason += f"; {conflict}"
+                raise ClusterError(f"the service never recovered: {reason}")
 
     async def _end_load_when(self, is_enough: EnoughRule, loaded_s: float) -> None:
         clients = self._group.with_role("client_actor")
         tables: dict[NodeId, LatencyTable] = {}
         with suppress(ClusterError):  # Then the load fails, too.
-            while not tables or not is_enough([*tables.values()], loaded_s):
+            while not tables or not is_enough(list(tables.values()), loaded_s):
                 await asyncio.sleep(POLL_INTERVAL_S)
                 tables = await self._group.call_all(clients, "latency_table")
             await self._group.call_all(clients, "end_load")
@@ -265,12 +272,12 @@ class Cluster:
 
     async def _poll_metrics(self, actor: NodeId, live: LiveMetrics) -> None:
         while True:
-            with suppress(Exception):  # The run does not depend on it.
+            with suppress(Exception):  # Only a display needs this, so no error may fail the run.
                 live.record(actor, *await self._group.call(actor, "latest_metrics"))
             await asyncio.sleep(POLL_INTERVAL_S)
 
     async def _collect(self, addresses: Iterable[NodeId]) -> None:
-        """Collect the measurements of actors, which may be paused or killed then."""
+        """Collect the measurements of actors, so that a later pause or kill cannot lose them."""
         running = self._group.running(addresses)
         processes = {address: self._group.members[address].process for address in running}
         answers = await self._group.call_all(running, "measurements")
@@ -282,16 +289,18 @@ class Cluster:
     def _answered_per_client(
         self, summaries: Iterable[ExecutionSummary]
     ) -> tuple[NDArray[np.uint32], NDArray[np.uint32]]:
-        """Return how many requests of each client were answered, and how many without order.
+        """Return how many requests of each client were answered, and how many of them unordered.
 
-        Clients of a killed actor count as answered whatever was executed, so they are not checked.
+        A killed client actor cannot report that. Its clients get the numbers that the replicas
+        have executed, so they always pass the check.
         """
-        completed, last, reads = np.zeros((3, self._config.clients), np.uint32)
+        completed, last_sequences, reads = np.zeros((3, self._config.clients), np.uint32)
         for longest in most_advanced(summaries).values():
             completed += longest.executions
-            last = np.maximum(last, longest.last)
-        if self._config.reads_from != "log":
-            completed, reads = last, last - completed
+            last_sequences = np.maximum(last_sequences, longest.last)
+        if self._config.reads_from != "log":  # Reads leave gaps in the executed sequences.
+            reads = last_sequences - completed
+            completed = last_sequences
         for client in self._group.with_role("client_actor"):
             clients = client_range(self._config, client.number)
             share = slice(clients.start, clients.stop)

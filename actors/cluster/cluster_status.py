@@ -71,7 +71,8 @@ def _report_of_version_1(status: dict[str, Any], *, has_types: bool) -> Autoscal
         return AutoscalerReport(None, 0) if has_types else None
     if not has_types and all(name.startswith(_READ_ONLY_TYPES) for name in report["active_nodes"]):
         return None
-    # A machine of your own whose set-up has failed stays "uninitialized". Others do for one round.
+    # An on-premises machine whose set-up has failed stays "uninitialized", so we do not wait for
+    # such nodes. A node that is really starting leaves this state after one round.
     starting = [step for *_, step in report["pending_nodes"] if step != "uninitialized"]
     pending = len(starting) + sum(report["pending_launches"].values())
     return AutoscalerReport(status["time"], pending)

@@ -42,7 +42,8 @@ class FaultInjector(Injector[Awaitable[bool]]):
         super().__init__(self.config, find_protocol(self.config.protocol), self.events)
         self._group = self.lifecycle.group
         self._delays_ms: dict[Link, float] = {}
-        self._view, self._leader = self.lifecycle.view, self.lifecycle.leader
+        self._view = self.lifecycle.view
+        self._leader = self.lifecycle.leader
         self._restarts: list[asyncio.Task[None]] = []
         self._began_at = self._end_at = 0.0
 
@@ -52,7 +53,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
         """Inject the faults that are due in a load of `load_s` seconds that began `ago_s` ago."""
         self._began_at = time.monotonic() - ago_s * self.config.dilation
         self._end_at = self._began_at + load_s * self.config.dilation
-        self._planned = asyncio.Event()
+        self._schedule_changed = asyncio.Event()
         if self._leader != 0:  # Readers of the events assume that host 0 leads at first.
             self.events.append(
                 (0.0, "view", f"replica-{self._leader}", self._name_view(self._view))
@@ -60,17 +61,26 @@ class FaultInjector(Injector[Awaitable[bool]]):
         for replica in self._group.with_role("replica"):
             self._group.spawn(self._track_leader, replica)
         while self._left_s > 0:
-            due_s = self.schedule.next_s + self.window_start_s - self._now_s()
-            self._planned.clear()
-            with suppress(TimeoutError):  # What is due next may change meanwhile.
-                wait_s = max(0.0, min(due_s * self.config.dilation, self._left_s))
-                await asyncio.wait_for(self._planned.wait(), wait_s)
-            due, leads = [], self._left_s <= 0 or await self._is_led()
-            while self.schedule.next_s + self.window_start_s <= self._now_s():
-                due.append(self.schedule.pop_next(self._leader, leads=leads))
-            for _, alike in groupby(due, key=lambda fault: fault.action.verb):
-                await asyncio.gather(*map(self._inject, alike))
+            await self._wait_for_next_fault()
+            await self._inject_due_faults()
         await self._end()
+
+    async def _wait_for_next_fault(self) -> None:
+        """Wait until a fault is due, the schedule changes or the load ends."""
+        due_in_s = self.schedule.next_s + self.window_start_s - self._now_s()
+        wait_s = max(0.0, min(due_in_s * self.config.dilation, self._left_s))
+        self._schedule_changed.clear()
+        with suppress(TimeoutError):
+            await asyncio.wait_for(self._schedule_changed.wait(), wait_s)
+
+    async def _inject_due_faults(self) -> None:
+        """Inject the faults that are due. Consecutive ones with the same verb happen at once."""
+        leads = self._left_s <= 0 or await self._leader_still_leads()
+        due = []
+        while self.schedule.next_s + self.window_start_s <= self._now_s():
+            due.append(self.schedule.pop_next(self._leader, leads=leads))
+        for _, alike in groupby(due, key=lambda fault: fault.action.verb):
+            await asyncio.gather(*map(self._inject, alike))
 
     def _now_s(self) -> float:
         return (time.monotonic() - self._began_at) / self.config.dilation
@@ -93,7 +103,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
 
     def _on_applied(self, fault: ScheduledFault) -> None:
         self.schedule.on_applied(fault, self._now_s() - self.window_start_s)
-        self._planned.set()
+        self._schedule_changed.set()
 
     async def _track_leader(self, replica: NodeId) -> None:
         """Record the views that a replica leads, and keep track of the leader."""
@@ -104,7 +114,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
                 is_successor = has_groups and await self._group.call(replica, "is_successor")
                 self._on_leads(replica.number, view, is_successor=is_successor)
 
-    async def _is_led(self) -> bool:
+    async def _leader_still_leads(self) -> bool:
         """Return whether the latest leader still leads. One that is paused cannot have noticed."""
         leader = NodeId("replica", self._leader)
         answers = await self._group.call_all([leader], "is_leader")
@@ -116,7 +126,8 @@ class FaultInjector(Injector[Awaitable[bool]]):
         if fault.action.verb == "restart" and not fault.is_skipped:
             self._restarts.append(self._group.spawn(self._restart, fault))
         else:
-            self._record_fault(fault, not fault.is_skipped and await self._act(fault.action))
+            has_hit = not fault.is_skipped and await self._act(fault.action)
+            self._record_fault(fault, has_hit)
             self._on_applied(fault)
 
     async def _suspect(self, target: Target) -> bool:
@@ -137,7 +148,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
     async def _restart(self, fault: ScheduledFault) -> None:
         """Restart the actors of a target that are down. The next event waits until they rejoin."""
         (target,) = fault.action.targets
-        killed = [each for each in self._nodes(target) if self.lifecycle.can_restart(each)]
+        killed = [actor for actor in self._nodes(target) if self.lifecycle.can_restart(actor)]
         if not killed or await self._restart_nodes(killed, fault.action.target_name):
             self._on_applied(fault)
 
@@ -150,7 +161,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
         if not restarted:
             return False  # Killed again meanwhile.
         self._record_event("restart", target)
-        for replica in [each for each in restarted if each.role == "replica"]:
+        for replica in [actor for actor in restarted if actor.role == "replica"]:
             self._group.spawn(self._track_leader, replica)
             if not await self._group.call(replica, "wait_recovered", self._left_s):
                 return False
@@ -162,16 +173,18 @@ class FaultInjector(Injector[Awaitable[bool]]):
     async def _change_links(self, action: Action) -> bool:
         if action.verb == "heal":
             return await self._set_delays({})
-        sender, *other = (target.number for target in action.targets)
-        links = [(sender, host) for host in other or range(self.config.replicas) if host != sender]
+        sender, *named_receivers = (target.number for target in action.targets)
+        receivers = named_receivers or range(self.config.replicas)
+        links = [(sender, receiver) for receiver in receivers if receiver != sender]
         if action.verb == "slow":
             slowed = [link for link in links if self._delays_ms.get(link) != DROP]
             return await self._set_delays(self._delays_ms | dict.fromkeys(slowed, action.delay_ms))
-        links += [] if action.one_way else [(receiver, sender) for sender, receiver in links]
+        if not action.one_way:
+            links += [(receiver, sender) for _, receiver in links]
         return await self._set_delays(self._delays_ms | dict.fromkeys(links, DROP))
 
     async def _set_delays(self, delays_ms: dict[Link, float]) -> bool:
-        """Have all hosts delay messages; return whether there are any."""
+        """Give all hosts the delays of the faulty links; return whether any host is running."""
         self._delays_ms = delays_ms
         hosts = self._group.with_role("replica", "coordinator")
         return await self._call_running(hosts, "set_link_delays", delays_ms)

@@ -1,11 +1,12 @@
-"""The actors of a run, and their connections.
+"""The actors of a run: replicas, coordinators and client actors.
 
-The classes here are plain: `actor_lifecycle` makes Ray actors of them.
+The classes here are plain: `actor_lifecycle` makes Ray actors of them. `RunActor` is their common
+base. `NodeActor` adds a node of a protocol and its connections, and `LoadActor` adds clients that
+start and stop. The actors of real systems use `RunActor` and `LoadActor`, too.
 """
 
 import asyncio
 import gc
-import hashlib
 import logging
 import os
 import random
@@ -21,7 +22,10 @@ import ray
 import ray.util
 
 from actors import operating_system
+from actors.cluster.actor_logs import configure_logs
+from actors.cluster.code_version import OTHER_CODE_ADVICE, code_digest
 from actors.cluster.errors import ClusterError
+from actors.cluster.topology import addresses, peers_of
 from actors.host_limits.actor_limits import ActorLimits
 from actors.host_limits.limited_runner import LimitedNodeRunner
 from actors.host_limits.resource_budget import BUDGET_SUFFIX, HostResources
@@ -51,7 +55,6 @@ from actors.runtime.metrics import MetricsTable
 from actors.runtime.node_runner import NodeRunner
 from actors.runtime.sampled_runner import POLL_S, SampledRunner
 from actors.services.registry import SERVICES
-from actors.systems.registry import find_protocol
 from actors.transport.clock import Clock
 from actors.transport.link_noise import LinkNoise
 from actors.transport.ray_calls import RayTransport
@@ -62,20 +65,18 @@ _log = logging.getLogger(__name__)
 Link = tuple[ReplicaId, ReplicaId]
 """The link from one host to another."""
 
-OTHER_CODE_ADVICE = "install the same version on all nodes, or restart Ray after editing files"
-
 
 class ClientResults(NamedTuple):
     """The results of one client actor."""
 
     latencies: LatencyTable
-    """From when a request was due."""
+    """The times from when each request was due until its reply."""
     service_times: LatencyTable
-    """From when a request was sent."""
+    """The times from when each request was sent until its reply."""
     completed: U32s
     """The number of requests of each client that were answered."""
     reads: U32s
-    """How many of them were not ordered."""
+    """The number of requests of each client that were answered without being ordered."""
     clock: str
     """The id of the clock of all times in `answers`."""
     answers: Answers
@@ -88,8 +89,8 @@ class ClientResults(NamedTuple):
 class RunActor:
     """An actor of a run: it is started, watched and measured, and may then serve another run.
 
-    `directory` is that of the run on this Ray node, if the node stores records or its host has
-    limits. Logs name the `run_id`.
+    `directory` is the run's folder on this Ray node. An actor has one only if it stores records or
+    its host has limits. Its logs name the `run_id`.
     """
 
     _role: Role
@@ -120,7 +121,7 @@ class RunActor:
 
     async def close(self) -> None:
         """End the run, if there is one, and keep nothing of it."""
-        if hasattr(self, "_undo"):
+        if hasattr(self, "_undo"):  # An idle actor has no attributes.
             await self._undo.aclose()
             await asyncio.sleep(2 * POLL_S)  # The calls and callbacks of the run end meanwhile.
             vars(self).clear()
@@ -132,7 +133,7 @@ class RunActor:
         type(self).__init__(self, *arguments)
 
     async def launch(self, code: str) -> tuple[int, TransportAddress]:
-        """Listen, and have all that this process logs name the actor; return its id and endpoint.
+        """Start to listen and to log; return the id of this process and the endpoint.
 
         Raise ClusterError if this process does not run the code with the digest `code`.
         """
@@ -178,12 +179,16 @@ class RunActor:
         return cpu_used()
 
     def _pin_to_cores(self) -> None:
-        if (count := self._config.cores_per_host) and self._me.role != "client_actor":
-            cores, first = sorted(operating_system.allowed_cores()), self._me.number * count
-            own = {cores[core % len(cores)] for core in range(first, first + count)}
-            self._undo.callback(operating_system.pin_thread, cores)
-            if not operating_system.pin_thread(own):  # This thread does all the work.
-                raise ClusterError("only Linux can pin hosts to cores; set cores_per_host=0")
+        """Restrict this actor to the `cores_per_host` cores of its host, if that is set."""
+        count = self._config.cores_per_host
+        if not count or self._me.role == "client_actor":
+            return
+        allowed = sorted(operating_system.allowed_cores())
+        first = self._me.number * count
+        own = {allowed[index % len(allowed)] for index in range(first, first + count)}
+        self._undo.callback(operating_system.pin_thread, allowed)
+        if not operating_system.pin_thread(own):  # This thread does all the work.
+            raise ClusterError("only Linux can pin hosts to cores; set cores_per_host=0")
 
 
 class LoadActor(RunActor):
@@ -199,8 +204,9 @@ class LoadActor(RunActor):
 
         The clients keep sending until `run` stops them. Raise ClusterError if loading is too slow.
         """
-        began_at, second_s = await self._begin(), self._config.dilation
-        while not await self._runner.wait_for(lambda: self._node.loaded_share == 1, second_s):
+        began_at = await self._begin()
+        check_every_s = self._config.dilation  # One second of the run.
+        while not await self._runner.wait_for(lambda: self._node.loaded_share == 1, check_every_s):
             if reason := loading_failure(self._node.loaded_share, self._now() - began_at):
                 raise ClusterError(reason)
         return self._now() - began_at
@@ -217,7 +223,7 @@ class LoadActor(RunActor):
     async def run(self, load_s: float) -> bool:
         """Load the system for `load_s` seconds; return whether every request was answered then.
 
-        They include the time of `load_store`. `end_load` ends the load earlier.
+        The seconds include those of `load_store`. `end_load` ends the load earlier.
         """
         began_at = await self._begin()
         left_s = began_at + load_s - self._now()
@@ -277,14 +283,7 @@ class NodeActor(RunActor):
         )
         arguments = self._me, self._node, self._connect, self._journal, self._clock
         if self._config.is_limited and self._me.role != "client_actor":
-            assert self._directory is not None, "a host with limits needs a directory"
-            # The actors of a host share its resources by a file.
-            path = self._directory / f"host-{self._me.number}{BUDGET_SUFFIX}"
-            resources = HostResources(self._config, path)
-            self._undo.callback(resources.close)
-            executor = getattr(self._node, "executor", None)
-            limits = ActorLimits(self._config, resources, executor, self._clock)
-            self._runner = LimitedNodeRunner(*arguments, limits=limits)
+            self._runner = LimitedNodeRunner(*arguments, limits=self._create_limits())
         else:
             self._runner = NodeRunner(*arguments)
         self._undo.push_async_callback(self._runner.close)
@@ -292,6 +291,15 @@ class NodeActor(RunActor):
         endpoint = await self._runner.transport.listen(ip or ray.util.get_node_ip_address())
         _log.info("%s listens at %s", self._me, endpoint.host)
         return endpoint
+
+    def _create_limits(self) -> ActorLimits:
+        assert self._directory is not None, "a host with limits needs a directory"
+        # The actors of a host share its resources by a file.
+        path = self._directory / f"host-{self._me.number}{BUDGET_SUFFIX}"
+        resources = HostResources(self._config, path)
+        self._undo.callback(resources.close)
+        executor = getattr(self._node, "executor", None)  # Only a replica has one.
+        return ActorLimits(self._config, resources, executor, self._clock)
 
     def _connect(self, receiver: Receiver) -> Transport:
         arguments = self._me, self._config, receiver, self._secret, addresses(self._config)
@@ -309,7 +317,7 @@ class NodeActor(RunActor):
     # Ray would record every message for its dashboard, which is a load of its own.
     @ray.method(enable_task_events=False)
     async def deliver(self, call: bytes) -> bool:
-        """Deliver messages of such a peer; return whether it is still connected."""
+        """Deliver the messages in a Ray call of a peer; return whether it is still connected."""
         return hasattr(self, "_calls") and await self._calls.receive(call)
 
     async def connect(self, endpoints: dict[NodeId, TransportAddress], timeout_s: float) -> None:
@@ -333,7 +341,8 @@ class NodeActor(RunActor):
 
     def _delay_links(self, faults_ms: Mapping[Link, float]) -> None:
         """Delay messages by the distance between regions, by faults and by noise."""
-        regions, to_peers = parse(self._config.regions), {}
+        regions = parse(self._config.regions)
+        to_peers: dict[NodeId, float] = {}
         noise = self._noise if self._noise.is_on else None
         for peer in addresses(self._config):
             delay_ms = regions.delay_ms(self._me.number, peer.number)
@@ -381,7 +390,7 @@ class ReplicaActor(NodeActor):
         """Wait until each group has executed so many batches; return whether all did in time."""
         replicas = replicas_by_group(self._node).items()
         return await self._runner.wait_for(
-            lambda: all(each.executor.batches >= batches[group] for group, each in replicas),
+            lambda: all(replica.executor.batches >= batches[group] for group, replica in replicas),
             timeout_s,
         )
 
@@ -390,7 +399,7 @@ class ReplicaActor(NodeActor):
         return execution_summaries(self._me.number, self._node)
 
     async def read_back(self, of: ExecutionSummary, requests: Rows) -> Rows:
-        """Return those of these requests that a group has, with what its service replies now."""
+        """Return those `requests` whose keys belong to a group, with the values they have now."""
         workload = SERVICES.find(self._config.service).workload(self._config)
         return read_back(self._node, of, self._config.group_count, workload, requests)
 
@@ -424,9 +433,14 @@ class ClientActor(LoadActor, NodeActor):
     def _build(self, records: Sequence[bytes]) -> ClientPool:  # noqa: ARG002 # It stores nothing.
         workload = SERVICES.find(self._config.service).workload(self._config)
         protocol = PROTOCOLS.find(self._config.protocol)
-        role, go_to = protocol.client_facing_role, protocol.clients_go_to
-        routing = routing_type(self._config)
-        return self._pool(self._me.number, self._config, workload, role, go_to, routing=routing)
+        return self._pool(
+            self._me.number,
+            self._config,
+            workload,
+            protocol.client_facing_role,
+            protocol.clients_go_to,
+            routing=routing_type(self._config),
+        )
 
     async def results(self) -> ClientResults:
         """Return the results since `run`."""
@@ -445,67 +459,12 @@ class ClientActor(LoadActor, NodeActor):
 
 @cache  # Once: what is frozen is never freed.
 def _freeze_imports() -> None:
-    """Exempt imported modules from searches for garbage, which would pause the node."""
+    """Exempt imported modules from garbage collections, which would pause the node."""
     PROTOCOLS.shipped()
     gc.collect()
     gc.freeze()
 
 
-@cache
-def code_digest() -> str:
-    """Return a digest of the code of replicas, coordinators and client actors."""
-    folder = Path(__file__).parents[1]
-    digest = hashlib.sha256()
-    for path in sorted(folder.rglob("*.py")):
-        digest.update(bytes(path.relative_to(folder)) + b"\0" + path.read_bytes())
-    return digest.hexdigest()
-
-
 def drain_timeout_s(config: WorkloadConfig) -> float:
     """Return how long to wait for the last replies of a run. Clients retry lost requests."""
     return 10.0 + 2 * config.client_timeout_ms / 1e3
-
-
-def addresses(config: WorkloadConfig) -> list[NodeId]:
-    """Return the addresses of a run: replicas, then coordinators, then client actors."""
-    counts: dict[Role, int] = {
-        "replica": config.replicas,
-        "coordinator": config.replicas if find_protocol(config.protocol).coordinator else 0,
-        "client_actor": config.client_actors,
-    }
-    return [NodeId(role, number) for role, count in counts.items() for number in range(count)]
-
-
-def peers_of(me: NodeId, config: WorkloadConfig) -> tuple[list[NodeId], list[NodeId]]:
-    """Return the peers that an actor dials, and those that dial it: the later address dials."""
-    receivers = {find_protocol(config.protocol).client_facing_role}
-    if config.reads_from != "log":
-        receivers.add("replica")
-
-    def are_peers(earlier: NodeId, later: NodeId) -> bool:
-        roles = receivers if later.role == "client_actor" else {"replica"}
-        return earlier.role in roles
-
-    everyone = addresses(config)
-    position = everyone.index(me)
-    dialled = [peer for peer in everyone[:position] if are_peers(peer, me)]
-    return dialled, [peer for peer in everyone[position + 1 :] if are_peers(me, peer)]
-
-
-def configure_logs(run_id: str, actor: NodeId) -> None:
-    """Write logs of this process as JSON, with `run_id` and `actor` in each line."""
-    _log_as_json()
-    make_record = logging.getLogRecordFactory()
-
-    def make_record_with_context(*arguments: Any, **options: Any) -> logging.LogRecord:
-        record = make_record(*arguments, **options)
-        record.run_id, record.actor = run_id, str(actor)
-        return record
-
-    logging.setLogRecordFactory(make_record_with_context)
-
-
-@cache  # Each call adds a handler.
-def _log_as_json() -> None:
-    # As an argument of `ray.init` it would also change the output of the command.
-    ray.LoggingConfig(encoding="JSON", log_level="INFO")._apply()

@@ -1,4 +1,4 @@
-"""Node agents signal processes and store the files of runs, one on each Ray node."""
+"""Node agents: one actor on each Ray node, which signals processes and stores runs' files."""
 
 import asyncio
 import fcntl
@@ -43,7 +43,7 @@ class NodeAgent:
     def __init__(self) -> None:
         for directory in Path(tempfile.gettempdir()).glob(f"{PREFIX}*"):
             with suppress(OSError):
-                os.close(_lock(directory))
+                os.close(_lock(directory))  # This fails while its agent lives.
                 shutil.rmtree(directory)
         new = tempfile.mkdtemp(prefix=f"new-{PREFIX}")  # Other agents must not remove it yet.
         self._lock = _lock(new)
@@ -54,7 +54,7 @@ class NodeAgent:
         await asyncio.Event().wait()
 
     async def run_directory(self, run: str = "") -> str:
-        """Return the path of the directory of a run, or of that of all runs."""
+        """Create the directory of a run and return its path; without a run, that of all runs."""
         folder = self._folder / run
         folder.mkdir(exist_ok=True)
         return str(folder)
@@ -62,7 +62,10 @@ class NodeAgent:
     async def clean_up_run(self) -> None:
         """Remove the files of the run that is over."""
         for path in self._folder.iterdir():
-            path.unlink() if path.is_file() else shutil.rmtree(path)
+            if path.is_file():
+                path.unlink()
+            else:
+                shutil.rmtree(path)
 
     async def signal(self, process: int, number: int) -> None:
         """Send a signal to a process of this node, if it still exists."""
@@ -78,13 +81,14 @@ class NodeAgent:
             os.kill(process, number)
             deadline_s = time.monotonic() + STOP_TIMEOUT_S
             while not operating_system.has_stopped(process) and time.monotonic() < deadline_s:
-                time.sleep(0.001)  # Other calls would wait for the lock, and this one for them.
+                # With `asyncio.sleep`, another call could block the loop on our lock: a deadlock.
+                time.sleep(0.001)
 
     async def kill_node(self) -> None:
         """Kill the raylet of this node and all of its processes, and then this one."""
         raylet = psutil.Process().parent()
         assert raylet is not None, "Ray starts its workers"
-        processes = {raylet.pid, *(each.pid for each in raylet.children(recursive=True))}
+        processes = {raylet.pid, *(child.pid for child in raylet.children(recursive=True))}
         for process in processes - {os.getpid()}:
             await self.signal(process, signal.SIGKILL)
         asyncio.get_running_loop().call_later(REPLY_GRACE_S, os.kill, os.getpid(), signal.SIGKILL)

@@ -23,7 +23,7 @@ class NodeSelector(NamedTuple):
     def parse(cls, text: str) -> Self:
         """Parse a selector; raise ValueError."""
         selector = cls(tuple(_CONDITION.findall(text)))
-        if str(selector) != "".join(text.split()):
+        if str(selector) != "".join(text.split()):  # Some part of the text is no condition.
             raise ValueError("must be labels such as role=host or role!=client, separated by ,")
         return selector
 

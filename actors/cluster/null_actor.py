@@ -1,7 +1,8 @@
-"""Clients that call an actor that does nothing: the least that any protocol on Ray calls costs.
+"""Clients that call an actor that does nothing, to measure the cost of Ray calls alone.
 
-Each client calls again when its call has returned. Calls are measured as requests are in other
-runs. The null actor takes the place of a replica, so it is placed and watched like one.
+No protocol that uses Ray calls can be faster. Each client calls again when its call has returned.
+Calls are measured as requests are in other runs. The null actor takes the place of a replica, so it
+is placed and watched like one.
 """
 
 import asyncio

@@ -23,7 +23,7 @@ from actors.protocols.types import NodeId, ReplicaId
 Spread = Literal["spread", "strict_spread"]
 Group = Literal["hosts", "client_actors"]
 Nodes = dict[str, ray_nodes.RayNode]
-"""By id."""
+"""Ray nodes by their ids."""
 
 PLACE_TIMEOUT_S = 60.0
 """How long to wait for CPUs that others use."""
@@ -118,41 +118,54 @@ class PlacementGroups:
         self._groups = {}
 
     async def _try_reserve(self) -> bool:
-        """Reserve CPUs for hosts, then for client actors; return whether there were enough."""
-        nodes = await ray_nodes.reachable_nodes()
-        selectors = self._placement.of_hosts(self._config.replicas)
-        clients, selector = self._config.client_actors, self._placement.client_selector
-        self._bundle = BUNDLE
-        if self._config.is_limited and _missing([*selectors, *[selector] * clients], nodes, "CPUs"):
-            self._bundle = {"CPU": 1 / MODELLED_ACTORS_PER_CPU}
-            nodes = {
-                name: node._replace(cpus=node.cpus * MODELLED_ACTORS_PER_CPU)
-                for name, node in nodes.items()
-            }
-        if missing := _missing(selectors, nodes, "CPUs"):
-            raise ClusterError(f"hosts need {missing}")
-        missing = _missing(selectors, nodes, "nodes")
-        if missing and self._placement.spread == "strict_spread":
-            raise ClusterError(f"strict_spread needs {missing}")
-        strategy = "SPREAD" if missing else "STRICT_SPREAD"
-        choices = [_matching(nodes, selector) for selector in selectors]
-        if not await self._reserve("hosts", choices, strategy, RETRY_S):
-            return False
-        hosts = Counter(self._nodes["hosts"].values())
-        free = {
-            name: node._replace(cpus=node.cpus - hosts[name])
+        """Reserve CPUs for hosts, then for client actors; return whether both succeeded in time."""
+        nodes = self._choose_bundle(await ray_nodes.reachable_nodes())
+        return await self._reserve_hosts(nodes) and await self._reserve_clients(nodes)
+
+    def _choose_bundle(self, nodes: Nodes) -> Nodes:
+        """Choose what each actor reserves. Return the nodes, with `cpus` in such bundles."""
+        hosts = self._placement.of_hosts(self._config.replicas)
+        clients = [self._placement.client_selector] * self._config.client_actors
+        if not self._config.is_limited or not _missing(hosts + clients, nodes, "CPUs"):
+            self._bundle = BUNDLE
+            return nodes
+        self._bundle = {"CPU": 1 / MODELLED_ACTORS_PER_CPU}
+        return {
+            name: node._replace(cpus=node.cpus * MODELLED_ACTORS_PER_CPU)
             for name, node in nodes.items()
-            if node.cpus > hosts[name]
+        }
+
+    async def _reserve_hosts(self, nodes: Nodes) -> bool:
+        """Reserve a bundle for each host, on a node of its own if there are enough."""
+        selectors = self._placement.of_hosts(self._config.replicas)
+        if missing_cpus := _missing(selectors, nodes, "CPUs"):
+            raise ClusterError(f"hosts need {missing_cpus}")
+        missing_nodes = _missing(selectors, nodes, "nodes")
+        if missing_nodes and self._placement.spread == "strict_spread":
+            raise ClusterError(f"strict_spread needs {missing_nodes}")
+        strategy = "SPREAD" if missing_nodes else "STRICT_SPREAD"
+        choices = [_matching(nodes, selector) for selector in selectors]
+        return await self._reserve("hosts", choices, strategy, RETRY_S)
+
+    async def _reserve_clients(self, nodes: Nodes) -> bool:
+        """Reserve a bundle for each client actor, on nodes without hosts if there are enough."""
+        clients = self._config.client_actors
+        selector = self._placement.client_selector
+        hosts_on = Counter(self._nodes["hosts"].values())
+        free = {
+            name: node._replace(cpus=node.cpus - hosts_on[name])
+            for name, node in nodes.items()
+            if node.cpus > hosts_on[name]
         }
         if missing := _missing([selector] * clients, free, "CPUs"):
             raise ClusterError(f"client actors need {missing}")
-        shared = _matching(free, selector)
-        apart = shared - hosts.keys()
+        allowed = _matching(free, selector)
+        apart = allowed - hosts_on.keys()
         if sum(free[name].cpus for name in apart) >= clients:
             if await self._reserve("client_actors", [apart] * clients, "SPREAD", CLIENTS_APART_S):
                 return True
             remove_placement_group(self._groups.pop("client_actors"))
-        return await self._reserve("client_actors", [shared] * clients, "SPREAD", RETRY_S)
+        return await self._reserve("client_actors", [allowed] * clients, "SPREAD", RETRY_S)
 
     async def _reserve(
         self, name: Group, choices: Sequence[frozenset[str]], strategy: str, timeout_s: float
@@ -177,20 +190,26 @@ def _group(address: NodeId) -> Group:
 
 
 def _matching(nodes: Nodes, *selectors: NodeSelector) -> frozenset[str]:
+    """Return the ids of the nodes that match any of the selectors."""
     return frozenset(
-        name for name, node in nodes.items() if any(each.matches(node.labels) for each in selectors)
+        name
+        for name, node in nodes.items()
+        if any(selector.matches(node.labels) for selector in selectors)
     )
 
 
 def _missing(
     selectors: Sequence[NodeSelector], nodes: Nodes, unit: Literal["CPUs", "nodes"]
 ) -> str:
-    """Return what is missing for actors to have a CPU, or a node, each; nothing if they can.
+    """Return what the cluster lacks to give each actor a CPU, or a node; "" if it lacks nothing.
 
-    The actors of each selector are counted, and all together: selectors may match the same nodes.
+    `selectors` has the selector of each actor.
     """
-    alike = Counter(selectors)
-    for group, needed in [*(((each,), n) for each, n in alike.items()), (alike, len(selectors))]:
+    actors_by_selector = Counter(selectors)
+    demands = [([selector], count) for selector, count in actors_by_selector.items()]
+    # Selectors may match the same nodes, so all actors must also fit together.
+    demands.append((list(actors_by_selector), len(selectors)))
+    for group, needed in demands:
         names = _matching(nodes, *group)
         found = sum(nodes[name].cpus for name in names) if unit == "CPUs" else len(names)
         if found < needed:

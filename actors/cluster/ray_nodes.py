@@ -37,9 +37,10 @@ def usable_nodes() -> dict[str, RayNode]:
 
 
 async def reachable_nodes() -> dict[str, RayNode]:
-    """Return the usable nodes that answer, by id; all if none does, as from outside a cluster.
+    """Return the usable nodes that answer, by id.
 
-    Ray notices a lost node late: after a minute if its link is down.
+    We ask them ourselves, because Ray notices a lost node late: after a minute if its link is down.
+    If none answers, this process is outside of the cluster's network, and all are returned.
     """
     usable = _usable()
     answered = await asyncio.gather(*(asyncio.to_thread(_answers, node) for node in usable))

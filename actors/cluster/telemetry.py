@@ -19,20 +19,20 @@ MAX_AGE_S = 1.0
 """Older samples are left out: their actors are paused, unreachable or dead."""
 
 COUNTERS = ("completed", "cpu_s", "modelled_cpu_s", "network_bytes_in", "network_bytes_out")
-"""Returned as their growth per second."""
+"""The counters whose growth per second an update has."""
 
 GAUGES = ("view", "open_instances")
-"""Returned as they are."""
+"""The gauges whose latest values an update has."""
 
 
 class TelemetryUpdate(NamedTuple):
     """The latest metrics of a run."""
 
     time_s: float
-    """Since the clients started."""
+    """The time since the clients started."""
     throughput_rps: float
     latencies: Counts
-    """Of all requests since the clients started; shape (latency_histogram.BUCKETS,)."""
+    """The histogram of all requests since the clients started; shape (BUCKETS,)."""
     hosts: Mapping[ReplicaId, Mapping[str, float]]
     """By host, in order: `cpu_cores`, counters and gauges, summed over its actors."""
 
@@ -51,21 +51,24 @@ class LiveMetrics:
         self.events: Sequence[EventRow] = ()
         self._totals: dict[NodeId, Mapping[str, float]] = {}
         self._rates: dict[NodeId, Mapping[str, float]] = {}
-        """Of the latest sample: its time, gauges, and the growth of counters per second."""
+        """Each actor's latest sample: its time, gauges, and the growth of counters per second."""
         self._latencies: dict[NodeId, Counts] = {}
 
     def record(self, actor: NodeId, totals: Mapping[str, float], latencies: Counts | None) -> None:
         """Store the latest totals of an actor, which are empty before it starts to measure."""
-        before, self._totals[actor] = self._totals.get(actor), totals
-        if before and totals["time_s"] > before["time_s"]:
-            elapsed_s = totals["time_s"] - before["time_s"]
-            metrics = {name: totals[name] for name in ("time_s", *GAUGES) if name in totals}
-            for name in COUNTERS:
-                if name in totals:  # A restarted actor counts from 0 again.
-                    metrics[name] = max(0.0, totals[name] - before.get(name, 0.0)) / elapsed_s
-            if latencies is not None:  # First: another thread expects those of each client actor.
-                self._latencies[actor] = latencies
-            self._rates[actor] = metrics
+        before = self._totals.get(actor)
+        self._totals[actor] = totals
+        if not before or totals["time_s"] <= before["time_s"]:
+            return
+        elapsed_s = totals["time_s"] - before["time_s"]
+        metrics = {name: totals[name] for name in ("time_s", *GAUGES) if name in totals}
+        for name in COUNTERS:
+            if name in totals:  # A restarted actor counts from 0 again.
+                metrics[name] = max(0.0, totals[name] - before.get(name, 0.0)) / elapsed_s
+        # Another thread that sees the rates of a client actor must find its latencies, too.
+        if latencies is not None:
+            self._latencies[actor] = latencies
+        self._rates[actor] = metrics
 
     def latest(self, *, models_cpu: bool) -> TelemetryUpdate | None:
         """Return the latest metrics, or None before those of the first client actor.
@@ -74,7 +77,11 @@ class LiveMetrics:
         """
         rates = sorted(self._rates.items(), key=lambda item: item[0].number)
         newest_s = max((metrics["time_s"] for _, metrics in rates), default=0.0)
-        recent = [item for item in rates if newest_s - item[1]["time_s"] <= MAX_AGE_S]
+        recent = [
+            (actor, metrics)
+            for actor, metrics in rates
+            if newest_s - metrics["time_s"] <= MAX_AGE_S
+        ]
         clients = [metrics for actor, metrics in recent if actor.role == "client_actor"]
         if not clients:
             return None

@@ -1,8 +1,8 @@
-"""What injecting faults means on every backend: who the leader is, and what each verb does.
+"""The part of injecting faults that the simulator and the cluster share.
 
-The *leader* is the replica that has led the highest view so far. A candidate has not replaced it
-yet. If it is down or no longer leads, a fault about the leader is skipped. In a protocol without a
-leader, replica 0 stands in.
+It tracks the leader, and maps each verb to a method. The *leader* is the replica that has led the
+highest view so far; a mere candidate does not replace it. If it is down or no longer leads, a fault
+about the leader is skipped. In a protocol without a leader, replica 0 stands in.
 """
 
 from abc import ABC, abstractmethod
@@ -35,7 +35,8 @@ class Injector(ABC, Generic[Hit]):
             how = f" {BY_TRANSFER}" if is_successor else ""
             self._record_event("view", f"replica-{host}", self._name_view(view) + how)
         if view >= self._view:
-            self._leader, self._view = host, view
+            self._leader = host
+            self._view = view
 
     def _act(self, action: Action) -> Hit:
         """Inject a fault other than a restart, which takes longer."""

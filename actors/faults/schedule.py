@@ -44,17 +44,27 @@ LOAD_HAS_ENDED = "the load has ended"
 
 _ACTORS: tuple[Part, ...] = ("host", "replica", "coordinator", "client_actor")
 
-_SYNTAX: dict[Verb, tuple[tuple[Part, ...], str, str]] = {
-    "kill": ((*_ACTORS, "node"), " TARGET", "host leader"),
-    "restart": (("host", "replica", "coordinator"), " TARGET", "host 1"),
-    "pause": (_ACTORS, " TARGET", "host leader"),
-    "resume": (_ACTORS, " TARGET", "host 1"),
-    "suspect": (("replica",), " TARGET", "replica follower"),
-    "cut": (("host",), " TARGET [from OTHER] [one-way]", "host leader"),
-    "heal": ((), "", ""),
-    "slow": (("host",), " TARGET [to OTHER] by DELAY", "host leader by 20ms"),
+
+class _Syntax(NamedTuple):
+    """How the arguments of a verb are written."""
+
+    parts: tuple[Part, ...]
+    """What the verb can hit."""
+    arguments: str
+    """What follows the verb, as errors show it. Brackets enclose what is optional."""
+    example: str
+
+
+_SYNTAX: dict[Verb, _Syntax] = {
+    "kill": _Syntax((*_ACTORS, "node"), " TARGET", "host leader"),
+    "restart": _Syntax(("host", "replica", "coordinator"), " TARGET", "host 1"),
+    "pause": _Syntax(_ACTORS, " TARGET", "host leader"),
+    "resume": _Syntax(_ACTORS, " TARGET", "host 1"),
+    "suspect": _Syntax(("replica",), " TARGET", "replica follower"),
+    "cut": _Syntax(("host",), " TARGET [from OTHER] [one-way]", "host leader"),
+    "heal": _Syntax((), "", ""),
+    "slow": _Syntax(("host",), " TARGET [to OTHER] by DELAY", "host leader by 20ms"),
 }
-"""What each verb can hit, its arguments, and an example of them."""
 
 
 class FaultError(ValueError):
@@ -104,7 +114,8 @@ class Action(msgspec.Struct, frozen=True):
     @property
     def detail(self) -> str:
         """The arguments after the target, if any."""
-        words = [f"{'from' if self.verb == 'cut' else 'to'} {each}" for each in self.targets[1:]]
+        preposition = "from" if self.verb == "cut" else "to"
+        words = [f"{preposition} {other}" for other in self.targets[1:]]
         if self.one_way:
             words.append("one-way")
         if self.delay_ms:
@@ -137,6 +148,7 @@ class Event(msgspec.Struct, frozen=True):
 def parse(text: str) -> tuple[Event, ...]:
     """Return the events of a fault schedule, in the order written; raise FaultError."""
     events: list[Event] = []
+    # A comma separates events, too, unless it is inside of a number.
     for part in re.split(r"[;\n]|,(?=\s|$)", plain(text)):
         if words := " ".join(part.split()):
             try:
@@ -153,7 +165,7 @@ SKIPPED = "skipped"
 """The event of a fault that had no leader to hit. Its detail is the verb."""
 
 BY_TRANSFER = "by transfer"
-"""Ends the detail of a view whose leader did not replace a lost one."""
+"""The end of the detail of a view event if the former leader has handed over its leadership."""
 
 
 class ScheduledFault(NamedTuple):
@@ -188,8 +200,10 @@ class FaultSchedule:
         self._replicas = replicas
         self._order = count()
         self._due: list[tuple[float, int, int, int | None]] = []
+        """A heap of planned events: time, order of planning, position, and the number of `it`."""
         self._hit: dict[int | None, int] = {}  # The number that each event hit last.
-        self._leader_at = math.nan, NOBODY  # When the last event was due, and who led then.
+        self._last_due_s = math.nan
+        self._leader = NOBODY  # Who led when the last event was due.
         for index, event in enumerate(events):
             if not event.follows:
                 self._plan(self._draw_s(event), index, None)
@@ -202,8 +216,8 @@ class FaultSchedule:
     def pop_next(self, leader: ReplicaId, *, leads: bool = True) -> ScheduledFault:
         """Remove and return the event due at `next_s`, resolved for the latest leader.
 
-        If that no longer `leads`, an event about the leader is skipped, unless it is due together
-        with the one that has stopped it.
+        If `leads` is false, that replica no longer leads, and an event about the leader is skipped.
+        But events that are due at the same time hit the same leader, even if the first stops it.
 
         Raise FaultError if it is about `it`, and the event that it means has not happened yet.
         """
@@ -213,13 +227,12 @@ class FaultSchedule:
             self._plan(time_s + event.every_s, index, it)
         if it is None:
             it = self._hit.get(_find_it(self._events[:index]))
-        if leads or time_s != self._leader_at[0]:
-            self._leader_at = time_s, leader if leads else NOBODY
-        numbers = {
-            "leader": self._leader_at[1],
-            "follower": (leader + 1) % self._replicas,
-            "it": it,
-        }
+        if leads:
+            self._leader = leader
+        elif time_s != self._last_due_s:
+            self._leader = NOBODY
+        self._last_due_s = time_s
+        numbers = {"leader": self._leader, "follower": (leader + 1) % self._replicas, "it": it}
         targets = []
         for target in event.action.targets:
             number = numbers.get(str(target.who), target.who)
@@ -266,10 +279,10 @@ def _parse_event(words: str, before: Sequence[Event]) -> Event:
     if not match:
         raise FaultError("must be TIME [every PERIOD] VERB [TARGET], as in 2 kill host leader")
     plus, time, until, period, verb, arguments = match.groups()
-    follows, time_s = bool(plus), float(parse_number(time, "s"))
-    every_s, until_s = (
-        float(parse_number(each, "s")) if each else None for each in (period, until)
-    )
+    follows = bool(plus)
+    time_s = float(parse_number(time, "s"))
+    every_s = float(parse_number(period, "s")) if period else None
+    until_s = float(parse_number(until, "s")) if until else None
     if math.inf in (time_s, every_s, until_s) or every_s == 0:
         raise FaultError("times must be finite, and a period must be positive")
     if until_s is not None and until_s <= time_s:
@@ -283,13 +296,11 @@ def _parse_event(words: str, before: Sequence[Event]) -> Event:
 
 
 def _parse_action(verb: Verb, arguments: str, before: Sequence[Event]) -> Action:
-    _, syntax, example = _SYNTAX[verb]
-    pattern = syntax.replace(" [", "(?: ").replace("]", ")?")
-    for name, values in _ARGUMENTS.items():
-        pattern = pattern.replace(name, f"(?P<{name}>{values})")
-    match = re.fullmatch(pattern, arguments, re.ASCII)
+    syntax = _SYNTAX[verb]
+    match = re.fullmatch(_pattern_of(syntax), arguments, re.ASCII)
     if not match:
-        raise FaultError(f"must be TIME {verb}{syntax}, as in {f'2 {verb} {example}'.strip()}")
+        example = f"2 {verb} {syntax.example}".strip()
+        raise FaultError(f"must be TIME {verb}{syntax.arguments}, as in {example}")
     found = match.groupdict()
     named = filter(None, (found.get("TARGET"), found.get("OTHER")))
     targets = tuple(_parse_target(verb, words, before) for words in named)
@@ -301,14 +312,23 @@ def _parse_action(verb: Verb, arguments: str, before: Sequence[Event]) -> Action
     return Action(verb, targets, arguments.endswith(" one-way"), delay_ms)
 
 
+def _pattern_of(syntax: _Syntax) -> str:
+    """Return the regular expression of a verb's arguments, with a named group for each."""
+    pattern = syntax.arguments.replace(" [", "(?: ").replace("]", ")?")
+    for name, values in _ARGUMENTS.items():
+        pattern = pattern.replace(name, f"(?P<{name}>{values})")
+    return pattern
+
+
 def _parse_target(verb: Verb, words: str, before: Sequence[Event]) -> Target:
-    parts, *_ = _SYNTAX[verb]
+    parts = _SYNTAX[verb].parts
     part, _, who = words.partition(" ")
     if words == "it":
         meant = _find_it(before)
         if meant is None:
             raise FaultError("no earlier event has a target that `it` could refer to")
-        part, who = before[meant].action.targets[0].part, "it"
+        part = before[meant].action.targets[0].part
+        who = "it"
     if part not in get_args(Part):
         raise FaultError(_must_be(part, (*parts, "it")))
     if part not in parts:
@@ -316,9 +336,8 @@ def _parse_target(verb: Verb, words: str, before: Sequence[Event]) -> Target:
     if re.fullmatch(r"\d{1,9}", who, re.ASCII):
         return Target(part, int(who))
     # A leader runs, so it cannot be restarted or resumed.
-    roles = (
-        () if part == "client_actor" or verb in ("restart", "resume") else ("leader", "follower")
-    )
+    needs_number = part == "client_actor" or verb in ("restart", "resume")
+    roles = () if needs_number else ("leader", "follower")
     if words != "it" and who not in roles:
         raise FaultError(f"{part} {_shown(who)}: must be {_listed(('a number', *roles))}")
     return Target(part, cast(Who, who))
@@ -327,7 +346,8 @@ def _parse_target(verb: Verb, words: str, before: Sequence[Event]) -> Target:
 def _find_it(events: Sequence[Event]) -> int | None:
     """Return the position of the last event that names a target: `it` in the next event."""
     for index in reversed(range(len(events))):
-        if any(target.who != "it" for target in events[index].action.targets[:1]):
+        targets = events[index].action.targets
+        if targets and targets[0].who != "it":
             return index
     return None
 
@@ -338,6 +358,7 @@ def describe_position(index: int, words: str) -> str:
 
 
 def _shown(text: str) -> str:
+    """Return a user's text as an error quotes it: printable, and at most 60 characters long."""
     text = text if text.isprintable() else ascii(text)
     return text if len(text) <= 60 else f"{text[:57]}..."
 

@@ -57,7 +57,8 @@ def _unknown(target: Target, count: int) -> str:
     if count == 0:
         return f"this protocol has no {target.part}"
     if isinstance(target.who, int) and target.who >= count:
-        return f"{target} must be {f'from 0 to {count - 1}' if count > 1 else '0'}"
+        allowed = f"from 0 to {count - 1}" if count > 1 else "0"
+        return f"{target} must be {allowed}"
     if target.who == "follower" and count == 1:
         return "a single replica has no follower"
     return ""
@@ -73,17 +74,19 @@ def _rehearse(
     schedule = FaultSchedule(events, window_s=window_s, replicas=replicas)
     happened: set[int] = set()
     down: set[ReplicaId] = set()
-    lost: set[ReplicaId] = set()
+    lost: set[ReplicaId] = set()  # Hosts whose Ray node was killed.
     for _ in range(FAULTS_MAX + 1):
         if not schedule.next_s < window_s:
             break
-        fault = schedule.pop_next(min(set(range(replicas)) - down, default=0))
+        leader = min(set(range(replicas)) - down, default=0)
+        fault = schedule.pop_next(leader)
         schedule.on_applied(fault, fault.time_s)
         happened.add(fault.event)
         for target in fault.action.targets:
             if fault.action.verb == "kill" and target.part not in ("coordinator", "client_actor"):
                 down.add(target.number)
-                lost |= {target.number} if target.part == "node" else set()
+                if target.part == "node":
+                    lost.add(target.number)
             elif fault.action.verb == "restart" and target.number in lost:
                 raise FaultError(f"cannot restart {target}: its node has been killed")
             elif fault.action.verb == "restart" and target.part != "coordinator":

@@ -30,13 +30,14 @@ CHUNK_BYTES = 8192
 """Messages of hosts are sent and received in chunks of this size, unless a single one is larger."""
 
 REPLY_BYTES = 65_536
-"""How many bytes of replies reserve the network interface ahead.
+"""How many bytes of replies may have reserved the network interface in advance.
 
 It may be full of proposals for seconds. With less, hardly any replies would get through.
 """
 
-CLIENT_CPU_REQUESTS, CLIENT_CPU_BYTES = 40, 65_536
-"""The requests of clients reserve ahead the CPU time of so many requests, or of so many bytes.
+CLIENT_CPU_REQUESTS = 40
+CLIENT_CPU_BYTES = 65_536
+"""Clients may have reserved the CPU in advance for so many requests, or for so many bytes.
 
 That is about what a server reads at once. A fixed time would be less than one request on a slow
 CPU. Votes would then overtake every request, and no batch would ever fill.
@@ -47,7 +48,7 @@ class Chunk(NamedTuple):
     """Some messages of a frame."""
 
     part: slice
-    """Which messages."""
+    """The positions of these messages in the frame."""
     at: float
     """When they have left the host, or when they have arrived."""
     cpu_s: float
@@ -55,10 +56,11 @@ class Chunk(NamedTuple):
 
 
 class ActorLimits:
-    """One actor's use of its host, whose `resources` it shares with others.
+    """One actor's use of its host, whose `resources` it shares with other actors.
 
-    `executor` is that of a replica. The times of messages between hosts are known at once. Those of
-    clients are passed to a function as soon as they are known.
+    `executor` is the actor's executor if it is a replica. `send` and `receive` return the times of
+    messages between hosts at once. Messages of clients wait in queues, so `to_clients` and
+    `from_clients` pass their times to a callback later.
     """
 
     def __init__(
@@ -75,9 +77,9 @@ class ActorLimits:
         ahead_s = client_cpu_s(config)
         self._requests_cpu = ClientQueue(timer, resources.reserve_cpu, ahead_s, early_s=ahead_s)
         self.to_clients = Pieces(config, timer, self._send_replies)
-        """Messages have passed when they have left the host."""
+        """Takes replies, and calls back with the time at which they have left the host."""
         self.from_clients = Pieces(config, timer, self._receive_requests)
-        """Messages have passed when the node can read them."""
+        """Takes requests, and calls back with the time at which the node can read them."""
         self._executor = executor
         self._executed_before = 0
         self.delay_s = config.network_delay_ms / 1e3
@@ -86,7 +88,8 @@ class ActorLimits:
         """Whether messages take neither CPU nor bandwidth, so that they never wait."""
         self.has_overheads = config.has_overheads
         """Whether `send` and `receive` need the number of requests in each message."""
-        self.models_disk, self.sync_bytes_max = config.models_disk, config.sync_bytes_max
+        self.models_disk = config.models_disk
+        self.sync_bytes_max = config.sync_bytes_max
         self._request_s = config.cpu_us_per_client_request * 1e-6
         self._execution_s = config.cpu_us_per_executed_request * 1e-6
         self._message_s = config.cpu_us_per_message * 1e-6
@@ -105,7 +108,7 @@ class ActorLimits:
 
     def send_locally(self, now: float) -> float:
         """Return when a message to an actor of the same host may leave: after the execution."""
-        return self._resources.reserve_cpu(now, self._use(0.0))
+        return self._resources.reserve_cpu(now, self._charge_cpu(0.0))
 
     def send(
         self,
@@ -117,14 +120,16 @@ class ActorLimits:
     ) -> Iterator[Chunk]:
         """Yield the chunks in which messages leave for another host.
 
-        They have these `sizes`, and carry so many `requests`.
+        `sizes` has the bytes of each message, and `requests` the number of requests in each.
         """
         for part, count, framed in _chunks(sizes):
             size, ack_bytes, cpu_s = self._cost(framed, count, requests[part])
             if ack_bytes:
                 self._reserve_receive(now, ack_bytes)
             self._bytes_out += size
-            left_at = self._resources.reserve_send(now, self._use(cpu_s), size, is_urgent=is_urgent)
+            left_at = self._resources.reserve_send(
+                now, self._charge_cpu(cpu_s), size, is_urgent=is_urgent
+            )
             yield Chunk(part, left_at, 0.0)
 
     def receive(
@@ -144,10 +149,10 @@ class ActorLimits:
                 self._reserve_send(now, ack_bytes)
             self._bytes_in += size
             arrived_at = self._resources.reserve_receive(began_at, size, is_urgent=is_urgent)
-            yield Chunk(part, arrived_at, self._use(cpu_s))
+            yield Chunk(part, arrived_at, self._charge_cpu(cpu_s))
 
     def _cost(self, size: int, messages: int, requests: Sequence[int]) -> tuple[float, ...]:
-        """Return the fields of the `Cost` of a frame. Hosts without overheads take a short cut."""
+        """Return a frame's `Cost`: bytes on the wire, bytes of acknowledgements, and CPU time."""
         if self.has_overheads:
             return cost_between_hosts(self._config, size, messages, sum(requests))
         return size, 0.0, messages * self._message_s + size * self._byte_s
@@ -162,7 +167,7 @@ class ActorLimits:
         size = sum(part.size for part in piece)
         if self.has_overheads:
             size = self._on_wire(size, piece, is_reply=True)
-        ready_at = self._resources.reserve_cpu(now, self._use(size * self._byte_s))
+        ready_at = self._resources.reserve_cpu(now, self._charge_cpu(size * self._byte_s))
         self._replies.put(ready_at, size, partial(finish, piece))
 
     def _receive_requests(self, now: float, piece: list[Part]) -> None:
@@ -172,7 +177,7 @@ class ActorLimits:
         cpu_s = sum(part.requests for part in piece) * self._request_s + size * self._byte_s
 
         def process(at: float) -> None:
-            self._requests_cpu.put(at, self._use(cpu_s), partial(finish, piece))
+            self._requests_cpu.put(at, self._charge_cpu(cpu_s), partial(finish, piece))
 
         def arrive(at: float) -> None:
             if cpu_s and at > self._timer.now():  # A core does not wait for what is on its way.
@@ -183,9 +188,10 @@ class ActorLimits:
         self._requests.put(now, size, arrive)
 
     def _on_wire(self, size: float, piece: list[Part], *, is_reply: bool) -> float:
-        requests = sum(each.requests for each in piece)
-        of_frame = self._config.requests_per_frame_max
-        return client_bytes(self._config, size, requests, of_frame, is_reply=is_reply)
+        """Return the bytes of a piece, with the headers that a real system would add."""
+        requests = sum(part.requests for part in piece)
+        per_frame = self._config.requests_per_frame_max
+        return client_bytes(self._config, size, requests, per_frame, is_reply=is_reply)
 
     def _reserve_send(self, at: float, size: float) -> float:
         self._bytes_out += size
@@ -199,12 +205,13 @@ class ActorLimits:
 
     def sync_s(self, size: int) -> float:
         """Count and return the time that the disk takes to write and sync `size` bytes."""
-        sync_s, write_s = self._config.disk_sync_ms / 1e3, self._config.write_s(size)
+        sync_s = self._config.disk_sync_ms / 1e3
+        write_s = self._config.write_s(size)
         self._sync_s += sync_s
         self._write_s += write_s
         return sync_s + write_s
 
-    def _use(self, cpu_s: float) -> float:
+    def _charge_cpu(self, cpu_s: float) -> float:
         """Count and return CPU time, with that of the requests executed since the last call."""
         if self._executor is not None:
             executed = self._executor.executed_here
@@ -215,9 +222,9 @@ class ActorLimits:
 
 
 def client_cpu_s(config: Config) -> float:
-    """Return how much CPU time the requests of clients reserve ahead.
+    """Return how much CPU time the requests of clients may have reserved in advance.
 
-    Heartbeats wait for a few of these, so it is at most a quarter of their interval.
+    A heartbeat waits for a few such reservations, so each is at most a quarter of its interval.
     """
     of_requests_s = CLIENT_CPU_REQUESTS * config.cpu_us_per_client_request * 1e-6
     of_bytes_s = CLIENT_CPU_BYTES * config.cpu_ns_per_byte * 1e-9
@@ -225,7 +232,10 @@ def client_cpu_s(config: Config) -> float:
 
 
 def _chunks(sizes: Sequence[int]) -> list[tuple[slice, int, int]]:
-    """Split messages, so that the first need not wait for the last: part, number, framed bytes."""
+    """Split a frame into chunks, so that its first messages need not wait for its last.
+
+    Return for each chunk the positions of its messages, their number, and their bytes with framing.
+    """
     chunks = []
     start, total = 0, 0
     for stop, size in enumerate(sizes, 1):

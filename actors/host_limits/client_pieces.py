@@ -21,7 +21,10 @@ from actors.protocols.request_batch import HEADER_BYTES, RequestBatch
 from actors.transport.framing import FRAME_BYTES_MIN
 
 Passed = Callable[[slice, float, bool], None]
-"""Gets a part of some messages, the time at which it has passed, and whether it ends its piece."""
+"""Called when messages have passed a host.
+
+It gets their positions, the time at which they have passed, and whether they end their piece.
+"""
 
 
 class Part(NamedTuple):
@@ -29,9 +32,9 @@ class Part(NamedTuple):
 
     messages: slice
     requests: int
-    """How many requests, or replies, they have."""
+    """How many requests, or replies, the messages carry."""
     size: float
-    """Their `modelled_bytes`."""
+    """The `modelled_bytes` of the messages."""
     passed: Passed
 
 
@@ -48,13 +51,18 @@ def modelled_bytes(message: Message, size: int, frame_requests_max: int) -> tupl
         batch = message.requests
     else:
         return 0, size + FRAME_BYTES_MIN
-    requests, rows_bytes = RequestBatch.header(batch)[0], len(batch) - HEADER_BYTES
-    frames = requests / frame_requests_max if frame_requests_max else 0.0
-    return requests, rows_bytes + frames * (size + FRAME_BYTES_MIN - rows_bytes)
+    requests, _ = RequestBatch.header(batch)
+    rows_bytes = len(batch) - HEADER_BYTES
+    framing_bytes = size + FRAME_BYTES_MIN - rows_bytes
+    share_of_frame = requests / frame_requests_max if frame_requests_max else 0.0
+    return requests, rows_bytes + share_of_frame * framing_bytes
 
 
 class Pieces:
-    """Collects the messages of one moment, and calls `carry` with that time and each piece."""
+    """Groups the messages that are ready at one moment into pieces.
+
+    It calls `carry` with that time and each piece, which is a list of `Part`s.
+    """
 
     def __init__(
         self, config: Config, timer: Timer, carry: Callable[[float, list[Part]], None]
@@ -70,22 +78,32 @@ class Pieces:
         self, now: float, messages: Sequence[Message], sizes: Sequence[int], passed: Passed
     ) -> None:
         """Add messages of these sizes. They are carried after all other events that are due."""
-        of_frame = self._frame_requests_max
-        costs = [modelled_bytes(*each, of_frame) for each in zip(messages, sizes, strict=True)]
+        costs = [
+            modelled_bytes(message, size, self._frame_requests_max)
+            for message, size in zip(messages, sizes, strict=True)
+        ]
         if not self._pieces:
-            self._pieces, self._requests = [[]], 0
+            self._pieces = [[]]
+            self._requests = 0
             self._timer.call_at(now, partial(self._carry_all, now))
-        first, of_part, part_bytes = 0, 0, 0.0
+        # The part that is being collected: its first message, its requests and its bytes.
+        first = 0
+        part_requests = 0
+        part_bytes = 0.0
         for number, (requests, size) in enumerate(costs):
-            if self._requests and self._requests + requests > self._requests_max:
+            if self._requests and self._requests + requests > self._requests_max:  # A new piece.
                 if number:
-                    self._pieces[-1].append(Part(slice(first, number), of_part, part_bytes, passed))
+                    part = Part(slice(first, number), part_requests, part_bytes, passed)
+                    self._pieces[-1].append(part)
                 self._pieces.append([])
-                first, of_part, part_bytes, self._requests = number, 0, 0.0, 0
+                self._requests = 0
+                first = number
+                part_requests = 0
+                part_bytes = 0.0
             self._requests += requests
-            of_part += requests
+            part_requests += requests
             part_bytes += size
-        self._pieces[-1].append(Part(slice(first, None), of_part, part_bytes, passed))
+        self._pieces[-1].append(Part(slice(first, None), part_requests, part_bytes, passed))
 
     def _carry_all(self, since: float) -> None:
         pieces, self._pieces = self._pieces, []

@@ -28,8 +28,9 @@ class ClientQueue:
     """Client traffic that waits for one resource of a host, in order.
 
     `reserve(starts_at, amount)` reserves the resource, in bytes or seconds, and returns when the
-    reservation ends. Less than `ahead_max`, and one piece of that size, are reserved at a time.
-    A piece is reserved up to `early_s` before its turn, because timers are not precise.
+    reservation ends. The queue reserves pieces of at most `ahead_max`, and only while its
+    unfinished reservations add up to less than `ahead_max`. A piece is reserved up to `early_s`
+    before its turn, because timers are not precise.
     """
 
     def __init__(
@@ -44,14 +45,15 @@ class ClientQueue:
         self._ahead_max = ahead_max
         self._early_s = early_s
         self._queue: deque[tuple[float, float, Callable[[float], None]]] = deque()
-        self._first_reserved = 0.0  # How much of the first in the queue is reserved.
-        self._reserved: deque[tuple[float, float]] = deque()  # Ends and amounts.
+        """What waits, with the arguments of `put`."""
+        self._first_reserved = 0.0  # How much of the first entry of the queue is reserved.
+        self._reserved: deque[tuple[float, float]] = deque()  # Unfinished: their ends and amounts.
         self._ahead = 0.0  # The sum of these amounts.
         self._turn_at = 0.0  # When the latest reservation has ended.
         self._is_scheduled = False  # Pieces are being reserved, or a timer is set.
 
     def put(self, ready_at: float, amount: float, reserved: Callable[[float], None]) -> None:
-        """Use the resource from `ready_at` on. Call `reserved` once it is known until when."""
+        """Queue an `amount` that is ready at `ready_at`. Call `reserved` with its end later."""
         self._queue.append((ready_at, amount, reserved))
         if not self._is_scheduled:
             self._reserve_due()
@@ -60,7 +62,8 @@ class ClientQueue:
         """Reserve what may be reserved now, and set a timer for the rest."""
         self._is_scheduled = True
         while self._queue:
-            # Rounded as the time of the timer is. Otherwise that could fire too early, for ever.
+            # Subtract `early_s` exactly as for the timer below. With other rounding, that timer
+            # could find nothing due, and be set again for ever.
             now, early_s = self._timer.now(), self._early_s
             while self._reserved and self._reserved[0][0] - early_s <= now:
                 self._turn_at, piece = self._reserved.popleft()

@@ -41,7 +41,7 @@ _log = logging.getLogger(__name__)
 
 
 class LimitedNodeRunner(NodeRunner):
-    """A node runner whose actor has `limits`, and a queue in each direction."""
+    """A node runner whose actor has `limits`. Its messages wait in queues until they are due."""
 
     def __init__(
         self,
@@ -58,15 +58,19 @@ class LimitedNodeRunner(NodeRunner):
         self.limits = limits
         self._dropped = 0
         self._refused = 0
-        self._to_hosts, self._to_clients = DelayQueue(clock), DelayQueue(clock)
+        # Each queue keeps its order. So messages that may overtake others have a queue apart.
+        self._to_hosts = DelayQueue(clock)
+        self._urgent_leaving = DelayQueue(clock)
+        self._to_clients = DelayQueue(clock)
         self._local = DelayQueue(clock)
-        self._arriving, self._inbox = DelayQueue(clock), DelayQueue(clock)
-        self._urgent_leaving, self._urgent_arriving = DelayQueue(clock), DelayQueue(clock)
-        self._leaving_bytes = [0, 0]
-        """On their way from the node through the host, to hosts and to clients."""
-        self._arriving_bytes = [0, 0]
-        """On their way through the host to the node, from hosts and from clients."""
+        self._arriving = DelayQueue(clock)  # Until they have passed the network interface.
+        self._urgent_arriving = DelayQueue(clock)
+        self._inbox = DelayQueue(clock)  # Until the CPU has processed them.
         self._synced = DelayQueue(clock)
+        self._leaving_bytes = [0, 0]
+        """The bytes on their way out of the host: to hosts (False), and to clients (True)."""
+        self._arriving_bytes = [0, 0]
+        """The bytes on their way to the node: from hosts (False), and from clients (True)."""
 
     def send(self, to: NodeId, encoded: Sequence[bytes], apart: bool) -> None:
         """Send messages when the host could, unless its queue is full."""
@@ -74,16 +78,18 @@ class LimitedNodeRunner(NodeRunner):
         if max(sizes) >= self.transport.frame_bytes_max:
             allowed = self.transport.frame_bytes_max - 1
             raise LocalProtocolError(f"message of {max(sizes)} bytes, {allowed} allowed")
-        now, send = self._clock.now(), super().send
+        now = self._clock.now()
+        send = super().send
         if is_host_local(self.me, to):
             self._local.put(self.limits.send_locally(now), 0, partial(send, to, encoded, apart))
             return
-        others = [each for each in encoded if not each.startswith(HEARTBEAT)]
-        if 0 < len(others) < len(encoded):
-            self.send(to, [each for each in encoded if each.startswith(HEARTBEAT)], apart)
+        others = [message for message in encoded if not message.startswith(HEARTBEAT)]
+        if 0 < len(others) < len(encoded):  # Heartbeats overtake the other messages.
+            self.send(to, [message for message in encoded if message.startswith(HEARTBEAT)], apart)
             self.send(to, others, apart)
             return
-        is_reply, is_urgent = to.role == "client_actor", not others
+        is_reply = to.role == "client_actor"
+        is_urgent = not others
         if not is_urgent and self._leaving_bytes[is_reply] > self.transport.queue_bytes_max:
             self._dropped += len(encoded)
             return
@@ -97,12 +103,12 @@ class LimitedNodeRunner(NodeRunner):
             self._to_clients.put(left_at + 2 * self.limits.delay_s, 0, partial(leave, part))
 
         if is_reply:
-            self.limits.to_clients.add(now, [*map(_TO_CLIENTS.decode, encoded)], sizes, reply)
+            self.limits.to_clients.add(now, list(map(_TO_CLIENTS.decode, encoded)), sizes, reply)
             return
         queue = self._urgent_leaving if is_urgent else self._to_hosts
         requests: Sequence[int] = ()
         if self.limits.has_overheads:
-            requests = [carried_requests(msgspec.msgpack.decode(each)) for each in encoded]
+            requests = [carried_requests(msgspec.msgpack.decode(message)) for message in encoded]
         for chunk in self.limits.send(now, sizes, requests, is_urgent=is_urgent):
             queue.put(chunk.at + self.limits.delay_s, 0, partial(leave, chunk.part))
 
@@ -111,12 +117,14 @@ class LimitedNodeRunner(NodeRunner):
         if is_host_local(self.me, sender):
             super().received(sender, messages, sizes)
             return
-        others = [row for row, each in enumerate(messages) if type(each) not in URGENT_MESSAGES]
-        if 0 < len(others) < len(messages):
-            for rows in (sorted({*range(len(messages))} - {*others}), others):
+        others = [i for i, message in enumerate(messages) if type(message) not in URGENT_MESSAGES]
+        if 0 < len(others) < len(messages):  # Heartbeats overtake the other messages.
+            urgent = [i for i, message in enumerate(messages) if type(message) in URGENT_MESSAGES]
+            for rows in (urgent, others):
                 self.received(sender, [messages[i] for i in rows], [sizes[i] for i in rows])
             return
-        is_request, is_urgent = sender.role == "client_actor", not others
+        is_request = sender.role == "client_actor"
+        is_urgent = not others
         if not is_urgent and self._arriving_bytes[is_request] > self.transport.queue_bytes_max:
             self._dropped += len(messages)
             return
@@ -133,10 +141,11 @@ class LimitedNodeRunner(NodeRunner):
             self.limits.from_clients.add(now, messages, sizes, read)
         else:
             queue = self._urgent_arriving if is_urgent else self._arriving
-            requests = [*map(carried_requests, messages)] if self.limits.has_overheads else ()
+            requests = list(map(carried_requests, messages)) if self.limits.has_overheads else ()
             for chunk in self.limits.receive(now, sizes, requests, is_urgent=is_urgent):
                 queue.put(chunk.at, 0, partial(process, chunk))
-        self._arriving_bytes[is_request] += sum(sizes)  # Unless they were malformed.
+        # Last, because malformed messages raise an exception above, and must not count.
+        self._arriving_bytes[is_request] += sum(sizes)
 
     def disconnected(self, peer: NodeId) -> None:
         """Notify the node of a lost connection behind all messages that came before."""
@@ -144,6 +153,7 @@ class LimitedNodeRunner(NodeRunner):
             super().disconnected(peer)
             return
         at = self._clock.now() + self.limits.delay_s
+        # The notice takes the way of a message: through `_arriving`, and then through `_inbox`.
         notify = partial(super().disconnected, peer)
         arrive = partial(self._inbox.put, at, 0, notify)
         self._clock.call_at(at, self._arriving.put, at, 0, arrive)

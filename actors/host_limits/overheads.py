@@ -48,8 +48,10 @@ def client_bytes(
 
     Each pays its share of the packets of a full frame. If frames have no limit, packets are full.
     """
-    each = limits.overhead_bytes_per_reply if is_reply else limits.overhead_bytes_per_client_request
-    payload = size + requests * each
+    if is_reply:
+        payload = size + requests * limits.overhead_bytes_per_reply
+    else:
+        payload = size + requests * limits.overhead_bytes_per_client_request
     packets = payload / SEGMENT_BYTES
     if requests and frame_requests_max:
         frames = requests / frame_requests_max
@@ -62,7 +64,7 @@ def carried_requests(value: object) -> int:
 
     `value` is a message, a part of one, or what msgpack decodes without knowing its type.
     """
-    if isinstance(value, bytes):
+    if isinstance(value, bytes):  # In an entry of Raft, the batch follows a term.
         return _requests_of_batch(value, 0) or _requests_of_batch(value, TERM_BYTES)
     if isinstance(value, msgspec.Struct):
         value = msgspec.structs.astuple(value)

@@ -28,8 +28,10 @@ BUDGET_SUFFIX = ".budget"
 PACKET_BYTES = 1500
 """What passes an interface at once."""
 
+# The budget is an array of times at which resources are free again. These are its indexes.
 _EGRESS, _INGRESS, _URGENT_EGRESS, _URGENT_INGRESS, _FIRST_CORE = range(5)
 _URGENT = _URGENT_EGRESS - _EGRESS
+"""Added to the index of a direction, this gives the index of its urgent messages."""
 
 
 class HostResources:
@@ -41,7 +43,7 @@ class HostResources:
 
     def __init__(self, limits: HostLimits, path: Path | None = None) -> None:
         size = 8 * (_FIRST_CORE + limits.modelled_cores)
-        self._file = -1
+        self._file = -1  # Without a file, `mmap` gives memory that is not shared.
         if path is not None:
             self._file = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
             # Without its space, the first write to the memory would end this process by a signal.
@@ -63,7 +65,7 @@ class HostResources:
         """Reserve CPU, then the time to send `size` bytes; return when the last has left."""
         with self:
             ready_at = self._work(now, cpu_s)
-            return self._pass(_EGRESS, ready_at, size, self._egress_s_per_byte, is_urgent)
+            return self._pass_interface(_EGRESS, ready_at, size, self._egress_s_per_byte, is_urgent)
 
     def reserve_receive(self, starts_at: float, size: float, *, is_urgent: bool = False) -> float:
         """Reserve the time to receive `size` bytes from `starts_at`; return when the last arrives.
@@ -71,7 +73,9 @@ class HostResources:
         Reserve the CPU for them then: a core does not wait for what is still on its way.
         """
         with self:
-            return self._pass(_INGRESS, starts_at, size, self._ingress_s_per_byte, is_urgent)
+            return self._pass_interface(
+                _INGRESS, starts_at, size, self._ingress_s_per_byte, is_urgent
+            )
 
     def transmission_s(self, size: float) -> float:
         """Return how long a host needs to send `size` bytes. All hosts are alike."""
@@ -84,6 +88,7 @@ class HostResources:
             self._file = -1
 
     def __enter__(self) -> None:
+        """Lock the budget against the other actors of the host."""
         if self._file >= 0:
             fcntl.flock(self._file, fcntl.LOCK_EX)
 
@@ -91,18 +96,21 @@ class HostResources:
         if self._file >= 0:
             fcntl.flock(self._file, fcntl.LOCK_UN)
 
-    def _pass(
+    def _pass_interface(
         self, direction: int, start: float, size: float, s_per_byte: float, is_urgent: bool
     ) -> float:
-        turn_at, passing_s = max(start, self._free_at[direction]), size * s_per_byte
+        """Reserve one direction of the interface; return when the last byte has passed."""
+        turn_at = max(start, self._free_at[direction])
+        passing_s = size * s_per_byte
         self._free_at[direction] = end = turn_at + passing_s
-        if is_urgent:  # Only later reservations wait for it. Those that it overtakes have ended.
+        if is_urgent:  # It delays later reservations. Those that it overtakes keep their times.
             turn_at = min(turn_at, start + PACKET_BYTES * s_per_byte)
             end = max(turn_at, self._free_at[direction + _URGENT]) + passing_s
             self._free_at[direction + _URGENT] = end
         return end
 
     def _work(self, start: float, cpu_s: float) -> float:
+        """Reserve the core that is free first; return when the work is done."""
         if not cpu_s:
             return start
         core = _FIRST_CORE

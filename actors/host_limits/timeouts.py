@@ -13,7 +13,7 @@ def timeout_conflict(config: WorkloadConfig) -> str:
     farthest_ms = max((regions.delay_ms(*pair) for pair in pairs), default=0.0)
     steps_ms = {
         "a round trip": 2 * (config.network_delay_ms + farthest_ms),
-        "a sync": config.disk_sync_ms * (config.crash_model == "full"),
+        "a sync": config.disk_sync_ms if config.crash_model == "full" else 0.0,
     }
     steps_ms["a round trip with a sync"] = sum(steps_ms.values())
     for step, time_ms in steps_ms.items():

@@ -1,7 +1,8 @@
-"""Finds protocols and services by name: those that ship, and a user's own.
+"""Finds protocols, real systems and services by name: those that ship, and a user's own.
 
-A new file that defines one is enough to add it to a package. A file in the current folder is found
-by its name: `chain` is `chain.py`. One in any other module is named `my_package.module:ATTRIBUTE`.
+A new file in the package of its kind adds a shipped one. A user's file in the current folder is
+found by its name: `chain` is `chain.py`. One in any other module is named
+`my_package.module:ATTRIBUTE`.
 """
 
 import importlib.util
@@ -24,10 +25,11 @@ Kind = TypeVar("Kind")
 
 
 class Extensions(Generic[Kind]):
-    """Everything of one kind in a package: its modules define it as an attribute like `SERVICE`.
+    """All extensions of one kind, such as all services.
 
-    Each has a `name`, which is the value of the setting that selects it. `check` raises ValueError
-    if one of your own is invalid.
+    A module defines an extension as a global named `attribute`, such as `SERVICE`. The shipped ones
+    are in `package`. Each has a `name`, which is the value of the setting that selects it. `check`
+    raises ValueError if a user's extension is invalid.
     """
 
     def __init__(
@@ -46,28 +48,28 @@ class Extensions(Generic[Kind]):
         self._loaded: dict[str, Kind] = {}
 
     def shipped(self) -> dict[str, Kind]:
-        """Return those of the package by name, in alphabetical order."""
+        """Return the shipped extensions by name, in alphabetical order."""
         package = self._package
         return _shipped(package.__name__, tuple(package.__path__), self._attribute)
 
     def known(self) -> dict[str, Kind]:
-        """Return the shipped ones, and those of your own that this process has found before."""
+        """Return the shipped extensions, and the user's that this process has found before."""
         return {**self.shipped(), **self._imported, **self._loaded}
 
     def in_current_folder(self) -> list[str]:
-        """Return the names of the files in the current folder that define one."""
-        return [path.stem for path in sorted(Path.cwd().glob("*.py")) if self._is_in(path)]
+        """Return the names of the files in the current folder that define an extension."""
+        return [path.stem for path in sorted(Path.cwd().glob("*.py")) if self._is_defined_in(path)]
 
     def names(self) -> list[str]:
-        """Return the names of those in the current folder, and of the shipped ones."""
+        """Return the names of the extensions in the current folder, and of the shipped ones."""
         return [*self.in_current_folder(), *self.shipped()]
 
     def has(self, name: str) -> bool:
-        """Return whether a name means one of this kind, without importing a user's file."""
+        """Return whether a name means an extension of this kind. It imports no user's file."""
         is_named = name in self.known() or name.endswith(f":{self._attribute}")
-        return is_named or self._is_in(Path(f"{name}.py"))
+        return is_named or self._is_defined_in(Path(f"{name}.py"))
 
-    def _is_in(self, path: Path) -> bool:
+    def _is_defined_in(self, path: Path) -> bool:
         is_file = os.path.isfile(path) and os.access(path, os.R_OK)
         return is_file and _defines(path.read_text(errors="replace"), self._attribute)
 
@@ -78,18 +80,24 @@ class Extensions(Generic[Kind]):
         """
         path = os.path.expanduser(label)
         if label.endswith(".py") and os.path.isfile(path):
-            *packages, module = Path(os.path.relpath(path)).with_suffix("").parts
-            if ".." in packages:
-                return label
-            if packages or module in self.shipped():
-                return ".".join([*packages, f"{module}:{self._attribute}"])
-            return module
-        if label in (shipped := self.shipped()) or ":" in label or Path(f"{label}.py").is_file():
+            return self._name_of_file(path) or label
+        shipped = self.shipped()
+        is_name_already = label in shipped or ":" in label or Path(f"{label}.py").is_file()
+        if is_name_already:
             return label
         return find_name(label, [*shipped, *self.in_current_folder()])
 
+    def _name_of_file(self, path: str) -> str:
+        """Return the name that selects a file, or "" if it is outside of the current folder."""
+        *packages, module = Path(os.path.relpath(path)).with_suffix("").parts
+        if ".." in packages:
+            return ""
+        if packages or module in self.shipped():  # Its plain name would not find it.
+            return ".".join([*packages, f"{module}:{self._attribute}"])
+        return module
+
     def find(self, name: str, *, other_names: Callable[[], list[str]] = list) -> Kind:
-        """Return one by its name, that of a file in the current folder, or `module:ATTRIBUTE`.
+        """Return an extension by its name, by that of a user's file, or by `module:ATTRIBUTE`.
 
         Raise LookupError, which lists the existing names and `other_names`, if there is none.
         """
@@ -111,10 +119,10 @@ class Extensions(Generic[Kind]):
         raise LookupError(f"no {self._word} {name!r}: there are {', '.join(names)}{hint}")
 
     def load(self, name: str, source: str) -> Kind:
-        """Return the one that a text defines, and find it by `name` from now on.
+        """Return the extension that a source text defines, and find it by `name` from now on.
 
-        Needs no file, so it also works in a browser. Raises whatever the code raises, TypeError if
-        it defines none, and ValueError if that is invalid.
+        This needs no file, so it also works in a browser. Raises whatever the code raises,
+        TypeError if it defines no extension, and ValueError if that is invalid.
         """
         module = ModuleType(f"{name} from a text")
         sys.modules[module.__name__] = module  # Classes look up their annotations there.
@@ -127,7 +135,7 @@ class Extensions(Generic[Kind]):
         return found
 
     def digest(self, name: str) -> str:
-        """Return a digest of your own code behind a name; empty for a shipped one."""
+        """Return a digest of the user's code behind a name; empty for a shipped extension."""
         if name in self.shipped():
             return ""
         path = "" if ":" in name else os.path.abspath(f"{name}.py")
@@ -136,11 +144,10 @@ class Extensions(Generic[Kind]):
     def _import(self, name: str) -> Kind:
         sys.meta_path.append(_CurrentFolder)
         try:
-            found = (
-                pkgutil.resolve_name(name)
-                if ":" in name
-                else getattr(_import_file(name), self._attribute)
-            )
+            if ":" in name:
+                found = pkgutil.resolve_name(name)
+            else:
+                found = getattr(_import_file(name), self._attribute)
             if isinstance(found, self._kind):
                 self._check(found)
         except (Exception, SystemExit) as error:  # A user's module may raise anything.
@@ -180,7 +187,8 @@ def _shipped(package: str, path: tuple[str, ...], attribute: str) -> dict[str, A
     modules = pkgutil.walk_packages(path, f"{package}.")
     names = [module.name for module in modules if _defines(_source(module.name), attribute)]
     found = [getattr(importlib.import_module(name), attribute) for name in names]
-    by_name = {each.name: each for each in sorted(found, key=lambda each: each.name)}
+    found.sort(key=lambda extension: extension.name)
+    by_name = {extension.name: extension for extension in found}
     assert len(by_name) == len(found), f"two {attribute.lower()}s have the same name"
     return by_name
 
@@ -200,8 +208,9 @@ def _defines(source: str, attribute: str) -> bool:
 class _CurrentFolder:
     """Finds modules in the current folder that exist nowhere else.
 
-    The last entry of `sys.path` would come before editable installs. The search ends with the
-    import of the extension, since packages also try to import optional modules.
+    It is a finder and no entry of `sys.path`, because even the last entry would come before
+    editable installs. It is active only while an extension is imported. Otherwise a package that
+    tries to import an optional module could get a user's file of that name.
     """
 
     @staticmethod

@@ -6,15 +6,16 @@ from typing import Any
 
 
 class IdleLog:
-    """For a replica that orders by itself, and has `out` and `executor`."""
+    """A mixin for a replica that has no replicated log, but has `out` and `executor`."""
 
     _idle_log_of: tuple[Any, ...]
     """The number, the settings and the records with which the replica was created."""
 
     @cached_property
     def ordering(self: Any) -> Any:
-        """A log of Paxos that orders nothing. Like old module names, it is looked up on demand."""
+        """A log of Paxos that orders nothing. Its modules are imported only if it is used."""
         me, config, records = self._idle_log_of
-        journal = import_module("actors.protocols.log.durable_state").DurableState
-        log = import_module("actors.protocols.paxos.replicated_log").ReplicatedLog
-        return log(me, config, journal(config, self.out, records), self.out, self.executor)
+        durable_state = import_module("actors.protocols.log.durable_state")
+        replicated_log = import_module("actors.protocols.paxos.replicated_log")
+        journal = durable_state.DurableState(config, self.out, records)
+        return replicated_log.ReplicatedLog(me, config, journal, self.out, self.executor)

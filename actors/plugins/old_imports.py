@@ -82,7 +82,7 @@ def new_name(name: str) -> str | None:
         return MOVED.get(name)
     package, _, module = name.rpartition(".")
     moved = new_name(package)
-    return moved and f"{moved}.{module}"
+    return f"{moved}.{module}" if moved else None
 
 
 class _OldNames(Loader):

@@ -28,9 +28,13 @@ def plain(text: str) -> str:
 NUMBER = r"\d+(?:\.(?!\.)\d*)?(?:e[+-]?\d{1,3})?"
 """A regular expression of numbers among other words, without a sign or separators."""
 
-_GROUPED = r"\d{1,3}(?:[, ']\d{3})+(?:\.\d*)?|\d[\d_]*(?:\.\d*)?(?:e[+-]?\d{1,3})?"
-_QUANTITY = re.compile(rf"([+-]?(?:{_GROUPED}))\s*([^\d\s-]\D*)?", re.IGNORECASE)
-_EXACT = 1 << 64
+_GROUPED = r"\d{1,3}(?:[, ']\d{3})+(?:\.\d*)?"
+"""A number whose thousands are separated, such as 1,000.5."""
+_UNGROUPED = r"\d[\d_]*(?:\.\d*)?(?:e[+-]?\d{1,3})?"
+"""A number as Python writes it, such as 1_000 or 1e3."""
+_QUANTITY = re.compile(rf"([+-]?(?:{_GROUPED}|{_UNGROUPED}))\s*([^\d\s-]\D*)?", re.IGNORECASE)
+"""A number, and perhaps its unit."""
+_INTEGER_LIMIT = 1 << 64
 _PREFIXES = {"k": Decimal(10**3), "M": Decimal(10**6), "G": Decimal(10**9)}
 _SECONDS = {
     "ns": Decimal("1e-9"),
@@ -64,7 +68,7 @@ UNITS: Mapping[str, Mapping[str, Decimal]] = {
     "precision": {"%": Decimal(1)},
     "": _PREFIXES,
 }
-"""The units in which people write a number, and their sizes, by the unit in which it is read."""
+"""For each unit of a setting: the units that people may write, and their sizes in that unit."""
 
 
 def is_number(text: str) -> bool:
@@ -84,7 +88,9 @@ def parse_number(text: str, unit: str = "") -> int | float:
     number = Decimal(re.sub("[,_ ']", "", digits))
     if written:
         number *= _size_of(written, unit)
-    if abs(number) < _EXACT and number % 1 == 0 and (written or "." not in digits):
+    is_whole = abs(number) < _INTEGER_LIMIT and number % 1 == 0
+    is_written_as_float = "." in digits and not written  # 2.0 stays a float, but 1.5 kB does not.
+    if is_whole and not is_written_as_float:
         return int(number)
     return float(number)
 
@@ -94,11 +100,11 @@ def _size_of(written: str, unit: str) -> Decimal:
 
     Case matters only where it changes the meaning. People who type no capitals mean bytes by "kb".
     """
-    known = {"".join(each.split()).casefold(): size for each, size in UNITS[unit].items()}
+    known = {"".join(name.split()).casefold(): size for name, size in UNITS[unit].items()}
     joined = "".join(written.split())
-    # In a rate, a small b means bits.
-    name = re.sub("(bit|b/s|bps)$", "bit/s", joined).casefold()
-    size = known.get(re.sub("^(b|byte)$", "bytes", name.replace("\u03bc", "u")))
+    name = re.sub("(bit|b/s|bps)$", "bit/s", joined).casefold()  # In a rate, a small b means bits.
+    name = name.replace("\N{GREEK SMALL LETTER MU}", "u")
+    size = known.get("bytes" if name in ("b", "byte") else name)
     if size is None:
         raise ValueError(f"{written} must be a unit such as {' or '.join(UNITS[unit])}")
     if re.fullmatch("[KM]i?b", joined):
@@ -118,12 +124,15 @@ def format_number(number: float) -> str:
 
 def counted(count: int, noun: str, plural: str = "") -> str:
     """Return a number with a noun, such as "1 run" or "1,200 runs"."""
-    return f"{count:,} {noun if count == 1 else plural or f'{noun}s'}"
+    if count != 1:
+        noun = plural or f"{noun}s"
+    return f"{count:,} {noun}"
 
 
 def find_name(text: str, names: Iterable[str]) -> str:
     """Return the only name with the same letters and digits as `text`, or else `text` itself."""
-    if text in (names := [*names]):
+    names = list(names)
+    if text in names:
         return text
     same = [name for name in names if _letters(name) == _letters(text)]
     return same[0] if len(same) == 1 else text

@@ -31,18 +31,21 @@ def digest_module(name: str, path: str = "") -> str:
     """
     key = os.getcwd(), name, path
     digests, versions = _KNOWN.get(key, ({}, []))
-    if not digests or versions != [*map(file_version, digests)]:
+    if not digests or versions != [file_version(file) for file in digests]:
         digests = _digest_modules(name, path)
-        _KNOWN[key] = digests, [*map(file_version, digests)]
+        _KNOWN[key] = digests, [file_version(file) for file in digests]
     return _digest(sorted(digests.values())) if digests else ""
 
 
 _KNOWN: dict[tuple[str, str, str], tuple[dict[str, str], list[tuple[int, int]]]] = {}
-"""The digests of the files of each module, and their versions. A sweep asks for each run."""
+"""A cache, since a sweep asks for each run.
+
+By folder, name and path of a module: the digest of each of its files, and their `file_version`s.
+"""
 
 
 def file_version(path: str) -> tuple[int, int]:
-    """Return what changes when a file does, or is removed."""
+    """Return the size of a file and the time of its last change; (-1, -1) if it is missing."""
     if not os.path.isfile(path):
         return -1, -1
     found = os.stat(path)
@@ -51,21 +54,23 @@ def file_version(path: str) -> tuple[int, int]:
 
 def _digest_modules(name: str, path: str) -> dict[str, str]:
     """Return the digest of each file of a user's module, and of those that it imports."""
-    top = name.partition(".")[0]
+    users_package = name.partition(".")[0]
     digests: dict[str, str] = {}
     left = [(name, path)]
     while left:
         name, path = left.pop()
         path = path or _path_of(name)
-        is_users = path and (name.partition(".")[0] == top or not _is_installed(path))
-        if not is_users or path in digests or name.partition(".")[0] in _PAXOSCOPE:
+        top_package = name.partition(".")[0]
+        if not path or path in digests or top_package in _PAXOSCOPE:
+            continue
+        if top_package != users_package and _is_installed(path):
             continue
         source = Path(path).read_bytes()
         # The digest is the same whatever the line ends are.
         digests[path] = _digest(line.rstrip().decode("latin-1") for line in source.splitlines())
         package = name if os.path.basename(path) == "__init__.py" else name.rpartition(".")[0]
         imported = _imports(source, package) if path.endswith(".py") else ()
-        left += [(each, "") for each in (package, *imported) if each]
+        left += [(module, "") for module in (package, *imported) if module]
     return digests
 
 
@@ -77,7 +82,9 @@ def find_in_current_folder(name: str) -> ModuleSpec | None:
 def _path_of(name: str) -> str:
     """Return the file of a module; empty if it has none."""
     spec = _find(name)
-    return spec.origin or "" if spec and spec.has_location else ""
+    if spec is None or not spec.has_location:
+        return ""
+    return spec.origin or ""
 
 
 def _find(name: str) -> ModuleSpec | None:
@@ -94,31 +101,34 @@ def _find(name: str) -> ModuleSpec | None:
 
 def _is_installed(path: str) -> bool:
     """Return whether a file belongs to Python or to an installed package."""
-    is_package = {"site-packages", "dist-packages"} & {*path.split(os.sep)}
-    return bool(is_package) or path.startswith(sysconfig.get_path("stdlib") + os.sep)
+    folders = path.split(os.sep)
+    is_package = "site-packages" in folders or "dist-packages" in folders
+    return is_package or path.startswith(sysconfig.get_path("stdlib") + os.sep)
 
 
 # --- Reading files ------------------------------------------------------------------------------
 
 
 @lru_cache(maxsize=256)
-def _digest_file(path: str, _: tuple[int, int]) -> str:
+def _digest_file(path: str, _version: tuple[int, int]) -> str:
+    """Return the digest of a file. Its version only tells the cache when the file has changed."""
     with open(path, "rb") as file:
         return file_digest(file, lambda: blake2b(digest_size=6)).hexdigest()
 
 
 def _imports(source: bytes, package: str) -> Iterator[str]:
-    """Yield the full names of what a module of a package imports, and what may be modules."""
+    """Yield the full names that a module of `package` imports. Some may not be modules."""
     with suppress(SyntaxError), warnings.catch_warnings():
         warnings.simplefilter("ignore")  # The import shows them.
         for node in ast.walk(ast.parse(source)):
             if isinstance(node, ast.Import):
-                yield from (each.name for each in node.names)
+                yield from (alias.name for alias in node.names)
             elif isinstance(node, ast.ImportFrom):
                 relative = "." * node.level + (node.module or "")
                 with suppress(ImportError):  # It leads out of the package.
-                    yield (module := importlib.util.resolve_name(relative, package))
-                    yield from (f"{module}.{each.name}" for each in node.names)
+                    module = importlib.util.resolve_name(relative, package)
+                    yield module
+                    yield from (f"{module}.{alias.name}" for alias in node.names)
 
 
 def _digest(texts: Iterable[str]) -> str:

@@ -36,7 +36,7 @@ def cpu_quota(process: Path | None = None) -> CpuQuota:
 
 def _groups(process: Path) -> Iterator[Path]:
     """Yield the folders of the groups that may limit the CPU time of a process."""
-    memberships: dict[str, str] = {}
+    memberships: dict[str, str] = {}  # The path of its group, by controller; "" in version 2.
     for line in (process / "cgroup").read_text().splitlines():
         _, controllers, path = line.split(":", 2)
         memberships |= dict.fromkeys(controllers.split(","), path)
@@ -45,12 +45,17 @@ def _groups(process: Path) -> Iterator[Path]:
         root, folder = mount.split()[3:5]
         version, *_, options = system.split()
         # Version 2 has one tree for all controllers, and version 1 one for each.
-        controller = {"cgroup2": "", "cgroup": "cpu"}.get(version)
-        if controller in memberships and (not controller or controller in options.split(",")):
+        if version == "cgroup2":
+            path_in_tree = memberships.get("")
+        elif version == "cgroup" and "cpu" in options.split(","):
+            path_in_tree = memberships.get("cpu")
+        else:
+            continue
+        if path_in_tree is not None:
             # A container may see only its own part of the tree.
-            below = os.path.relpath(memberships[controller], root)
+            below = os.path.relpath(path_in_tree, root)
             group = Path(folder, "" if below.startswith("..") else below)
-            yield from (each for each in (group, *group.parents) if each.is_relative_to(folder))
+            yield from (above for above in (group, *group.parents) if above.is_relative_to(folder))
 
 
 def _cores(group: Path) -> float:
@@ -59,8 +64,7 @@ def _cores(group: Path) -> float:
         quota_us, period_us = (group / "cpu.max").read_text().split()
         return int(quota_us) / int(period_us)
     with suppress(OSError):
-        quota_us, period_us = (
-            (group / f"cpu.cfs_{each}_us").read_text() for each in ("quota", "period")
-        )
+        quota_us = (group / "cpu.cfs_quota_us").read_text()
+        period_us = (group / "cpu.cfs_period_us").read_text()
         return int(quota_us) / int(period_us) if int(quota_us) > 0 else math.inf
     return math.inf

@@ -42,7 +42,7 @@ class GroupCommit:
         self._model = model
         self._loop = asyncio.get_running_loop()
         self._thread = ThreadPoolExecutor(1)
-        """Its own, so that it runs on the cores of this host and not on those of an earlier run."""
+        """The thread that writes. A shared one could be pinned to the cores of an earlier run."""
         self._barrier = SyncBarrier()
 
     def process(self, effects: Sequence[Effect]) -> list[Effect]:
@@ -65,7 +65,8 @@ class GroupCommit:
         self._thread.shutdown()
 
     def _sync_if_needed(self) -> None:
-        barrier, model = self._barrier, self._model
+        barrier = self._barrier
+        model = self._model
         if barrier.syncing or not barrier.holds_up:
             return
         replaces = ReplaceRecords in map(type, barrier.queued)
@@ -76,8 +77,10 @@ class GroupCommit:
             sync = self._loop.run_in_executor(self._thread, write)
         else:
             size = 0
-            for each in barrier.syncing:  # What a later write replaces is never written.
-                size = size_of(each) + (size if isinstance(each, Store) else 0)
+            for effect in barrier.syncing:
+                if isinstance(effect, ReplaceRecords):
+                    size = 0  # What it replaces is never written.
+                size += size_of(effect)
             written = self._loop.run_in_executor(self._thread, partial(write, sync=False))
             sync = asyncio.gather(written, model.sync(size))
         sync.add_done_callback(self._on_synced)
@@ -91,7 +94,8 @@ class GroupCommit:
                 records.append(write.record)
             else:
                 earlier = records if replace else chain(self._journal.read(), records)
-                records, replace = write.applied_to(earlier), True
+                records = write.applied_to(earlier)
+                replace = True
         self._journal.write(records, replace=replace, sync=sync)
 
     def _on_synced(self, sync: asyncio.Future[Any]) -> None:

@@ -21,7 +21,7 @@ class CpuUsed(NamedTuple):
     machine: str
     process_s: float
     machine_s: float
-    """Of all processes, with what a hypervisor gave to other machines."""
+    """The CPU time of all processes, including what a hypervisor gave to other machines."""
     idle_s: float
 
 
@@ -53,7 +53,7 @@ def background_cpu_share(actors: Sequence[CpuInterval], driver: CpuInterval) -> 
     """
     shares = [0.0]
     for machine in {before.machine for before, _ in actors}:
-        there = [each for each in (*actors, driver) if each[0].machine == machine]
+        there = [(start, end) for start, end in (*actors, driver) if start.machine == machine]
         before, after = zip(*there, strict=True)
         ours_s = sum(used.process_s for used in after) - sum(used.process_s for used in before)
         # Actors that are killed or restarted take part in some of the run only.

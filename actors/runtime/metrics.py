@@ -45,12 +45,13 @@ class RunMetrics(NamedTuple):
     """The metrics of a run, on Ray or in virtual time, by the addresses of its actors."""
 
     actor_metrics: Sequence[tuple[NodeId, MetricsTable]]
-    """One for each incarnation of an actor, in order."""
+    """The samples of each incarnation of each actor, in order."""
     latencies: dict[NodeId, LatencyTable]
-    """By client actor, from when a request was due."""
+    """By client actor, the times from when each request was due until its reply."""
     service_times: dict[NodeId, LatencyTable]
-    """By client actor, from when a request was sent; empty for closed-loop clients."""
+    """By client actor, the times from when each request was sent; empty for closed-loop clients."""
     safety_violation: str
+    """"ok", or the guarantees that were broken."""
     linearizability_checked: float = 0.0
     """Share of the requests whose replies were checked."""
     events: Sequence[EventRow] = ()
@@ -65,7 +66,7 @@ class RunMetrics(NamedTuple):
     unsent: Mapping[NodeId, LatencyTable] = {}
     """By client actor, how long requests had waited for a free client when the load ended."""
     verdict: HistoryVerdict = HistoryVerdict("undecided")
-    """That on the histories of the clients."""
+    """Whether the histories of the clients are linearizable."""
     frequent_error: str = ""
     """The error that the clients of a real system had most often."""
     logs: Mapping[int, bytes] = {}
@@ -93,6 +94,7 @@ class ActorMetrics:
         self._bin_s = bin_s
         self._cpu_s = cpu_s
         self._rss_bytes = rss_bytes
+        # Each is indexed by `local`: first the messages of the network, then those within a host.
         self._sent = _message_counters(), _message_counters()
         self._received = _message_counters(), _message_counters()
         self._gauges: list[Mapping[str, float]] = []

@@ -47,11 +47,11 @@ class NodeRunner(SampledRunner):
         self.transport = connect(self)
         self._node = node
         self._journal = journal
-        self._group_commit = (
-            None if journal is None else GroupCommit(journal, self._release, self.fail, disk)
-        )
+        self._group_commit: GroupCommit | None = None
+        if journal is not None:
+            self._group_commit = GroupCommit(journal, self._release, self.fail, disk)
         rate_mbit_s = declared_link_mbit_s() if me.role == "replica" else 0
-        self._link = {"link_mbit_s": rate_mbit_s} if rate_mbit_s else {}
+        self._link_gauge = {"link_mbit_s": rate_mbit_s} if rate_mbit_s else {}
         self._has_started = False
         self._timers: dict[str, asyncio.TimerHandle] = {}
 
@@ -87,7 +87,8 @@ class NodeRunner(SampledRunner):
     def received(self, sender: NodeId, messages: list[Message], sizes: list[int]) -> None:
         """Pass messages to the node; raise RemoteProtocolError if `sender` may not send them.
 
-        Messages before its start are lost: it may not have stored yet that it has restarted.
+        Messages that arrive before the node starts are dropped, because a restarted node must first
+        store that it has restarted.
         """
         try:
             self._pass_to_node(sender, messages, sizes)
@@ -150,10 +151,11 @@ class NodeRunner(SampledRunner):
             self.send(to, encoded, "client_actor" in (to.role, self.me.role))
 
     def send(self, to: NodeId, encoded: Sequence[bytes], apart: bool) -> None:
-        """Send encoded messages to one peer, `apart` in a frame each."""
+        """Send encoded messages to one peer. With `apart`, each has a frame of its own."""
         self.transport.send(to, encoded, apart=apart)
 
     def _encode(self, effect: Send, together: defaultdict[NodeId, list[bytes]]) -> None:
+        """Encode a message once, and append it to the list of each receiver in `together`."""
         self.transport.decoder.check(effect.message)
         encoded = encode(effect.message)
         message_type, size = kind_of(effect.message), len(encoded)
@@ -176,7 +178,7 @@ class NodeRunner(SampledRunner):
 
     def gauges(self) -> dict[str, float]:
         """Return the gauges of the node, and the bytes that wait for the network."""
-        return {**self._node.gauges(), "queued_bytes": self.queued_bytes(), **self._link}
+        return {**self._node.gauges(), "queued_bytes": self.queued_bytes(), **self._link_gauge}
 
     def counts(self) -> dict[str, float]:
         """Return the counts of the node, of its transport and of its journal."""

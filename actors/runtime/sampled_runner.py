@@ -13,7 +13,10 @@ from actors.runtime.metrics import BIN_S, ActorMetrics
 from actors.transport.clock import Clock
 
 TIMER_ERROR_S = 0.005
+"""How early a timer may fire."""
+
 POLL_S = 0.005
+"""How often `wait_for` checks its condition."""
 
 _log = logging.getLogger(__name__)
 
@@ -63,8 +66,9 @@ class SampledRunner(ABC):
         until = self._loop.time() + timeout_s
         while not holds():
             if self.failed.done():
-                self.failed.result()
-            if self.failed.done() or self._loop.time() >= until:
+                self.failed.result()  # Raises, unless the runner was closed.
+                return False
+            if self._loop.time() >= until:
                 return False
             await asyncio.sleep(POLL_S)
         return True

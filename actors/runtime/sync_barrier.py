@@ -29,7 +29,7 @@ class SyncBarrier:
         """The writes of later syncs."""
         self._written = 0  # Number of writes so far.
         self._needed = 0  # New messages wait until this many writes are synced.
-        self._held: deque[tuple[int, Send]] = deque()
+        self._held: deque[tuple[int, Send]] = deque()  # Each with the writes that it waits for.
 
     def write(self, effect: Write) -> None:
         """Append a write."""
@@ -54,7 +54,8 @@ class SyncBarrier:
 
     def end_sync(self) -> list[Send]:
         """Complete the sync and return the messages that may be sent now, in order."""
-        self.syncing, synced = [], self._written - len(self.queued)
+        self.syncing = []
+        synced = self._written - len(self.queued)
         self.holds_up = self._needed > synced
         released: list[Send] = []
         while self._held and self._held[0][0] <= synced:
@@ -63,6 +64,8 @@ class SyncBarrier:
 
     def discard(self) -> None:
         """Drop the unsynced writes, and the messages that wait for them."""
-        self.syncing, self.holds_up, self._needed = [], False, 0
+        self.syncing = []
+        self.holds_up = False
+        self._needed = 0
         self.queued.clear()
         self._held.clear()

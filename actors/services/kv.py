@@ -143,7 +143,8 @@ class KvService:
         if len(rest) != 1:
             return _MALFORMED
         last = int.from_bytes(key, "little")
-        numbers = range(last, max(last - rest[0], -1), -1)
+        count = rest[0]
+        numbers = range(last, max(last - count, -1), -1)  # Downwards, but not below 0.
         found = (self._values.get(number.to_bytes(len(key), "little")) for number in numbers)
         return _OK + msgspec.msgpack.encode([value for value in found if value is not None])
 

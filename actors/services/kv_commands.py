@@ -79,26 +79,33 @@ class Commands(NamedTuple):
     operations: Bytes
     keys: Hashes
     draws: Hashes
-    """Random numbers, for what else a command contains."""
+    """A random number for each command. Its value, expected value or scan length follow from it."""
     value_bytes: Sizes | int
     numbers: Hashes | None = None
-    """What values begin with, another number for each; by default a number from 0 to 3."""
+    """A unique number that each value begins with. Without them, it begins with 0, 1, 2 or 3."""
 
+
+NUMBER_BYTES = 8
+"""Size of the number at the start of a value."""
 
 _HEADS = np.dtype([("operation", np.uint8), ("key_bytes", "<u2"), ("key", U32)])
-_HEAD_BYTES = np.arange(_HEADS.itemsize)
-_EXPECTED_BYTES_BEFORE = np.arange(-EXPECTED_BYTES.size, 0)
+_HEAD_OFFSETS = np.arange(_HEADS.itemsize)
+_LENGTH_OFFSETS = np.arange(-EXPECTED_BYTES.size, 0)
+"""Where the bytes of `expected_bytes` are, relative to the expected value."""
+
 _CODES = np.arange(len(Operation) + 1)
 _REPLACES = (Operation.PUT, Operation.COMPARE_AND_SET, Operation.EXCHANGE)
 HAS_VALUE = np.isin(_CODES, [*_REPLACES, *UPDATES])
+"""Indexed by an operation: whether its command carries a value."""
 _RETURNS_VALUE = np.isin(_CODES, [Operation.GET, Operation.EXCHANGE, Operation.READ_AND_UPDATE])
-NUMBER_BYTES = 8
-"""Size of the number at the start of a value."""
+"""Indexed by an operation: whether its reply carries the former value."""
 
 
 def encode(commands: Commands) -> ByteStringArray:
     """Return the commands as the service reads them."""
     operations, keys, draws, value_bytes, numbers = commands
+
+    # Each command is a head, then what a compare-and-set expects, then what is written.
     is_scan = operations == Operation.SCAN
     written_bytes = value_bytes * HAS_VALUE[operations] + is_scan
     expected_bytes = (operations == Operation.COMPARE_AND_SET) * (
@@ -107,23 +114,29 @@ def encode(commands: Commands) -> ByteStringArray:
     sizes = _HEADS.itemsize + expected_bytes + written_bytes
     ends = sizes.cumsum()
     flat = np.zeros(int(sizes.sum()), np.uint8)
+
     heads = np.empty(len(keys), _HEADS)
-    heads["operation"], heads["key_bytes"], heads["key"] = operations, U32.itemsize, keys
-    flat[(ends - sizes)[:, None] + _HEAD_BYTES] = heads[:, None].view(np.uint8)
+    heads["operation"] = operations
+    heads["key_bytes"] = U32.itemsize
+    heads["key"] = keys
+    flat[(ends - sizes)[:, None] + _HEAD_OFFSETS] = heads[:, None].view(np.uint8)
+
     # All of a value is zero but its first byte. A scan has its number of keys there.
     rows = written_bytes.nonzero()
     written = np.where(is_scan, 1 + draws % np.uint64(SCANNED_KEYS_MAX), draws & np.uint64(3))
     flat[(ends - written_bytes)[rows]] = written[rows]
     if numbers is not None:
         rows = HAS_VALUE[operations].nonzero()
-        # Overlapping windows: one begins at each byte.
+        # A view in which a 64-bit number begins at each byte, to write numbers at any position.
         windows: Hashes = np.ndarray(max(0, len(flat) - NUMBER_BYTES + 1), "<u8", flat, 0, (1,))
         windows[(ends - written_bytes)[rows]] = numbers[rows]
+
+    # A compare-and-set expects a value as long as its new one, with a first byte from 0 to 3.
     if len(rows := (expected_bytes > EXPECTED_BYTES.size).nonzero()[0]):
         expected_at = (ends - 2 * written_bytes)[rows]
         flat[expected_at] = draws[rows] >> np.uint64(62)
         lengths = written_bytes[rows, None].astype(U32)
-        flat[expected_at[:, None] + _EXPECTED_BYTES_BEFORE] = lengths.view(np.uint8)
+        flat[expected_at[:, None] + _LENGTH_OFFSETS] = lengths.view(np.uint8)
     return ByteStringArray(len(keys), VARIABLE_SIZE, sizes.astype(U32), flat)
 
 
@@ -135,10 +148,11 @@ def read_only(commands: ByteStringArray) -> NDArray[np.bool_]:
 
 def accesses(commands: Commands, replies: Bytes, absent: int = INITIAL) -> Accesses:
     """Return what commands have read and written; `absent` is the value if there was no key."""
-    operations, numbers = commands.operations, commands.numbers
+    operations = commands.operations
+    numbers = commands.numbers
     if numbers is None:
         return _accesses_to_repeated_values(commands, replies)
-    found = replies[:, 1:].copy().view(np.uint64)[:, 0]
+    found = replies[:, 1:].copy().view(np.uint64)[:, 0]  # The number that follows the status.
     found = np.where(replies[:, 0] == Status.OK, found, np.uint64(absent))
     return Accesses(
         commands.keys,
@@ -148,33 +162,34 @@ def accesses(commands: Commands, replies: Bytes, absent: int = INITIAL) -> Acces
 
 
 def _accesses_to_repeated_values(commands: Commands, replies: Bytes) -> Accesses:
-    """Return the same without numbers. A value is 1 + its first byte, and `INITIAL` is no key."""
-    operations, statuses = commands.operations, replies[:, 0]
-    draws = commands.draws * np.not_equal(commands.value_bytes, 0)
-    found, written, expected = (
-        1 + replies[:, 1].astype(np.uint64),
-        1 + (draws & 3),
-        1 + (draws >> 62),
-    )
-    is_ok, is_compared = statuses == Status.OK, operations == Operation.COMPARE_AND_SET
+    """Return what commands have read and written if their values have no unique numbers.
+
+    A value is then represented by 1 + its first byte, and a missing key by `INITIAL`.
+    """
+    missing = np.uint64(INITIAL)
+    nothing = np.uint64(NOTHING)
+    operations = commands.operations
+    statuses = replies[:, 0]
+    draws = commands.draws * np.not_equal(commands.value_bytes, 0)  # An empty value counts as 0.
+    found = 1 + replies[:, 1].astype(np.uint64)
+    new = 1 + (draws & 3)  # As in `encode`.
+    expected = 1 + (draws >> 62)
+    is_ok = statuses == Status.OK
+    is_compared = operations == Operation.COMPARE_AND_SET
     is_delete = operations == Operation.DELETE
+    has_written = HAS_VALUE[operations] & (is_ok | ~is_compared)
+    shows_value = _RETURNS_VALUE[operations] | (statuses == Status.COMPARE_FAILED)
+    written = np.select([is_delete, has_written], [missing, new], nothing)
+    read = np.select(
+        [statuses == Status.NOT_FOUND, shows_value, is_compared],
+        [missing, found, expected],
+        nothing,
+    )
     return Accesses(
         commands.keys,
-        np.select(
-            [is_delete, HAS_VALUE[operations] & (is_ok | ~is_compared)],
-            [np.uint64(INITIAL), written],
-            np.uint64(NOTHING),
-        ),
-        np.select(
-            [
-                statuses == Status.NOT_FOUND,
-                _RETURNS_VALUE[operations] | (statuses == Status.COMPARE_FAILED),
-                is_compared,
-            ],
-            [np.uint64(INITIAL), found, expected],
-            np.uint64(NOTHING),
-        ),
+        written,
+        read,
         repeats_values=True,
-        excluded=np.where(is_ok & is_delete, np.uint64(INITIAL), np.uint64(NOTHING)),
+        excluded=np.where(is_ok & is_delete, missing, nothing),  # It has found some value.
         compares=is_compared,
     )

@@ -30,18 +30,22 @@ def filling_share(config: WorkloadConfig, requests: float) -> float:
 def filling_requests(config: WorkloadConfig) -> int:
     """Return after how many requests the `filling_share` is at most `FILLING_SHARE_MAX`."""
     share = _share_after(config)
+    # The share only falls, so a binary search finds the first count at which it is low enough.
     return bisect_left(range(1 << 62), True, key=lambda count: share(count) <= FILLING_SHARE_MAX)
 
 
 def _share_after(config: WorkloadConfig) -> Callable[[float], float]:
+    """Return the function that gives the `filling_share` after a number of requests."""
     gets = config.kv_get_fraction
     if config.service != "kv" or config.kv_writes != "mixed" or config.kv_trace or gets == 1:
         return lambda _: 0.0
     spread = 1 - config.kv_conflict_fraction  # The one key of all conflicts is soon present.
-    groups, keys = _popularity(config)
-    hits = gets * spread * groups * MIXED_PUTS / (MIXED_PUTS + MIXED_DELETES)
-    rates = (1 - gets) * spread * keys * (MIXED_PUTS + MIXED_DELETES)
-    return lambda requests: float(hits @ np.exp(-rates * requests))
+    of_group, of_key = _popularity(config)
+    # For each group of keys: the share of all requests that find a value there once the store is
+    # balanced, and the share that puts or deletes one given key of the group.
+    final_hits = gets * spread * of_group * MIXED_PUTS / (MIXED_PUTS + MIXED_DELETES)
+    change_rates = (1 - gets) * spread * of_key * (MIXED_PUTS + MIXED_DELETES)
+    return lambda requests: float(final_hits @ np.exp(-change_rates * requests))
 
 
 def _popularity(config: WorkloadConfig) -> tuple[Floats, Floats]:

@@ -29,11 +29,15 @@ SCATTERED_ITEMS = 10**10
 FIELDS = 10
 """An update replaces one field of a value. All have the same size."""
 
-MIXED_PUTS, MIXED_DELETES = 0.8, 0.1
-"""Their shares of mixed writes. The others are compare-and-sets."""
+MIXED_PUTS = 0.8
+MIXED_DELETES = 0.1
+"""The shares of puts and of deletes among mixed writes. The others are compare-and-sets."""
 
 LATEST_SHARE = 0.75
-"""Clients read the latest inserts in this share of the run so far, since others may be slower."""
+"""Request n reads the keys that were inserted last before request `LATEST_SHARE` * n.
+
+Later inserts may not have happened yet, because other clients may be slower.
+"""
 
 
 class DrawnWorkload(ABC):
@@ -60,11 +64,11 @@ class DrawnWorkload(ABC):
         return accesses(self._draw(clients, sequences), replies, self._absent)
 
     def outcomes(self, clients: U32s, sequences: U32s, replies: Bytes) -> Bytes:
-        """Return whether each (client, sequence) loads, writes, reads or finds nothing."""
+        """Return what each (client, sequence) did: 0 load, 1 write, 2 read, 3 read nothing."""
         is_read = np.isin(self._draw(clients, sequences).operations, READS)
         is_missed = is_read & (replies[:, 0] == Status.NOT_FOUND)
-        is_later = count_requests(clients, sequences, self._clients) >= self.loading
-        outcomes: Bytes = is_later * (np.uint8(1) + is_read + is_missed)
+        is_after_loading = count_requests(clients, sequences, self._clients) >= self.loading
+        outcomes: Bytes = is_after_loading * (np.uint8(1) + is_read + is_missed)
         return outcomes
 
     def read_back(self) -> "DrawnWorkload":
@@ -76,8 +80,11 @@ class DrawnWorkload(ABC):
 
 
 class _ReadBack(DrawnWorkload):
+    """Reads the key of each request of another workload."""
+
     def __init__(self, workload: DrawnWorkload) -> None:
-        self._workload, self._absent = workload, workload._absent
+        self._workload = workload
+        self._absent = workload._absent
 
     def _draw(self, clients: U32s, sequences: U32s) -> Commands:
         drawn = self._workload._draw(clients, sequences)
@@ -92,7 +99,8 @@ class KvWorkload(DrawnWorkload):
 
     def __init__(self, config: WorkloadConfig) -> None:
         writes, bounds = _WRITES[config.kv_writes]
-        gets, others = config.kv_get_fraction, 1 - config.kv_get_fraction
+        gets = config.kv_get_fraction
+        others = 1 - gets
         self._seed = np.array([config.seed], np.uint64)
         self._keys = np.uint64(config.kv_keys)
         self._operations = np.array([_READS[config.kv_reads], *writes], np.uint8)
@@ -110,7 +118,8 @@ class KvWorkload(DrawnWorkload):
         names = clients.astype(np.uint64) << np.uint64(32) | sequences
         draws = hashes(names ^ splitmix64(self._seed))
         operations = self._operations[np.searchsorted(self._bounds, to_unit(next(draws)), "right")]
-        keys, draw = next(draws), next(draws)
+        keys = next(draws)
+        contents = next(draws)
         if self._zipf:
             keys = self._zipf.at(to_unit(keys))
         if self._is_scattered:
@@ -123,11 +132,11 @@ class KvWorkload(DrawnWorkload):
         if self._relative_size:
             sizes = value_bytes * self._relative_size(to_unit(next(draws)))
             value_bytes = np.rint(sizes).astype(np.int64)
-        return Commands(operations, keys, draw, value_bytes)
+        return Commands(operations, keys, contents, value_bytes)
 
 
 class LoadedKvWorkload(KvWorkload):
-    """The same for a store that the first requests fill: they insert all keys.
+    """Generates random commands for a store that the first requests fill with all keys.
 
     A value of at least 8 bytes begins with the number of its request, so that replies can be
     checked. Sizes that are drawn are at least 8, too.
@@ -144,7 +153,7 @@ class LoadedKvWorkload(KvWorkload):
     def _draw(self, clients: U32s, sequences: U32s) -> Commands:
         operations, keys, draws, value_bytes, _ = super()._draw(clients, sequences)
         requests = count_requests(clients, sequences, self._clients)
-        keys = self._keys - np.uint64(1) - keys
+        keys = self._keys - np.uint64(1) - keys  # The key that is loaded last is the most popular.
         if self._reads_latest:
             reached = (LATEST_SHARE * requests).astype(np.uint64)
             keys += self._inserts.before(np.maximum(reached, self._keys) - self._keys)
@@ -153,13 +162,14 @@ class LoadedKvWorkload(KvWorkload):
             is_insert = self._inserts.include(since_load)
             operations = np.where(is_insert, Operation.PUT, self._operations[0])
             keys = np.where(is_insert, self._keys + self._inserts.before(since_load), keys)
-        is_first = requests < self.loading
-        operations[is_first] = Operation.PUT
-        keys[is_first] = requests[is_first]
+        is_loading = requests < self.loading
+        operations[is_loading] = Operation.PUT
+        keys[is_loading] = requests[is_loading]
         if self._updates:
             is_update = operations == self._operations[-1]
             # An empty update would keep the former value, which the check cannot know.
-            field_bytes = np.maximum(-(-value_bytes // FIELDS), min(1, self._value_bytes))
+            rounded_up = -(-value_bytes // FIELDS)
+            field_bytes = np.maximum(rounded_up, min(1, self._value_bytes))
             value_bytes = np.where(is_update, field_bytes, value_bytes)
         if self._value_bytes < NUMBER_BYTES:
             return Commands(operations, keys, draws, value_bytes)
@@ -168,9 +178,10 @@ class LoadedKvWorkload(KvWorkload):
 
 
 class _Inserts:
-    """Chooses the requests that insert a key: a random one of each group of equal size.
+    """Chooses the `share` of the requests that insert a new key.
 
-    So each request knows how many inserts come before it.
+    The requests are divided into consecutive groups of equal size, and a random one in each group
+    inserts. So a request can compute how many inserts come before it, without any state.
     """
 
     def __init__(self, share: float) -> None:
@@ -186,16 +197,18 @@ class _Inserts:
     def include(self, requests: Hashes) -> NDArray[np.bool_]:
         """Return whether each request is an insert."""
         group = self.before(requests)
-        start, end = self._start(group), self._start(group + np.uint64(1))
+        start = self._start(group)
+        end = self._start(group + np.uint64(1))
         is_insert: NDArray[np.bool_] = requests == start + splitmix64(group) % (end - start)
         return is_insert
 
     def _start(self, group: Hashes) -> Hashes:
+        """Return the first request of each group."""
         return (group * _WHOLE + self._share - np.uint64(1)) // self._share
 
 
 _WHOLE = np.uint64(1 << 24)
-"""A share of 1. Whole numbers are exact."""
+"""A share of 1 in the fixed-point numbers of `_Inserts`, which have no rounding errors."""
 
 
 def count_requests(clients: U32s, sequences: U32s, clients_max: np.uint64) -> Hashes:
@@ -216,10 +229,10 @@ _WRITES: Mapping[str, tuple[Sequence[Operation], Sequence[float]]] = {
     "update": ([Operation.UPDATE], []),
     "read_and_update": ([Operation.READ_AND_UPDATE], []),
 }
-"""The operations, and the upper bounds of their shares for all but the last."""
+"""For each value of `kv_writes`: its operations, and their cumulative shares without the last."""
 
 _RELATIVE_SIZES: Mapping[str, Callable[[Floats], Floats]] = {
     "uniform": lambda quantiles: 2 * quantiles,
     "exponential": lambda quantiles: -np.log1p(-quantiles),
 }
-"""The sizes of values at these quantiles, relative to their mean; others have the same size."""
+"""For each distribution of `kv_value_sizes`: the sizes at quantiles, relative to the mean."""

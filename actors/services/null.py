@@ -13,7 +13,7 @@ REPLY_BYTES = 8
 
 
 class NullService:
-    """Has no state."""
+    """A state machine without any state."""
 
     def execute(self, commands: ByteStringArray) -> ByteStringArray:
         """Return `REPLY_BYTES` zero bytes for each command."""

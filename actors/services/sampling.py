@@ -41,7 +41,8 @@ class Zipf:
     def __init__(self, count: int, skew: float) -> None:
         bounds = np.unique(np.geomspace(1, count + 1, _INTERVALS).astype(np.int64))
         middles = (bounds[:-1] + bounds[1:] - 1) / 2
-        totals = np.cumsum([0, *np.diff(bounds) * middles**-skew])
+        weights = np.diff(bounds) * middles**-skew
+        totals = np.cumsum([0, *weights])
         self._quantiles = totals / totals[-1]
         self._ranks = (bounds - 1).astype(np.float64)
 

@@ -45,7 +45,7 @@ class Trace(NamedTuple):
 _ROW = np.dtype([("operation", np.uint8), ("key", U32), ("value_bytes", U32)])
 _Table = NDArray[Any]
 _FORMAT = 2
-"""Raise it when a file becomes another table than before, so that shared tables are not reused."""
+"""The version of shared tables. Raise it whenever parsing changes, so that none is reused."""
 
 
 def read_trace(path: str) -> Trace:
@@ -102,7 +102,7 @@ def _parse(path: str, size: int) -> _Table:
     except OSError as error:
         raise ValueError(f"cannot be read: {error.strerror}") from error
     table = table[:rows]
-    _number(hashes[:rows], table["key"])
+    _number_keys(hashes[:rows], table["key"])
     del hashes  # The repeated rows need its memory.
     if counts:
         table = _repeat(table, np.concatenate(counts))
@@ -121,8 +121,8 @@ def _repeat(table: _Table, counts: U32s) -> _Table:
     return np.repeat(table, counts)
 
 
-def _number(hashes: Hashes, numbers: U32s) -> None:
-    """Write numbers from 0, the same for equal hashes."""
+def _number_keys(hashes: Hashes, numbers: U32s) -> None:
+    """Fill `numbers` with a number from 0 for each hash of a key. Equal hashes get the same."""
     distinct = _distinct(hashes)
     for start in range(0, len(hashes), _ROWS_AT_ONCE):
         some = hashes[start : start + _ROWS_AT_ONCE]
@@ -132,12 +132,14 @@ def _number(hashes: Hashes, numbers: U32s) -> None:
 
 def _distinct(hashes: Hashes) -> Hashes:
     """Return the distinct hashes in order, without a copy of the others."""
-    distinct, start = hashes[:0], 0
+    distinct = hashes[:0]
+    start = 0
     while start < len(hashes):
         end = start + max(_ROWS_AT_ONCE, len(distinct))
         some = np.concatenate((distinct, hashes[start:end]))
         some.sort()
-        distinct = some[np.concatenate(([True], some[1:] != some[:-1]))]
+        differs_from_previous = np.concatenate(([True], some[1:] != some[:-1]))
+        distinct = some[differs_from_previous]
         start = end
     return distinct
 
@@ -163,6 +165,7 @@ def _share(name: str, parse: Callable[[], _Table]) -> _Table:
 
 
 def _load(path: Path) -> _Table:
+    """Map a shared table into memory. Raise OSError if it is missing or another user's."""
     if path.stat().st_uid != os.getuid():
         raise PermissionError(path)
     table: _Table = np.load(path, mmap_mode="r")

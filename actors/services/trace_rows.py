@@ -46,7 +46,8 @@ class Block(NamedTuple):
 
 def read_blocks(path: str) -> Iterator[Block]:
     """Yield all rows in order, in blocks; raise ValueError with the line of an invalid row."""
-    layout, rows = _find_header(path), 0
+    layout = _find_header(path)
+    rows = 0
     try:
         for block in _blocks_of_any_file(path, layout):
             yield block
@@ -123,7 +124,7 @@ class _Layout(NamedTuple):
     encoding: str
     delimiter: str
     columns: list[str]
-    """The names in `_COLUMNS`, and others for all other columns."""
+    """The name of each column: its key in `_COLUMNS`, or a placeholder if it is not read."""
     header_line: int
     """Number of the line with the names, from 1; 0 if there is none."""
 
@@ -139,7 +140,9 @@ def _find_header(path: str) -> _Layout:
         head = file.read(_HEAD_BYTES)
     encoding = "utf-16" if head.startswith((b"\xff\xfe", b"\xfe\xff")) else _UTF_8
     lines = io.StringIO(head.decode(encoding, "replace"), newline=None)
-    problem, most = _NO_HEADER, 0
+    # If no line has all columns, the error is about the line that has the most.
+    problem = _NO_HEADER
+    most = 0
     for number, line in zip(range(1, _HEADER_LINE_MAX + 1), lines, strict=False):
         if number == 1 and _TWITTER_ROW.fullmatch(line):
             return _Layout(encoding, ",", _TWITTER_COLUMNS, 0)
@@ -166,18 +169,22 @@ _NO_HEADER = (
 
 
 def _name_columns(cells: Sequence[str]) -> list[str]:
-    """Return the name of each column in `_COLUMNS`, or another. Its own name goes before others."""
-    names = [re.sub(r"[ _-]", "", cell.strip().lower()) for cell in cells]
+    """Return the key in `_COLUMNS` that each cell of a header means, or else a placeholder.
+
+    An alias counts only if no cell has the key itself.
+    """
+    written = [re.sub(r"[ _-]", "", cell.strip().lower()) for cell in cells]
     meanings: dict[str, str] = {}
-    for name, others in _COLUMNS.items():
-        own, *aliases = (each.replace("_", "") for each in (name, *others))
-        meanings |= dict.fromkeys([own] if own in names else aliases, name)
-    return [meanings.get(name, f"other {at}") for at, name in enumerate(names)]
+    for name, aliases in _COLUMNS.items():
+        has_own_name = name.replace("_", "") in written
+        for spelling in [name] if has_own_name else aliases:
+            meanings[spelling.replace("_", "")] = name
+    return [meanings.get(cell, f"other {index}") for index, cell in enumerate(written)]
 
 
 def _check_distinct(cells: Sequence[str], columns: Sequence[str], line: int) -> None:
     for name in _COLUMNS:
-        same = [cell.strip() for cell, each in zip(cells, columns, strict=True) if each == name]
+        same = [cell.strip() for cell, column in zip(cells, columns, strict=True) if column == name]
         if len(same) > 1:
             raise ValueError(
                 f"line {line}: must have one column {name}, not {len(same)}: {', '.join(same)}"
@@ -199,6 +206,7 @@ def _convert(
 
 
 def _value_bytes(sizes: pa.StringArray, codes: Bytes) -> U32s:
+    """Return the sizes as numbers: by Arrow if all are plain, and otherwise cell by cell."""
     with suppress(pa.ArrowInvalid):
         numbers: U32s = sizes.cast(pa.uint32()).to_numpy()
         if numbers.max(initial=0) <= REQUEST_BYTES_MAX:
@@ -210,9 +218,9 @@ def _value_bytes(sizes: pa.StringArray, codes: Bytes) -> U32s:
 
 
 def _translate(texts: pa.StringArray, translation: Callable[[str], int]) -> NDArray[np.int64]:
-    """Return the number for each text."""
+    """Return the `translation` of each text. It is called once for each distinct text."""
     encoded = texts.dictionary_encode()
-    numbers = np.array([translation(each) for each in encoded.dictionary.to_pylist()], np.int64)
+    numbers = np.array([translation(text) for text in encoded.dictionary.to_pylist()], np.int64)
     rows: NDArray[np.int32] = encoded.indices.to_numpy()
     return numbers[rows]
 
@@ -264,7 +272,8 @@ def _size(text: str) -> int:
     if not digits:
         return _NO_SIZE
     if _AMBIGUOUS_SIZE.fullmatch(digits):
-        decimal, whole = re.sub("[.,]", ".", digits), re.sub("[.,]", "", digits)
+        decimal = re.sub("[.,]", ".", digits)
+        whole = re.sub("[.,]", "", digits)
         raise ValueError(
             f"size = {_quote(text)} may be {decimal} or {whole}: write it without separator"
         )
@@ -287,24 +296,31 @@ def _normalize(keys: pa.StringArray) -> pa.StringArray:
     """Remove what differs between programs: spaces and quotes around keys, and composed letters."""
     characters = np.frombuffer(keys.buffers()[2] or b"", np.uint8)
     if ((characters > ord('"')) & (characters <= ord("~"))).all():
-        return keys
+        return keys  # Plain ASCII, without spaces and quotes.
     if (characters == ord("\n")).any():
         raise ValueError(_OPEN_QUOTE)
     return pc.utf8_normalize(pc.utf8_trim(keys, _AROUND_TEXT), "NFC")
 
 
 def _hash(texts: pa.StringArray) -> Hashes:
+    """Return a hash of each text. Each round mixes 8 more bytes into all hashes at once."""
     _, offsets, characters = texts.buffers()
     begins = np.frombuffer(offsets, np.int32, len(texts) + 1, 4 * texts.offset)
     flat = np.concatenate((np.frombuffer(characters or b"", np.uint8), np.zeros(8, np.uint8)))
-    windows: Hashes = np.ndarray(len(flat) - 7, "<u8", flat, 0, (1,))  # One begins at each byte.
-    rows, places, left = np.arange(len(texts)), begins[:-1], np.diff(begins)
+    # A view in which a 64-bit number begins at each byte.
+    windows: Hashes = np.ndarray(len(flat) - 7, "<u8", flat, 0, (1,))
+    # The texts that are not finished: their rows, where they continue, and their remaining bytes.
+    rows = np.arange(len(texts))
+    places = begins[:-1]
+    left = np.diff(begins)
     hashes = splitmix64(left.astype(np.uint64))
     while len(rows):
-        unused_bits = np.maximum(0, 64 - 8 * left).astype(np.uint64)
-        hashes[rows] = splitmix64(hashes[rows] ^ windows[places] << unused_bits)
+        unused_bits = np.maximum(0, 64 - 8 * left).astype(np.uint64)  # Those of the next text.
+        hashes[rows] = splitmix64(hashes[rows] ^ (windows[places] << unused_bits))
         goes_on = left > 8
-        rows, places, left = rows[goes_on], places[goes_on] + 8, left[goes_on] - 8
+        rows = rows[goes_on]
+        places = places[goes_on] + 8
+        left = left[goes_on] - 8
     return hashes
 
 
@@ -317,7 +333,7 @@ def _find_error(path: str, layout: _Layout, rows: int) -> str:
         for _ in range(layout.header_line):
             file.readline()
         reader = csv.reader(file, delimiter=layout.delimiter)
-        deque(islice(reader, rows), maxlen=0)
+        deque(islice(reader, rows), maxlen=0)  # Skips the valid rows.
         while True:
             line = layout.header_line + reader.line_num + 1
             try:
@@ -352,7 +368,8 @@ def _check_row(cells: list[str], layout: _Layout) -> None:
             raise ValueError(
                 f"{name} = {_quote(text)} is not UTF-8: save the file as CSV UTF-8"
             ) from None
-    operation, size = _operation(row["operation"]), _size(row["size"])
+    operation = _operation(row["operation"])
+    size = _size(row["size"])
     if operation in _WRITES and size == _NO_SIZE:
         raise ValueError("size = '' must be the size of the value in bytes")
     if "op_count" in row:

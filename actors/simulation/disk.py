@@ -12,14 +12,14 @@ class DiskFullError(Exception):
 
 
 class Disk(SyncBarrier):
-    """Records of one address. They outlive its node."""
+    """The disk of one address. Its records outlive a crash of the node."""
 
     def __init__(self) -> None:
         super().__init__()
         self.records: list[bytes] = []
         """Records on stable storage. A restarted node reads them."""
         self.keeps_records = True
-        """Whether it stores them. If no node restarts, they would only take memory."""
+        """Whether `records` is filled. If no node restarts, that would only take memory."""
         self.is_full = False
         """Whether every further write fails."""
         self.observer: Callable[[bytes], None] | None = None
@@ -47,7 +47,9 @@ class Disk(SyncBarrier):
         self.discard()
 
     def _store(self, writes: Iterable[Write]) -> None:
-        for write in writes if self.keeps_records else ():
+        if not self.keeps_records:
+            return
+        for write in writes:
             if isinstance(write, ReplaceRecords):
                 self.records = write.applied_to(self.records)
             else:

@@ -55,12 +55,13 @@ class FaultInjector(Injector[bool]):
             self._record_fault(fault, self._restart(*fault.action.targets))
             self._await_recovery(fault)
         else:
-            self._record_fault(fault, not fault.is_skipped and self._act(fault.action))
+            has_hit = not fault.is_skipped and self._act(fault.action)
+            self._record_fault(fault, has_hit)
             self._on_applied(fault)
         self._plan()
 
     def _await_recovery(self, fault: ScheduledFault) -> None:
-        """Apply a restart when all its nodes have rejoined."""
+        """Report a restart as applied once all its nodes have rejoined."""
         (target,) = fault.action.targets
         if all(map(self._system.has_recovered, self._nodes(target))):
             self._record_event("recovered", fault.action.target_name)
@@ -104,16 +105,18 @@ class FaultInjector(Injector[bool]):
         return _apply(self._system.crash, self._running(target))
 
     def _restart(self, target: Target) -> bool:
-        down = [each for each in self._nodes(target) if each not in self._world.nodes]
+        down = [address for address in self._nodes(target) if address not in self._world.nodes]
         return _apply(self._system.restart, down)
 
     def _set_paused(self, target: Target, is_paused: bool) -> bool:
         process = self._world.process
-        changed = [each for each in self._running(target) if process(each).is_paused != is_paused]
+        changed = [
+            address for address in self._running(target) if process(address).is_paused != is_paused
+        ]
         return _apply(self._system.pause if is_paused else self._system.resume, changed)
 
     def _running(self, target: Target) -> list[NodeId]:
-        return [each for each in self._nodes(target) if each in self._world.nodes]
+        return [address for address in self._nodes(target) if address in self._world.nodes]
 
     def _end(self) -> None:
         """Remove the faults that would keep running replicas from being compared."""

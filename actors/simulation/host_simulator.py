@@ -38,7 +38,7 @@ class _Frame(NamedTuple):
     """Messages in flight from one process to another. Without any it ends the connection."""
 
     port: "Port"
-    """That of the sender."""
+    """The port of the sender."""
     receiver: Process
     receiver_incarnation: int
     messages: Sequence[MessageRecord]
@@ -64,11 +64,11 @@ class Port:
         self.outbox: list[Send] = []
         """Messages of the current drain."""
         self.traffic = Traffic(), Traffic()
-        """The counts of messages that leave their host, and of those that stay on it."""
+        """Indexed by `is_local`: the traffic that leaves the host, and that which stays on it."""
         self.bytes_leaving = [0, 0]
-        """Bytes in flight to hosts, and to clients."""
+        """Indexed by `to_clients`: the bytes in flight to hosts, and to clients."""
         self.bytes_arriving = [0, 0]
-        """Bytes in flight from hosts, and from clients."""
+        """Indexed by `from_clients`: the bytes in flight from hosts, and from clients."""
         self.frames_dropped = 0
         self.messages_cut = 0
         self.crashed_at = math.inf
@@ -114,9 +114,8 @@ class HostSimulator(Simulator):
 
     def __init__(self, config: WorkloadConfig, recording: Recording | None = None) -> None:
         assert config.network_delay_ms > 0, "closed-loop clients would never let time advance"
-        # The delays of all links are those of the hosts.
         messages = PROTOCOLS.find(config.protocol).messages
-        network = Network(0.0, 0.0)
+        network = Network(0.0, 0.0)  # It only holds the faults. This class adds the delays.
         super().__init__(config.seed, network, recording=recording, messages=messages)
         self.sync_max_s = DISK_SYNC_MAX_S
         self._config = config
@@ -124,10 +123,10 @@ class HostSimulator(Simulator):
         self._regions = parse(config.regions)
         self._noise = LinkNoise(config, self._random, self._call_later)
         self._last_arrival: dict[Pair, float] = {}
-        """Of each link between regions, or with faults. Connections deliver in order."""
+        """When the last frame arrives on each link with an extra delay. None may overtake it."""
         self._leaving_at = math.nan
         self._leaving: list[_Frame] = []
-        """The latest frames, which all leave their hosts at that time."""
+        """The latest frames, which all leave their hosts at `_leaving_at`."""
         self._timer = WorldTimer(self)
         self._resources: dict[ReplicaId, HostResources] = {}
         self._ports: dict[NodeId, Port] = {}
@@ -148,17 +147,32 @@ class HostSimulator(Simulator):
         port = self._ports[address]
         port.crashed_at = self.now
         for peer in self.nodes:
-            receiver, is_local = self.process(peer), is_host_local(address, peer)
-            end = _Frame(port, receiver, receiver.incarnation, (), 0, 0, is_local, self.now, False)
+            receiver = self.process(peer)
+            is_local = is_host_local(address, peer)
+            end = _Frame(
+                port,
+                receiver,
+                receiver.incarnation,
+                messages=(),
+                size=0,
+                frames=0,
+                is_local=is_local,
+                left_at=self.now,
+                is_urgent=False,
+            )
             arrives_at = self.now + self._delay_to_s(peer, is_local=is_local)
             self._plan(arrives_at, self._itself, self._leave, end)
 
     def _delay_to_s(self, receiver: NodeId, *, is_local: bool) -> float:
         """Return the delay of what a host sends, without that of regions."""
-        return 0.0 if is_local else self._delay_s * (2 if receiver.role == "client_actor" else 1)
+        if is_local:
+            return 0.0
+        # A reply also takes the delay of its request, which has none.
+        return 2 * self._delay_s if receiver.role == "client_actor" else self._delay_s
 
     def _shown_s(self, address: NodeId) -> float:
-        return self.now - self._delay_s * (address.role == "client_actor")
+        """Return the time that a recording shows. For clients it is earlier: `MessageRecord`."""
+        return self.now - self._delay_s if address.role == "client_actor" else self.now
 
     def _limits(self, address: NodeId, node: Node) -> ActorLimits | None:
         host = address.number
@@ -209,16 +223,19 @@ class HostSimulator(Simulator):
 
     def _send_frames(self, sender: Process) -> None:
         """Send the messages in the outbox: those for one peer share a frame."""
-        me, port = sender.address, self._ports[sender.address]
-        frames: dict[tuple[NodeId, bool], list[MessageRecord]] = {}
+        me = sender.address
+        port = self._ports[me]
+        frames: dict[tuple[NodeId, bool], list[MessageRecord]] = {}  # By receiver and urgency.
         may_wait = port.limits is not None and not port.limits.is_unlimited
         shown_s = self._shown_s(me)
         for effect in port.outbox:
-            kind, size = kind_of(effect.message), len(encode(effect.message))
+            kind = kind_of(effect.message)
+            size = len(encode(effect.message))
             is_urgent = may_wait and kind in URGENT_MESSAGES
             for to in effect.to:
                 port.metrics.sent(kind, size, is_host_local(me, to))
                 message = MessageRecord(me, to, effect.message, size, shown_s)
+                # A recording may delay a message, which then travels alone, or lose it.
                 late_s = self._recording.send(message) if self._recording else 0.0
                 if late_s == 0.0:
                     frames.setdefault((to, is_urgent), []).append(message)
@@ -237,11 +254,14 @@ class HostSimulator(Simulator):
         *,
         is_urgent: bool = False,
     ) -> None:
-        me, receiver, limits = port.process.address, self.process(to), port.limits
+        """Pass messages through the sender's CPU and interface, unless its queue is full."""
+        me = port.process.address
+        receiver = self.process(to)
+        limits = port.limits  # None for clients.
         sizes = [message.size for message in messages]
         is_local = is_host_local(me, to)
         to_clients = to.role == "client_actor"
-        apart = to_clients or me.role == "client_actor"
+        apart = to_clients or me.role == "client_actor"  # Each message counts as a frame.
         delay_s = self._delay_to_s(to, is_local=is_local) if limits else 0.0
         addressed = port, receiver, receiver.incarnation
         is_full = port.bytes_leaving[to_clients] > self._config.queue_bytes_max
@@ -254,15 +274,16 @@ class HostSimulator(Simulator):
             sent = messages[part]
             for message in sent:
                 message.left_s = left_at if limits else message.sent_s
-            frames, size = len(sent) if apart else 1, sum(sizes[part])
+            frames = len(sent) if apart else 1
+            size = sum(sizes[part])
             frame = _Frame(*addressed, sent, size, frames, is_local, left_at, is_urgent, late_s)
             self._plan_leaving(left_at + delay_s, frame)
 
         if limits is None or is_local:
             leave(_ALL, limits.send_locally(self.now) if limits else self.now)
         elif to_clients:
-            limits.to_clients.add(self.now, [each.message for each in messages], sizes, leave)
-        elif limits.is_unlimited:  # The same, but faster.
+            limits.to_clients.add(self.now, [record.message for record in messages], sizes, leave)
+        elif limits.is_unlimited:  # A short cut: `limits.send` would not delay them either.
             leave(_ALL, self.now)
         else:
             requests = _requests_in(messages) if limits.has_overheads else ()
@@ -271,7 +292,8 @@ class HostSimulator(Simulator):
 
     def _plan_leaving(self, at: float, frame: _Frame) -> None:
         if at != self._leaving_at:  # One event for all receivers of a message is much faster.
-            self._leaving_at, self._leaving = at, []
+            self._leaving_at = at
+            self._leaving = []
             self._plan(at, self._itself, self._leave_together, self._leaving)
         self._leaving.append(frame)
 
@@ -282,14 +304,16 @@ class HostSimulator(Simulator):
 
     def _leave(self, frame: _Frame) -> None:
         """Let a frame leave its host, unless that crashed before or the link is cut."""
-        port, receiver = frame.port, frame.receiver.address
+        port = frame.port
+        receiver = frame.receiver.address
         port.bytes_leaving[receiver.role == "client_actor"] -= frame.size
         if frame.left_at > port.crashed_at:
             return
-        network, link = self.network, (port.process.address, receiver)
+        network = self.network
+        link = port.process.address, receiver
         if network.cut and link in network.cut:
             port.messages_cut += len(frame.messages)
-            if not frame.messages:  # TCP repeats it.
+            if not frame.messages:  # TCP retransmits the end of a connection.
                 self._plan(self.now + RETRANSMIT_S, self._itself, self._leave, frame)
             return
         traffic = port.traffic[frame.is_local]
@@ -340,9 +364,9 @@ class HostSimulator(Simulator):
             port.frames_dropped += frame.frames
             return
         port.bytes_arriving[from_clients] += frame.size
-        sizes = [each.size for each in frame.messages]
+        sizes = [record.size for record in frame.messages]
         if from_clients:
-            messages = [each.message for each in frame.messages]
+            messages = [record.message for record in frame.messages]
             limits.from_clients.add(self.now, messages, sizes, partial(self._read_later, frame))
             return
         requests = _requests_in(frame.messages) if limits.has_overheads else ()
@@ -360,13 +384,15 @@ class HostSimulator(Simulator):
 
     def _read(self, frame: _Frame, part: slice, is_last: bool) -> None:
         """Pass messages to their receiver, and drain it after the last ones of a piece."""
-        receiver, sender = frame.receiver, frame.port.process.address
+        receiver = frame.receiver
+        sender = frame.port.process.address
         node = receiver.node
         if node is None or receiver.incarnation != frame.receiver_incarnation:
             return
         port = self._ports[receiver.address]
         from_clients = sender.role == "client_actor"
-        now, shown_s = receiver.clock_s(self.now), self._shown_s(receiver.address)
+        now = receiver.clock_s(self.now)
+        shown_s = self._shown_s(receiver.address)
         for record in frame.messages[part]:
             record.arrived_s = shown_s
             message = record.message
@@ -383,4 +409,4 @@ class HostSimulator(Simulator):
 
 
 def _requests_in(messages: Sequence[MessageRecord]) -> list[int]:
-    return [carried_requests(each.message) for each in messages]
+    return [carried_requests(record.message) for record in messages]

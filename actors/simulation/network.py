@@ -64,7 +64,9 @@ class Network:
     ) -> None:
         """Cut all links between two groups, or only those from the first to the second."""
         there = set(product(one, other))
-        self.cut |= there if one_way else there | {(b, a) for a, b in there}
+        self.cut |= there
+        if not one_way:
+            self.cut |= {(receiver, sender) for sender, receiver in there}
 
     def slow(self, senders: Iterable[NodeId], receivers: Iterable[NodeId], by_s: float) -> None:
         """Delay messages from one group to another."""

@@ -19,8 +19,8 @@ Step = tuple[Callable[..., None], tuple[Any, ...]]
 DrainObserver = Callable[[Sequence[Effect] | None, bool], None]
 """Called with the effects of each drain, and whether all writes are synced.
 
-It is also called without effects after a sync. None means that the consequences of the last event
-are not stored, because its drain is postponed or the disk is full.
+After a sync, it is called with no effects. It gets None in place of the effects if those of the
+last event are not stored, because the drain is postponed or the disk is full.
 """
 
 

@@ -50,7 +50,7 @@ class OpenInstance(NamedTuple):
     votes: int
     """The replicas whose votes it has counted as the proposer, with one bit for each."""
     value: bytes | str
-    """A play replaces the bytes by their name."""
+    """The accepted value. The playground replaces its bytes by a name."""
 
 
 class LearnedInstance(NamedTuple):
@@ -66,7 +66,7 @@ class ReplicaState(NamedTuple):
     """What a replica knows."""
 
     view: View
-    """Its ballot or term."""
+    """The ballot or term that the replica is in."""
     is_leader: bool
     first_undecided: Instance
     accepted: tuple[OpenInstance, ...]
@@ -74,9 +74,9 @@ class ReplicaState(NamedTuple):
     promises: int
     """The replicas that have promised this candidate's view, with one bit for each."""
     learned: tuple[LearnedInstance, ...] = ()
-    """What it has learned since its previous state, as far as it has the values."""
+    """The decisions that the replica has learned since its previous state, if it has the values."""
     note: str = ""
-    """What its `show_state` returns."""
+    """What the replica's method `show_state` returns, if it has one."""
 
 
 class StateChange(NamedTuple):
@@ -112,12 +112,12 @@ class Recording:
         self.owners: dict[Instance, ReplicaId] = {}
         """Whose turn each instance is, if hosts take turns."""
         self.quorums: Quorums | None = None
-        """Those by which the replicated logs count votes; None if the replicas have no such log."""
+        """The quorums by which the replicas count votes; None if they have no replicated log."""
         self.is_raft = False
         self.completed: list[tuple[float, int]] = []
         """Times at which clients got replies, and the number of replies by then."""
         self.views_per_term = 1
-        """States name terms. Messages name views, of which a term may have several."""
+        """How many views a term has. Recorded states have terms, but messages have views."""
         self._late_s = late_s or {}
         self._messages_max = messages_max
         self._answered: dict[NodeId, int] = {}  # By client actor.
@@ -150,7 +150,8 @@ class Recording:
             log = None if hasattr(node, "show_slot") else log_of(node)
             self._record_state(address, node, log, now)
             if log is not None:
-                self.quorums, self.is_raft = log.quorums, isinstance(log.log, RaftEntries)
+                self.quorums = log.quorums
+                self.is_raft = isinstance(log.log, RaftEntries)
                 at = log.election_at
                 self._record_timer(address, None if at is None else world_s(at), now)
 
@@ -163,25 +164,29 @@ class Recording:
     def _record_state(
         self, address: NodeId, replica: Any, log: LeaderLog | None, now: float
     ) -> None:
-        status, before = status_of(replica), self._known.get(address)
+        """Record the state of a replica, if it has changed or the replica has learned something."""
+        status = status_of(replica)
+        before = self._known.get(address)
         self.views_per_term = status.views_per_term
         first = before.first_undecided if before else 0
         slots = _slots_of(log, first) if log else _own_slots(replica, first, status.decided)
-        opened = {each.instance: each for each in before.accepted} if before else {}
-        known = self._learned_ahead.get(address, ())
-        accepted, learned, ahead = [], [], set()
+        was_open = {entry.instance: entry for entry in before.accepted} if before else {}
+        already_recorded = self._learned_ahead.get(address, ())
+        accepted: list[OpenInstance] = []
+        learned: list[LearnedInstance] = []
+        ahead: set[Instance] = set()
         for instance, (value, is_learned, view, votes, owner) in slots:
             if owner is not None:
                 self.owners[instance] = owner
             if is_learned and instance >= status.decided:
                 ahead.add(instance)
-            if value is None or instance in known:
+            if value is None or instance in already_recorded:
                 continue
             if not is_learned:
                 accepted.append(OpenInstance(instance, view, votes, value))
                 continue
             # A fetched decision replaces the value, and leaves the view of the replaced one.
-            old = opened.get(instance)
+            old = was_open.get(instance)
             is_fetched = old is not None and old.view == view and old.value != value
             learned.append(LearnedInstance(instance, None if is_fetched else view, value))
         state = ReplicaState(
@@ -223,6 +228,7 @@ def _slots_of(ordering: LeaderLog, first: Instance) -> Iterable[tuple[Instance, 
 
 
 _SLOT_TYPES = bytes | None, int, int | None, int, int | None
+"""The type of each field of a `Slot`, to check what a user's `show_slot` returns."""
 
 
 def _own_slots(replica: Any, first: Instance, decided: int) -> Iterable[tuple[Instance, Slot]]:

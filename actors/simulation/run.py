@@ -14,6 +14,7 @@ from actors.protocols.clients.loading import loading_failure
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.groups.nodes import read_back
 from actors.protocols.types import NodeId, describe_error
+from actors.protocols.verdict.history_verdict import HistoryVerdict
 from actors.protocols.verdict.run_verdict import histories_of
 from actors.protocols.verdict.safety_check import join_problems, most_advanced
 from actors.runtime.metrics import BIN_S, EnoughRule, RunMetrics, end_of_bin_s
@@ -26,7 +27,7 @@ from actors.simulation.system import System
 SETTLE_S = 60.0
 """Virtual time that a system has to answer and execute all requests after the load.
 
-It has twice the timeout of clients more, so that they can repeat requests that were lost.
+Twice the timeout of clients is added, so that they can repeat requests that were lost.
 """
 
 PROGRESS_CALLS = 100
@@ -70,58 +71,80 @@ def simulate_run(
             to_window_s = max(0.0, window_start_s - loaded_s)
             left_s = load_s + postponed_s - loaded_s
             injector = FaultInjector(system, faults, to_window_s, left_s) if faults else None
-            if is_enough is None:
-                world.run(left_s)
-            else:
-                pools, enough = system.clients, is_enough
-                world.wait(
-                    lambda: enough([each.latencies.table() for each in pools], loaded_s),
-                    left_s,
-                    BIN_S,
-                )
+            _run_load(system, left_s, is_enough, loaded_s)
             ended_s = world.now - began_at
-            settle_s = SETTLE_S + 2 * config.client_timeout_ms / 1e3
-            is_settled = system.settle(settle_s)
+            _settle(system, has_faults=faults is not None)
         except SimulationError:
             raise
         except Exception as error:
             raise SimulationError(describe_failure(error)) from error
-        if not is_settled:
-            reason = f"{_unsettled(system)} {settle_s:g} s after the load"
-            if conflict := timeout_conflict(config):
-                reason += f"; {conflict}: raise it"
-            elif faults is None and system.statuses[0].view:
-                reason += "; overloaded leaders were falsely suspected: set suspect_timeout_ms=8000"
-            raise SimulationError(reason)
-    clients = {NodeId("client_actor", number): each for number, each in enumerate(system.clients)}
-    latencies = {address: each.latencies.table() for address, each in clients.items()}
-    service_times = {address: each.service_times.table() for address, each in clients.items()}
-    answers = [each.answers() for each in system.clients]
-    workload = SERVICES.find(config.service).workload(config)
-    summaries = system.execution_summaries()
-    histories = histories_of(summaries, system.reads, workload, [answers])
-    keys, replicas = histories.to_read_back(), system.replicas
-    found = [
-        read_back(replicas[each.host], each, config.group_count, workload, keys)
-        for each in most_advanced(summaries).values()
-    ]
-    verdict = histories.judge(np.concatenate([keys[:0], *found]))
+    # The injector's times count from when the store was loaded.
+    events = [(loaded_s + row[0], *row[1:]) for row in injector.events] if injector else ()
+    measured = _measurements(system, world, ended_s)
+    return measured._replace(events=events, window_start_s=loaded_s if postponed_s else math.nan)
+
+
+def _run_load(system: System, left_s: float, is_enough: EnoughRule | None, loaded_s: float) -> None:
+    """Simulate the rest of the load: `left_s` seconds, or less if `is_enough` says so."""
+    if is_enough is None:
+        system.world.run(left_s)
+        return
+
+    def may_end() -> bool:
+        return is_enough([pool.latencies.table() for pool in system.clients], loaded_s)
+
+    system.world.wait(may_end, left_s, BIN_S)
+
+
+def _settle(system: System, *, has_faults: bool) -> None:
+    """Stop the clients, and simulate until all replicas agree. Raise SimulationError if not."""
+    config = system.config
+    settle_s = SETTLE_S + 2 * config.client_timeout_ms / 1e3
+    if system.settle(settle_s):
+        return
+    reason = f"{_unsettled(system)} {settle_s:g} s after the load"
+    if conflict := timeout_conflict(config):
+        reason += f"; {conflict}: raise it"
+    elif not has_faults and system.statuses[0].view:
+        reason += "; overloaded leaders were falsely suspected: set suspect_timeout_ms=8000"
+    raise SimulationError(reason)
+
+
+def _measurements(system: System, world: HostSimulator, ended_s: float) -> RunMetrics:
+    """Return what a settled system has measured. Its load has ended after `ended_s` seconds."""
+    pools = {NodeId("client_actor", number): pool for number, pool in enumerate(system.clients)}
+    latencies = {address: pool.latencies.table() for address, pool in pools.items()}
+    service_times = {address: pool.service_times.table() for address, pool in pools.items()}
+    verdict = _judge_histories(system)
     return RunMetrics(
-        world.metrics(),
-        latencies,
-        service_times if config.arrival_rate_rps else {},
-        join_problems(system.verdict(), verdict.safety),
-        verdict.checked,
-        [(loaded_s + row[0], *row[1:]) for row in injector.events] if injector else (),
-        operations=[each.operation_latencies() for each in system.clients],
-        window_start_s=loaded_s if postponed_s else math.nan,
+        actor_metrics=world.metrics(),
+        latencies=latencies,
+        service_times=service_times if system.config.arrival_rate_rps else {},
+        safety_violation=join_problems(system.verdict(), verdict.safety),
+        linearizability_checked=verdict.checked,
+        operations=[pool.operation_latencies() for pool in system.clients],
         unsent={
-            address: each.unsent(ended_s)
-            for address, each in clients.items()
+            address: pool.unsent(ended_s)
+            for address, pool in pools.items()
             if address in world.nodes
         },
         verdict=verdict,
     )
+
+
+def _judge_histories(system: System) -> HistoryVerdict:
+    """Return whether the replies of the clients, and the final values, are linearizable."""
+    config = system.config
+    answers = [pool.answers() for pool in system.clients]
+    workload = SERVICES.find(config.service).workload(config)
+    summaries = system.execution_summaries()
+    histories = histories_of(summaries, system.reads, workload, [answers])
+    keys = histories.to_read_back()
+    final_values = [keys[:0]]  # An empty array of the right type.
+    for summary in most_advanced(summaries).values():
+        replica = system.replicas[summary.host]
+        final_values.append(read_back(replica, summary, config.group_count, workload, keys))
+    return histories.judge(np.concatenate(final_values))
 
 
 def _keep_calling(world: HostSimulator, act: Callable[[float], None], interval_s: float) -> None:

@@ -37,9 +37,9 @@ from actors.transport.codec import ARRAY_OF_ONE, FrameDecoder, encode
 class Simulator:
     """Runs nodes against each other.
 
-    `log` receives every event, and `recording` the messages and the states of nodes. With
-    `frame_bytes_max`, each message is encoded, checked against that size and decoded again for its
-    receivers, as one of the shared ones or of `messages`. This takes a third longer.
+    `log` receives every event, and `recording` the messages and the states of nodes. `messages` are
+    the protocol's own types of messages. With `frame_bytes_max`, each message is encoded, checked
+    against that size and decoded again for its receivers. This takes a third longer.
     """
 
     def __init__(
@@ -63,7 +63,7 @@ class Simulator:
         self.never_lost: type[Message] | None = None
         """Messages of this type pass all cuts."""
         self.holds_back: Callable[[NodeId, NodeId, Message], bool] | None = None
-        """Given sender, receiver and message, whether that waits for `release_held`."""
+        """Given a sender, a receiver and a message, returns whether it waits for `release_held`."""
         self._held_back: list[tuple[Process, int, NodeId, Message]] = []
         self._random = random.Random(seed)  # noqa: S311 - a simulation, reproducible by design.
         self._log = log
@@ -72,6 +72,7 @@ class Simulator:
         self._recording = recording
         self._order = count()
         self._events: list[tuple[float, int, Process, Callable[..., None], tuple[Any, ...]]] = []
+        """A heap of events: time, order of creation, process, function and its arguments."""
         self._processes: dict[NodeId, Process] = {}
         # Owns events that belong to no node.
         self._itself = Process(NodeId("client_actor", -1))
@@ -85,7 +86,8 @@ class Simulator:
     def run(self, seconds: float, until: Callable[[], bool] | None = None) -> bool:
         """Advance by `seconds`, or until `until` returns true. Return whether it did."""
         end = self.now + seconds
-        events, pop, process = self._events, heapq.heappop, self._itself
+        events, pop = self._events, heapq.heappop  # Local names are faster in this loop.
+        process = self._itself
         try:
             while events and events[0][0] <= end:
                 self.now, _, process, step, arguments = pop(events)
@@ -209,6 +211,7 @@ class Simulator:
             self._held_back.append((receiver, incarnation, sender, message))
             return
         node = receiver.node
+        # A message to an earlier incarnation reaches the current one only by chance.
         if node is None or (
             incarnation != receiver.incarnation
             and self._random.random() >= self.network.delivery_after_restart
@@ -223,6 +226,7 @@ class Simulator:
         node.on_message(sender, message, receiver.clock_s(self.now))
         coalesced_delivery = self.network.coalesced_delivery
         if coalesced_delivery and self._random.random() < coalesced_delivery:
+            # Postpone the drain, so that the node may receive further messages first.
             later = self.now + self.network.delay_max_s
             self._plan(later, receiver, self._drain, receiver)
             receiver.is_drained = False
@@ -258,6 +262,7 @@ class Simulator:
                 watch((), True)
 
     def _mark_busy(self, process: Process) -> None:
+        """Defer the further events of a slow node for the time that its last event takes."""
         if process.node is not None and process.deferred_events is None:
             held: deque[Step] = deque()
             process.deferred_events = held
@@ -319,7 +324,8 @@ class Simulator:
 
     def _throttle(self, process: Process, *, on: bool) -> None:
         """Hold back messages from clients, or deliver those held back, in order."""
-        unread, process.unread = process.unread, deque() if on else None
+        unread = process.unread
+        process.unread = deque() if on else None
         for incarnation, sender, message in unread or ():
             self._plan(self.now, process, self._deliver, process, incarnation, sender, message)
 
@@ -369,7 +375,7 @@ class Simulator:
         """Record the copies of a message, which leave at once."""
         assert self._recording is not None
         size, now = len(encode(message)), self.now
-        for delay_s in delays_s or (None,):
+        for delay_s in delays_s or (None,):  # A lost message is recorded once, without an arrival.
             arrived_s = None if delay_s is None else now + delay_s
             record = MessageRecord(sender, receiver, message, size, now, now, arrived_s)
             self._recording.send(record)

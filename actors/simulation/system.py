@@ -62,9 +62,8 @@ class System:
         self.clients: list[ClientPool] = []
         """The client actors, including those that were killed."""
         self._protocol = PROTOCOLS.find(config.protocol)
-        own = self._protocol.messages
-        self.world = world or Simulator(config.seed, network, log, messages=own)
-        self._kind = SERVICES.find(config.service)
+        self.world = world or Simulator(config.seed, network, log, messages=self._protocol.messages)
+        self._service = SERVICES.find(config.service)
         self._recorder = recorder
         for host in range(config.replicas):
             for address in self.nodes_of(host):
@@ -76,7 +75,9 @@ class System:
 
     def _add(self, address: NodeId) -> None:
         """Start or restart a node of a host."""
-        host, recorder, process = address.number, self._recorder, self.world.process(address)
+        host = address.number
+        recorder = self._recorder
+        process = self.world.process(address)
         records = tuple(process.disk.records)
         if address.role == "replica":
             service = partial(recorder.service, host) if recorder else self._new_service
@@ -88,19 +89,25 @@ class System:
             self.world.add(address, self._protocol.coordinator(host, self.config, records))
 
     def _new_clients(self, number: int) -> ClientPool:
-        config, workload = self.config, self._kind.workload(self.config)
-        role, go_to = self._protocol.client_facing_role, self._protocol.clients_go_to
-        return ClientPool(number, config, workload, role, go_to, routing=routing_type(config))
+        return ClientPool(
+            number,
+            self.config,
+            self._service.workload(self.config),
+            self._protocol.client_facing_role,
+            self._protocol.clients_go_to,
+            routing=routing_type(self.config),
+        )
 
     def _new_service(self, _group: int) -> Service:
-        return self._kind.service()
+        return self._service.service()
 
     # --- Nodes ---
 
     def nodes_of(self, host: ReplicaId) -> tuple[NodeId, ...]:
         """Return the addresses of a host: its replica and, if there is one, its coordinator."""
-        replica, coordinator = NodeId("replica", host), NodeId("coordinator", host)
-        return (replica, coordinator) if self._protocol.coordinator else (replica,)
+        if self._protocol.coordinator:
+            return NodeId("replica", host), NodeId("coordinator", host)
+        return (NodeId("replica", host),)
 
     @property
     def replicas(self) -> dict[ReplicaId, ReplicaNode]:
@@ -119,7 +126,7 @@ class System:
     @property
     def has_leader(self) -> bool:
         """Whether the protocol has a leader, even if none is elected at the moment."""
-        return any(each.leader is not None for each in self.statuses.values())
+        return any(status.leader is not None for status in self.statuses.values())
 
     @property
     def leader(self) -> ReplicaId:
@@ -128,8 +135,9 @@ class System:
         Host 0 stands in if the protocol has no leader.
         """
         statuses = self.statuses.values()
-        ranks = ((each.term, each.is_leader, each.leader or 0) for each in statuses)
-        return max(ranks, default=(0,))[-1]
+        ranks = ((status.term, status.is_leader, status.leader or 0) for status in statuses)
+        _, _, leader = max(ranks, default=(0, False, 0))
+        return leader
 
     @property
     def completed(self) -> int:
@@ -227,26 +235,28 @@ class System:
         self, host: ReplicaId, other: ReplicaId | None = None, *, one_way: bool = False
     ) -> None:
         """Cut a host off from another or from all. With `one_way`, only its messages are lost."""
-        self.world.log_event("cut", None, f"{_named(host, other)}{' one-way' if one_way else ''}")
+        link = _link_name(host, other)
+        self.world.log_event("cut", None, f"{link} one-way" if one_way else link)
         self.world.network.partition(
-            self.nodes_of(host), self._addresses_beside(host, other), one_way=one_way
+            self.nodes_of(host), self._other_end(host, other), one_way=one_way
         )
 
     def slow(self, host: ReplicaId, other: ReplicaId | None, by_s: float) -> None:
         """Delay the messages from a host to another, or to all others."""
-        self.world.log_event("slow", None, f"{_named(host, other)} by {by_s:g} s")
-        self.world.network.slow(self.nodes_of(host), self._addresses_beside(host, other), by_s)
+        self.world.log_event("slow", None, f"{_link_name(host, other)} by {by_s:g} s")
+        self.world.network.slow(self.nodes_of(host), self._other_end(host, other), by_s)
 
     def disconnect(self, host: ReplicaId) -> None:
         """Break all connections of a host, which is up or has crashed. They are back at once.
 
         Both ends notice. Messages that are under way still arrive.
         """
-        self.world.log_event("disconnect", None, _named(host, None))
+        self.world.log_event("disconnect", None, _link_name(host, None))
         mine = self.nodes_of(host)
         for address, node in self.world.nodes.items():
             if isinstance(node, ConnectionObserver):
-                for peer in self.world.nodes if address in mine else mine:
+                peers = self.world.nodes if address in mine else mine
+                for peer in peers:
                     if not is_host_local(address, peer) and peer != address:
                         self.world.step(address, partial(notice_disconnect, peer))
 
@@ -258,9 +268,12 @@ class System:
     def _addresses(self, who: ReplicaId | NodeId) -> tuple[NodeId, ...]:
         return (who,) if isinstance(who, NodeId) else self.nodes_of(who)
 
-    def _addresses_beside(self, host: ReplicaId, other: ReplicaId | None) -> list[NodeId]:
-        others = [i for i in range(self.config.replicas) if i != host] if other is None else [other]
-        return [address for each in others for address in self.nodes_of(each)]
+    def _other_end(self, host: ReplicaId, other: ReplicaId | None) -> list[NodeId]:
+        """Return the nodes of the `other` host, or with None those of all hosts but `host`."""
+        if other is not None:
+            return list(self.nodes_of(other))
+        others = [number for number in range(self.config.replicas) if number != host]
+        return [address for number in others for address in self.nodes_of(number)]
 
     # --- Runs and their results ---
 
@@ -290,7 +303,8 @@ class System:
             for group, replica in replicas_by_group(of_host).items()
             if not status_of(replica).is_recovering
         }
-        return sorted(group for group, _ in executed) == [*range(self.config.group_count)]
+        # A group appears exactly once if all its replicas have executed equally many batches.
+        return sorted(group for group, _ in executed) == list(range(self.config.group_count))
 
     def unstable_batches(self) -> dict[NodeId, int]:
         """Return how many unstable batches each coordinator reports, if its replica is up."""
@@ -302,13 +316,16 @@ class System:
 
     def execution_summaries(self) -> list[ExecutionSummary]:
         """Return what the safety check needs to know of the replicas that are up."""
-        replicas = self.replicas.items()
-        return [each for host, replica in replicas for each in execution_summaries(host, replica)]
+        return [
+            summary
+            for host, replica in self.replicas.items()
+            for summary in execution_summaries(host, replica)
+        ]
 
     def verdict(self) -> str:
         """Return "ok", or which safety rule was broken."""
         return check_safety(self.execution_summaries(), self.acknowledged, self.reads)
 
 
-def _named(host: ReplicaId, other: ReplicaId | None) -> str:
-    return f"host-{host} {'all' if other is None else f'host-{other}'}"
+def _link_name(host: ReplicaId, other: ReplicaId | None) -> str:
+    return f"host-{host} all" if other is None else f"host-{host} host-{other}"

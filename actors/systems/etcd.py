@@ -1,4 +1,4 @@
-"""etcd 3.4.10 and later, over gRPC. The numbers of fields are those of its rpc.proto."""
+"""etcd 3.4.10 and later, over gRPC. Fields of messages have their numbers in its rpc.proto."""
 
 import os
 import re
@@ -13,14 +13,17 @@ from actors.systems.protobuf import decode, encode
 from actors.systems.system import Deployment, Host, Operation, Refused, System
 
 VERSION_MIN = 3, 4, 10
-"""The first with --unsafe-no-fsync."""
+"""The first version with --unsafe-no-fsync."""
 
-ELECTION_HEARTBEATS_MIN, ELECTION_MS_MAX = 5, 50_000
+# What etcd accepts as its election timeout.
+ELECTION_HEARTBEATS_MIN = 5
+ELECTION_MS_MAX = 50_000
 
 RETENTION_S = 30
-"""How long it keeps old revisions at least. Otherwise they fill the quota in a long run."""
+"""How long etcd keeps old revisions at least. Kept for ever, they fill the quota in a long run."""
 
 _FOREIGN = re.compile(r"ETCD_(?!.*ARCH).*|(?i:(https?|all)_proxy)")
+"""The environment variables that etcd must not see: proxies, and its own but for the CPU type."""
 
 
 class Options(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -60,8 +63,9 @@ def _heartbeat_ms(config: WorkloadConfig) -> int:
 
 def command(deployment: Deployment, host: Host) -> list[str]:
     """Return the command that starts a member. It syncs its log only with crash_model = full."""
-    config, options = deployment.config, deployment.options
-    peers = {each.number: f"http://{each.ip}:{each.peer_port}" for each in deployment.hosts}
+    config = deployment.config
+    options = deployment.options
+    peers = {peer.number: f"http://{peer.ip}:{peer.peer_port}" for peer in deployment.hosts}
     # ETCD_CONFIG_FILE would replace all flags, and a proxy would get the traffic between members.
     foreign = [name for name in os.environ if _FOREIGN.fullmatch(name)]
     return [
@@ -88,7 +92,10 @@ def command(deployment: Deployment, host: Host) -> list[str]:
 async def leads(_: Deployment, host: Host) -> int | None:
     """Return the term of a member that considers itself the leader."""
     status = decode(await _call(host, "Maintenance/Status", b""))
-    return status[6] if status.get(4) == decode(status[1])[2] else None
+    header = decode(status[1])
+    member_id = header[2]
+    leader_id = status.get(4)
+    return status[6] if leader_id == member_id else None  # 6: raftTerm.
 
 
 async def connect(deployment: Deployment, host: Host) -> "Client":
@@ -108,19 +115,28 @@ class Client:
         """Perform an operation; return the former value of its key."""
         kind, key, value, expected, end = operation
         if kind in ("get", "scan"):
-            read = encode({1: key, 2: end, 7: self._serializable})
-            return _value(await _call(self._host, "KV/Range", read), 2)
+            read = encode({1: key, 2: end, 7: self._serializable})  # key, range_end, serializable
+            return _value(await _call(self._host, "KV/Range", read), 2)  # kvs
         if kind == "delete":
-            return _value(await _call(self._host, "KV/DeleteRange", encode({1: key, 3: True})), 3)
-        put = encode({1: key, 2: value, 4: kind == "exchange"})
-        if kind != "compare_and_set":
-            reply = await _call(self._host, "KV/Put", put)
-            return None if kind == "put" else _value(reply, 2)
-        # If the value is as expected, put; else get.
-        compare = encode({2: 3, 3: key, 7: expected})
-        transaction = encode({1: compare, 2: encode({2: put}), 3: encode({1: encode({1: key})})})
+            delete = encode({1: key, 3: True})  # key, prev_kv
+            return _value(await _call(self._host, "KV/DeleteRange", delete), 3)  # prev_kvs
+        put = encode({1: key, 2: value, 4: kind == "exchange"})  # key, value, prev_kv
+        if kind == "compare_and_set":
+            return await self._put_if(key, expected, put)
+        reply = await _call(self._host, "KV/Put", put)
+        return None if kind == "put" else _value(reply, 2)  # prev_kv
+
+    async def _put_if(self, key: bytes, expected: bytes, put: bytes) -> bytes | None:
+        """In one transaction, put if the key has the expected value, or else read the key."""
+        compare = encode({2: 3, 3: key, 7: expected})  # target = VALUE, key, value
+        on_success = encode({2: put})  # request_put
+        on_failure = encode({1: encode({1: key})})  # request_range
+        transaction = encode({1: compare, 2: on_success, 3: on_failure})
         outcome = decode(await _call(self._host, "KV/Txn", transaction))
-        return expected if outcome.get(2) else _value(decode(outcome[3])[1], 2)
+        if outcome.get(2):  # succeeded
+            return expected
+        response = decode(outcome[3])  # responses
+        return _value(response[1], 2)  # response_range, kvs
 
     def close(self) -> None:
         """Keep the channel, which other clients use."""
@@ -129,7 +145,7 @@ class Client:
 def _value(reply: bytes, field: int) -> bytes | None:
     """Return the value of the key-value pair in a field of a reply, if there is one."""
     pair = decode(reply).get(field)
-    return None if pair is None else decode(pair).get(5, b"")
+    return None if pair is None else decode(pair).get(5, b"")  # 5: value.
 
 
 async def _call(host: Host, method: str, request: bytes) -> bytes:

@@ -31,7 +31,9 @@ _CLIENT = struct.Struct(">q")
 _INT = struct.Struct(">i")
 _HEAD = struct.Struct(">qii")
 _STATUS_AND_SIZE = struct.Struct(">ii")
-_NEW_CLIENT, _REQUEST, _OK = b"T", _INT.pack(0), 0
+_NEW_CLIENT = b"T"
+_REQUEST = _INT.pack(0)
+_OK = 0
 
 
 class Options(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -58,12 +60,15 @@ class JavaPaxos(NamedTuple):
     """The system property that names the configuration of its logging library."""
     logging_file: str
     logging: str
-    """That configuration. It must show "View prepared", and nothing for each request."""
+    """The content of `logging_file`. It must log "View prepared", and nothing for each request."""
     prefixes_size: bool
     """Whether the size of a request precedes it."""
 
     def system(self, resembles: str, name: str, **fields: Any) -> System:
-        """Return it as a system, given our protocol of the same paper and its `name` there."""
+        """Return this code base as a `System`.
+
+        `resembles` is our protocol of the same paper, and `name` is what that paper calls it.
+        """
         return System(
             f"{resembles}_java",
             f"the authors' {name}, in your build",
@@ -88,7 +93,7 @@ class JavaPaxos(NamedTuple):
         main_class = options.main_class or self.main_class
         if not (path := folder / f"{main_class.replace('.', '/')}.class").is_file():
             raise ValueError(f"{path} was not found")
-        classes = b"".join(each.read_bytes() for each in sorted(folder.rglob("*.class")))
+        classes = b"".join(file.read_bytes() for file in sorted(folder.rglob("*.class")))
         # Only this spelling of the flag works in all versions.
         output = subprocess.check_output(["java", "-version"], stderr=subprocess.STDOUT, text=True)  # noqa: S607 - wherever it is installed.
         java = re.search(r'version "(.*?)"', output)
@@ -179,8 +184,10 @@ class Client:
         client: int,
         prefixes_size: bool,
     ) -> None:
-        self._reader, self._writer = reader, writer
-        self._client, self._sequence = client, 0
+        self._reader = reader
+        self._writer = writer
+        self._client = client
+        self._sequence = 0
         self._prefixes_size = prefixes_size
 
     async def perform(self, operation: Operation) -> None:
@@ -194,7 +201,8 @@ class Client:
         reply = await self._reader.readexactly(size)
         if status != _OK:  # JPaxos also turns away clients whose requests it will still execute.
             raise ConnectionError(f"the replica replied with status {status}")
-        if not reply.startswith(request[: _HEAD.size - _INT.size]):
+        client_and_sequence = request[: _HEAD.size - _INT.size]
+        if not reply.startswith(client_and_sequence):
             raise ValueError(f"client {self._client} received the reply to another request")
 
     def close(self) -> None:

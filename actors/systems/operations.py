@@ -18,9 +18,9 @@ AHEAD_MAX = 128
 AHEAD_BYTES_MAX = 32 << 20
 """The memory that the drawn commands of all clients may take."""
 
-_OK, _NOT_FOUND, _COMPARE_FAILED = (
-    bytes([status]) for status in (Status.OK, Status.NOT_FOUND, Status.COMPARE_FAILED)
-)
+_OK = bytes([Status.OK])
+_NOT_FOUND = bytes([Status.NOT_FOUND])
+_COMPARE_FAILED = bytes([Status.COMPARE_FAILED])
 
 
 def operations_of(
@@ -28,7 +28,8 @@ def operations_of(
 ) -> Iterator[tuple[int, Operation]]:
     """Yield the operations of a client, each with its sequence number."""
     fitting = AHEAD_BYTES_MAX // (config.clients * (config.request_bytes + 64))
-    ahead, name = min(max(1, fitting), AHEAD_MAX), client.to_bytes(4)
+    ahead = min(max(1, fitting), AHEAD_MAX)
+    own_key = client.to_bytes(4)
     for first in count(1, ahead):
         sequences = np.arange(first, first + ahead, dtype=U32)
         commands = workload.commands(np.full(ahead, client, U32), sequences)
@@ -36,7 +37,7 @@ def operations_of(
             if config.service == "kv":
                 yield sequence, kv_operation(command, config.request_bytes)
             else:
-                yield sequence, Operation("put", name, command)
+                yield sequence, Operation("put", own_key, command)
 
 
 def kv_operation(command: bytes, record_bytes: int) -> Operation:  # noqa: PLR0911 - one for each.
@@ -47,7 +48,8 @@ def kv_operation(command: bytes, record_bytes: int) -> Operation:  # noqa: PLR09
     """
     code, key_bytes = HEAD.unpack_from(command)
     rest_at = HEAD.size + key_bytes
-    key, rest = command[HEAD.size : rest_at][::-1], command[rest_at:]
+    key = command[HEAD.size : rest_at][::-1]
+    rest = command[rest_at:]
     match code:
         case Code.GET:
             return Operation("get", key)
@@ -61,7 +63,7 @@ def kv_operation(command: bytes, record_bytes: int) -> Operation:  # noqa: PLR09
             return Operation("put", key, rest.ljust(record_bytes, b"\0"))
         case Code.READ_AND_UPDATE:
             return Operation("exchange", key, rest.ljust(record_bytes, b"\0"))
-        case Code.SCAN:
+        case Code.SCAN:  # It reads so many keys up to this one, as the first byte of `rest` says.
             first = max(0, int.from_bytes(key) + 1 - rest[0])
             return Operation("scan", first.to_bytes(key_bytes), end=key + b"\0")
     assert code == Code.COMPARE_AND_SET, code
@@ -77,4 +79,6 @@ def kv_reply(operation: Operation, found: bytes | None) -> bytes:
         return _NOT_FOUND
     if operation.kind == "compare_and_set" and found != operation.expected:
         return _COMPARE_FAILED + found[: REPLY_PREFIX_BYTES - 1]
-    return _OK + found[: REPLY_PREFIX_BYTES - 1] if operation.kind in ("get", "exchange") else _OK
+    if operation.kind in ("get", "exchange"):
+        return _OK + found[: REPLY_PREFIX_BYTES - 1]
+    return _OK

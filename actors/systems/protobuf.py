@@ -6,7 +6,9 @@ Only varints and byte strings are supported. A nested message is a byte string.
 from collections.abc import Mapping
 from typing import Any
 
-_VARINT, _BYTES = 0, 2
+# The wire types. A field's tag has its type in the lowest three bits, and its number above them.
+_VARINT = 0
+_BYTES = 2
 _FIXED_BYTES = {1: 8, 5: 4}
 """The sizes of the other wire types, which are decoded as byte strings."""
 
@@ -30,16 +32,22 @@ def decode(message: bytes) -> dict[int, Any]:
     at = 0
     while at < len(message):
         tag, at = _read_varint(message, at)
-        if tag & 7 == _VARINT:
-            fields[tag >> 3], at = _read_varint(message, at)
+        number = tag >> 3
+        wire_type = tag & 7
+        if wire_type == _VARINT:
+            fields[number], at = _read_varint(message, at)
             continue
-        size, at = _read_varint(message, at) if tag & 7 == _BYTES else (_FIXED_BYTES[tag & 7], at)
-        fields[tag >> 3] = message[at : at + size]
+        if wire_type == _BYTES:
+            size, at = _read_varint(message, at)
+        else:
+            size = _FIXED_BYTES[wire_type]
+        fields[number] = message[at : at + size]
         at += size
     return fields
 
 
 def _varint(number: int) -> bytes:
+    """Return a number in bytes of 7 bits each, lowest first. The top bit says that more follow."""
     if number < 0x80:
         return number.to_bytes()
     return (number & 0x7F | 0x80).to_bytes() + _varint(number >> 7)
@@ -50,5 +58,6 @@ def _read_varint(message: bytes, at: int) -> tuple[int, int]:
     number = shift = 0
     while (byte := message[at]) & 0x80:
         number |= (byte & 0x7F) << shift
-        shift, at = shift + 7, at + 1
+        shift += 7
+        at += 1
     return number | byte << shift, at + 1

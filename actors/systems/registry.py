@@ -43,6 +43,7 @@ def as_protocol(system: System) -> Protocol:
 
 
 def _check(system: System) -> None:
+    """Raise ValueError if a user's system has an invalid label or colour."""
     presentation_of(as_protocol(system))
 
 
@@ -87,6 +88,7 @@ def known_version(config: Config) -> str:
 
 @cache  # A sweep asks for each run.
 def _version(name: str, options: str, *_where: object) -> str:
+    """Return the version of a system. `_where` is the folder and the PATH, for the cache only."""
     system = SYSTEMS.find(name)
     try:
         return " ".join(system.version(parse_options(options, system.options)).split()) or "unknown"

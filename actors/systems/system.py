@@ -1,6 +1,6 @@
 """The interface of a real system: how a host starts, who leads, and how an operation is performed.
 
-Folders, ports, logs, signals, cuts, timeouts and clean-up are the platform's.
+Paxoscope takes care of folders, ports, logs, signals, cuts, timeouts and clean-up.
 docs/guides/own-system.md has an example.
 """
 

@@ -51,9 +51,9 @@ class DelayQueue:
         self.delivered = 0
         """The number of calls made so far."""
         self.total_lateness_s = 0.0
-        """The sum of their delays beyond the time when they were due."""
+        """By how much those calls were late, in sum."""
         self.clock = clock
-        self._calls: deque[tuple[float, int, Callable[[], object]]] = deque()
+        self._calls: deque[tuple[float, int, Callable[[], object]]] = deque()  # As in `put`.
         self._is_scheduled = False  # A call is being made, or a timer is set.
         self._last_due = 0.0
 

@@ -42,9 +42,11 @@ class FrameDecoder:
         of_raft = RAFT_MESSAGES if AppendEntries in messages else ()
         kinds = (*SHARED_MESSAGES, *messages, *of_raft)
         self._kinds = frozenset((*kinds, Heartbeats))
-        plain: Any = reduce(or_, kinds)
+        plain: Any = reduce(or_, kinds)  # The union of these types.
         known: Any = plain | InGroup[plain] | Heartbeats
-        self._only: msgspec.msgpack.Decoder[list[Message]] = msgspec.msgpack.Decoder(list[known])
+        self._frame_of_one: msgspec.msgpack.Decoder[list[Message]] = msgspec.msgpack.Decoder(
+            list[known]
+        )
         self._message: msgspec.msgpack.Decoder[Message] = msgspec.msgpack.Decoder(known)
 
     def check(self, message: Message) -> None:
@@ -58,7 +60,7 @@ class FrameDecoder:
         try:
             # Most small frames hold one message. To decode it directly halves the cost.
             if len(body) > 0 and body[0] == ARRAY_OF_ONE:
-                return self._only.decode(body), [len(body) - 1]
+                return self._frame_of_one.decode(body), [len(body) - 1]
             parts = _parts.decode(body)
             return [self._message.decode(part) for part in parts], [len(part) for part in parts]
         except (msgspec.DecodeError, RecursionError) as error:  # Deeply nested garbage recurses.

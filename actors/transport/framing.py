@@ -30,7 +30,7 @@ class FrameReader:
     def __init__(self, frame_bytes_max: int) -> None:
         self.frame_bytes_max = frame_bytes_max
         self._buffer = memoryview(b"")
-        self._start = self._stop = 0
+        self._start = self._stop = 0  # The bytes between them were read, but not taken yet.
 
     @property
     def is_mid_frame(self) -> bool:
@@ -82,7 +82,10 @@ class FrameReader:
 
 
 def frames(encoded: Sequence[bytes], frame_bytes_max: int, *, apart: bool = False) -> list[bytes]:
-    """Pack messages into frames, or `apart` into one each; raise LocalProtocolError."""
+    """Pack encoded messages into as few frames as possible, or with `apart` into one each.
+
+    Raise LocalProtocolError if a message is too large for a frame.
+    """
     if len(encoded) == 1:
         return [_frame(encoded, len(encoded[0]), frame_bytes_max)]
     capacity = 0 if apart else min(FULL_FRAME_BYTES, frame_bytes_max) - ARRAY_HEAD_BYTES_MAX

@@ -35,9 +35,10 @@ HELLO_BYTES_MAX = 1024
 NONCE_BYTES = 32
 
 Side = Generator[bytes, bytes | memoryview, tuple[NodeId, bytes]]
+"""One side of a handshake, as described above."""
 
 _Nonce = Annotated[bytes, Meta(min_length=NONCE_BYTES, max_length=NONCE_BYTES)]
-_Said = TypeVar("_Said")
+_Content = TypeVar("_Content")
 
 _hello = Decoder(tuple[int, Role, int, _Nonce])
 """Version of the dialler, its role and number, and a nonce."""
@@ -55,7 +56,7 @@ def dial(me: NodeId, peer: NodeId, listener: str, secret: bytes) -> Side:
 
 def accept(listener: str, secret: bytes, peers: Container[NodeId]) -> Side:
     """Accept one of `peers` as `listener`. Raise RemoteProtocolError if its proof is wrong."""
-    hello = bytes((yield b""))
+    hello = bytes((yield b""))  # The listener sends nothing first.
     version, role, number, _ = _decoded(_hello, hello)
     if version != VERSION:
         raise RemoteProtocolError(f"wire version {version}, expected {VERSION}")
@@ -79,7 +80,7 @@ def _check(proof: bytes | memoryview, expected: bytes) -> None:
         raise RemoteProtocolError("wrong proof")
 
 
-def _decoded(decoder: Decoder[_Said], body: bytes | memoryview) -> _Said:
+def _decoded(decoder: Decoder[_Content], body: bytes | memoryview) -> _Content:
     try:
         return decoder.decode(body)
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):

@@ -39,9 +39,9 @@ class LinkNoise:
         """By link, messages whose loss is not known yet, with their round trips."""
 
     def send(self, link: Hashable, distance_s: float, deliver: Deliver) -> None:
-        """Call `deliver` as soon as the delay of a message is known.
+        """Call `deliver` with the additional delay of a message, as soon as that is known.
 
-        It takes `distance_s` between its regions.
+        `distance_s` is the one-way delay between the regions of the link's ends.
         """
         if self._is_lost():
             lost = self._lost.setdefault(link, [])
@@ -67,4 +67,4 @@ class LinkNoise:
         return self._random.random() < self._loss
 
     def _jitter(self) -> float:
-        return self._jitter_s and self._random.expovariate(1 / self._jitter_s)
+        return self._random.expovariate(1 / self._jitter_s) if self._jitter_s else 0.0

@@ -45,7 +45,7 @@ class RayTransport(Transport):
 
     def accept(self, number: int, actor: Any) -> None:
         """Accept a stream of bytes from an actor."""
-        _Stream(self, number, actor, self._accept())
+        _Stream(self, number, actor, self._accept())  # It adds itself to `streams`.
 
     async def receive(self, call: bytes) -> bool:
         """Receive bytes, wait until the peer may send more, and return whether it is connected."""
@@ -85,8 +85,8 @@ class _Stream(asyncio.Transport):
         self._actor = actor
         self._connection = connection
         self._unsent = bytearray()
-        """With the bytes of the call in flight."""
-        self._wanted = asyncio.Event()
+        """The bytes to send, including those of the call in flight."""
+        self._has_unsent = asyncio.Event()
         owner.streams[number] = self
         self._tasks = [asyncio.create_task(work()) for work in (self._send, self._watch)]
         for task in self._tasks:
@@ -104,7 +104,7 @@ class _Stream(asyncio.Transport):
 
     def write(self, data: bytes | bytearray | memoryview) -> None:
         self._unsent += data
-        self._wanted.set()
+        self._has_unsent.set()
 
     def get_write_buffer_size(self) -> int:
         return len(self._unsent)
@@ -132,8 +132,8 @@ class _Stream(asyncio.Transport):
         with suppress(RayError):
             while True:
                 while not self._unsent:
-                    self._wanted.clear()
-                    await self._wanted.wait()
+                    self._has_unsent.clear()
+                    await self._has_unsent.wait()
                 data = bytes(self._unsent[:CALL_BYTES_MAX])
                 self._owner.counted["calls_out"] += 1
                 if not await self._actor.deliver.remote(HEAD.pack(self._number) + data):

@@ -117,12 +117,13 @@ class Transport:
         self.queue_bytes_max = config.queue_bytes_max
         self.decoder = FrameDecoder(PROTOCOLS.find(config.protocol).messages)
         self.open: set[_Connection] = set()
+        """All connections, including those that are still in their handshake."""
         self._unix_sockets = config.transport == "sockets"
         self._listener = ""
         self._servers: list[asyncio.Server] = []
         self._connected: dict[NodeId, _Connection] = {}
-        self._known: set[NodeId] = set()
-        self._change = asyncio.Event()
+        self._ever_connected: set[NodeId] = set()
+        self._connection_added = asyncio.Event()
         self._dialling: dict[NodeId, asyncio.Task[None]] = {}
         self._throttled = False
         self._delays_ms: Mapping[NodeId, float] = {}
@@ -184,14 +185,16 @@ class Transport:
         try:
             async with asyncio.timeout(timeout_s):
                 while missing := wanted - self._connected.keys():
-                    self._change.clear()
-                    await self._change.wait()
+                    self._connection_added.clear()
+                    await self._connection_added.wait()
         except TimeoutError:
             names = ", ".join(map(str, sorted(missing)))
             raise TimeoutError(f"{self.me} misses {names} after {timeout_s} s") from None
 
     def send(self, to: NodeId, encoded: Sequence[bytes], *, apart: bool = False) -> bool:
-        """Queue encoded messages, `apart` in a frame each; return false if they were dropped.
+        """Queue encoded messages for a peer; return false if they were dropped.
+
+        With `apart`, each message has a frame of its own.
 
         The queue grows beyond `queue_bytes_max` by at most one such call, so that any frame fits.
         Raise LocalProtocolError if a message is too large for a frame.
@@ -210,12 +213,12 @@ class Transport:
         return True
 
     def _send_late(self, to: NodeId, packed: list[bytes], messages: int) -> bool:
-        """Send frames on a faulty link."""
+        """Send frames on a link that delays or drops them; return false if they were dropped."""
         queue = self._delayed[to]
         if self._delays_ms[to] == DROP or queue.bytes > self.queue_bytes_max:
             self.counted["messages_cut"] += messages
             return False
-        self._cross(to, partial(self._write_late, to, packed))
+        self._after_link_delay(to, partial(self._write_late, to, packed))
         return True
 
     def _write_late(self, to: NodeId, packed: list[bytes], delay_s: float) -> None:
@@ -223,7 +226,7 @@ class Transport:
         write = partial(self._write_or_drop, to, packed)
         queue.put(queue.clock.now() + delay_s, sum(map(len, packed)), write)
 
-    def _cross(self, peer: NodeId, act: Callable[[float], object]) -> None:
+    def _after_link_delay(self, peer: NodeId, act: Callable[[float], object]) -> None:
         """Call `act` with the delay of the link with a peer, as soon as it is known."""
         delay_s = self._delays_ms[peer] / 1e3
         if self._noise is None:
@@ -244,7 +247,8 @@ class Transport:
                 self._delayed.pop(peer).flush()
         for peer in delays_ms.keys() - self._delayed.keys():
             self._delayed[peer] = DelayQueue(clock)
-        self._delays_ms, self._noise = delays_ms, noise
+        self._delays_ms = delays_ms
+        self._noise = noise
 
     def throttle(self, on: bool) -> None:
         """Stop or resume reading from all client actors, also from those that connect later."""
@@ -272,13 +276,14 @@ class Transport:
         """Use a connection for `peer`, in place of an older one."""
         if peer in self._connected:
             self._connected[peer].end()
-        self.counted["reconnects"] += peer in self._known
-        self._known.add(peer)
+        if peer in self._ever_connected:
+            self.counted["reconnects"] += 1
+        self._ever_connected.add(peer)
         self._connected[peer] = connection
         connection.peer = peer
         connection.traffic = self._local if is_host_local(self.me, peer) else self._network
         connection.pause(self._throttled and peer.role == "client_actor")
-        self._change.set()
+        self._connection_added.set()
         self.receiver.connected(peer)
 
     def deliver(self, connection: "_Connection", bodies: Iterable[memoryview]) -> None:
@@ -310,11 +315,11 @@ class Transport:
             self.receiver.disconnected(peer)
             return
         clock = self._delayed[peer].clock
-        if self._delays_ms[peer] == DROP:  # TCP repeats it.
+        if self._delays_ms[peer] == DROP:  # TCP retransmits the end of a connection, too.
             clock.call_at(clock.now() + RETRANSMIT_S, self._notify_disconnected, peer)
             return
         notify = partial(self.receiver.disconnected, peer)
-        self._cross(peer, lambda delay_s: clock.call_at(clock.now() + delay_s, notify))
+        self._after_link_delay(peer, lambda delay_s: clock.call_at(clock.now() + delay_s, notify))
 
     # --- Dialling -------------------------------------------------------------------------------
 
@@ -332,9 +337,10 @@ class Transport:
             delay_s = min(2 * delay_s, REDIAL_DELAY_S_MAX)
 
     async def _connect_once(self, peer: NodeId, endpoint: TransportAddress) -> None:
-        """Connect, and return when the connection is lost."""
-        if (name := self._unix_name(endpoint)) and await self._connect(peer, endpoint, name):
-            return
+        """Connect, by a Unix socket or else by TCP, and return when the connection is lost."""
+        unix_name = self._unix_name(endpoint)
+        if unix_name and await self._connect(peer, endpoint, unix_name):
+            return  # Otherwise the peer is on another machine, or down.
         await self._connect(peer, endpoint)
 
     def _unix_name(self, endpoint: TransportAddress) -> str:
@@ -362,7 +368,7 @@ class Transport:
         """Connect to a listener. Raise OSError if that fails."""
         loop = asyncio.get_running_loop()
         if not unix_name:
-            await loop.create_connection(lambda: connection, *endpoint[:2])
+            await loop.create_connection(lambda: connection, endpoint.host, endpoint.port)
             return
         unix = socket.socket(socket.AF_UNIX)
         unix.setblocking(False)
@@ -468,18 +474,19 @@ class _Connection(asyncio.BufferedProtocol):
         try:
             self._transport.write(frame(self._side.send(body)))
             return
-        except StopIteration as end:
+        except StopIteration as end:  # The handshake has succeeded.
             peer, last = end.value
         if last:
             self._transport.write(frame(last))
         self._deadline.cancel()
         self._reader.frame_bytes_max = self._owner.frame_bytes_max
         family = getattr(self._transport.get_extra_info("socket"), "family", None)
-        self._owner.counted["unix_connections"] += family == socket.AF_UNIX
+        if family == socket.AF_UNIX:
+            self._owner.counted["unix_connections"] += 1
         self._owner.on_authenticated(self, peer)
 
     def _reject(self, reason: str) -> None:
-        """Log, count and disconnect a peer, or an unauthenticated one, that sent malformed data."""
+        """Log, count and end a connection that has sent malformed data or failed its handshake."""
         self._owner.counted["frames_rejected" if self.peer else "handshakes_rejected"] += 1
         _log.warning("%s disconnects %s: %s", self._owner.me, self, reason)
         self.end()

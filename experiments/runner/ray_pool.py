@@ -13,7 +13,7 @@ from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
 from actors.cluster import autoscaler, ray_nodes
 from actors.cluster.actor_group import failure_reason
-from actors.cluster.node_actors import OTHER_CODE_ADVICE, code_digest
+from actors.cluster.code_version import OTHER_CODE_ADVICE, code_digest
 from actors.cluster.node_selector import NodeSelector
 from actors.operating_system import allowed_cores, machine_id
 from actors.runtime.cores import CpuQuota, cpu_quota

@@ -9,7 +9,7 @@ import asyncio
 import math
 from collections import Counter, deque
 from collections.abc import Coroutine, Iterator
-from typing import Any, cast
+from typing import Any, Literal, cast
 
 import numpy as np
 
@@ -37,6 +37,9 @@ READERS_MAX = 32
 
 ERRORS_MAX = 100
 """How many different errors are counted. Each may have its own text, such as with an id."""
+
+Outcome = Literal["ok", "failed", "unknown"]
+"""How an operation has ended. A failed one surely had no effect, and an unknown one may have."""
 
 _COUNTS = (
     "completed", "retried", "failed", "unknown", "written_bytes",
@@ -85,7 +88,7 @@ class _Client:
         self.number = number
         self.operations = operations
         self.sequence = 0
-        """Of its last operation that has ended."""
+        """The sequence number of its last operation that has ended."""
         self.connections: dict[ReplicaId, Connection] = {}
 
 
@@ -104,7 +107,8 @@ class SystemClients(Load, SampledRunner):
         self._outstanding = 0
         self._timeout_s = config.client_timeout_ms / 1e3
         self.routes = Routes(config.replicas, self._timeout_s)
-        self._system, self._deployment = system, deployment
+        self._system = system
+        self._deployment = deployment
         self._clients = {
             client: _Client(client, operations_of(client, workload, config))
             for client in self._ids.tolist()
@@ -129,7 +133,8 @@ class SystemClients(Load, SampledRunner):
 
     def start(self) -> None:
         """Start to send requests."""
-        self.started_at, self.is_running = self._clock.now(), True
+        self.started_at = self._clock.now()
+        self.is_running = True
         if self._config.arrival_rate_rps:
             self._arrival_process.start(self._ids, self.started_at)
             self._dispatch()
@@ -156,15 +161,18 @@ class SystemClients(Load, SampledRunner):
         self.latencies.record(np.array(self._response_times_s), at_s)
         if self._config.arrival_rate_rps:
             self.service_times.record(np.array(self._service_times_s), at_s)
-        self._response_times_s, self._service_times_s = [], []
+        self._response_times_s = []
+        self._service_times_s = []
 
     async def read_back(self, requests: Rows) -> Rows:
-        """Return those of `Histories.to_read_back` that the system answers, with its replies.
+        """Read the keys of `requests`. Return the rows that were answered, with their replies.
 
         It asks the leader, and gives up if an election and a timeout pass without any reply.
         """
-        rows, workload = requests.copy(), cast(ReadBackWorkload, self._workload).read_back()
-        waiting = deque(enumerate(workload.commands(rows["client"], rows["sequence"]).values()))
+        rows = requests.copy()
+        reading = cast(ReadBackWorkload, self._workload).read_back()
+        commands = reading.commands(rows["client"], rows["sequence"]).values()
+        waiting = deque(enumerate(commands))  # Each with its row.
         wait_s = self._timeout_s + 2 * self._config.suspect_timeout_ms / 1e3
         until_s = self._clock.now() + wait_s
 
@@ -175,15 +183,17 @@ class SystemClients(Load, SampledRunner):
                 operation = kv_operation(command, 0)
                 host = await self._reach_host(client, self.routes.leader, operation)
                 if host is not None:
-                    outcome, reply, rows["host"][row] = await self._attempt(client, host, operation)
+                    outcome, reply, host = await self._attempt(client, host, operation)
                     if outcome == "ok":
-                        rows["reply"][row] = [*reply.ljust(REPLY_PREFIX_BYTES, b"\0")]
+                        rows["host"][row] = host
+                        rows["reply"][row] = list(reply.ljust(REPLY_PREFIX_BYTES, b"\0"))
                         until_s = self._clock.now() + wait_s
                         continue
                 waiting.append((row, command))
                 await asyncio.sleep(RETRY_DELAY_S)
 
-        await asyncio.gather(*map(read, [*self._clients.values()][:READERS_MAX]))
+        readers = list(self._clients.values())[:READERS_MAX]
+        await asyncio.gather(*map(read, readers))
         return np.delete(rows, [row for row, _ in waiting])
 
     def _spawn(self, work: Coroutine[Any, Any, None]) -> None:
@@ -244,22 +254,23 @@ class SystemClients(Load, SampledRunner):
         preferred = self._preferred_host(client, is_read=kind == "read")
         if (host := await self._reach_host(client, preferred, operation)) is None:
             return False
-        name = client.number, sequence
-        self.recorder.sent(*name, self._clock.now())
+        self.recorder.sent(client.number, sequence, self._clock.now())
         outcome, reply, host = await self._attempt(client, host, operation)
         client.sequence = sequence
         if outcome != "ok":
-            getattr(self.recorder, outcome)(*name)
+            record = self.recorder.failed if outcome == "failed" else self.recorder.unknown
+            record(client.number, sequence)
             self._counts[outcome] += 1
             return False
-        self.recorder.ok(*name, reply, self._clock.now(), host)
+        self.recorder.ok(client.number, sequence, reply, self._clock.now(), host)
         self._counts[f"{kind}_replies"] += 1
-        self._counts["written_bytes"] += len(operation.value) * (reply[0] == Status.OK)
+        if reply[0] == Status.OK:
+            self._counts["written_bytes"] += len(operation.value)
         return True
 
     async def _attempt(
         self, client: _Client, host: ReplicaId, operation: Operation
-    ) -> tuple[str, bytes, ReplicaId]:
+    ) -> tuple[Outcome, bytes, ReplicaId]:
         """Send an operation, and follow redirects. Return its outcome, reply and last host."""
         is_sent = False
         try:
@@ -269,11 +280,14 @@ class SystemClients(Load, SampledRunner):
                     try:
                         found = await client.connections[host].perform(operation)
                     except Redirect as redirect:
-                        is_sent, host = False, redirect.host
+                        is_sent = False
+                        host = redirect.host
                         await self._follow(client, host)
         except NO_ANSWER as error:
-            self._leave(client, host, operation, error)
-            return "unknown" if is_sent and not isinstance(error, Refused) else "failed", b"", host
+            self._give_up_host(client, host, operation, error)
+            may_have_effect = is_sent and not isinstance(error, Refused)
+            outcome: Outcome = "unknown" if may_have_effect else "failed"
+            return outcome, b"", host
         self.routes.record_success(host)
         return "ok", kv_reply(operation, found), host
 
@@ -292,7 +306,7 @@ class SystemClients(Load, SampledRunner):
                     async with asyncio.timeout(self._timeout_s):
                         client.connections[host] = await self._connect(host)
             except NO_ANSWER as error:
-                self._leave(client, host, operation, error)
+                self._give_up_host(client, host, operation, error)
                 if not self.is_running:
                     return None
                 await asyncio.sleep(RETRY_DELAY_S)
@@ -312,9 +326,10 @@ class SystemClients(Load, SampledRunner):
     async def _connect(self, host: ReplicaId) -> Connection:
         return await self._system.connect(self._deployment, self._deployment.hosts[host])
 
-    def _leave(
+    def _give_up_host(
         self, client: _Client, host: ReplicaId, operation: Operation, error: Exception
     ) -> None:
+        """Count a host's error, close the client's connection, and have all clients avoid it."""
         self._counts[f"{_kind(operation)}_errors"] += 1
         text = format_error(error)
         if self.outstanding and (text in self.errors or len(self.errors) < ERRORS_MAX):

@@ -1,4 +1,4 @@
-"""What a host of a real system has of its node: cores, traffic, and a firewall for cuts."""
+"""Reads the cores and the traffic of a real system's host, and cuts its links by a firewall."""
 
 import math
 import os
@@ -49,6 +49,7 @@ def block(senders: Collection[str]) -> None:
     """Drop all packets from these IP addresses, and from no others. Raise ClusterError."""
     if reason := why_links_cannot_be_cut():
         raise ClusterError(reason)
+    # Adding the table first lets the deletion succeed if there is none.
     script = [f"add table {_TABLE}", f"delete table {_TABLE}"]
     if senders:
         script += [
@@ -71,8 +72,7 @@ class Interface:
     """The network interface with an IP address. Offloaded packets count one header each."""
 
     def __init__(self, ip: str) -> None:
-        addresses = psutil.net_if_addrs().items()
-        self._name = next((name for name, own in addresses if ip in {x.address for x in own}), "")
+        self._name = _interface_with(ip)
         self._before = self._totals()
 
     def rate_mbit_s(self) -> float:
@@ -100,24 +100,44 @@ class SocketTraffic:
     def __init__(self, process: HostProcess) -> None:
         self._process = process
         self._known: set[int] = set()
+        """The sockets of the whole machine at the last search for those of the process."""
         self._own: dict[int, TcpCounts] = {}
+        """The sockets of the process, each with its counts at the last call."""
         self._totals = {"network_bytes_out": 0.0, "network_bytes_in": 0.0}
 
     def counts(self) -> dict[str, float]:
         """Return the bytes in each direction since the first call."""
         connections = tcp_connections()
         if not connections.keys() <= self._known:  # The search takes long with many sockets.
-            members = (socket_ids(each.pid) for each in self._process.members)
-            own = connections.keys() & set().union(*members)
-            start = {each: TcpCounts() for each in own} if self._known else connections
-            self._own = {each: self._own.get(each, start[each]) for each in own}
-            self._known = {*connections}
-        for each in self._own.keys() & connections.keys():
-            now, before = connections[each], self._own[each]
+            self._find_own_sockets(connections)
+        for socket_id in self._own.keys() & connections.keys():
+            now = connections[socket_id]
             sent, received, packets_out, packets_in = (
-                max(0, new - old) for new, old in zip(now, before, strict=True)
+                max(0, new - old) for new, old in zip(now, self._own[socket_id], strict=True)
             )
             self._totals["network_bytes_out"] += sent + TCP_HEADER_BYTES * packets_out
             self._totals["network_bytes_in"] += received + TCP_HEADER_BYTES * packets_in
-            self._own[each] = now
+            self._own[socket_id] = now
         return dict(self._totals) if self._known else {}
+
+    def _find_own_sockets(self, connections: dict[int, TcpCounts]) -> None:
+        """Update which of the machine's connections belong to the process or its descendants."""
+        sockets: set[int] = set()
+        for member in self._process.members:
+            sockets |= socket_ids(member.pid)
+        is_first_call = not self._known
+        own = {}
+        for socket_id in sockets & connections.keys():
+            # What a connection has carried before the first call does not count.
+            start = connections[socket_id] if is_first_call else TcpCounts()
+            own[socket_id] = self._own.get(socket_id, start)
+        self._own = own
+        self._known = set(connections)
+
+
+def _interface_with(ip: str) -> str:
+    """Return the name of the network interface with an IP address, or "" if there is none."""
+    for name, addresses in psutil.net_if_addrs().items():
+        if any(entry.address == ip for entry in addresses):
+            return str(name)
+    return ""

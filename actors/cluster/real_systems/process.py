@@ -22,7 +22,7 @@ from actors.systems.system import SPARE_PORTS, Host
 FOLDER_PREFIX = "paxoscope-host-"
 
 PORTS = range(20_000, 32_768)
-"""Above those of Ray's workers. Below the ephemeral ones, which a connection may take any time."""
+"""The ports for hosts: above those of Ray's workers, and below the ephemeral ports."""
 
 LOG_LINES = 3
 LOG_CHARACTERS = 600
@@ -31,7 +31,9 @@ LOG_CHARACTERS = 600
 LOG_BYTES = 1 << 20
 """How much of the end of each incarnation's log an unsafe run keeps."""
 
-# It runs in the background, so that it is no child of the actor: Ray kills those.
+# The guardian gets the folder as $0 and a further command as $1. The last line of its input is the
+# process group to kill. It runs in the background, so that it is no child of the actor: Ray kills
+# those.
 _GUARDIAN = """exec 3<&0; (
     while read -r line <&3; do group=$line; done
     [ -n "$group" ] && kill -s KILL -- "-$group"
@@ -60,7 +62,7 @@ class HostProcess:
         assert guardian.stdin is not None
         self._guardian = guardian.stdin
         self._reserved = _reserve_ports(ip, 2 + SPARE_PORTS)
-        peer_port, client_port = (each.getsockname()[1] for each in self._reserved[:2])
+        peer_port, client_port = (bound.getsockname()[1] for bound in self._reserved[:2])
         self._earlier_logs = b""
         self.host = Host(number, ip, peer_port, client_port, folder)
         self.members: list[psutil.Process] = []
@@ -87,7 +89,8 @@ class HostProcess:
 
     def find_descendants(self) -> None:
         """Measure the processes that this one has started, too. The search takes milliseconds."""
-        for root in self.members[:1]:
+        if self.members:
+            root = self.members[0]
             with suppress(psutil.Error):
                 self.members = [root, *root.children(recursive=True)]
 
@@ -100,11 +103,12 @@ class HostProcess:
     def kill(self) -> None:
         """Kill the process, and wait until it has ended. Its folder stays."""
         if self._process is not None:
-            self.cpu_s()
+            self.cpu_s()  # Remembers its CPU time, which cannot be read after its end.
             self.signal(signal.SIGKILL)
-            self._guardian.write(b"\n")  # Another process may get its id.
+            self._guardian.write(b"\n")  # It must forget the id, which Linux may reuse.
             self._process.communicate()  # Closes its input, and waits.
-            self._process, self.members = None, []
+            self._process = None
+            self.members = []
 
     def remove(self) -> None:
         """Kill the process, and remove its folder."""
@@ -124,7 +128,7 @@ class HostProcess:
     def end_of_log(self) -> str:
         """Return a clause with the last lines of the output."""
         lines = self._end_of_log(LOG_CHARACTERS).decode(errors="replace").splitlines()
-        last = [*filter(None, map(str.strip, lines))][-LOG_LINES:]
+        last = [line.strip() for line in lines if line.strip()][-LOG_LINES:]
         return f"its log ends: {' | '.join(last)}" if last else "its log is empty"
 
     def logs(self) -> bytes:
@@ -156,17 +160,17 @@ class HostProcess:
 
 def _reserve_ports(ip: str, count: int) -> list[socket.socket]:
     """Return sockets that are bound to free ports in a row. Raise OSError if there are none."""
-    *firsts, last = random.SystemRandom().sample(PORTS[:-count:count], 100)
-    for first in firsts:
+    starts = random.SystemRandom().sample(PORTS[:-count:count], 100)
+    for start in starts[:-1]:
         with suppress(OSError):
-            return _bound(ip, range(first, first + count))
-    return _bound(ip, range(last, last + count))
+            return _bound(ip, range(start, start + count))
+    return _bound(ip, range(starts[-1], starts[-1] + count))  # The last try may raise.
 
 
 def _bound(ip: str, ports: range) -> list[socket.socket]:
     with ExitStack() as on_error:
         sockets = [on_error.enter_context(socket.socket()) for _ in ports]
-        for each, port in zip(sockets, ports, strict=True):
-            each.bind((ip, port))
+        for unbound, port in zip(sockets, ports, strict=True):
+            unbound.bind((ip, port))
         on_error.pop_all()
     return sockets

@@ -20,7 +20,10 @@ ASK_TIMEOUT_S = 1.0
 
 
 class Supervisor(SampledRunner):
-    """The host with the process `process`. Its `interface` is None if other hosts share it."""
+    """Runs and measures the `process` of one host.
+
+    `interface` is the host's own network interface, or None if other hosts share it.
+    """
 
     def __init__(
         self,
@@ -35,7 +38,9 @@ class Supervisor(SampledRunner):
         """The term in which this host leads, or None."""
         self.is_ready = False
         """Whether it has accepted a client since it started."""
-        self._system, self._deployment, self._process = system, deployment, process
+        self._system = system
+        self._deployment = deployment
+        self._process = process
         self._traffic = interface or SocketTraffic(process)
         self._limits = {
             "host_cores": host_cores(),
@@ -45,7 +50,7 @@ class Supervisor(SampledRunner):
 
     def start(self) -> None:
         """Start or restart the process. Raise ClusterError if its program is missing."""
-        command = [*map(str, self._system.command(self._deployment, self._process.host))]
+        command = [str(word) for word in self._system.command(self._deployment, self._process.host)]
         try:
             self._process.start(command)
         except OSError as error:
@@ -58,7 +63,8 @@ class Supervisor(SampledRunner):
         if self._watching is not None:
             self._watching.cancel()
         self._process.kill()
-        self.term, self.is_ready = None, False
+        self.term = None
+        self.is_ready = False
 
     def gauges(self) -> dict[str, float]:
         """Return whether the host leads, in which term, and its real limits."""
@@ -70,6 +76,7 @@ class Supervisor(SampledRunner):
         return {**self._traffic.counts(), **super().counts()}
 
     async def _watch(self) -> None:
+        """Keep `term` up to date, and fail if the process ends by itself."""
         try:
             while not (reason := self._process.exit_reason()):
                 term = None
@@ -83,6 +90,7 @@ class Supervisor(SampledRunner):
             self.fail(error)
 
     async def _ask(self) -> View | None:
+        """Return the term in which the host leads, if any. First check that it accepts clients."""
         arguments = self._deployment, self._process.host
         if not self.is_ready:
             (await self._system.connect(*arguments)).close()

@@ -1,4 +1,4 @@
-"""The actors of a run of a real system. They answer the calls that replicas and clients answer."""
+"""The actors of a run of a real system, with the same methods as replicas and client actors."""
 
 import asyncio
 import gc
@@ -32,8 +32,11 @@ from actors.systems.system import Deployment, Host
 LOOPBACK = "127.0.0.1"
 
 GC_OBJECTS = 20_000
-"""New objects between two searches for garbage. At Python's 700, outstanding operations survive
-each search, and searching them again takes a quarter of a client actor's CPU."""
+"""New objects between two garbage collections.
+
+With Python's 700, outstanding operations survive each collection, and scanning them again takes a
+quarter of a client actor's CPU.
+"""
 
 
 class ClientHistory(NamedTuple):
@@ -50,7 +53,7 @@ class HostActor(RunActor):
     _role = "replica"
     _runner: Supervisor
     _process: HostProcess
-    """From `reserve` on."""
+    """The process of the host. The attribute exists from `reserve` on."""
     _blocked: frozenset[str] = frozenset()
 
     async def reserve(self, version: str, is_local: bool) -> Host:
@@ -72,11 +75,14 @@ class HostActor(RunActor):
 
     async def deploy(self, hosts: Sequence[Host]) -> None:
         """Learn the addresses of all hosts."""
-        self._hosts, ip = hosts, self._process.host.ip
+        self._hosts = hosts
+        ip = self._process.host.ip
         is_alone = ip != LOOPBACK and [host.ip for host in hosts].count(ip) == 1
         interface = host_node.Interface(ip) if is_alone else None
         system = SYSTEMS.find(self._config.protocol)
-        self._runner = Supervisor(system, _deploy(self._config, hosts), self._process, interface)
+        self._runner = Supervisor(
+            system, _deployment_of(self._config, hosts), self._process, interface
+        )
 
     async def wait_recovered(self, timeout_s: float) -> bool:
         """Wait until the host accepts clients; return whether it did in time."""
@@ -112,7 +118,8 @@ class HostActor(RunActor):
 
     async def set_link_delays(self, delays_ms: dict[Link, float]) -> None:
         """Cut these links, and restore all others. The receiver drops the packets."""
-        senders = frozenset(self._hosts[one].ip for one, to in delays_ms if to == self._me.number)
+        me = self._me.number
+        senders = frozenset(self._hosts[sender].ip for sender, to in delays_ms if to == me)
         if senders and len({host.ip for host in self._hosts}) < len(self._hosts):
             raise ClusterError(
                 "a cut would also hit the other hosts on the same nodes; use a test bed with "
@@ -143,7 +150,8 @@ class SystemClientActor(LoadActor):
     async def deploy(self, hosts: Sequence[Host]) -> None:
         """Learn the addresses of all hosts."""
         self._workload = SERVICES.find(self._config.service).workload(self._config)
-        system, deployment = SYSTEMS.find(self._config.protocol), _deploy(self._config, hosts)
+        system = SYSTEMS.find(self._config.protocol)
+        deployment = _deployment_of(self._config, hosts)
         self._runner = SystemClients(self._me.number, system, deployment, self._workload)
         self._node = self._runner
 
@@ -174,19 +182,21 @@ class SystemClientActor(LoadActor):
 
     async def results(self) -> ClientResults:
         """Return the results since `run`; by kind of operation only when the load has ended."""
-        node, nothing = self._node, np.empty(0, U32)
+        node = self._node
         is_over = not (node.is_running or node.outstanding)
-        answers = node.recorder.history().operations if is_over else NO_ANSWERS
-        answers = answers._replace(rows=answers.rows[np.isfinite(answers.rows["replied_s"])])
+        operations = node.recorder.history().operations if is_over else NO_ANSWERS
+        has_reply = np.isfinite(operations.rows["replied_s"])
+        answers = operations._replace(rows=operations.rows[has_reply])
         return ClientResults(
-            await self.latency_table(),
-            node.service_times.table(),
-            nothing,
-            nothing,
-            clock_id(),
-            NO_ANSWERS,
-            operation_latencies(self._workload, answers, node.started_at),
-            self._unsent,
+            latencies=await self.latency_table(),
+            service_times=node.service_times.table(),
+            # The verdict on a real system uses `history`, and not these three.
+            completed=np.empty(0, U32),
+            reads=np.empty(0, U32),
+            answers=NO_ANSWERS,
+            clock=clock_id(),
+            operations=operation_latencies(self._workload, answers, node.started_at),
+            unsent=self._unsent,
         )
 
     async def history(self) -> ClientHistory:
@@ -194,10 +204,10 @@ class SystemClientActor(LoadActor):
         return ClientHistory(clock_id(), self._node.recorder.history(), self._node.errors)
 
     async def read_back(self, requests: Rows) -> Rows:
-        """Return those of `Histories.to_read_back` that the system answers, with its replies."""
+        """Read the keys of `requests`. Return the rows that were answered, with their replies."""
         return await self._node.read_back(requests)
 
 
-def _deploy(config: WorkloadConfig, hosts: Sequence[Host]) -> Deployment:
+def _deployment_of(config: WorkloadConfig, hosts: Sequence[Host]) -> Deployment:
     options = SYSTEMS.find(config.protocol).options
     return Deployment(hosts, config, parse_options(config.protocol_options, options))

@@ -37,16 +37,17 @@ class SystemCluster(Cluster):
     async def _verdicts(self) -> tuple[str, HistoryVerdict]:
         clients = self._group.with_role("client_actor")
         found: dict[NodeId, ClientHistory] = await self._group.call_all(clients, "history")
-        errors = sum((each.errors for each in found.values()), Counter[str]())
-        self._frequent_error = error = max(errors, key=errors.__getitem__, default="")
-        if error and not any(each.history.ok for each in found.values()):
-            raise ClusterError(f"no operation succeeded; the most frequent error was {error}")
+        errors: Counter[str] = Counter()
         by_clock: defaultdict[str, list[History]] = defaultdict(list)
-        for each in found.values():
-            by_clock[each.clock].append(each.history)
-        is_complete = len(found) == self._config.client_actors
-        histories = Histories(self._workload(), [*by_clock.values()], is_complete=is_complete)
-        keys = answered = histories.to_read_back()
-        if len(keys):
-            answered = await self._group.call(clients[0], "read_back", keys)
+        for client in found.values():
+            errors += client.errors
+            by_clock[client.clock].append(client.history)
+        error = max(errors, key=errors.__getitem__, default="")
+        self._frequent_error = error
+        if error and not any(client.history.ok for client in found.values()):
+            raise ClusterError(f"no operation succeeded; the most frequent error was {error}")
+        is_complete = len(found) == self._config.client_actors  # A fault may have killed one.
+        histories = Histories(self._workload(), list(by_clock.values()), is_complete=is_complete)
+        keys = histories.to_read_back()
+        answered = await self._group.call(clients[0], "read_back", keys) if len(keys) else keys
         return OK, histories.judge(answered, unanswered=len(keys) - len(answered))

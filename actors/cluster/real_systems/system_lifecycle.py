@@ -10,8 +10,8 @@ from actors.cluster import ray_nodes
 from actors.cluster.actor_group import wait_for_exit
 from actors.cluster.actor_lifecycle import START_TIMEOUT_S, ActorClasses, ActorLifecycle
 from actors.cluster.errors import ClusterError
-from actors.cluster.node_actors import addresses
 from actors.cluster.real_systems.system_actors import HostActor, SystemClientActor
+from actors.cluster.topology import addresses
 from actors.protocols.types import NodeId, View
 from actors.systems.registry import SYSTEMS, NotInstalledError, installed_version
 
@@ -36,13 +36,15 @@ class SystemLifecycle(ActorLifecycle):
             version = installed_version(self._config)
         except NotInstalledError as error:
             raise ClusterError(str(error)) from error
-        group, everyone = self.group, addresses(self._config)
+        group = self.group
+        everyone = addresses(self._config)
         await self.placement.reserve_bundles()
         await self._launch(everyone)
-        replicas, clients = group.with_role("replica"), group.with_role("client_actor")
+        replicas = group.with_role("replica")
+        clients = group.with_role("client_actor")
         is_local = len({member.ray_node for member in group.members.values()}) == 1
         hosts = await group.call_all(replicas, "reserve", version, is_local)
-        await group.call_all(everyone, "deploy", [*hosts.values()])
+        await group.call_all(everyone, "deploy", list(hosts.values()))
         await group.call_all(replicas, "start")
         for address in everyone:
             group.watch(address)
@@ -59,9 +61,10 @@ class SystemLifecycle(ActorLifecycle):
                 self.group.spawn(self._track_leader, replica)
         timeout_s = START_TIMEOUT_S
         ready = await self.group.call_all(replicas, "wait_recovered", timeout_s, work_s=timeout_s)
-        for replica in [each for each in replicas if not ready[each]]:
-            log = await self.group.call(replica, "end_of_log")
-            raise ClusterError(f"{replica} accepts no clients after {timeout_s:g} s; {log}")
+        for replica in replicas:
+            if not ready[replica]:
+                log = await self.group.call(replica, "end_of_log")
+                raise ClusterError(f"{replica} accepts no clients after {timeout_s:g} s; {log}")
         try:
             await asyncio.wait_for(self._has_leader.wait(), timeout_s)
         except TimeoutError:
@@ -74,7 +77,8 @@ class SystemLifecycle(ActorLifecycle):
         while True:
             term = await self.group.call(replica, "wait_for_leadership", self.view, math.inf)
             if term > self.view:
-                self.view, self.leader = term, replica.number
+                self.view = term
+                self.leader = replica.number
                 self._has_leader.set()
                 for client in self.group.with_role("client_actor"):
                     self.group.members[client].handle.follow.remote(self.leader)
@@ -84,7 +88,8 @@ class SystemLifecycle(ActorLifecycle):
     async def kill(self, addresses: Iterable[NodeId]) -> bool:
         """Kill the processes of hosts, or client actors; return whether any was up."""
         hosts, clients = self._split(addresses)
-        self._down, self._paused = self._down | hosts, self._paused - hosts
+        self._down |= hosts
+        self._paused -= hosts
         await self.group.call_all(hosts, "kill")
         return await super().kill(clients) or bool(hosts)
 
@@ -94,7 +99,7 @@ class SystemLifecycle(ActorLifecycle):
 
     async def create(self, addresses: Collection[NodeId]) -> None:
         """Restart the processes of hosts."""
-        self._down -= {*addresses}
+        self._down -= set(addresses)
         await self.group.call_all(addresses, "start")
 
     async def join_run(self, addresses: Collection[NodeId], ago_s: float) -> None:
@@ -103,22 +108,26 @@ class SystemLifecycle(ActorLifecycle):
     async def set_paused(self, addresses: Iterable[NodeId], is_paused: bool) -> bool:
         """Suspend or continue hosts, or client actors; return whether that changed any."""
         hosts, clients = self._split(addresses)
-        changed = hosts - self._paused if is_paused else hosts & self._paused
-        self._paused ^= changed
+        if is_paused:
+            changed = hosts - self._paused
+            self._paused |= changed
+        else:
+            changed = hosts & self._paused
+            self._paused -= changed
         await self.group.call_all(changed, "set_paused", is_paused)
         return await super().set_paused(clients, is_paused) or bool(changed)
 
     def _split(self, addresses: Iterable[NodeId]) -> tuple[frozenset[NodeId], list[NodeId]]:
         """Return those hosts that are up, and the client actors."""
         running = self.group.running(addresses)
-        clients = [each for each in running if each.role == "client_actor"]
-        return frozenset(running) - {*clients} - self._down, clients
+        clients = [address for address in running if address.role == "client_actor"]
+        return frozenset(running) - set(clients) - self._down, clients
 
     def close(self) -> None:
         """Remove the processes and the folders of all hosts, and then the actors."""
         try:
             if not ray_nodes.is_ray_gone():  # Otherwise their guardians do it.
-                hosts = [self.group.members[each] for each in self.group.with_role("replica")]
-                wait_for_exit([host.handle.shut_down.remote() for host in hosts])
+                members = [self.group.members[host] for host in self.group.with_role("replica")]
+                wait_for_exit([member.handle.shut_down.remote() for member in members])
         finally:
             super().close()

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from actors.cluster.node_actors import configure_logs
+from actors.cluster.actor_logs import configure_logs
 from actors.protocols.types import NodeId
 
 
