@@ -8,12 +8,19 @@ PYTHON ?= $(shell for each in /usr/bin/python3 python3; do \
 BIN := .venv/bin
 # Without a fresh environment, Sphinx would report a broken link only once.
 SPHINX := $(BIN)/sphinx-build --conf-dir docs --quiet --fail-on-warning --fresh-env
+FAST_TESTS := --numprocesses=2 --hypothesis-profile=quick -m "not (ray or testbed or browser or slow)"
+# Tracing slows processes down, so that tests in real time would fail.
+COVERED_TESTS := --numprocesses=2 --hypothesis-profile=quick -m "not (ray or testbed or browser)"
+# Each is a version or the path of an interpreter. uv downloads a version that this machine lacks.
+OLDEST_PYTHON ?= 3.11
+NEWEST_PYTHON ?= 3.14
 
 # Runs and tests start many processes. Without bytecode, each would compile the code again.
 export PYTHONDONTWRITEBYTECODE =
 test test-long: export PATH := $(PATH):$(abspath $(BIN))
 
-.PHONY: demo test test-long test-fast check packages chromium etcd ssh bytecode docs reference site bench clean
+.PHONY: demo test test-long test-fast test-versions test-oldest test-newest coverage
+.PHONY: check packages chromium etcd ssh bytecode docs reference site bench clean
 
 demo: .venv/ready ## Sweep JPaxos and S-Paxos over the clients; print a table, write the report
 	$(BIN)/paxoscope run demo
@@ -28,11 +35,32 @@ test test-long:
 
 test-fast: .venv/ready ## For daily work: without Ray, browser and long simulations
 	$(BIN)/ruff check .
-	$(BIN)/pytest --numprocesses=2 --hypothesis-profile=quick -m "not (ray or testbed or browser or slow)"
+	$(BIN)/pytest $(FAST_TESTS)
 
-check: .venv/ready ## Style, types, import directions, and the links of the manual
+test-versions: test-oldest test-newest ## The fast tests at both ends of the versions that pyproject.toml allows
+
+# These environments ignore constraints.txt. They are built anew each time, because the newest versions change.
+test-oldest: .venv/ready ## The fast tests on the oldest Python, with the oldest direct dependencies
+	$(BIN)/uv venv --quiet --clear --seed --python $(OLDEST_PYTHON) .venv/oldest
+	$(BIN)/uv pip install --quiet --python .venv/oldest --resolution lowest-direct --editable '.[dev]'
+	.venv/oldest/bin/pytest $(FAST_TESTS)
+
+test-newest: .venv/ready ## The fast tests on the newest Python, with the newest dependencies
+	$(BIN)/uv venv --quiet --clear --seed --python $(NEWEST_PYTHON) .venv/newest
+	$(BIN)/uv pip install --quiet --python .venv/newest --resolution highest --editable '.[dev]'
+	.venv/newest/bin/pytest $(FAST_TESTS)
+
+coverage: .venv/ready ## Which lines and branches the tests without Ray and browser reach
+	rm -rf build/coverage
+	$(BIN)/coverage run -m pytest $(COVERED_TESTS)
+	$(BIN)/coverage combine --quiet
+	$(BIN)/coverage report
+	$(BIN)/coverage html
+
+check: .venv/ready ## Style of Python and JavaScript, types, import directions, and the links of the manual
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
+	DENO_NO_UPDATE_CHECK=1 $(BIN)/deno lint --quiet
 	$(BIN)/mypy
 	$(BIN)/lint-imports
 	$(SPHINX) --builder dummy . build/links

@@ -1,0 +1,40 @@
+# The long tests, and the versions that users may install. A new release of a dependency can break these without any commit.
+name: Weekly
+
+on:
+  schedule:
+    - cron: "17 3 * * 1"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  versions:
+    strategy:
+      fail-fast: false
+      matrix:
+        goal: [test-oldest, test-newest]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.11"
+      - run: make ${{ matrix.goal }} PYTHON=python
+
+  long:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.11"
+      # Only root can install the packages that tests need, and start test beds.
+      - run: sudo make test-long PYTHON="$(command -v python)"
