@@ -30,10 +30,10 @@ PRINT_PATH_OF_OUTPUT = "readlink /proc/$$/fd/1 || lsof -a -p $$ -d 1 -Fn | sed -
 """A shell command that prints the path of the shell's standard output."""
 
 MEMORY_POLL_S = 0.02
-"""The CPU time between two checks of a memory limit that the kernel does not enforce."""
+"""The CPU time between two checks of a memory limit."""
 
 MEMORY_GRACE_BYTES = 16 << 20
-"""What a process may allocate to handle the MemoryError of such a check."""
+"""What a process may allocate to handle the exception of such a check."""
 
 
 def is_linux() -> bool:
@@ -141,11 +141,16 @@ def has_stopped(process: int) -> bool:
     return all(state in ("T", "t", "Z", "X") for state in states)  # Stopped, traced, zombie, dead.
 
 
-def limit_memory(more_bytes: int) -> None:
-    """Make the main thread raise MemoryError when this process grows by more than `more_bytes`.
+class MemoryExceeded(BaseException):
+    """The process has grown beyond its limit. Code that catches Exception does not catch this."""
 
-    Linux refuses the allocation. macOS has no reliable limit, so a timer checks the resident memory
-    there, and a single large allocation fails only after it was made.
+
+def limit_memory(more_bytes: int) -> None:
+    """Make the main thread raise an exception when this process grows by more than `more_bytes`.
+
+    A timer checks the resident memory, and raises MemoryExceeded. Enough memory is left then for a
+    traceback, which Python cannot build once allocations fail. Linux also refuses to allocate much
+    more, so that a single large allocation raises MemoryError. macOS has no such reliable limit.
     """
     import resource  # noqa: PLC0415 - browsers lack it.
 
@@ -153,19 +158,23 @@ def limit_memory(more_bytes: int) -> None:
 
     process = psutil.Process()
     if is_linux():
-        limit = process.memory_info().vms + more_bytes
-        resource.setrlimit(resource.RLIMIT_AS, (limit, limit))
-        return
+        refused_bytes = process.memory_info().vms + more_bytes + MEMORY_GRACE_BYTES
+        resource.setrlimit(resource.RLIMIT_AS, (refused_bytes, refused_bytes))
     limit = process.memory_info().rss + more_bytes
 
     def check(*_: object) -> None:
         nonlocal limit
         if (used := process.memory_info().rss) > limit:
             limit = used + MEMORY_GRACE_BYTES
-            raise MemoryError
+            raise MemoryExceeded
 
     signal.signal(signal.SIGPROF, check)
     signal.setitimer(signal.ITIMER_PROF, MEMORY_POLL_S, MEMORY_POLL_S)
+
+
+def stop_memory_checks() -> None:
+    """Stop the timer of `limit_memory`. Linux still refuses large allocations."""
+    signal.signal(signal.SIGPROF, signal.SIG_IGN)
 
 
 # --- Files and sockets --------------------------------------------------------------------------

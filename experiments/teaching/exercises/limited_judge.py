@@ -120,13 +120,16 @@ def _judge_within(file: HandIn, exercise: Exercise | None, limits: Limits) -> Ve
     reserve = mmap.mmap(-1, RESERVE_BYTES)
     operating_system.limit_memory(limits.memory_mb << 20)
     try:
-        return judge(decode(file.content), exercise.name if exercise else file.stem)
+        try:
+            return judge(decode(file.content), exercise.name if exercise else file.stem)
+        finally:
+            operating_system.stop_memory_checks()  # They would interrupt the explanation.
     except Mistake as mistake:
         return failure(exercise, str(mistake), line=mistake.line)
     except _TimeIsUp as error:
         reason = f"the code runs for more than {limits.seconds} s, probably in an infinite loop"
         return failure(exercise, reason, line=line_of(error, exercise))
-    except MemoryError as error:
+    except (MemoryError, operating_system.MemoryExceeded) as error:
         reserve.close()
         reason = f"the code needs more than {limits.memory_mb} MB of memory"
         return failure(exercise, reason, line=line_of(error, exercise))
