@@ -12,8 +12,12 @@ from unicodedata import bidirectional, category
 
 import numpy as np
 
-_ISOLATE, _END = "\N{FIRST STRONG ISOLATE}", "\N{POP DIRECTIONAL ISOLATE}"
+_ISOLATE_START = "\N{FIRST STRONG ISOLATE}"
+_ISOLATE_END = "\N{POP DIRECTIONAL ISOLATE}"
+"""Between these two characters, the direction of a text does not affect its surroundings."""
+
 _RIGHT_TO_LEFT = {"R", "AL", "RLE", "RLO"}
+"""The bidirectional classes of Unicode that start text from right to left."""
 
 _IN_LATEX = str.maketrans(
     {
@@ -29,57 +33,75 @@ _IN_LATEX = str.maketrans(
     }
 )
 
+_MARKDOWN_SPECIAL = re.compile(
+    r"""
+    [\\`*\[\]<>|~$&^#]  # A character that has a meaning anywhere.
+    | (?<![^\W_]) _     # An underscore that follows no letter or digit.
+    | _ (?![^\W_])      # An underscore that precedes no letter or digit.
+    """,
+    re.VERBOSE,
+)
+
 
 def figure_text(text: str) -> str:
-    """Return a text as Plotly shows it unchanged: not as HTML, TeX or a template.
+    """Escape a text, so that Plotly does not read it as HTML, TeX or a template.
 
-    It is also valid HTML. Text that is written from right to left does not move what follows it.
+    The result is also valid HTML. If the text is written from right to left, it does not move what
+    follows it.
     """
     if any(bidirectional(character) in _RIGHT_TO_LEFT for character in text):
-        text = f"{_ISOLATE}{text}{_END}"
+        text = f"{_ISOLATE_START}{text}{_ISOLATE_END}"
     # Plotly knows few named references. `&quot;` is not one of them.
     return escape(text, quote=False).replace("$", "&#36;").replace("%{", "&#37;{")
 
 
 def shorten(text: str, length: int = 28) -> str:
-    """Return a text in one line, without its middle if it has more than `length` characters."""
+    """Return a text in one line of at most `length` characters. An ellipsis replaces its middle."""
     line = " ".join(text.split())
-    half = length // 2
-    return line if len(line) <= length else f"{line[: length - half - 1]}\u2026{line[-half:]}"
+    if len(line) <= length:
+        return line
+    tail_length = length // 2
+    head_length = length - tail_length - 1
+    return f"{line[:head_length]}\N{HORIZONTAL ELLIPSIS}{line[-tail_length:]}"
 
 
 def plain_text(markup: str) -> str:
     """Return a text of a figure without its markup: the inverse of `figure_text`."""
-    text = unescape(re.sub(r"<[^>]*>", "", re.sub(r"<br ?/?>", " ", markup)))
-    return text.replace(_ISOLATE, "").replace(_END, "")
+    one_line = re.sub(r"<br ?/?>", " ", markup)
+    without_tags = re.sub(r"<[^>]*>", "", one_line)
+    return unescape(without_tags).replace(_ISOLATE_START, "").replace(_ISOLATE_END, "")
 
 
 def plain_values(raw: Any) -> np.ndarray[Any, Any]:
     """Return an array of a figure, without markup. Plotly stores it as a list or as base64."""
     if not isinstance(raw, Mapping):
-        return np.asarray([plain_text(each) if isinstance(each, str) else each for each in raw])
+        return np.asarray([plain_text(item) if isinstance(item, str) else item for item in raw])
     packed = np.frombuffer(base64.b64decode(raw["bdata"]), np.dtype(raw["dtype"]))
     shape = [int(size) for size in str(raw.get("shape", packed.size)).split(",")]
     return packed.reshape(shape)
 
 
 def latex_text(text: str) -> str:
-    """Return a text as LaTeX prints it unchanged."""
-    return re.sub("-(?=-)", "-{}", _in_one_line(text).translate(_IN_LATEX))  # Two become a dash.
+    """Escape a text, so that LaTeX prints it unchanged."""
+    escaped = _in_one_line(text).translate(_IN_LATEX)
+    # LaTeX would join two hyphens into a dash.
+    return re.sub("-(?=-)", "-{}", escaped)
 
 
 def markdown_text(text: str) -> str:
-    """Return a text as Markdown shows it unchanged."""
-    special = r"[\\`*\[\]<>|~$&^#]|(?<![^\W_])_|_(?![^\W_])"  # Not an underscore in a word.
-    return re.sub(special, r"\\\g<0>", _in_one_line(text))
+    """Escape a text, so that Markdown shows it unchanged."""
+    return _MARKDOWN_SPECIAL.sub(r"\\\g<0>", _in_one_line(text))
 
 
 def _in_one_line(text: str) -> str:
-    """Return a text without line breaks and invisible characters."""
-    return "".join(each for each in " ".join(text.split()) if category(each) != "Cf")
+    """Return a text without line breaks and invisible characters (Unicode's category Cf)."""
+    line = " ".join(text.split())
+    return "".join(character for character in line if category(character) != "Cf")
 
 
 def listed(words: Iterable[str], conjunction: str = "and") -> str:
-    """Join words by commas and a conjunction. Return "" if there are none."""
-    *others, last = [*words] or [""]
-    return f"{', '.join(others)} {conjunction} {last}" if others else last
+    """Join words as in "a, b and c". Return "" if there are none."""
+    items = list(words)
+    if len(items) <= 1:
+        return "".join(items)
+    return f"{', '.join(items[:-1])} {conjunction} {items[-1]}"

@@ -19,31 +19,38 @@ READS = {
 """Where reads are served, by the value of `reads_from`."""
 
 _VALUES_MAX = 3
-"""More numbers are given as a range."""
+"""Up to this many numbers are listed. More are given as a range."""
 
 
 def values(column: Iterable[Any]) -> str:
-    """Return the different values as alternatives, or many numbers as their range."""
-    found = sorted({*column})
-    texts = [*map(format_value, found)]
-    if len(found) > _VALUES_MAX and isinstance(found[0], Real):
+    """Return the distinct values as in "3 or 5", or many numbers as in "3 to 9"."""
+    distinct = sorted(set(column))
+    texts = [format_value(value) for value in distinct]
+    if len(distinct) > _VALUES_MAX and isinstance(distinct[0], Real):
         return f"{texts[0]} to {texts[-1]}"
     return either(texts)
 
 
 def span(numbers: Sequence[float]) -> str:
-    """Return the lowest and the highest number, or one if they are equal."""
-    return " to ".join(f"{each:,.12g}" for each in sorted({min(numbers), max(numbers)}))
+    """Return the range of some numbers as in "3 to 9", or one number if all are equal."""
+    lowest = min(numbers)
+    highest = max(numbers)
+    if lowest == highest:
+        return f"{lowest:,.12g}"
+    return f"{lowest:,.12g} to {highest:,.12g}"
 
 
 def count(column: Collection[Any], noun: str) -> str:
     """Return the `values` of a column with a noun, such as "3 or 5 replicas"."""
-    return f"{values(column)} {noun}{'' if {*column} == {1} else 's'}"
+    if set(column) == {1}:
+        return f"{values(column)} {noun}"
+    return f"{values(column)} {noun}s"
 
 
 def percent(shares: Iterable[float]) -> str:
-    """Return the `values` of shares from 0 to 1 in percent."""
-    return f"{values(round(100 * each, 6) for each in shares)}%"
+    """Return the `values` of shares from 0 to 1 in percent, such as "5 or 50%"."""
+    percentages = [round(100 * share, 6) for share in shares]
+    return f"{values(percentages)}%"
 
 
 def either(words: Iterable[str]) -> str:
@@ -52,7 +59,10 @@ def either(words: Iterable[str]) -> str:
 
 
 def kind_of_intervals(points: pd.DataFrame) -> str:
-    """Return what the interval around a median of repeats is, or "" if no point was repeated."""
+    """Name the interval around a median of repeats, or return "" if no point was repeated.
+
+    The phrase continues a sentence about the median ("its") of the repeats ("their").
+    """
     repeats = points.loc[points["repeats"] > 1, "repeats"]
     if repeats.empty:
         return ""
@@ -60,12 +70,15 @@ def kind_of_intervals(points: pd.DataFrame) -> str:
         return "its 95% confidence interval"
     if repeats.max() < REPEATS_FOR_CONFIDENCE:
         return "their range"
-    few = f" (their range if there are fewer than {REPEATS_FOR_CONFIDENCE})"
-    return "its 95% confidence interval from order statistics" + (
-        few if repeats.min() < REPEATS_FOR_CONFIDENCE else ""
-    )
+    kind = "its 95% confidence interval from order statistics"
+    if repeats.min() < REPEATS_FOR_CONFIDENCE:
+        kind += f" (their range if there are fewer than {REPEATS_FOR_CONFIDENCE})"
+    return kind
 
 
 def checked_replies(share: float) -> str:
-    """Return which share of the replies was checked, rounded down."""
-    return "all replies" if share == 1 else f"{math.floor(1000 * share) / 10:g}% of the replies"
+    """Return which share of the replies was checked, rounded down to a tenth of a percent."""
+    if share == 1:
+        return "all replies"
+    percentage = math.floor(1000 * share) / 10
+    return f"{percentage:g}% of the replies"

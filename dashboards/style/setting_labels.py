@@ -15,23 +15,29 @@ from experiments.results.variants import variant_of
 from experiments.suite import AUTO, Suite
 from experiments.suite.run_config import DECLARED, IMPLIED, NAMES, RunConfig, format_value
 
-_NAMES = {"replicas": "n", "batch_bytes_max": "batch size"}
+_SHORT_NAMES = {"replicas": "n", "batch_bytes_max": "batch size"}
+"""What labels call these settings. Most others keep their names."""
+
 _UNITS = {"request_bytes": "bytes", "batch_bytes_max": "bytes"}
-"""Units of settings that are shown without their own names, which end with the unit."""
+"""The units to show after values. Other settings have their unit at the end of their name."""
 
 
 def sized_item(services: Iterable[str]) -> str:
     """Return what `request_bytes` is the size of with these services: a record or a request."""
-    return "record" if {*services} == {"kv"} else "request"
+    return "record" if set(services) == {"kv"} else "request"
 
 
 def title(key: str) -> str:
-    """Return the title of a column with a setting, as text. Other names end with their unit."""
+    """Return the heading of a setting in a table, as plain text."""
     return DECLARED[key].title.removesuffix(" (count)")
 
 
 def label(key: str, value: object, services: Iterable[str] = ()) -> str:
-    """Return a setting for figures, such as "n = 3". Some are shown without their name."""
+    """Return a setting with its value as HTML for figures, such as "n = 3".
+
+    The name is left out if the value is clear without it. `services` are those of the runs, and
+    decide whether `request_bytes` is called a request size or a record size.
+    """
     if key in {"case", "protocol"}:
         return format_html(key, value)
     if key == "protocol_options":
@@ -41,18 +47,26 @@ def label(key: str, value: object, services: Iterable[str] = ()) -> str:
     if key == "tuned":
         return "tuned for the peak" if value else "as set"
     if key == "arrival_rate_rps":
-        return f"{format_html(key, value)} offered" if value else format_html(key, value)
-    name = f"{sized_item(services)} size" if key == "request_bytes" else _NAMES.get(key, key)
-    return f"{name} = {AUTO if value == CHOSEN else format_html(key, value)}"
+        load = format_html(key, value)
+        return f"{load} offered" if value else load
+    name = _SHORT_NAMES.get(key, key)
+    if key == "request_bytes":
+        name = f"{sized_item(services)} size"
+    # `CHOSEN` stands for whichever values a search for the peak has chosen.
+    text = AUTO if value == CHOSEN else format_html(key, value)
+    return f"{name} = {text}"
 
 
 def format_html(key: str, value: object) -> str:
-    """Return the value of a setting with its unit, as `figure_text`."""
+    """Return the value of a setting with its unit, as HTML for figures."""
     if key == "protocol":
         return theme.label(str(value))
     if key == "arrival_rate_rps":
         return theme.format_si(float(str(value)), "requests/s") if value else "closed loop"
-    return figure_text(" ".join(filter(None, (_brief(value), _UNITS.get(key)))))
+    text = _short_value(value)
+    if key in _UNITS:
+        text += f" {_UNITS[key]}"
+    return figure_text(text)
 
 
 def repeat_name(number: int) -> str:
@@ -62,9 +76,10 @@ def repeat_name(number: int) -> str:
 
 def point_name(run: Mapping[Hashable, Any]) -> str:
     """Return the protocol, the number of replicas and the load of a run, as plain text."""
-    load = count([run["clients"]], "client")
     if run["arrival_rate_rps"]:
         load = label("arrival_rate_rps", run["arrival_rate_rps"])
+    else:
+        load = count([run["clients"]], "client")
     return f"{theme.protocol_name(variant_of(run))}, n = {run['replicas']}, {load}"
 
 
@@ -76,26 +91,39 @@ def non_default_settings(row: Mapping[Hashable, Any]) -> dict[str, str]:
 
 
 def hover_lines(row: Mapping[Hashable, Any]) -> dict[str, str]:
-    """Return `non_default_settings` as the lines of a hover label, with two settings per line."""
-    pairs = [(key, _brief(value)) for key, value in non_default_settings(row).items()]
+    """Return `non_default_settings` as facts for `theme.hover`, with two settings per line.
+
+    For example, {"window": "4, seed: 7"} becomes the line "window: 4, seed: 7".
+    """
+    settings = list(non_default_settings(row).items())
     lines = {}
-    for (key, value), *second in (pairs[at : at + 2] for at in range(0, len(pairs), 2)):
-        lines[key] = ", ".join([value, *(f"{other}: {text}" for other, text in second)])
+    for index in range(0, len(settings), 2):
+        key, value = settings[index]
+        lines[key] = _short_value(value)
+        if index + 1 < len(settings):
+            next_key, next_value = settings[index + 1]
+            lines[key] += f", {next_key}: {_short_value(next_value)}"
     return lines
 
 
 @cache
 def defaults(*names: str) -> Mapping[str, Any]:
-    """Return the default settings of runs with these names for the first keys of `IMPLIED`.
+    """Return the settings of a run for which only a profile, a workload and so on were chosen.
 
-    These keys themselves have their global defaults.
+    `names` are the values of the settings in `IMPLIED`, in that order; the last ones may be left
+    out. Those settings themselves keep their global defaults, so that they count as changed.
     """
+    chosen: dict[str, Any] = dict(zip(IMPLIED, names, strict=False))
     try:
-        config = next(Suite(name="defaults", base=dict(zip(IMPLIED, names, strict=False))).points())
+        config = next(Suite(name="defaults", base=chosen).points())
     except (KeyError, ValueError):  # The name is from another version.
         config = RunConfig()
-    return msgspec.structs.asdict(config) | {name: getattr(RunConfig(), name) for name in NAMES}
+    global_defaults = {name: getattr(RunConfig(), name) for name in NAMES}
+    return msgspec.structs.asdict(config) | global_defaults
 
 
-def _brief(value: object) -> str:
-    return (shorten(value) or "none") if isinstance(value, str) else format_value(value)
+def _short_value(value: object) -> str:
+    """Return the value of a setting as a short plain text."""
+    if isinstance(value, str):
+        return shorten(value) or "none"
+    return format_value(value)

@@ -20,7 +20,7 @@ from plotly.subplots import make_subplots
 from dashboards.style.markup import figure_text, shorten
 from experiments.results import estimate, presentations
 from experiments.results.estimate import Estimate
-from experiments.results.statistics import ENDS, Interval
+from experiments.results.statistics import Interval
 from experiments.results.variants import Variant
 
 P = ParamSpec("P")
@@ -37,7 +37,7 @@ class Scheme(NamedTuple):
     """Colour of axes and of secondary text."""
     grid: str
     hatching: str
-    """Contrasts with the colour of every protocol, and with its tints on this paper."""
+    """Colour of the stripes on bars. It contrasts with the colours and tints of all protocols."""
 
 
 SCHEMES = {
@@ -84,26 +84,28 @@ NOT_MODELLED = "not modelled"
 """Shown instead of the CPU usage if it is unknown: in virtual time without modelled CPU."""
 
 SCREEN_ONLY = "screen only"
-"""The `name` of annotations, and the `meta` of traces, that the legend replaces on paper."""
+"""Marks what a figure for a paper leaves out: the `name` of an annotation, or a trace's `meta`."""
 
 CATEGORY_AXIS = {"type": "category", "showgrid": False, "ticks": ""}
-"""An axis of names, such as those of bars. A grid would lead to no values."""
+"""An axis of names, such as those of bars. It has no scale, and so no grid."""
 
 LEGEND_BELOW = {"orientation": "h", "x": 0, "y": 0, "yref": "container", "yanchor": "bottom"}
 """A legend along the lower edge, for figures that need their whole width."""
 
 SI_TICKS = "~s"
-PLAIN_TICKS = ",~g"
-"""For values that may be below 1, or whose unit has a prefix: avoids 500m cores and 5k ms."""
+"""The tick format for large numbers, such as 5k and 1.2M."""
 
-PROTOCOLS = {name: (each.label, each.colour) for name, each in presentations.shipped().items()}
+PLAIN_TICKS = ",~g"
+"""The tick format without SI prefixes, which would give "500m cores" or "5k ms"."""
+
+PROTOCOLS = {name: (look.label, look.colour) for name, look in presentations.shipped().items()}
 """The label and the colour of each shipped protocol, as its `PROTOCOL` gives them.
 
 The first colours are of Okabe and Ito's palette, which readers with colour vision deficiencies can
 distinguish. Its yellow and its light blue are too faint on white paper.
 """
 _SPARE_COLOURS = ("#C0392B", "#8D6E63", "#D6336C", "#3A7BD5", "#827717")
-"""Enough that the protocols of the tutorials, and most others, differ."""
+"""Colours for protocols without their own. There are enough that those of the tutorials differ."""
 HOST_COLOURS = ("#8A6FC9", "#A6761D", "#1E8A99", "#B8509E", "#5E8C31", "#C0392B", "#3A7BD5")
 """Colours of hosts in a figure of one protocol. Each host also has its own dash style."""
 
@@ -112,24 +114,34 @@ COLOURS = (*(shade for _, shade in PROTOCOLS.values() if shade), *_SPARE_COLOURS
 
 _SYMBOLS = ("circle", "square", "diamond", "triangle-up", "cross", "x", "star", "pentagon")
 _DASHES = ("solid", "dash", "dot", "dashdot", "longdash", "longdashdot")
+
 _SPAN_OF_CLOSE_TICKS = 2000
+"""A logarithmic axis that spans a larger factor has labels only at powers of ten."""
+
 _LABELLED_VALUES = np.outer(10.0 ** np.arange(-6, 12), [1, 2, 5]).ravel()
+"""The values at which a logarithmic axis can have labels: ..., 1, 2, 5, 10, 20, 50, ..."""
+
+
+# --- Names and colours of protocols -------------------------------------------------------------
 
 
 def label(protocol: str) -> str:
-    """Return the display name of a protocol for figures, as `figure_text`."""
-    return figure_text(shorten(protocol_name(Variant.named(protocol).protocol)) + _groups(protocol))
+    """Return the display name of a protocol or of a `Variant`, shortened, as HTML for figures."""
+    name = protocol_name(Variant.named(protocol).protocol)
+    return figure_text(shorten(name) + _groups_suffix(protocol))
 
 
 def protocol_name(protocol: str) -> str:
     """Return the display name of a protocol or of a `Variant`, as plain text."""
     plain = Variant.named(protocol).protocol
-    return (presentations.find(plain).label or plain) + _groups(protocol)
+    name = presentations.find(plain).label or plain
+    return name + _groups_suffix(protocol)
 
 
-def _groups(protocol: str) -> str:
-    words = Variant.named(protocol).groups_in_words
-    return words and f" ({words})"
+def _groups_suffix(protocol: str) -> str:
+    """Return what follows the name of a protocol with groups, such as " (5 groups)", or ""."""
+    groups = Variant.named(protocol).groups_in_words
+    return f" ({groups})" if groups else ""
 
 
 def split_by_protocol(text: str) -> list[tuple[str, str]]:
@@ -138,14 +150,16 @@ def split_by_protocol(text: str) -> list[tuple[str, str]]:
     Intervals, such as 11.9\u201312.8, stay on one line.
     """
     text = text.replace("\N{EN DASH}", "\N{EN DASH}\N{WORD JOINER}")
-    labels = {presentations.find(name).label: name for name in presentations.names()}
-    # Mixed with the colour of the text around it, a name has enough contrast in both schemes.
-    mixed = "color-mix(in srgb, {} 70%, currentcolor)"
-    colours = {label: mixed.format(colour(name)) for label, name in labels.items() if label}
+    colours = {}
+    for protocol in presentations.names():
+        if display_name := presentations.find(protocol).label:
+            # Mixed with the colour of the text around it, it has enough contrast in both schemes.
+            colours[display_name] = f"color-mix(in srgb, {colour(protocol)} 70%, currentcolor)"
     longest_first = sorted(colours, key=len, reverse=True)
-    names = "|".join(map(re.escape, longest_first))
-    # A protocol with groups does not have the colour of the plain one.
-    parts = re.split(rf"(?<!\w)({names})(?!\w| \((?:a|\d+) group)", text)
+    any_name = "|".join(map(re.escape, longest_first))
+    # A protocol with groups does not have the colour of the plain one, so its name is skipped.
+    groups_suffix = r" \((?:a|\d+) group"
+    parts = re.split(rf"(?<!\w)({any_name})(?!\w|{groups_suffix})", text)
     return [(part, colours.get(part, "")) for part in parts if part]
 
 
@@ -153,16 +167,20 @@ def colour(protocol: str) -> str:
     """Return the colour of a protocol. It is the same in every figure and every process."""
     if chosen := presentations.find(protocol).colour:
         return chosen
-    plain, groups, size = Variant.named(protocol)
-    shift = (groups != 1) * (groups.bit_length() + 2 * size)  # So the usual variants differ.
-    return _SPARE_COLOURS[(zlib.crc32(plain.encode()) + shift) % len(_SPARE_COLOURS)]
+    variant = Variant.named(protocol)
+    index = zlib.crc32(variant.protocol.encode())
+    if variant.groups != 1:
+        # This offset gives the usual numbers and sizes of groups different colours.
+        index += variant.groups.bit_length() + 2 * variant.group_replicas
+    return _SPARE_COLOURS[index % len(_SPARE_COLOURS)]
 
 
 def with_opacity(protocol: str, strength: float) -> str:
     """Return the colour of a protocol with the opacity `strength`, from 0 to 1."""
+    opaque = colour(protocol)
     if strength == 1:
-        return colour(protocol)
-    red, green, blue = (int(colour(protocol)[start : start + 2], 16) for start in (1, 3, 5))
+        return opaque
+    red, green, blue = (int(opaque[start : start + 2], 16) for start in (1, 3, 5))
     return f"rgba({red}, {green}, {blue}, {strength:g})"
 
 
@@ -171,7 +189,11 @@ def dash(rank: int) -> str:
     return _DASHES[rank % len(_DASHES)]
 
 
-format_significant, measured = estimate.format_significant, estimate.measured
+# --- Numbers ------------------------------------------------------------------------------------
+
+
+format_significant = estimate.format_significant
+measured = estimate.measured
 
 
 def format_interval(found: Interval, unit: str = "") -> str:
@@ -189,14 +211,18 @@ def measured_in_lines(point: Mapping[Any, Any], measure: str, unit: str = "") ->
     return measured(point, measure, unit).replace(" (", "<br>(")
 
 
+# --- Plots and their figures --------------------------------------------------------------------
+
+
 ERROR_BARS = (
     "Error bars show the 95% confidence interval of the median, or the range if there are too few "
     "repeats."
 )
-"""Ends the description of a figure with `interval`s."""
+"""The sentence that ends the description of a figure with error bars."""
 
 
 Suits = Callable[[pd.DataFrame], bool]
+"""A function that says whether a figure applies to some points."""
 
 
 def _never(_points: pd.DataFrame) -> bool:
@@ -222,14 +248,15 @@ class Plot(Generic[P]):
         self.description = description
         """How to read the figure, for the dashboard and reports."""
         self.caption = caption or f"{title}."
-        """What it shows, for a paper. `dashboards.paper.captions` fills in names in braces."""
+        """The caption for a paper. `dashboards.paper.captions` fills in the names in braces."""
         self.suits = suits
-        """Returns whether it applies to some points, of which there is at least one."""
+        """Returns whether the figure applies to a table of points, which is never empty."""
 
     def describe(self, *, has_intervals: bool) -> str:
         """Return the description, without `ERROR_BARS` if the figure has none."""
-        without = self.description.replace(ERROR_BARS, "").strip()
-        return self.description if has_intervals else without
+        if has_intervals:
+            return self.description
+        return self.description.replace(ERROR_BARS, "").strip()
 
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> go.Figure:
         """Draw the figure."""
@@ -264,6 +291,9 @@ def add_placeholder_text(drawing: go.Figure, text: str, row: int, column: int) -
     drawing.add_annotation(text=text, font={"color": MUTED}, **middle, row=row, col=column)
 
 
+# --- Axes ---------------------------------------------------------------------------------------
+
+
 def categories(names: "pd.Series[str]") -> dict[str, Any]:
     """Return an axis with names in this order, even if they look like numbers or dates."""
     array = names.unique().tolist()
@@ -284,10 +314,20 @@ def log_axis(title: str, values: ArrayLike, ticks: str = SI_TICKS) -> dict[str, 
     numbers = np.asarray(values, np.float64)
     numbers = numbers[np.isfinite(numbers)]
     span = numbers.max() / numbers.min() if numbers.size else 1.0
-    dtick: str | int | None = "D2" if span <= _SPAN_OF_CLOSE_TICKS else 1
-    if span > 1 and np.ptp(np.searchsorted(_LABELLED_VALUES, numbers)) < 2:
+    dtick: str | int | None
+    if span > 1 and _count_labels_within(numbers) < 2:
         dtick = None
+    elif span <= _SPAN_OF_CLOSE_TICKS:
+        dtick = "D2"  # Plotly's name for labels at 1, 2 and 5.
+    else:
+        dtick = 1
     return {"title": {"text": title}, "type": "log", "dtick": dtick, "tickformat": ticks}
+
+
+def _count_labels_within(numbers: ArrayLike) -> int:
+    """Return how many `_LABELLED_VALUES` lie between the lowest and the highest number."""
+    positions = np.searchsorted(_LABELLED_VALUES, np.asarray(numbers))
+    return int(positions.max() - positions.min())
 
 
 def padded_log_axis(title: str, values: ArrayLike, ticks: str = SI_TICKS) -> dict[str, Any]:
@@ -297,15 +337,21 @@ def padded_log_axis(title: str, values: ArrayLike, ticks: str = SI_TICKS) -> dic
     axis = log_axis(title, numbers, ticks)
     if not numbers.size:
         return axis
-    last = len(_LABELLED_VALUES) - 1
-    low = max(0, int(np.searchsorted(_LABELLED_VALUES, numbers.min(), "right")) - 1)
-    high = min(last, max(low + 1, int(np.searchsorted(_LABELLED_VALUES, numbers.max()))))
-    ends = _LABELLED_VALUES[[low, high]]
+    # These are indices into `_LABELLED_VALUES`.
+    below_lowest = int(np.searchsorted(_LABELLED_VALUES, numbers.min(), "right")) - 1
+    above_highest = int(np.searchsorted(_LABELLED_VALUES, numbers.max()))
+    first = max(0, below_lowest)
+    last = min(max(first + 1, above_highest), len(_LABELLED_VALUES) - 1)
+    ends = _LABELLED_VALUES[[first, last]]
     axis["range"] = np.log10(ends).tolist()
-    if high == low + 1:  # There would be only two labels.
-        steps = 3 if ends[1] > 2.1 * ends[0] else 5  # From 2 to 5, or from 1 to 2 and from 5 to 10.
+    if last == first + 1:  # There would be only two labels, so add round ones between them.
+        is_from_2_to_5 = ends[1] > 2.1 * ends[0]
+        steps = 3 if is_from_2_to_5 else 5
         axis["tickvals"] = np.linspace(ends[0], ends[1], steps + 1).tolist()
     return axis
+
+
+# --- Lines, markers and labels ------------------------------------------------------------------
 
 
 def line(protocol: str, dash_style: str = "solid") -> dict[str, Any]:
@@ -340,7 +386,9 @@ def deduplicate_legend(figure: go.Figure) -> None:
 
 def interval(rows: pd.DataFrame, measure: str) -> dict[str, Any]:
     """Return the error bars of a measure of `experiments.results.statistics.aggregate_repeats`."""
-    middle, low, high = (rows[f"{measure}{end}"].to_numpy() for end in ENDS)
+    middle = rows[measure].to_numpy()
+    low = rows[f"{measure}_low"].to_numpy()
+    high = rows[f"{measure}_high"].to_numpy()
     return {
         # A missing value has no interval. With nan, a figure would not even equal itself.
         "array": np.nan_to_num(high - middle).tolist(),
@@ -358,8 +406,12 @@ def hover(title: str, facts: Mapping[str, str], values: Mapping[str, str] = {}) 
 
     `values` come first. They contain placeholders of Plotly, such as %{y}.
     """
-    lines = {**values, **{name: figure_text(fact) for name, fact in facts.items()}}
-    return "<br>".join([f"<b>{title}</b>", *(f"{name}: {line}" for name, line in lines.items())])
+    escaped_facts = {name: figure_text(fact) for name, fact in facts.items()}
+    lines = [f"{name}: {text}" for name, text in {**values, **escaped_facts}.items()]
+    return "<br>".join([f"<b>{title}</b>", *lines])
+
+
+# --- Templates ----------------------------------------------------------------------------------
 
 
 def _axis(scheme: Scheme) -> dict[str, Any]:
@@ -416,4 +468,4 @@ def _template(scheme: Scheme) -> go.layout.Template:
 TEMPLATES = {name: _template(scheme) for name, scheme in SCHEMES.items()}
 """Templates by scheme. Plotly knows them as `paxoscope-light` and `paxoscope-dark`."""
 
-plotly.io.templates.update({f"paxoscope-{name}": each for name, each in TEMPLATES.items()})
+plotly.io.templates.update({f"paxoscope-{name}": template for name, template in TEMPLATES.items()})
