@@ -1,7 +1,9 @@
-"""The lessons of the playground: questions, each with a script whose play answers it.
+"""The lessons of the playground: questions, each with a short simulation that answers it.
 
+A *script* has the settings and the faults of that simulation, and a *play* is its recording.
 `experiments.teaching.narrator` derives the answer from what happens in the play, so it stays right
-when a reader changes the script. Released links name a lesson by its key, and repeat its script.
+when a reader changes the script. Links of earlier releases name a lesson by its key, and repeat the
+script that it had then.
 """
 
 from collections.abc import Mapping
@@ -19,17 +21,27 @@ class Lesson(NamedTuple):
     key: str
     """Its name in links."""
     name: str
+    """Its short name in the list of lessons."""
     title: str
+    """Its question."""
     text: str
     script: Mapping[str, Any]
+    """The fields of `experiments.teaching.playground.Script` that it sets."""
     part: str = ""
     """The heading under which it is listed."""
     for_hosts: Mapping[str, Mapping[str, Any]] = {}
-    """What changes in its script if a reader chooses that many hosts."""
+    """Settings that replace those of the script, by the number of hosts that a reader chooses."""
     added: tuple[str, ...] = ()
-    """The settings of its script that released links lack, and must not get."""
+    """Settings that were added to the script after a release.
+
+    A link of that release lacks them. They are not filled in, so that it shows the same play.
+    """
     renumbered: Mapping[str, Mapping[str, Any]] = {}
-    """For a `lose` of released links whose messages have changed: the settings of the same play."""
+    """Settings that repair old links, by the value of `lose` in such a link.
+
+    Links name lost messages by their numbers. If a release renumbers the messages, these settings
+    show the play that the link once showed.
+    """
 
 
 _JPAXOS = {"protocols": "jpaxos"}
@@ -43,13 +55,17 @@ _ONE_REQUEST = {"hosts": 5, "leader": 1, "one_request": True}
 
 _RAFT = {"protocols": "raft", "clients": 1}
 
-_DUEL = (f"{10 + 0.8 * turn:.1f}ms suspect replica {1 + turn % 2}" for turn in range(9))
-"""Each `Prepare` reaches the other candidate before that one has a quorum of promises."""
+_DUEL = [f"{10 + 0.8 * turn:.1f}ms suspect replica {1 + turn % 2}" for turn in range(9)]
+"""Faults that make hosts 1 and 2 run phase 1 in turn.
+
+Each `Prepare` reaches the other candidate before that one has a quorum of promises.
+"""
 
 
 def _lose_majority(hosts: int) -> dict[str, str]:
     """Return faults that crash one host too many, and restart the last one of them."""
-    crashed = range(hosts - 1, hosts // 2 - 1, -1)
+    survivors = hosts // 2  # One fewer than a majority.
+    crashed = list(reversed(range(survivors, hosts)))
     kills = [f"{0.01 * turn:g} kill host {host}" for turn, host in enumerate(crashed, 1)]
     return {"faults": "; ".join([*kills, f"0.07 restart host {crashed[-1]}"])}
 
@@ -291,14 +307,14 @@ _FREE_PLAY = Lesson(
     {"hosts": 5, "clients": 5, "duration_ms": 120},
 )
 
+_PARTS = {
+    "Paxos": _PAXOS_LESSONS,
+    "Raft": _RAFT_LESSONS,
+    "Offloading the leader": _OFFLOADING_LESSONS,
+    "On your own": (_FREE_PLAY,),
+}
+
 LESSONS = tuple(
-    lesson._replace(part=part)
-    for part, lessons in {
-        "Paxos": _PAXOS_LESSONS,
-        "Raft": _RAFT_LESSONS,
-        "Offloading the leader": _OFFLOADING_LESSONS,
-        "On your own": (_FREE_PLAY,),
-    }.items()
-    for lesson in lessons
+    lesson._replace(part=part) for part, lessons in _PARTS.items() for lesson in lessons
 )
-"""In the order of a lecture."""
+"""All lessons, in the order of a lecture."""

@@ -1,4 +1,7 @@
-"""The playground for files that work offline: its modules as one script, and recorded plays."""
+"""Prepares the playground for a page: its lessons, its JavaScript as one file, and recordings.
+
+With these, a report or a saved file can show a lesson without a server.
+"""
 
 import re
 from collections.abc import Iterable
@@ -17,27 +20,33 @@ SCRIPTS = resources.files("dashboards.playground") / "scripts"
 STYLE_SHEETS = "playground.css", "playground_layout.css", "playground_stage.css"
 
 _IMPORT = re.compile(r'^import (\{[^}]*\}) from "\./(\w+)\.js";$', re.MULTILINE)
+"""Matches `import { a, b } from "./module.js";`. Its groups are the names and the module."""
+
 _EXPORT = re.compile(r"^export (?=(?:async )?(?:class|const|function) (\w+))", re.MULTILINE)
+"""Matches the keyword `export`. Its group is the name that is exported."""
 
 
 @cache
 def script() -> str:
-    """Return the modules of the playground as one script, because browsers load none from files.
+    """Return the JavaScript modules of the playground as one script.
 
-    Each module becomes a function that returns its exports, after those that it imports.
+    Browsers do not load modules for a page that is opened from a file. So each module becomes a
+    constant `$name` that holds its exports, and follows the modules that it imports.
     """
     modules: dict[str, str] = {}
-    _add("playground", modules)
-    return f"(() => {{\n{''.join(modules.values())}}})();\n"
+    _add_module("playground", modules)
+    return "(() => {\n" + "".join(modules.values()) + "})();\n"
 
 
-def _add(name: str, modules: dict[str, str]) -> None:
-    text = (SCRIPTS / f"{name}.js").read_text("utf-8")
-    for _, imported in _IMPORT.findall(text):
+def _add_module(name: str, modules: dict[str, str]) -> None:
+    """Add the converted code of a module to `modules`, after that of all that it imports."""
+    source = (SCRIPTS / f"{name}.js").read_text("utf-8")
+    for _, imported in _IMPORT.findall(source):
         if imported not in modules:
-            _add(imported, modules)
-    exports = ", ".join(_EXPORT.findall(text))
-    body = _EXPORT.sub("", _IMPORT.sub(r"const \1 = $\2;", text))
+            _add_module(imported, modules)
+    exports = ", ".join(_EXPORT.findall(source))
+    without_imports = _IMPORT.sub(r"const \1 = $\2;", source)
+    body = _EXPORT.sub("", without_imports)
     modules[name] = f"const ${name} = (() => {{\n{body}return {{ {exports} }};\n}})();\n"
 
 
@@ -64,7 +73,7 @@ def setup() -> dict[str, Any]:
 
 
 def record(lesson: Lesson, protocols: Iterable[str]) -> dict[str, Any]:
-    """Play a lesson. Return all that the script needs to show it offline."""
+    """Simulate a lesson with each protocol. Return all that a page needs to show it offline."""
     settings = read_script({key: str(value) for key, value in lesson.script.items()})
     return {
         "protocols": looks(protocols),

@@ -21,6 +21,7 @@ from experiments.teaching.exercises.catalogue import TUTORIAL, Exercise
 from experiments.teaching.play_requests import FILES, answer_plays
 
 _PAGE = "index.html"
+_ARCHIVE = "paxoscope.tar.xz"
 _ENVIRONMENT = Environment(
     loader=PackageLoader("dashboards.playground", "site"),
     autoescape=True,
@@ -32,39 +33,20 @@ _ENVIRONMENT = Environment(
 def write(folder: Path, *, results: Iterable[Path] = (), offline: bool = False) -> int:
     """Write the site, with the reports of result folders, and return its size in bytes.
 
-    An `offline` site needs no other host. Raises InputError if results have the same name, or if
-    they or the files of others cannot be read.
+    An `offline` site includes Pyodide and CodeMirror, so that it needs no other host. Raises
+    InputError if two result folders have the same name, or if a file cannot be read.
     """
-    reports: dict[str, Path] = {}
-    for path in results:
-        if reports.setdefault(path.resolve().name, path) is not path:
-            raise InputError(f"{path}: another report has this name; rename the folder")
+    reports = _by_name(results)
     lock = downloads.lock(offline=offline)
     pyodide = downloads.pyodide(lock) if offline else {}
-    code_mirror = {
-        f"codemirror/{name}": content
-        for name, content in (downloads.code_mirror() if offline else {}).items()
-    }
+    code_mirror, code_mirror_links = _code_mirror(offline=offline)
     code = modules.archive()
-    python = {
-        # With another address after each change, because browsers keep files for a while.
-        "code": (f"paxoscope.tar.xz?{_digest(code)}", downloads.integrity(code)),
-        "image": _digest(downloads.PYODIDE.encode(), *pyodide.values(), code),
-        "runtime": "pyodide/" if offline else downloads.PYODIDE,
-        "lock": lock,
-        "hashes": downloads.hashes(lock),
-        "bytes": sum(map(len, pyodide.values())) or downloads.PYODIDE_BYTES,
-    }
     setup = {
         **player.setup(),
         "player": "player.js",
-        "python": python,
+        "python": _python_setup(code, lock, pyodide),
         "files": [_editable(file) for file in FILES.values()],
-        "codeMirror": [
-            (name, downloads.integrity(content)) for name, content in code_mirror.items()
-        ]
-        if offline
-        else downloads.LINKS,
+        "codeMirror": code_mirror_links,
     }
     scripts = _scripts()
     page = _ENVIRONMENT.get_template(_PAGE).render(
@@ -72,54 +54,106 @@ def write(folder: Path, *, results: Iterable[Path] = (), offline: bool = False) 
         sheets=[name for name in scripts if name.endswith(".css")],
         reports=reports,
     )
-    plays = {each.key: answer_plays(urlencode(each.script)).encode() for each in LESSONS}
-    files = {
-        _PAGE: page.encode(),
-        "paxoscope.tar.xz": code,
-        **scripts,
-        **{f"plays/{key}.json.gz": gzip.compress(each, mtime=0) for key, each in plays.items()},
-        **{f"pyodide/{name}": content for name, content in pyodide.items()},
-        **code_mirror,
-        **{
-            f"reports/{name}.html": folder_report.render(path).encode()
-            for name, path in reports.items()
-        },
+    files = {_PAGE: page.encode(), _ARCHIVE: code, **scripts, **_recorded_lessons()}
+    for name, content in pyodide.items():
+        files[f"pyodide/{name}"] = content
+    files |= code_mirror
+    for name, path in reports.items():
+        files[f"reports/{name}.html"] = folder_report.render(path).encode()
+    _write_files(folder, files)
+    return sum(len(content) for content in files.values())
+
+
+def _by_name(folders: Iterable[Path]) -> dict[str, Path]:
+    """Return result folders by the names of their reports. Raises InputError for equal names."""
+    by_name: dict[str, Path] = {}
+    for path in folders:
+        name = path.resolve().name
+        if name in by_name:
+            raise InputError(f"{path}: another report has this name; rename the folder")
+        by_name[name] = path
+    return by_name
+
+
+def _code_mirror(*, offline: bool) -> tuple[dict[str, bytes], list[tuple[str, str]]]:
+    """Return the files of CodeMirror to include, and the address and hash of each file to load."""
+    if not offline:
+        return {}, downloads.LINKS
+    files = {f"codemirror/{name}": content for name, content in downloads.code_mirror().items()}
+    return files, [(name, downloads.integrity(content)) for name, content in files.items()]
+
+
+def _python_setup(
+    code: bytes, lock: Mapping[str, Any], pyodide: Mapping[str, bytes]
+) -> dict[str, Any]:
+    """Return what the page needs to start Python with our `code`.
+
+    `pyodide` has the files of Pyodide if the site includes them, and is empty otherwise.
+    """
+    if pyodide:
+        runtime = "pyodide/"
+        size_bytes = sum(len(content) for content in pyodide.values())
+    else:
+        runtime = downloads.PYODIDE
+        size_bytes = downloads.PYODIDE_BYTES
+    return {
+        # The address changes with the code, because browsers cache files for a while.
+        "code": (f"{_ARCHIVE}?{_digest(code)}", downloads.integrity(code)),
+        "image": _digest(downloads.PYODIDE.encode(), *pyodide.values(), code),
+        "runtime": runtime,
+        "lock": lock,
+        "hashes": downloads.hashes(lock),
+        "bytes": size_bytes,
     }
+
+
+def _recorded_lessons() -> dict[str, bytes]:
+    """Return a file with the recording of each lesson, which the page can show without Python."""
+    files = {}
+    for lesson in LESSONS:
+        plays = answer_plays(urlencode(lesson.script))
+        files[f"plays/{lesson.key}.json.gz"] = gzip.compress(plays.encode(), mtime=0)
+    return files
+
+
+def _write_files(folder: Path, files: Mapping[str, bytes]) -> None:
     paths = {folder / name: content for name, content in files.items()}
     for parent in {path.parent for path in paths}:
         make_folder(parent)
     replace_files(paths, folder)
-    return sum(map(len, files.values()))
 
 
 def _editable(file: Exercise) -> dict[str, Any]:
-    """Return a protocol for the editor."""
+    """Return what the editor needs of an exercise, with its source split after the docstring."""
     is_tutorial = file is TUTORIAL
     lines = file.source.splitlines(keepends=True)
-    head_lines = ast.parse(file.source).body[0].end_lineno or 0
+    docstring = ast.parse(file.source).body[0]
+    head_lines = (docstring.end_lineno or 0) + 1  # With the empty line after it.
+    (look,) = player.looks([file.name])
     return {
-        **player.looks([file.name])[0],
+        **look,
         "label": "Your code",
         "title": "A protocol of your own" if is_tutorial else file.title,
         "task": f"{file.title}. Change the code, then play it." if is_tutorial else file.task,
         "hints": file.hints,
         "hosts": file.hosts[0],
-        "head": "".join(lines[: head_lines + 1]),
-        "source": "".join(lines[head_lines + 1 :]),
+        "head": "".join(lines[:head_lines]),
+        "source": "".join(lines[head_lines:]),
     }
 
 
 def _scripts() -> Mapping[str, bytes]:
-    """Return the scripts and styles of the page, and the script for saved plays."""
-    modules = [file for file in player.SCRIPTS.iterdir() if file.name.endswith(".js")]
-    own = resources.files("dashboards.playground.site").iterdir()
-    files = {
-        **{f"playground/{file.name}": file for file in modules},
-        **{name: player.SCRIPTS / name for name in player.STYLE_SHEETS},
-        **{file.name: file for file in own if file.name.endswith((".js", ".css"))},
-    }
-    script = player.script().encode()
-    return {"player.js": script} | {name: file.read_bytes() for name, file in files.items()}
+    """Return the JavaScript and the style sheets of the site, by their paths in it."""
+    files = {"player.js": player.script().encode()}  # Readers save it together with a play.
+    for file in player.SCRIPTS.iterdir():
+        if file.name.endswith(".js"):
+            files[f"playground/{file.name}"] = file.read_bytes()
+    for name in player.STYLE_SHEETS:
+        files[name] = (player.SCRIPTS / name).read_bytes()
+    for file in resources.files("dashboards.playground.site").iterdir():
+        if file.name.endswith((".js", ".css")):
+            files[file.name] = file.read_bytes()
+    return files
 
 
 def _digest(*contents: bytes) -> str:

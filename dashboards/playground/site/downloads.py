@@ -1,4 +1,4 @@
-"""Finds the files of others that a site needs, and checks their hashes.
+"""Finds the third-party files that a site needs, and checks their hashes.
 
 Pyodide is Python for browsers. CodeMirror colours the code in the editor. Hashes are written as in
 the attribute `integrity` of HTML, because browsers check them once more.
@@ -55,19 +55,21 @@ LINKS = [(CODE_MIRROR + name, f"sha384-{digest}") for name, digest in _EDITOR.it
 def lock(*, offline: bool) -> dict[str, Any]:
     """Return Pyodide's list of packages, with only those that we need. Raises InputError.
 
-    Only an `offline` site uses the list of the folder. Ours is a part of that of `PYODIDE`.
+    An `offline` site takes the list from the folder that `FOLDER` names, if that is set. Otherwise
+    the list is the excerpt of the official one that this package ships.
     """
     folder = os.environ.get(FOLDER) if offline else None
-    content = (
-        _read(PYODIDE, _LOCK) if folder else (resources.files(__package__) / _LOCK).read_bytes()
-    )
+    if folder:
+        content = _read(PYODIDE, _LOCK)
+    else:
+        content = (resources.files(__package__) / _LOCK).read_bytes()
     try:
         whole = json.loads(content)
         needed = {
             "info": whole["info"],
             "packages": {name: whole["packages"][name] for name in _PACKAGES},
         }
-        hashes(needed)
+        hashes(needed)  # This fails if a package lacks its file name or its hash.
     except (ValueError, LookupError, TypeError) as error:
         raise InputError(
             f"{folder}: {_LOCK} must list {' and '.join(_PACKAGES)}, "
@@ -78,10 +80,11 @@ def lock(*, offline: bool) -> dict[str, Any]:
 
 def hashes(listed: Mapping[str, Any]) -> dict[str, str]:
     """Return the hash of each file of Pyodide and of the packages that a `lock` lists."""
-    return {name: f"sha384-{digest}" for name, digest in _RUNTIME.items()} | {
-        each["file_name"]: f"sha256-{b64encode(bytes.fromhex(each['sha256'])).decode()}"
-        for each in listed["packages"].values()
-    }
+    by_file = {name: f"sha384-{digest}" for name, digest in _RUNTIME.items()}
+    for package in listed["packages"].values():
+        digest = b64encode(bytes.fromhex(package["sha256"])).decode()
+        by_file[package["file_name"]] = f"sha256-{digest}"
+    return by_file
 
 
 def pyodide(listed: Mapping[str, Any] | None = None) -> Mapping[str, bytes]:
@@ -93,7 +96,7 @@ def pyodide(listed: Mapping[str, Any] | None = None) -> Mapping[str, bytes]:
 
 
 def code_mirror() -> Mapping[str, bytes]:
-    """Return the files of CodeMirror, or none if the folder does not have them."""
+    """Return the files of CodeMirror, or none if `FOLDER` names a folder without them."""
     folder = os.environ.get(FOLDER)
     if folder and not (Path(folder) / "codemirror").is_dir():
         return {}
@@ -104,11 +107,15 @@ def code_mirror() -> Mapping[str, bytes]:
 
 
 def integrity(content: bytes, algorithm: str = "sha384") -> str:
-    """Return the hash of a content."""
+    """Return the hash of a file's content, in the format of the HTML attribute `integrity`."""
     return f"{algorithm}-{b64encode(hashlib.new(algorithm, content).digest()).decode()}"
 
 
 def _read(address: str, name: str, subfolder: str = "", *, expected: str = "") -> bytes:
+    """Read a file from the folder that `FOLDER` names or, if that is not set, from `address`.
+
+    Raises InputError if it cannot be read, or does not have the `expected` hash.
+    """
     folder = os.environ.get(FOLDER)
     place = Path(folder) / subfolder if folder else address
     try:
@@ -122,7 +129,8 @@ def _read(address: str, name: str, subfolder: str = "", *, expected: str = "") -
             f"{place}: cannot read {name}: {error.strerror or error}; "
             f"to use local files, set {FOLDER} to the folder that holds them"
         ) from error
-    if expected and integrity(content, expected.partition("-")[0]) != expected:
+    algorithm, _, _ = expected.partition("-")
+    if expected and integrity(content, algorithm) != expected:
         raise InputError(
             f"{place}: {name} is damaged or of another version: its hash is not {expected}; "
             f"download it again from {address}"

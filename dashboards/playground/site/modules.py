@@ -1,4 +1,4 @@
-"""Finds our modules that run in the browser: those that answer a play, and what they import."""
+"""Finds and packs those of our modules that the playground needs to simulate in a browser."""
 
 import ast
 import io
@@ -19,17 +19,15 @@ _OURS = ("actors", "experiments", "paxoscope")
 def archive() -> bytes:
     """Return the modules as a tar.xz file. The same code gives the same bytes.
 
-    A zip file compresses each module by itself, and is half as large again.
+    A zip file would be 50% larger, because it compresses each module by itself.
     """
     content = io.BytesIO()
     with tarfile.open(fileobj=content, mode="w:xz") as packed:
         for name, path in sorted(needed().items()):
-            is_package = path.name == "__init__.py"
+            ending = "/__init__.py" if path.name == "__init__.py" else ".py"
             source = path.read_bytes()
-            # An entry without the time and the owner of its file.
-            entry = tarfile.TarInfo(
-                name.replace(".", "/") + ("/__init__.py" if is_package else ".py")
-            )
+            # A new entry has neither the time nor the owner of the file, which would vary.
+            entry = tarfile.TarInfo(name.replace(".", "/") + ending)
             entry.size = len(source)
             packed.addfile(entry, io.BytesIO(source))
     return content.getvalue()
@@ -38,16 +36,19 @@ def archive() -> bytes:
 def needed() -> dict[str, Path]:
     """Return the files of the modules by name, with their packages."""
     found: dict[str, Path] = {}
-    waiting = [*_ENTRIES]
+    waiting = list(_ENTRIES)
     for package in map(import_module, _FOUND_BY_NAME):
         prefix = f"{package.__name__}."
-        waiting += [each.name for each in pkgutil.walk_packages(package.__path__, prefix)]
+        waiting += [module.name for module in pkgutil.walk_packages(package.__path__, prefix)]
     while waiting:
         name = waiting.pop()
-        path = None if name in found else _path(name)
+        if name in found:
+            continue
+        path = _path(name)
         if path is not None:
             found[name] = path
-            waiting += [name.rpartition(".")[0], *_imports(path)]
+            parent, _, _ = name.rpartition(".")
+            waiting += [parent, *_imports(path)]
     # Code in released links imports the exercises through the package that they were in.
     former = _path("experiments.analysis")
     assert former is not None
@@ -68,12 +69,12 @@ def _imports(path: Path) -> Iterator[str]:
     nodes: list[ast.AST] = [ast.parse(path.read_bytes())]
     while nodes:
         match node := nodes.pop():
-            case ast.If(ast.Name("TYPE_CHECKING"), _, at_run_time):
+            case ast.If(test=ast.Name("TYPE_CHECKING"), orelse=at_run_time):
                 nodes += at_run_time
             case ast.Import(names):
-                yield from (each.name for each in names)
+                yield from (alias.name for alias in names)
             case ast.ImportFrom(str(module), names):
                 yield module
-                yield from (f"{module}.{each.name}" for each in names)
+                yield from (f"{module}.{alias.name}" for alias in names)
             case _:
                 nodes += ast.iter_child_nodes(node)
