@@ -5,13 +5,15 @@ of them write a progress file, except `paxoscope tune`.
 """
 
 import time
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import PurePosixPath
 from typing import NamedTuple
 
 from dashboards.app import tasks
 from dashboards.app.background import Task
-from dashboards.app.result_index import SEARCH_S, ResultIndex
+from dashboards.app.result_index import ResultIndex
+from dashboards.app.sweep_watcher import SEARCH_S
 from experiments.errors import InputError
 from experiments.results.progress_file import STALE_AFTER_S, UNFINISHED_FILE, Progress
 from experiments.results.reproduction_files import OPTIONS_FILE
@@ -28,6 +30,7 @@ class RunningCommand(NamedTuple):
     is_ours: bool = False
     """Whether this server has started it, and so can stop it."""
     is_starting: bool = False
+    """Whether this server has started it, and it has neither progress nor a new run yet."""
 
 
 def running_commands(results: ResultIndex) -> list[RunningCommand]:
@@ -42,6 +45,7 @@ def running_commands(results: ResultIndex) -> list[RunningCommand]:
 
 
 def _own_command(results: ResultIndex, task: Task) -> RunningCommand:
+    """Return the state of the task that this server is running."""
     progress = results.progress(task.folder)
     started_at_ns = results.background.started_at_ns
     if progress is not None and 1e9 * progress.updated_at_s < started_at_ns:
@@ -52,19 +56,22 @@ def _own_command(results: ResultIndex, task: Task) -> RunningCommand:
     return RunningCommand(task.title, task.folder, progress, is_ours=True, is_starting=is_starting)
 
 
-def unfinished_folders(results: ResultIndex) -> list[str]:
-    """Return the folders of the commands that ended before they had tried all their runs."""
+def unfinished_folders(results: ResultIndex, running: Sequence[RunningCommand]) -> list[str]:
+    """Return the folders of the commands that ended before they had tried all their runs.
+
+    `running` is the result of `running_commands`.
+    """
     # A command of an earlier release leaves only its progress file, and only if it is killed.
     folders = [folder for folder, sweep in results.watcher.sweeps().items() if sweep.was_killed]
     folders += results.stamps(UNFINISHED_FILE)
-    running = {command.folder for command in running_commands(results)}
-    return sorted(set(folders) - running)
+    return sorted(set(folders) - {command.folder for command in running})
 
 
 def _last_run_at_ns(results: ResultIndex, folder: str) -> int:
     """Return when a run was last stored in a folder or below it, since the epoch; 0 if never."""
     stamps = results.stamps(RUNS_FILE)
-    return max((at_ns for name, (at_ns, _) in stamps.items() if is_within(name, folder)), default=0)
+    times_ns = [at_ns for name, (at_ns, _size) in stamps.items() if is_within(name, folder)]
+    return max(times_ns, default=0)
 
 
 def is_within(name: str, folder: str) -> bool:
@@ -102,7 +109,7 @@ def resume(results: ResultIndex) -> Task | None:
 
     Return that task. This may take as long as it takes to tell a killed sweep from a running one.
     """
-    names = list(filter(results.background.shall_resume, tasks.all_tasks()))
+    names = [name for name in tasks.all_tasks() if results.background.shall_resume(name)]
     if not names or not can_start_suites(results):
         return None
     if results.watcher.sweeps():

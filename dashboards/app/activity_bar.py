@@ -32,7 +32,7 @@ REDRAW_MS = {"usual": 2000, "sensitive": 30_000}
 
 
 def connect(app: Dash, results: ResultIndex) -> None:
-    """Add the routes of the script. That to start a suite exists only if pages may start one."""
+    """Add the routes that the script uses. That to start a suite exists only if pages may do so."""
 
     def poll() -> dict[str, Any]:
         changes = [change for change in Change if change in request.args.getlist("change")]
@@ -71,9 +71,10 @@ def live_link(folder: str) -> str:
 
 
 def is_sensitive(run: CurrentRun) -> bool:
-    """Return whether a run measures the cores of its machine, which an open page may share.
+    """Return whether an open page could disturb a run, by competing for the cores that it measures.
 
-    Modelled hosts leave the cores idle for a part of the time, and people watch faults happen.
+    That is a real-time run without modelled costs and without faults. Modelled hosts leave the
+    cores idle for a part of the time, and runs with faults are meant to be watched.
     """
     return run.is_live and not run.config.has_costs and not run.config.faults
 
@@ -89,13 +90,17 @@ def _state(results: ResultIndex, changes: list[Change], folder: str) -> dict[str
     rows = [_row(command) for command in running]
     if failure := results.background.failure:
         rows.append(_failure_row(failure))
-    runs = [each.progress.run for each in running if each.progress and each.progress.run]
+    runs = [
+        command.progress.run for command in running if command.progress and command.progress.run
+    ]
     if any(map(is_sensitive, runs)):
         pace = "sensitive"
     elif Change.METRICS in changes and any(run.is_live for run in runs):
         pace = "watched"
+    elif running:
+        pace = "running"
     else:
-        pace = "running" if running else "idle"
+        pace = "idle"
     return {
         "rows": rows,
         "tokens": following.tokens(results, changes, folder),

@@ -2,7 +2,8 @@
 
 The command is an ordinary process that writes an ordinary result folder. It does not depend on any
 page, but it ends with the server. Then a hidden file in the root names its folder, so that the next
-server resumes it. That file never says what to run.
+server resumes it. The file holds no command line, so that it cannot make a server run anything but
+a known task.
 """
 
 import atexit
@@ -59,7 +60,7 @@ class BackgroundCommand:
 
     def __init__(self, root: Path) -> None:
         self.accepts_suites = False
-        """Whether pages may start suites and the reproduction. Design may always simulate."""
+        """Whether pages may start suites and the reproduction, besides the page Design's runs."""
         self.started_at_ns = 0
         """When the last command was started, since the epoch."""
         self._root = root
@@ -95,9 +96,9 @@ class BackgroundCommand:
                 raise InputError(f"{folder}: cannot be written: {error.strerror}") from error
             if task.is_resumable:
                 with suppress(OSError):  # The command runs all the same.
-                    replace_file(self._root / RESUME_FILE, self._request_to_resume(task.folder))
+                    replace_file(self._root / RESUME_FILE, self._resume_file_content(task.folder))
             self.started_at_ns = time.time_ns()
-            # A pipe could fill up. `_notice_end` closes the file.
+            # Errors go to a file, because a pipe could fill up. `_notice_end` closes it.
             errors = tempfile.TemporaryFile()  # noqa: SIM115
             process = subprocess.Popen(  # noqa: S603 # Pages check the arguments.
                 command,
@@ -140,12 +141,12 @@ class BackgroundCommand:
         try:
             if not path.is_file() or not (self._root / folder).is_dir():
                 return False
-            return path.read_bytes() == self._request_to_resume(folder)
+            return path.read_bytes() == self._resume_file_content(folder)
         except OSError:
             return False
 
-    def _request_to_resume(self, folder: str) -> bytes:
-        """Return the content of `RESUME_FILE`. With the whole path, a copy resumes nothing."""
+    def _resume_file_content(self, folder: str) -> bytes:
+        """Return what `RESUME_FILE` holds: an absolute path, so a copied root resumes nothing."""
         return bytes(self._root.resolve() / folder) + b"\n"
 
     def _end(self, started: _Started) -> None:
@@ -175,10 +176,11 @@ class BackgroundCommand:
             lines = errors.read().decode(errors="replace").strip().splitlines()
         # When a machine shuts down, the command may receive its signal before the server does.
         has_signal = code in (EXIT_INTERRUPTED, EXIT_TERMINATED) or code < 0
-        if task.is_resumable and (started.is_stopped_by_user or not has_signal):
+        shall_resume = has_signal and not started.is_stopped_by_user
+        if task.is_resumable and not shall_resume:
             with suppress(OSError):
                 (self._root / RESUME_FILE).unlink()
-        if code and not started.is_stopped_by_user:
+        if code != 0 and not started.is_stopped_by_user:
             self._failure = Failure(task, _reason(code, lines))
 
 

@@ -3,6 +3,7 @@
 The buttons need no callbacks: `activity.js` handles clicks on `data-start` and `data-stop`.
 """
 
+from collections.abc import Sequence
 from typing import Any
 
 import dash_mantine_components as dmc
@@ -13,17 +14,19 @@ from dashboards.app.activity import RunningCommand
 from dashboards.app.result_index import ResultIndex
 
 
-def start_button(results: ResultIndex, name: str, text: str, **props: Any) -> list[Any]:
-    """Return a button that starts the task of this name, if there is one and pages may start it.
+def start_button(
+    results: ResultIndex, running: Sequence[RunningCommand], name: str, text: str, **props: Any
+) -> list[Any]:
+    """Return a list with the button that starts the task of this name, or an empty list.
 
-    They may not if its folder holds other results. The button is disabled while any command runs.
+    It is empty if there is no such task, if pages may not start it, or if its folder holds other
+    results. The button is disabled while any command is `running`.
     """
     if name not in tasks.all_tasks() or not activity.can_start_suites(results):
         return []
     if tasks.conflict(tasks.task_named(name), results.root):
         return []
-    is_busy = bool(activity.running_commands(results))
-    return [dmc.Button(text, disabled=is_busy, **props, **{"data-start": name})]
+    return [dmc.Button(text, disabled=bool(running), **props, **{"data-start": name})]
 
 
 def running_notice(command: RunningCommand) -> Any:
@@ -31,9 +34,15 @@ def running_notice(command: RunningCommand) -> Any:
     if not command.is_ours:
         text = f"A terminal is running {command.title}. Only one sweep runs at a time."
         return dmc.Text(text, size="sm")
-    wraps: Any = {"h": "auto", "mih": 36, "py": 6, "styles": {"label": {"whiteSpace": "normal"}}}
     stop = dmc.Button(
-        f"Stop {command.title}", variant="default", **wraps, **{"data-stop": command.folder}
+        f"Stop {command.title}",
+        variant="default",
+        # A long title may take several lines.
+        h="auto",
+        mih=36,
+        py=6,
+        styles={"label": {"whiteSpace": "normal"}},
+        **{"data-stop": command.folder},
     )
     text = "Only one sweep runs at a time. If you stop this one, its finished runs stay."
     return dmc.Group([stop, dmc.Text(text, size="sm")], gap="xs")
@@ -48,18 +57,29 @@ def copyable_command(command: str, **props: Any) -> Any:
 def preliminary(results: ResultIndex, *names: str) -> list[Any]:
     """Return a note if a command that writes one of these folders is running, or has stopped."""
 
-    def is_shown(folder: str) -> bool:
-        return any(activity.is_within(name, folder) for name in names)
+    def has_shown_results(command_folder: str) -> bool:
+        return any(activity.is_within(name, command_folder) for name in names)
 
-    for command in activity.running_commands(results):
-        if is_shown(command.folder):
-            return [_note(f"{command.title} is running. This page fills in as its runs finish.")]
-    for folder in filter(is_shown, activity.unfinished_folders(results)):
-        text = "The sweep was stopped before its end, so runs are missing."
-        if resume := start_button(results, folder, "Resume", size="compact-sm"):
-            return [_note(text, *resume)]
-        return [_note(f"{text} To resume it, repeat its command.")]
+    running = activity.running_commands(results)
+    for command in running:
+        if has_shown_results(command.folder):
+            return [still_running_note(command)]
+    for folder in activity.unfinished_folders(results, running):
+        if has_shown_results(folder):
+            return [_stopped_note(results, running, folder)]
     return []
+
+
+def still_running_note(command: RunningCommand) -> Any:
+    """Return a note that the results of a command are preliminary, because it is running."""
+    return _note(f"{command.title} is running. This page fills in as its runs finish.")
+
+
+def _stopped_note(results: ResultIndex, running: Sequence[RunningCommand], folder: str) -> Any:
+    text = "The sweep was stopped before its end, so runs are missing."
+    if buttons := start_button(results, running, folder, "Resume", size="compact-sm"):
+        return _note(text, *buttons)
+    return _note(f"{text} To resume it, repeat its command.")
 
 
 def _note(text: str, *buttons: Any) -> Any:

@@ -69,7 +69,7 @@ def conditions_line(text: str) -> Any:
 
 
 def sync_url(app: Dash, store: str, path: str) -> None:
-    """Keep the query in the address of the page at `path` equal to a store, from `?` on."""
+    """Copy the value of a store, a query such as "?a=1", to the address of the page at `path`."""
     # This replaces the entry in the history, so that "back" leads to the previous page.
     app.clientside_callback(
         f"query => {{ if (query && location.pathname === '{path}') history.replaceState("
@@ -107,7 +107,8 @@ def link(text: str, href: str, *, loads: bool = False) -> Any:
 def report_link(name: str) -> Any:
     """Return a link to the offline report of a result folder, or of a reproduction."""
     # The root has the name ".", which browsers remove from the end of an address.
-    return link("Report", f"/report/{quote(name) if name != '.' else ''}", loads=True)
+    path = "" if name == "." else quote(name)
+    return link("Report", f"/report/{path}", loads=True)
 
 
 def note(text: Any, **props: Any) -> Any:
@@ -122,7 +123,7 @@ def help_button(subject: str, *explanations: Any) -> Any:
     `explanations` becomes a paragraph. Components stay as they are, so callbacks can update them.
     """
     paragraphs = [
-        dmc.Text(each, size="sm") if isinstance(each, str) else each for each in explanations
+        dmc.Text(part, size="sm") if isinstance(part, str) else part for part in explanations
     ]
     label: Any = {"aria-label": f"Help on {subject}"}
     button = dmc.ActionIcon("?", variant="default", radius="xl", size=24, fz=14, fw=700, **label)
@@ -138,13 +139,13 @@ def help_button(subject: str, *explanations: Any) -> Any:
         trapFocus=True,
         returnFocus=True,
         # Otherwise a component misses the updates that arrive while the explanations are closed.
-        keepMounted=not all(isinstance(each, str) for each in explanations),
+        keepMounted=not all(isinstance(part, str) for part in explanations),
     )
 
 
 def select(select_id: Any, label: str, names: Mapping[str, str], value: Any, **props: Any) -> Any:
     """Return a choice of exactly one of some values. `names` has the text of each."""
-    data = [{"value": each, "label": name} for each, name in names.items()]
+    data = [{"value": option, "label": name} for option, name in names.items()]
     return dmc.Select(
         id=select_id, label=label, data=data, value=value, allowDeselect=False, **props
     )
@@ -154,8 +155,8 @@ def table(head: Sequence[str], rows: Iterable[Sequence[Any]]) -> Any:
     """Return a table; cells are texts or numbers."""
     return dmc.Table(
         [
-            dmc.TableThead(dmc.TableTr([dmc.TableTh(each) for each in head])),
-            dmc.TableTbody([dmc.TableTr([_cell(each) for each in row]) for row in rows]),
+            dmc.TableThead(dmc.TableTr([dmc.TableTh(heading) for heading in head])),
+            dmc.TableTbody([dmc.TableTr([_cell(content) for content in row]) for row in rows]),
         ],
         striped=True,
         fz="sm",
@@ -175,9 +176,11 @@ def error_alert(title: str, *lines: str) -> Any:
 
 def missing_folders(requested: Iterable[str], existing: Iterable[str]) -> list[Any]:
     """Return an alert about the folders in a link that do not exist, if there are any."""
-    listed = ", ".join(sorted({*requested} - {"", *existing}))
+    missing = {name for name in requested if name} - set(existing)
+    if not missing:
+        return []
     text = "The link refers to results that do not exist here, so this page shows other results."
-    return [error_alert(f"{listed}: no such results", text)] if listed else []
+    return [error_alert(f"{', '.join(sorted(missing))}: no such results", text)]
 
 
 def no_results(title: str, root: Path) -> Any:
@@ -219,7 +222,8 @@ def tile(title: str, text: str, *badges: Any) -> Any:
 
 def warnings_for_column(warnings: pd.DataFrame, column: str) -> pd.DataFrame:
     """Return the warnings about a column of the table of runs."""
-    return warnings[warnings["rule"].map(lambda rule: RULES[rule].is_about(column)).astype(bool)]
+    is_about_column = warnings["rule"].map(lambda rule: RULES[rule].is_about(column))
+    return warnings[is_about_column.astype(bool)]
 
 
 def severity_colour(warnings: pd.DataFrame) -> str:
@@ -230,7 +234,7 @@ def severity_colour(warnings: pd.DataFrame) -> str:
 def warning_badge(warnings: pd.DataFrame) -> Iterator[Any]:
     """Yield a badge whose tooltip lists the warnings, if there are any."""
     if len(warnings):
-        words = " ".join(f"{each.words}." for each in group_by_rule(warnings))
+        words = " ".join(f"{summary.words}." for summary in group_by_rule(warnings))
         badge = dmc.Badge("!", color=severity_colour(warnings), circle=True, size="sm")
         focusable = dmc.Box(badge, tabIndex=0, **{"aria-label": f"Warnings: {words}"})
         yield dmc.Tooltip(

@@ -16,7 +16,7 @@ from urllib.parse import parse_qs
 from dash import Output, html
 
 from dashboards.app import activity
-from dashboards.app.result_index import ResultIndex
+from dashboards.app.result_index import ResultIndex, Stamp
 from experiments.results.progress_file import Progress
 from experiments.results.reproduction_files import SCORECARD
 from experiments.results.store import RUNS_FILE
@@ -50,7 +50,7 @@ def trigger(trigger_id: str, change: Change) -> Any:
 
 
 def one_at_a_time(trigger_id: str) -> list[tuple[Output, bool, bool]]:
-    """Return the `running` of a callback, by which its trigger waits for the answer.
+    """Return the argument `running` of a callback that disables its trigger until it has answered.
 
     Dash drops an answer if a newer request was sent, so a slow server would never update the page.
     """
@@ -78,23 +78,33 @@ def requested_folder(query: str) -> str:
 
 
 def tokens(results: ResultIndex, changes: Iterable[Change], folder: str = "") -> dict[Change, str]:
-    """Return a text for each kind of change, which differs after such a change.
+    """Return a token for each kind of change: a hash that differs after such a change.
 
     With a `folder`, only the results in it or below it count.
     """
     running = activity.running_commands(results)
-    phases = [(each.folder, each.is_starting, each.progress is None) for each in running]
+    phases = [
+        (command.folder, command.is_starting, command.progress is None) for command in running
+    ]
     commands = (phases, results.background.failure, results.background.started_at_ns)
+    progresses = [command.progress for command in running if command.progress]
     found = {}
     for change in changes:
         state: list[object] = [commands]
         if change in (Change.PROGRESS, Change.METRICS):
-            state += [_visible_state(each.progress, change) for each in running if each.progress]
-        elif change != Change.COMMANDS:
-            stamps = results.stamps(RUNS_FILE if change == Change.RUNS else SCORECARD)
-            state += sorted(each for each in stamps.items() if activity.is_within(each[0], folder))
+            state += [_visible_state(progress, change) for progress in progresses]
+        elif change == Change.RUNS:
+            state += _stamps_within(results, RUNS_FILE, folder)
+        elif change == Change.SCORECARDS:
+            state += _stamps_within(results, SCORECARD, folder)
         found[change] = blake2b(repr(state).encode(), digest_size=8).hexdigest()
     return found
+
+
+def _stamps_within(results: ResultIndex, file: str, folder: str) -> list[tuple[str, Stamp]]:
+    """Return the stamps of the files of this name in a folder or below it, with their folders."""
+    stamps = sorted(results.stamps(file).items())
+    return [(name, stamp) for name, stamp in stamps if activity.is_within(name, folder)]
 
 
 def _visible_state(progress: Progress, change: Change) -> list[object]:

@@ -107,9 +107,10 @@ def _add_anchors(tokens: list[Token]) -> list[str]:
     """Give each heading the id that GitHub and Sphinx give it. Return the headings."""
     headings = []
     taken: list[str] = []
-    for place, token in enumerate(tokens):
+    for index, token in enumerate(tokens):
         if token.type == "heading_open":
-            heading = "".join(part.content for part in tokens[place + 1].children or ())
+            content = tokens[index + 1]
+            heading = "".join(part.content for part in content.children or ())
             anchor = re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")
             earlier = taken.count(anchor)
             token.attrSet("id", f"{anchor}-{earlier}" if earlier else anchor)

@@ -1,10 +1,9 @@
-"""Finds and caches the result folders below a root, and follows running sweeps.
+"""Finds and caches the result folders below a root.
 
 Names that lead out of the root are refused.
 """
 
 import os
-import time
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import cached_property
@@ -17,6 +16,7 @@ import pandas as pd
 from flask import g, has_app_context
 
 from dashboards.app.background import BackgroundCommand
+from dashboards.app.sweep_watcher import SweepWatcher
 from dashboards.findings import Findings, find
 from dashboards.plots.curves import rows_of
 from experiments.analysis.result_checks import (
@@ -29,7 +29,7 @@ from experiments.analysis.result_checks import (
 )
 from experiments.results import progress_file, statistics, store
 from experiments.results.atomic_files import link_out
-from experiments.results.progress_file import PROGRESS_FILE, STALE_AFTER_S, Progress
+from experiments.results.progress_file import PROGRESS_FILE, Progress
 from experiments.results.reproduction_files import SCORECARD
 from experiments.results.store import RUNS_FILE, ResultsError
 from experiments.suite.revisions import former_leaders
@@ -61,16 +61,17 @@ class _CachedFolder:
         self.stamp = stamp
         runs = store.runs(folder)
         self.runs = runs.assign(point=_point_ids(name, runs), folder=name)
-        self._name, self._folder = name, folder
+        self._name = name
+        self._folder = folder
         self.cached: dict[Hashable, Any] = {}
 
     @cached_property
     def points(self) -> pd.DataFrame:
         points = statistics.aggregate_repeats(self.runs).assign(folder=self._name)
-        names = pd.Index(_point_ids(self._name, points), dtype=object)
-        # Python's texts are faster to filter than those of Arrow.
-        texts: Any = dict.fromkeys(points.select_dtypes("str"), object)
-        return points.set_axis(names).astype(texts).copy()
+        ids = pd.Index(_point_ids(self._name, points), dtype=object)
+        # Python's strings are faster to filter than those of Arrow.
+        as_python_strings: Any = dict.fromkeys(points.select_dtypes("str"), object)
+        return points.set_axis(ids).astype(as_python_strings).copy()
 
     @cached_property
     def findings(self) -> Findings:
@@ -110,23 +111,24 @@ class ResultIndex:
 
         Folders that cannot be read are left out. If none is left, the table has no columns.
         """
-        return _concat(each.runs for each in self._read_all(names)).reset_index(drop=True)
+        return _concat(folder.runs for folder in self._read_all(names)).reset_index(drop=True)
 
     def points(self, names: Iterable[str]) -> pd.DataFrame:
         """Return the points of folders as `statistics.aggregate_repeats` does, with their `folder`.
 
         The index holds the id of each point. It stays the same when runs are added.
         """
-        return _concat(each.points for each in self._read_all(names))
+        return _concat(folder.points for folder in self._read_all(names))
 
     def findings(self, name: str) -> Findings:
         """Return the findings of a folder. Raises ResultsError if it cannot be read."""
         return self._read(name).findings
 
     def cached(self, key: Hashable, names: Sequence[str], compute: Callable[[], T]) -> T:
-        """Return what a function computes from some folders. Keep it by `key` until runs change."""
+        """Return what `compute` returns, cached by `key` until a folder in `names` changes."""
+        # The first folder holds the cache, which is dropped when its runs change.
         first, *others = map(self._read, names)
-        key = (key, *(each.stamp for each in others))
+        key = (key, *(folder.stamp for folder in others))
         if key not in first.cached:
             first.cached[key] = compute()
         return cast(T, first.cached[key])
@@ -137,12 +139,12 @@ class ResultIndex:
         `result_checks.check_results` checks each folder by itself, because runs of different
         folders are not repeats of each other. Only the rule about mixed frames compares folders.
         """
-        folders = [*self._read_all(names)]  # Read once, as a folder may be deleted meanwhile.
+        folders = list(self._read_all(names))  # Read once, as a folder may be deleted meanwhile.
         if not folders:
             return pd.DataFrame(columns=["folder", "point", *COLUMNS])
-        found = at_percentile(_concat(each.warnings for each in folders), percentile)
+        found = at_percentile(_concat(folder.warnings for folder in folders), percentile)
         if len(folders) > 1:
-            runs = _concat(each.runs for each in folders).reset_index(drop=True)
+            runs = _concat(folder.runs for folder in folders).reset_index(drop=True)
             mixed = check_comparable(runs).join(runs["point"])
             found = pd.concat([found[found["rule"] != MIXED_FRAMES], mixed], ignore_index=True)
         return found
@@ -183,7 +185,9 @@ class ResultIndex:
     def stamps(self, file: str) -> dict[str, Stamp]:
         """Return the stamp of each file of this name, by the name of its folder."""
         stamps = {}
-        for folder in (folder for folder, files in self._walk() if file in files):
+        for folder, files in self._walk():
+            if file not in files:
+                continue
             with suppress(OSError):  # It was deleted after the search, or is a broken link.
                 status = (folder / file).stat()
                 name = folder.relative_to(self.root).as_posix()
@@ -193,14 +197,20 @@ class ResultIndex:
     def _is_below(self, name: str) -> bool:
         """Return whether a search of the root could find this name. This does not search."""
         parts = PurePosixPath(name).parts
-        paths = [self.root.joinpath(*parts[: depth + 1]) for depth in range(len(parts))]
-        return (
-            name == PurePosixPath(name).as_posix()
-            and len(parts) <= DEPTH_MAX
-            and not any(part.startswith((".", "/")) or "\0" in part for part in parts)
-            and not any(map(os.path.islink, paths))  # False for a name that no file can have.
-            and not any(os.path.isfile(path / RUNS_FILE) for path in [self.root, *paths][:-1])
-        )
+        is_normalized = name == PurePosixPath(name).as_posix()
+        if not is_normalized or len(parts) > DEPTH_MAX:
+            return False
+        if any(part.startswith((".", "/")) or "\0" in part for part in parts):
+            return False
+        path = self.root
+        for part in parts:
+            # Unlike the methods of Path, these return False for a name that no file can have.
+            if os.path.isfile(path / RUNS_FILE):  # A search does not enter a result folder.
+                return False
+            path = path / part
+            if os.path.islink(path):
+                return False
+        return True
 
     def _names(self, file: str) -> list[str]:
         """Return the names of the folders that hold a file, the latest file first."""
@@ -208,14 +218,16 @@ class ResultIndex:
         return sorted(stamps, key=lambda name: stamps[name][0], reverse=True)
 
     def _walk(self) -> Iterator[tuple[Path, list[str]]]:
-        for name, below, files in os.walk(self.root):
+        """Yield each folder that may hold results, with the names of its files."""
+        for name, subfolders, files in os.walk(self.root):
             folder = Path(name)
             if len(folder.relative_to(self.root).parts) == DEPTH_MAX or RUNS_FILE in files:
-                below.clear()  # A result folder holds tables, no further results.
-            below[:] = (each for each in below if not each.startswith("."))
+                subfolders.clear()  # A result folder holds tables, no further results.
+            subfolders[:] = [child for child in subfolders if not child.startswith(".")]
             yield folder, files
 
     def _problem(self, name: str) -> str:
+        """Return why a folder cannot be read, or "" if it can."""
         try:
             self._read(name)
         except ResultsError as error:
@@ -223,16 +235,19 @@ class ResultIndex:
         return ""
 
     def _read_all(self, names: Iterable[str]) -> Iterator[_CachedFolder]:
+        """Yield those of the folders that can be read, each once."""
         for name in dict.fromkeys(names):
             with suppress(ResultsError):
                 yield self._read(name)
 
     def _read(self, name: str) -> _CachedFolder:
         """Read a folder once for each request: it may change or vanish while a page is built."""
-        read: dict[str, _CachedFolder] = g.setdefault("folders", {}) if has_app_context() else {}
-        if name not in read:
-            read[name] = self._read_latest(name)
-        return read[name]
+        if not has_app_context():  # There is no request.
+            return self._read_latest(name)
+        of_request: dict[str, _CachedFolder] = g.setdefault("folders", {})
+        if name not in of_request:
+            of_request[name] = self._read_latest(name)
+        return of_request[name]
 
     def _read_latest(self, name: str) -> _CachedFolder:
         folder = self.path(name)
@@ -244,7 +259,8 @@ class ResultIndex:
         with self._lock:
             known = self._known.get(name)
             if known is None or known.stamp != stamp:
-                known = self._known[name] = _CachedFolder(name, folder, stamp)
+                known = _CachedFolder(name, folder, stamp)
+                self._known[name] = known
         return known
 
 
@@ -258,8 +274,13 @@ def _printable(name: str) -> str:
 
 
 def _concat(tables: Iterable[pd.DataFrame]) -> pd.DataFrame:
-    first, *others = [*tables] or [pd.DataFrame()]
-    return pd.concat([first, *others]) if others else first
+    """Concatenate tables. Unlike `pd.concat`, this accepts none, and does not copy a single one."""
+    parts = list(tables)
+    if not parts:
+        return pd.DataFrame()
+    if len(parts) == 1:
+        return parts[0]
+    return pd.concat(parts)
 
 
 def _point_ids(folder: str, table: pd.DataFrame) -> list[str]:
@@ -268,91 +289,16 @@ def _point_ids(folder: str, table: pd.DataFrame) -> list[str]:
     It does not depend on the path of the root, so that links work on other machines. Links of the
     first release work, too: newer settings count only if they differ from their former value.
     """
-    default = {key: getattr(RunConfig(), key) for key in NEW_SETTINGS}
-    keys = [key for key in statistics.POINT if key not in NEW_SETTINGS]
-    names = []
-    for settings, newer in zip(rows_of(table, keys), rows_of(table, NEW_SETTINGS), strict=True):
-        values = dict(zip(NEW_SETTINGS, newer, strict=True))
-        leaders = former_leaders(values["groups"], settings[keys.index("faults")])
-        former = default | {"group_leaders": leaders}
-        added = [(key, value) for key, value in values.items() if value != former[key]]
-        names.append(repr((folder, settings, *added)))
-    return [blake2b(name.encode(), digest_size=8).hexdigest() for name in names]
-
-
-# --- Running sweeps -----------------------------------------------------------------------------
-
-
-SEARCH_S = 1.0
-"""Time between two searches of all folders. A page that watches a sweep polls more often."""
-
-WATCHED_S = 10.0
-"""A sweep is being watched if its progress is read this often. An open page polls more often."""
-
-
-class WatchedSweep(NamedTuple):
-    """A sweep that is running, or was killed."""
-
-    progress: Progress
-    seconds_since_update: float
-
-    @property
-    def was_killed(self) -> bool:
-        """Whether its progress has not been updated for a while."""
-        return self.seconds_since_update > STALE_AFTER_S
-
-
-class _Sighting(NamedTuple):
-    """What a watcher knows about the progress file of a folder."""
-
-    updated_at_s: float
-    """The time of its last update, by the clock of the sweep."""
-    changed_at_s: float
-    """The same time, by the monotonic clock of this machine."""
-    read_at_s: float
-    """When it was read last, by the monotonic clock of this machine."""
-
-
-class SweepWatcher:
-    """Finds the sweeps below a root, and measures the time since the last update of each.
-
-    While it sees updates happen, it uses the clock of this machine, because the clock of the
-    sweep's machine may differ. For an update that it has missed, it must trust that clock.
-    """
-
-    def __init__(self, results: ResultIndex) -> None:
-        self._results = results
-        self._sightings: dict[str, _Sighting] = {}
-        self._found: tuple[float, Sequence[str]] = -SEARCH_S, ()
-
-    def sweeps(self) -> dict[str, WatchedSweep]:
-        """Return the sweeps by the names of their folders. A new one may be missing for a while."""
-        found = {name: self.sweep(name) for name in sorted(self._names())}
-        return {name: sweep for name, sweep in found.items() if sweep is not None}
-
-    def sweep(self, name: str) -> WatchedSweep | None:
-        """Return the sweep in a folder, or None if there is none."""
-        progress = self._results.progress(name)
-        if progress is None:
-            return None
-        return WatchedSweep(progress, self._age_s(name, progress))
-
-    def _names(self) -> Sequence[str]:
-        now_s = time.monotonic()
-        searched_s, names = self._found
-        if now_s - searched_s >= SEARCH_S:
-            names = self._results.sweeps()
-            self._found = now_s, names
-        return names
-
-    def _age_s(self, name: str, progress: Progress) -> float:
-        now_s = time.monotonic()
-        last = self._sightings.get(name)
-        if last is not None and last.updated_at_s == progress.updated_at_s:
-            changed_at_s = last.changed_at_s
-        elif last is not None and now_s - last.read_at_s <= WATCHED_S:
-            changed_at_s = now_s
-        else:
-            changed_at_s = now_s - max(0.0, time.time() - progress.updated_at_s)
-        self._sightings[name] = _Sighting(progress.updated_at_s, changed_at_s, now_s)
-        return now_s - changed_at_s
+    defaults = {key: getattr(RunConfig(), key) for key in NEW_SETTINGS}
+    old_keys = [key for key in statistics.POINT if key not in NEW_SETTINGS]
+    keys = [*old_keys, *NEW_SETTINGS]
+    ids = []
+    for row in rows_of(table, keys):
+        settings = dict(zip(keys, row, strict=True))
+        leaders = former_leaders(settings["groups"], settings["faults"])
+        former = defaults | {"group_leaders": leaders}
+        old_values = tuple(settings[key] for key in old_keys)
+        changed = [(key, settings[key]) for key in NEW_SETTINGS if settings[key] != former[key]]
+        identity = repr((folder, old_values, *changed))
+        ids.append(blake2b(identity.encode(), digest_size=8).hexdigest())
+    return ids

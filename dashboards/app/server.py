@@ -22,6 +22,7 @@ from dashboards.app import (
     activity_bar,
     export,
     following,
+    index_page,
     layout,
     manual,
     reports,
@@ -96,21 +97,23 @@ def create(results: ResultIndex, hosts: Sequence[str] | None = security.LOOPBACK
         serve_locally=True,
         suppress_callback_exceptions=True,  # Callbacks name components of other pages.
     )
-    app.index_string = layout.customize_index_html(app.index_string)
+    app.index_string = index_page.customize_index_html(app.index_string)
     app.layout = layout.layout(results.root)
     _route(app, results)
+    index_page.connect(app)
     layout.connect(app)
     export.connect(app)
     manual.connect(app)
     for page in (findings, design, playground, runs, current_run, paper, reports, start, live):
         page.connect(app, results)
     activity_bar.connect(app, results)
-    security.protect(app, hosts, [layout.FIRST_SCRIPT])
+    security.protect(app, hosts, [index_page.FIRST_SCRIPT])
     return app
 
 
 def _route(app: Dash, results: ResultIndex) -> None:
-    in_head = [(path, page.title) for path, page in PAGES.items() if page.in_navigation]
+    """Show the page of the current address, and lay it out again when `activity.js` asks for it."""
+    in_navigation = [(path, page.title) for path, page in PAGES.items() if page.in_navigation]
 
     @app.callback(
         Output("page", "children"),
@@ -126,19 +129,20 @@ def _route(app: Dash, results: ResultIndex) -> None:
         path: str | None, query: str | None, _redraws: int | None, latest_query: str | None
     ) -> tuple[Any, Any, str]:
         if list(ctx.triggered_prop_ids) == ["redraw.n_clicks"]:
-            query = latest_query
+            query = latest_query  # The page may have changed its query without telling Dash.
         address = "/" + (path or "").strip("/")
         page = PAGES.get(address, _NOT_FOUND)
         query = (query or "").removeprefix("?")
         if page.follows:
             marker = following.page_marker(results, page.follows, query)
-            shown = [_shown(page, results, query), marker]
+            shown = [_lay_out(page, results, query), marker]
         else:
-            shown = _shown(page, results, query)
-        return shown, layout.links(in_head, address), f"{page.title} - Paxoscope"
+            shown = _lay_out(page, results, query)
+        return shown, layout.links(in_navigation, address), f"{page.title} - Paxoscope"
 
 
-def _shown(page: Page, results: ResultIndex, query: str) -> Any:
+def _lay_out(page: Page, results: ResultIndex, query: str) -> Any:
+    """Return the content of a page, or an alert if laying it out fails."""
     try:
         return page.layout(results, query)
     except InputError as error:  # Results vanished or were damaged meanwhile.
@@ -162,18 +166,22 @@ def serve(root: Path, host: str, port: int, page: str = "") -> NoReturn:
     Print the address of `page`. Port 0 selects a free port. Raise InputError if the server cannot
     listen at the address. Without a `page`, resume the sweep that ended with the last server.
     """
-    raised = _signals_raise()
+    raised = _raise_on_signals()
     with _listen(host, port) as listening:
         results = ResultIndex(root)
         reader = read_ahead(results)
         # `host` may be any loopback address. No foreign website has such a name.
-        names = (*security.LOOPBACK_NAMES, host.lower()) if _is_loopback(host) else None
-        app = create(results, names)
-        if names is None:
-            risk = "can read all these results, and start simulations: there is no password"
-            print(f"paxoscope: whoever can reach {host} {risk}", file=sys.stderr)
-        name = f"[{host}]" if ":" in host else host
-        print(f"dashboard: http://{name}:{listening.getsockname()[1]}/{page}", flush=True)
+        allowed_hosts = (*security.LOOPBACK_NAMES, host.lower()) if _is_loopback(host) else None
+        app = create(results, allowed_hosts)
+        if allowed_hosts is None:
+            print(
+                f"paxoscope: whoever can reach {host} can read all these results, "
+                "and start simulations: there is no password",
+                file=sys.stderr,
+            )
+        host_in_url = f"[{host}]" if ":" in host else host  # IPv6 addresses need brackets.
+        bound_port = listening.getsockname()[1]
+        print(f"dashboard: http://{host_in_url}:{bound_port}/{page}", flush=True)
         if not page:
             Thread(target=_resume, args=(results,), daemon=True).start()
         try:
@@ -191,14 +199,15 @@ def _resume(results: ResultIndex) -> None:
 
 
 def read_ahead(results: ResultIndex) -> Thread:
-    """Prepare pages in the background, before the reader has opened them: the first one first."""
+    """Start a thread that fills the caches of the slowest pages before a reader opens them."""
 
     def prepare() -> None:
         plotly_script.text()
         for address in ("/", "/paper"):
-            _shown(PAGES[address], results, "")
+            _lay_out(PAGES[address], results, "")
 
-    (reader := Thread(target=prepare, daemon=True)).start()
+    reader = Thread(target=prepare, daemon=True)
+    reader.start()
     return reader
 
 
@@ -227,8 +236,11 @@ def _is_loopback(host: str) -> bool:
         return host == "localhost"
 
 
-def _signals_raise() -> list[KeyboardInterrupt]:
-    """Make Ctrl-C, SIGTERM and SIGHUP raise an exception. Return the list that it is added to."""
+def _raise_on_signals() -> list[KeyboardInterrupt]:
+    """Make Ctrl-C, SIGTERM and SIGHUP raise an exception. Return a list that records each one.
+
+    Waitress swallows these exceptions, so `serve` needs the list to raise the last one again.
+    """
     raised: list[KeyboardInterrupt] = []
 
     def end(number: int, _: FrameType | None) -> None:

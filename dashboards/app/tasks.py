@@ -1,6 +1,6 @@
 """The commands that a button can start: every shipped suite, and the quick reproduction.
 
-Each is known by the name of its result folder, which is also the name that its progress has.
+The name of a task is also its title, and the name of its result folder.
 """
 
 import json
@@ -78,9 +78,9 @@ def _has_shipped_suite(folder: Path) -> bool:
 
 
 def command_line(task: Task, root: Path) -> str:
-    """Return the command that does the same in a terminal, in the folder of the server."""
+    """Return the command that does the same in a terminal, from the server's working directory."""
     words = ["paxoscope", *task.arguments]
-    if root != Path("results"):
+    if root != Path("results"):  # That is where the command writes by default.
         words += ["--out", str(root / task.folder)]
     return shlex.join(words)
 
@@ -90,5 +90,6 @@ def expected_s(task: Task) -> float:
     """Return how long a task takes on this machine if none of its runs has finished."""
     if task.folder != REPRODUCTION:
         return expected_total_s([load_suite(task.folder)])
-    names = figures.suites_of(figures.EVALUATIONS[figures.DEFAULT].figures_for(quick=True))
+    evaluation = figures.EVALUATIONS[figures.DEFAULT]
+    names = figures.suites_of(evaluation.figures_for(quick=True))
     return expected_total_s(load_suite(name, figures.SUITES[name]) for name in names)

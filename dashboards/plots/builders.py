@@ -1,5 +1,6 @@
 """Builds the two usual kinds of figures from panels: lines and grouped bars, with intervals."""
 
+import math
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple, Self
@@ -8,16 +9,10 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.curves import (
-    Curve,
-    grouped_bars,
-    groups_layout,
-    guide,
-    legend_entry,
-    measure_axis,
-    measured_line,
-    split_into_curves,
-)
+from dashboards.plots.bar_groups import grouped_bars, groups_layout, measure_axis
+from dashboards.plots.curves import Curve, split_into_curves
+from dashboards.plots.guides import guide, legend_entry
+from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from experiments.results.measures import MEASURES, THROUGHPUT
 from experiments.suite.run_config import DECLARED
@@ -27,9 +22,13 @@ CAPACITY_LABEL = "computed limit"
 Place = dict[str, int]
 """The `row` and the `col` of a panel."""
 
-_THIN = {"dash": "dot", "width": 1.2}
+_CAPACITY_STYLE = {"dash": "dot", "width": 1.2}
+
 _LOGARITHMIC = ("clients", "request_bytes", "batch_bytes_max")
+"""Columns whose axes are always logarithmic."""
+
 _LARGE = (THROUGHPUT, "in_flight", "arrival_rate_rps", *_LOGARITHMIC)
+"""Columns with large values, whose ticks have SI prefixes."""
 
 
 @dataclass(frozen=True)
@@ -44,7 +43,8 @@ class Axis:
     @classmethod
     def of(cls, column: str, title: str = "", *, is_log: bool = False) -> Self:
         """Return the axis of a measure or a setting, by default with the title that it declares."""
-        title = title or (MEASURES.get(column) or DECLARED[column]).title
+        if not title:
+            title = MEASURES[column].title if column in MEASURES else DECLARED[column].title
         ticks = theme.SI_TICKS if column in _LARGE else theme.PLAIN_TICKS
         return cls(column, title, ticks, is_log or column in _LOGARITHMIC)
 
@@ -55,18 +55,19 @@ class Axis:
 
     @property
     def in_two_lines(self) -> Self:
-        """The same with the unit in a line of its own, for a low panel."""
+        """This axis with a line break before the unit of its title, for a low panel."""
         return replace(self, title=self.title.replace(" (", "<br>("))
 
     def layout(self, points: pd.DataFrame) -> dict[str, Any]:
         """Return the layout of the Plotly axis."""
-        above_0 = points.loc[points[self.column] > 0, self.column]
-        axis = theme.linear_axis(self.title, self.ticks)
-        if self.is_log and len(above_0):
-            axis = theme.log_axis(self.title, above_0, self.ticks)
-        if self.column in ("replicas", "request_bytes"):  # They have few values.
+        positive = points.loc[points[self.column] > 0, self.column]
+        if self.is_log and len(positive):
+            axis = theme.log_axis(self.title, positive, self.ticks)
+        else:
+            axis = theme.linear_axis(self.title, self.ticks)
+        if self.column in ("replicas", "request_bytes"):  # They have few values, so label each.
             values = sorted(points[self.column].unique())
-            axis |= {"tickvals": values, "ticktext": [f"{each:,}" for each in values]}
+            axis |= {"tickvals": values, "ticktext": [f"{value:,}" for value in values]}
             axis.pop("rangemode", None)
         return axis
 
@@ -106,76 +107,103 @@ def lines(
 ) -> go.Figure:
     """Plot each panel against `x`, with a `line` for each curve.
 
-    Lines connect points in the order of `along`, by default that of `x`. With `has_capacity`,
-    panels of the throughput show the computed limit. `grid` is as for `_grid`.
+    Lines connect points in the order of `along`, by default that of `x`. `line` returns the trace
+    of a curve, given the columns of both axes. With `has_capacity`, panels of the throughput show
+    the computed limit. `grid` is as for `_grid`.
     """
     figure, places = _grid(title, panels, **grid)
-    for (points, y, _), place in zip(panels, places, strict=True):
-        curves = split_into_curves(points, along or x.column)
-        drawn = [line(each, x.column, y.column) for each in curves if _has(each, y.column)]
+    shows_capacity = False
+    for panel, place in zip(panels, places, strict=True):
+        y = panel.y
+        curves = split_into_curves(panel.points, along or x.column)
+        traces = [line(curve, x.column, y.column) for curve in _with_values(curves, y.column)]
         if has_capacity and y.column == THROUGHPUT:
-            drawn += [
-                _capacity_line(each, x.column) for each in curves if _has(each, "capacity_rps")
-            ]
-        figure.add_traces(drawn, rows=place["row"], cols=place["col"])
-        alike = pd.concat(e.points[e.y.column] for e in panels if e.y.title == y.title)
-        figure.update_yaxes(y.layout(alike.to_frame(y.column)), **place)
+            for curve in _with_values(curves, "capacity_rps"):
+                traces.append(_capacity_line(curve, x.column))
+                shows_capacity = True
+        figure.add_traces(traces, rows=place["row"], cols=place["col"])
+        figure.update_yaxes(_shared_y_layout(y, panels), **place)
     theme.deduplicate_legend(figure)
-    if any(trace.name.endswith(CAPACITY_LABEL) for trace in figure.data):
-        figure.add_trace(legend_entry(CAPACITY_LABEL, line=_THIN))
-    figure.update_xaxes(x.layout(pd.concat(each.points[[x.column]] for each in panels)))
+    if shows_capacity:
+        figure.add_trace(legend_entry(CAPACITY_LABEL, line=_CAPACITY_STYLE))
+    all_x = pd.concat(panel.points[[x.column]] for panel in panels)
+    figure.update_xaxes(x.layout(all_x))
     return _with_outer_titles(figure, places)
 
 
 def bars(title: str, panels: Sequence[Panel], **grid: Any) -> go.Figure:
-    """Plot each panel as `curves.grouped_bars`. `grid` is as for `_grid`."""
+    """Plot each panel as `bar_groups.grouped_bars`. `grid` is as for `_grid`."""
     figure, places = _grid(title, panels, **grid)
-    for (points, y, _), place in zip(panels, places, strict=True):
-        figure.add_traces([*grouped_bars(points, y.column)], rows=place["row"], cols=place["col"])
-        alike = pd.concat(each.points for each in panels if each.y == y)
-        figure.update_yaxes(measure_axis(alike, y.column, y.title, y.ticks), **place)
+    for panel, place in zip(panels, places, strict=True):
+        y = panel.y
+        traces = list(grouped_bars(panel.points, y.column))
+        figure.add_traces(traces, rows=place["row"], cols=place["col"])
+        on_same_axis = pd.concat(other.points for other in panels if other.y == y)
+        figure.update_yaxes(measure_axis(on_same_axis, y.column, y.title, y.ticks), **place)
     theme.deduplicate_legend(figure)
     layout = groups_layout(panels[0].points)
-    return _with_outer_titles(figure.update_layout(layout).update_xaxes(layout["xaxis"]), places)
+    figure.update_layout(layout)
+    figure.update_xaxes(layout["xaxis"])  # The layout has set only the axis of the first panel.
+    return _with_outer_titles(figure, places)
 
 
 def _grid(
-    title: str, panels: Sequence[Panel], columns: int = 1, **spacing: Any
+    title: str, panels: Sequence[Panel], columns: int = 1, **options: Any
 ) -> tuple[go.Figure, list[Place]]:
-    """Return a figure with so many panels in a row, and the place of each.
+    """Return an empty figure with the panels in `columns` columns, and the place of each.
 
-    By default, the panels of a row share their scale. `spacing` is passed to `theme.panels`.
+    By default, the panels of a row share their scale. `options` are passed to `theme.panels`.
     """
-    shared = "all" if len({each.y.title for each in panels}) == 1 else "rows"
+    has_one_measure = len({panel.y.title for panel in panels}) == 1
+    defaults = {
+        "horizontal_spacing": 0.04,
+        "vertical_spacing": 0.06,
+        "shared_yaxes": "all" if has_one_measure else "rows",
+    }
     figure = theme.panels(
         title,
-        rows=-(-len(panels) // columns),
+        rows=math.ceil(len(panels) / columns),
         cols=columns,
-        subplot_titles=[each.title for each in panels] if panels[0].title else None,
+        subplot_titles=[panel.title for panel in panels] if panels[0].title else None,
         shared_xaxes="all",
-        **{"horizontal_spacing": 0.04, "vertical_spacing": 0.06, "shared_yaxes": shared} | spacing,
+        **(defaults | options),
     )
-    return figure, [
-        {"row": at // columns + 1, "col": at % columns + 1} for at in range(len(panels))
-    ]
+    return figure, [place_in_grid(index, columns) for index in range(len(panels))]
+
+
+def place_in_grid(index: int, columns: int) -> Place:
+    """Return the place of a panel in a grid that is filled row by row. `index` counts from 0."""
+    row, column = divmod(index, columns)
+    return {"row": row + 1, "col": column + 1}
+
+
+def _shared_y_layout(y: Axis, panels: Sequence[Panel]) -> dict[str, Any]:
+    """Return the layout of an axis that fits all panels whose axes have its title."""
+    values = pd.concat(panel.points[panel.y.column] for panel in panels if panel.y.title == y.title)
+    return y.layout(values.to_frame(y.column))
 
 
 def _with_outer_titles(figure: go.Figure, places: Sequence[Place]) -> go.Figure:
     """Keep the titles of axes only on the left, and below the lowest panel of each column."""
     for place in places:
-        is_lowest = place | {"row": place["row"] + 1} not in places
-        figure.update_xaxes({"showticklabels": True} if is_lowest else {"title_text": ""}, **place)
+        place_below = {"row": place["row"] + 1, "col": place["col"]}
+        if place_below in places:
+            figure.update_xaxes(title_text="", **place)
+        else:
+            figure.update_xaxes(showticklabels=True, **place)
         if place["col"] > 1:
             figure.update_yaxes(title_text="", **place)
     return figure
 
 
-def _has(curve: Curve, column: str) -> bool:
-    return bool(np.isfinite(curve.rows[column].to_numpy(float)).any())
+def _with_values(curves: Sequence[Curve], column: str) -> list[Curve]:
+    """Return the curves that have at least one finite value in a column."""
+    return [curve for curve in curves if np.isfinite(curve.rows[column].to_numpy(float)).any()]
 
 
 def _capacity_line(curve: Curve, x: str) -> go.Scatter:
     """Return the computed limit of a curve. The legend shows and hides both together."""
-    name, line = f"{curve.name}, {CAPACITY_LABEL}", _THIN | {"color": theme.colour(curve.protocol)}
+    name = f"{curve.name}, {CAPACITY_LABEL}"
+    line = _CAPACITY_STYLE | {"color": theme.colour(curve.protocol)}
     limit = guide(curve.rows[x], curve.rows["capacity_rps"], name, line=line)
     return limit.update(legendgroup=curve.name, showlegend=False)

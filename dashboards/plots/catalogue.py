@@ -36,32 +36,38 @@ Read = Callable[[Path, pd.DataFrame], Sequence[Any]]
 """Reads the arguments of a figure from a result folder, for some of its runs."""
 
 
-def _points(_: Path, runs: pd.DataFrame) -> Sequence[Any]:
+def _read_points(_: Path, runs: pd.DataFrame) -> Sequence[Any]:
     return [aggregate_repeats(runs)]
+
+
+def _all_runs(runs: pd.DataFrame) -> pd.DataFrame:
+    return runs
 
 
 class Entry(NamedTuple):
     """A figure, and what is needed to choose, draw and describe it."""
 
     plot: theme.Plot[...]
-    read: Read = _points
-    shown: Callable[[pd.DataFrame], pd.DataFrame] = lambda runs: runs
+    read: Read = _read_points
+    shown: Callable[[pd.DataFrame], pd.DataFrame] = _all_runs
     """Returns which of the valid runs the figure shows, for its caption."""
     along: str = ""
-    """The setting along its lines, if it has a line for each combination of the other settings."""
+    """The setting that varies along its lines, or "" if it does not have a line per curve."""
     options: Sequence[str] = ()
     """The names of its optional arguments."""
     suits_suite: theme.Suits | None = None
-    """Replaces the condition of a plot that only a suite of the reproduction can use."""
+    """A condition that replaces that of the plot, if only the reproduction can use the figure."""
 
     def suits(self, points: pd.DataFrame) -> bool:
-        """Return whether the figure applies to some points. There is at least one."""
-        return (self.suits_suite or self.plot.suits)(points)
+        """Return whether the figure applies to a table of points, which must not be empty."""
+        if self.suits_suite:
+            return self.suits_suite(points)
+        return self.plot.suits(points)
 
     @property
     def takes_points(self) -> bool:
         """Whether it needs no other table than the points."""
-        return self.read is _points
+        return self.read is _read_points
 
     def draw(self, folder: Path, runs: pd.DataFrame, **options: object) -> go.Figure:
         """Draw the figure from some runs of a folder. Raises ResultsError for unreadable tables."""
@@ -72,21 +78,32 @@ class Entry(NamedTuple):
 
 def entry_of(plot: theme.Plot[...]) -> Entry:
     """Return the entry of a figure. One that is not in the catalogue is drawn from points."""
-    return next((each for each in CATALOGUE.values() if each.plot is plot), Entry(plot))
+    for entry in CATALOGUE.values():
+        if entry.plot is plot:
+            return entry
+    return Entry(plot)
 
 
 def current_name(name: str, offered: Collection[str]) -> str:
-    """Return the name that a figure has today, unless `name` is one of those `offered`."""
-    return name if name in offered else _OLD_NAMES.get(name, name)
+    """Translate the name of a figure in an earlier release to its name today.
+
+    A name among those `offered` stays, even if it once meant another figure.
+    """
+    if name in offered:
+        return name
+    return _OLD_NAMES.get(name, name)
 
 
 def _of_reproduction(plot: theme.Plot[...]) -> Entry:
-    """Return the entry of a figure that needs its suites of the reproduction, each run once."""
-    suites = {*OF_REPRODUCTION[plot.__name__].suites}
+    """Return the entry of a figure that only suits its own suites of the reproduction."""
+    own_suites = set(OF_REPRODUCTION[plot.__name__].suites)
 
     def suits(points: pd.DataFrame) -> bool:
-        folders = points.get("folder", points["suite"])
-        return {*points["suite"]} <= suites and folders.nunique() == points["suite"].nunique()
+        suites = set(points["suite"])
+        has_one_folder_per_suite = "folder" not in points or points["folder"].nunique() == len(
+            suites
+        )
+        return suites <= own_suites and has_one_folder_per_suite
 
     return Entry(plot, suits_suite=suits)
 
@@ -99,87 +116,120 @@ def _tables(select: Callable[[pd.DataFrame], pd.DataFrame], *names: str) -> Read
 
     def read(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
         chosen = select(runs[is_valid(runs)])
-        return [chosen, *(getattr(store, name)(folder, chosen["run_id"]) for name in names)]
+        return [chosen, *_read_tables(folder, chosen, names)]
 
     return read
 
 
 def _of_first_run(*names: str) -> Read:
     """Return a reader of the row of the first run, and of its tables `names`."""
-    return lambda folder, runs: [
-        runs.iloc[0],
-        *(getattr(store, name)(folder, runs["run_id"].head(1)) for name in names),
-    ]
+
+    def read(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
+        return [runs.iloc[0], *_read_tables(folder, runs.head(1), names)]
+
+    return read
+
+
+def _read_tables(folder: Path, runs: pd.DataFrame, names: Sequence[str]) -> list[pd.DataFrame]:
+    """Read the tables of some runs. `store` has a function with the name of each table."""
+    return [getattr(store, name)(folder, runs["run_id"]) for name in names]
 
 
 def _with_faults(runs: pd.DataFrame) -> pd.DataFrame:
     return runs[has_faults(runs)]
 
 
+def _with_faults_if_any(runs: pd.DataFrame) -> pd.DataFrame:
+    return _with_faults(runs) if runs["faults"].any() else runs
+
+
+def _open_loop_runs(runs: pd.DataFrame) -> pd.DataFrame:
+    return runs[runs["arrival_rate_rps"] > 0]
+
+
 def _worst_runs(runs: pd.DataFrame) -> pd.DataFrame:
-    return runs[runs["run_id"].isin([run.row["run_id"] for run in select_runs(runs)])]
+    """Return the repeat with the longest wait of each point with faults."""
+    worst_ids = [run.row["run_id"] for run in select_runs(runs)]
+    return runs[runs["run_id"].isin(worst_ids)]
 
 
-def _comparison(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
+def _read_trials(_: Path, runs: pd.DataFrame) -> Sequence[Any]:
+    """Return the runs with faults, including those that failed."""
+    return [_with_faults(runs)]
+
+
+def _read_comparison(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
     return [find(runs, aggregate_repeats(runs), folder).comparison]
 
 
-def _load_of_compared_hosts(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
-    return [read_load(folder, runs, *_comparison(folder, runs))]
+def _read_host_load(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
+    (comparison,) = _read_comparison(folder, runs)
+    return [read_load(folder, runs, comparison)]
 
 
 def read_by_region(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
-    """Read the argument of the figures of regions. Findings have it too, which saves time."""
+    """Read the latency by region, which is the only argument of the figures of regions."""
     return [read_regions(folder, runs)]
 
 
-def _costs(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
-    return [cost_per_curve(*_tables(lambda valid: valid, "counters")(folder, runs))]
+def _read_transport_costs(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
+    valid = runs[is_valid(runs)]
+    return [cost_per_curve(valid, store.counters(folder, valid["run_id"]))]
 
 
 # --- The figures --------------------------------------------------------------------------------
 
 
 _ENTRIES = (
-    # Findings choose these two.
-    Entry(headline.throughput, read=_comparison),
-    Entry(headline.host_usage, read=_load_of_compared_hosts),
+    # These two show the main finding. They suit no points by themselves.
+    Entry(headline.throughput, read=_read_comparison),
+    Entry(headline.host_usage, read=_read_host_load),
     _of_reproduction(tuning.throughput_by_batch_and_window),
     _of_reproduction(tuning.ablation),
     _of_reproduction(latency.latency_without_load),
     _of_reproduction(model_validation.calibration),
     Entry(designs),
-    Entry(latency.waits_after_faults, lambda _, runs: [_with_faults(runs)], _with_faults),
-    Entry(costs_of_broken_links, _tables(_with_faults, "timeline", "events")),
-    Entry(runs_with_faults, _tables(_worst_runs, "timeline", "latency", "events"), _with_faults),
-    Entry(latency.latency_by_region, read_by_region),
-    Entry(latency.latency_map, read_by_region, latency.with_most_hosts),
-    Entry(transport_costs, _costs),
+    Entry(latency.waits_after_faults, read=_read_trials, shown=_with_faults),
+    Entry(costs_of_broken_links, read=_tables(_with_faults, "timeline", "events")),
+    Entry(
+        runs_with_faults,
+        read=_tables(_worst_runs, "timeline", "latency", "events"),
+        shown=_with_faults,
+    ),
+    Entry(latency.latency_by_region, read=read_by_region),
+    Entry(latency.latency_map, read=read_by_region, shown=latency.with_most_hosts),
+    Entry(transport_costs, read=_read_transport_costs),
     Entry(model_validation.capacity_and_throughput),
     Entry(relief),
     Entry(throughput.landscape),
     Entry(throughput.throughput_by_workload),
     Entry(tuning.readers),
     Entry(tuning.reads_and_writes, shown=tuning.with_fewest_clients),
-    Entry(open_loop.latency_at_equal_load, shown=lambda runs: runs[runs["arrival_rate_rps"] > 0]),
-    Entry(latency.delays, shown=lambda runs: _with_faults(runs) if runs["faults"].any() else runs),
+    Entry(open_loop.latency_at_equal_load, shown=_open_loop_runs),
+    Entry(latency.delays, shown=_with_faults_if_any),
     Entry(throughput.throughput_by_clients, along="clients"),
     Entry(latency.latency_by_clients, along="clients"),
     Entry(latency.latency_by_throughput, along="clients", options=("percentile",)),
     Entry(throughput.throughput_by_replicas, along="replicas"),
     Entry(throughput.throughput_by_request_size, along="request_bytes"),
     Entry(tuning.best_settings, options=("p99_ms_max",)),
-    Entry(usage_of_hosts, _tables(busiest, "counters"), busiest, along="clients"),
-    Entry(latency_cdf, _tables(at_highest_load, "timeline", "latency"), at_highest_load, "clients"),
+    Entry(usage_of_hosts, read=_tables(busiest, "counters"), shown=busiest, along="clients"),
+    Entry(
+        latency_cdf,
+        read=_tables(at_highest_load, "timeline", "latency"),
+        shown=at_highest_load,
+        along="clients",
+    ),
     # These are drawn only by their name.
     Entry(custom, options=("x", "y", "percentile", "facet")),
-    Entry(latency_under_load, _tables(lambda valid: valid, "latency"), options=("percentile",)),
-    Entry(run_over_time, _of_first_run("timeline", "latency", "counters", "events")),
-    Entry(latency_distribution, _of_first_run("latency", "timeline")),
+    Entry(latency_under_load, read=_tables(_all_runs, "latency"), options=("percentile",)),
+    Entry(run_over_time, read=_of_first_run("timeline", "latency", "counters", "events")),
+    Entry(latency_distribution, read=_of_first_run("latency", "timeline")),
 )
 
-CATALOGUE: Mapping[str, Entry] = {each.plot.__name__: each for each in _ENTRIES}
+CATALOGUE: Mapping[str, Entry] = {entry.plot.__name__: entry for entry in _ENTRIES}
 """All figures by name, from the most specific to the most general."""
+
 
 _OLD_NAMES = {
     # In links to the page Runs.
@@ -196,6 +246,7 @@ _OLD_NAMES = {
     "reads-writes": "reads_and_writes",
     "best-settings": "best_settings",
     "unloaded": "latency_without_load",
-    **{each.old_id: each.plot for each in OF_REPRODUCTION.values() if each.old_id},
+    # In reproductions.
+    **{figure.old_id: figure.plot for figure in OF_REPRODUCTION.values() if figure.old_id},
 }
 """The names that figures had in release 0.1.0."""

@@ -5,14 +5,14 @@ from typing import Any
 
 import plotly.graph_objects as go
 
-from dashboards.plots.curves import legend_entry
+from dashboards.plots.guides import legend_entry
 from dashboards.style import theme
 from dashboards.style.markup import figure_text
 from experiments.results.claim_evidence import Evidence, Mark, Series
 
 HEIGHT_PIXELS = 300
 
-_LABELLED_PLACES_MAX = 6
+_LABELLED_VALUES_MAX = 6
 """An axis with up to so many values has a label at each of them."""
 
 _SECONDARY_OPACITY = 0.5
@@ -43,10 +43,14 @@ def _line(series: Series, rank: int) -> go.Scatter:
     line = theme.line(series.protocol)
     if series.is_secondary:
         marker["size"] = 5
-        line |= {"dash": ("dash", "dot")[rank % 2], "width": 1.2}
+        line |= {"dash": "dash" if rank % 2 == 0 else "dot", "width": 1.2}
     marker["symbol"] = ["circle" if bound == "exact" else "circle-open" for bound in series.bounds]
     return go.Scatter(
-        mode="lines+markers", line=line, marker=marker, cliponaxis=False, **_values(series)
+        mode="lines+markers",
+        line=line,
+        marker=marker,
+        cliponaxis=False,
+        **_trace_attributes(series),
     )
 
 
@@ -56,34 +60,35 @@ def _bars(series: Series) -> go.Bar:
         "color": theme.with_opacity(series.protocol, opacity),
         "pattern": theme.hatching(bound != "exact" for bound in series.bounds),
     }
-    values = _values(series) | {"x": [_place_name(place) for place in series.x]}
+    values = _trace_attributes(series) | {"x": [_format_x(x) for x in series.x]}
     return go.Bar(marker=marker, **values)
 
 
-def _values(series: Series) -> dict[str, Any]:
+def _trace_attributes(series: Series) -> dict[str, Any]:
+    """Return the coordinates, the name and the hover labels of a series, for a line or for bars."""
     name = figure_text(series.name)
     hovers = []
-    for place, value, bound in zip(series.x, series.y, series.bounds, strict=False):
+    for x, y, bound in zip(series.x, series.y, series.bounds, strict=False):
         prefix = "" if bound == "exact" else f"{bound} "
-        number = theme.format_significant(value)
-        hovers.append(f"<b>{name}</b><br>{_place_name(place)}: {prefix}{number}")
+        number = theme.format_significant(y)
+        hovers.append(f"<b>{name}</b><br>{_format_x(x)}: {prefix}{number}")
     return {"x": series.x, "y": series.y, "name": name, "hovertext": hovers, "hoverinfo": "text"}
 
 
-def _place_name(place: float | str) -> str:
-    return figure_text(place) if isinstance(place, str) else f"{place:,.0f}"
+def _format_x(x: float | str) -> str:
+    return figure_text(x) if isinstance(x, str) else f"{x:,.0f}"
 
 
 def _x_axis(evidence: Evidence) -> dict[str, Any]:
     title = figure_text(evidence.x_title)
     if evidence.kind == "bars":
         return {**theme.CATEGORY_AXIS, "title": {"text": title}}
-    places = {place for series in evidence.series for place in series.x}
-    numbers = sorted(place for place in places if not isinstance(place, str))
+    x_values = {x for series in evidence.series for x in series.x}
+    numbers = sorted(x for x in x_values if not isinstance(x, str))
     axis = theme.linear_axis(title)
     if evidence.is_x_log:
         return axis | {"type": "log", "dtick": 1}
-    if len(numbers) <= _LABELLED_PLACES_MAX:
+    if len(numbers) <= _LABELLED_VALUES_MAX:
         axis |= {"tickvals": numbers, "rangemode": "normal"}
     return axis
 
@@ -99,16 +104,13 @@ def _y_axis(evidence: Evidence) -> dict[str, Any]:
 
 
 def _add_mark(figure: go.Figure, evidence: Evidence) -> None:
-    """Add a line or a band across the figure, and its label."""
+    """Mark the claimed value with a line across the figure, or a claimed range with a band."""
     mark = evidence.mark
-    along = "y" if mark.axis == "x" else "x"
-    extent = {
-        f"{mark.axis}0": mark.value,
-        f"{mark.axis}1": mark.value if mark.until is None else mark.until,
-        f"{along}0": 0,
-        f"{along}1": 1,
-        f"{along}ref": "paper",
-    }
+    end = mark.value if mark.until is None else mark.until
+    if mark.axis == "x":
+        extent = {"x0": mark.value, "x1": end, "y0": 0, "y1": 1, "yref": "paper"}
+    else:
+        extent = {"y0": mark.value, "y1": end, "x0": 0, "x1": 1, "xref": "paper"}
     if mark.until is None:
         figure.add_shape(type="line", line={"color": theme.MUTED, "dash": "dash"}, **extent)
     else:

@@ -1,23 +1,21 @@
-"""Splits tables into curves, and draws hover labels and grouped bars."""
+"""Splits runs or points into curves, and selects them by their settings.
 
-import math
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+A *point* is one combination of settings, with the medians of its repeated runs. A *curve* has the
+points of one protocol that differ in only one setting, usually the number of clients.
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from functools import partial
-from itertools import chain, count
 from types import MappingProxyType
 from typing import Any, Self
 
 import numpy as np
 import pandas as pd
-import plotly.graph_objects as go
 
+from dashboards.plots.guides import halo
 from dashboards.style import setting_labels, theme
-from dashboards.style.markup import figure_text, shorten
 from experiments.results import variants
-from experiments.results.estimate import Estimate
-from experiments.results.limits import Row, limit_name
-from experiments.results.measures import THROUGHPUT
+from experiments.results.limits import Row
 from experiments.results.peaks import as_asked, has_peaks, without_lower_loads
 from experiments.results.statistics import POINT, aggregate_repeats, medians
 from experiments.results.statistics import varying_settings as varying_settings  # noqa: PLC0414
@@ -32,6 +30,7 @@ PERCENTILES = {
     "p99": "latency_ms_p99",
     "p99.9": "latency_ms_p999",
 }
+"""The column of each percentile of the latency."""
 
 LATENCIES: Mapping[str, str] = MappingProxyType({**PERCENTILES, "mean": "latency_ms_mean"})
 """Columns of the percentiles and the mean of the latency."""
@@ -42,12 +41,10 @@ SETTINGS = ("replicas", *(key for key in CONFIGURATION_COLUMNS if key in POINT))
 KEYS = ("protocol", "clients", *SETTINGS, "folder")
 """Columns that can distinguish two points: the whole configuration, and the folder."""
 
-_CELL_OPACITY_MAX = 0.6
-"""Text remains readable on it."""
+_LINES_MAX = 12
+"""More curves cannot be told apart in one figure."""
 
-_CELLS = {"texttemplate": "%{text}", "hoverinfo": "text", "xgap": 2, "ygap": 2, "zmin": 0}
-CELLS_AXIS = {**theme.CATEGORY_AXIS, "showline": False}
-"""The values of heat maps grow by factors, so their axes use categories."""
+ring_around = halo  # Release 0.1.0 had it here, under this name.
 
 
 @dataclass(frozen=True)
@@ -63,7 +60,7 @@ class Curve:
     records: Sequence[Row]
     """The same rows as dicts. To save time, `split_into_curves` converts all curves at once."""
     label: str = ""
-    """Its own name, instead of that of its protocol and settings."""
+    """A name for the legend that replaces the protocol and the settings, as HTML."""
 
     @classmethod
     def of(cls, protocol: str, rows: pd.DataFrame, label: str = "", rank: int = 0) -> Self:
@@ -73,7 +70,10 @@ class Curve:
     @property
     def name(self) -> str:
         """Name of the curve in the legend, as HTML."""
-        return self.label or ", ".join(filter(None, (theme.label(self.protocol), self.settings)))
+        if self.label:
+            return self.label
+        protocol = theme.label(self.protocol)
+        return f"{protocol}, {self.settings}" if self.settings else protocol
 
 
 def split_into_curves(table: pd.DataFrame, along: str = "clients", *ignored: str) -> list[Curve]:
@@ -85,60 +85,83 @@ def split_into_curves(table: pd.DataFrame, along: str = "clients", *ignored: str
     """
     table = variants.with_variants(table)
     left_out = {along, *ignored, *_named_by_variants(table)}
-    keys = (key for key in ("clients", *SETTINGS) if key not in left_out)
-    table = table if along == "clients" else without_lower_loads(table)
+    keys = [key for key in ("clients", *SETTINGS) if key not in left_out]
+    if along != "clients":
+        table = without_lower_loads(table)
+
+    # A search for the peak may choose other settings at each point. That does not split a curve.
     asked = as_asked(table)
     swept = distinguishing_settings(asked, keys)
-    by_settings = asked[swept].assign(**{along: table[along]}).reset_index(drop=True)
-    order = by_settings.sort_values([*swept, along]).index
+    sort_keys = asked[swept].assign(**{along: table[along]}).reset_index(drop=True)
+    order = sort_keys.sort_values([*swept, along]).index
     ordered = table.iloc[order]
-    rank_of: dict[tuple[object, ...], int] = {}
-    names = [*ordered]
-    # Much faster than `to_dict`.
-    records = [dict(zip(names, row, strict=True)) for row in ordered.to_numpy(object).tolist()]
+
+    # Number the combinations of the swept settings in that order.
     combinations = rows_of(asked.iloc[order], swept)
-    ranks = np.array([rank_of.setdefault(each, len(rank_of)) for each in combinations], int)
-    label = partial(setting_labels.label, services={*table["service"]})
-    described = _numbered(", ".join(filter(None, map(label, swept, each))) for each in rank_of)
-    curves: Any = ordered.groupby([ordered["protocol"], ranks])  # The stubs lack the types of keys.
-    at = curves.indices
-    return [
-        Curve(protocol, described[rank], rank, rows, [records[each] for each in at[protocol, rank]])
-        for (protocol, rank), rows in curves
-    ]
+    rank_of = {values: rank for rank, values in enumerate(dict.fromkeys(combinations))}
+    ranks = np.array([rank_of[values] for values in combinations], int)
+    services = set(table["service"])
+    descriptions = number_duplicates(_describe(swept, values, services) for values in rank_of)
+
+    records = _records(ordered)
+    groups: Any = ordered.groupby([ordered["protocol"], ranks])  # The stubs lack the types of keys.
+    positions = groups.indices
+    curves = []
+    for (protocol, rank), rows in groups:
+        own_records = [records[position] for position in positions[protocol, rank]]
+        curves.append(Curve(protocol, descriptions[rank], rank, rows, own_records))
+    return curves
+
+
+def _describe(keys: Sequence[str], values: Sequence[object], services: Iterable[str]) -> str:
+    """Return settings with their values as HTML, such as "n = 3, window = 10"."""
+    pairs = zip(keys, values, strict=True)
+    labels = [setting_labels.label(key, value, services) for key, value in pairs]
+    return ", ".join(label for label in labels if label)
+
+
+def _records(table: pd.DataFrame) -> list[Any]:
+    """Return the rows of a table as dicts, much faster than `to_dict("records")`."""
+    columns = list(table.columns)
+    return [dict(zip(columns, row, strict=True)) for row in table.to_numpy(object).tolist()]
 
 
 def _named_by_variants(table: pd.DataFrame) -> Sequence[str]:
-    """Return the settings that the names of variants already show. A case may be one of them."""
+    """Return the settings that add nothing to the names of variants in the column `protocol`."""
     if not variants.has_groups(table):
         return ()
-    pairs = len({*rows_of(table, ["case", "protocol"])})
-    is_same = pairs == table["case"].nunique() == table["protocol"].nunique()
+    named = list(variants.SETTINGS)
+    pair_count = len(set(rows_of(table, ["case", "protocol"])))
+    is_one_case_per_variant = pair_count == table["case"].nunique() == table["protocol"].nunique()
+    if is_one_case_per_variant:
+        named.append("case")
     # In older results, `group_leaders` only follows from the groups and the faults.
-    leaders = rows_of(table, ["groups", "faults", "group_leaders"])
-    is_implied = all(former_leaders(groups, faults) == each for groups, faults, each in leaders)
-    return (*variants.SETTINGS, *["case"] * is_same, *["group_leaders"] * is_implied)
+    rows = rows_of(table, ["groups", "faults", "group_leaders"])
+    if all(leaders == former_leaders(groups, faults) for groups, faults, leaders in rows):
+        named.append("group_leaders")
+    return named
 
 
 def points_with(runs: pd.DataFrame, column: str) -> pd.DataFrame:
-    """Return the points of valid runs with the median of a further column, named by a run."""
+    """Aggregate valid runs to points, including a `column` that the caller has added to the runs.
+
+    Each point has the row name of its first run.
+    """
     numbered = runs.reset_index(drop=True)  # The runs of a point may have the same name.
-    further = medians(numbered, POINT, [column]).filter(like=column)
-    return aggregate_repeats(numbered).join(further).set_axis(runs.drop_duplicates([*POINT]).index)
-
-
-def step_line(curve: Curve, x: Any, y: Any, hover: str, *, is_first: bool) -> go.Scatter:
-    """Return a distribution of a curve. Only its line in the first panel is in the legend."""
-    line = theme.line(curve.protocol, theme.dash(curve.rank)) | {"shape": "hv"}
-    legend = {"name": curve.name, "legendgroup": curve.name, "showlegend": is_first}
-    return go.Scatter(x=[*x], y=[*y], mode="lines", line=line, hovertemplate=hover, **legend)
+    added = medians(numbered, POINT, [column]).filter(like=column)
+    first_runs = runs.drop_duplicates(list(POINT))
+    return aggregate_repeats(numbered).join(added).set_axis(first_runs.index)
 
 
 def busiest(runs: pd.DataFrame) -> pd.DataFrame:
     """Return the runs with the most clients of each curve."""
-    curves = [curve.rows for curve in split_into_curves(runs)] if len(runs) else [runs]
-    most = [rows[rows["clients"] == rows["clients"].max()] for rows in curves]
-    return pd.DataFrame(pd.concat(most))
+    if runs.empty:
+        return runs
+    parts = []
+    for curve in split_into_curves(runs):
+        clients = curve.rows["clients"]
+        parts.append(curve.rows[clients == clients.max()])
+    return pd.DataFrame(pd.concat(parts))
 
 
 def at_lowest_load(table: pd.DataFrame) -> pd.DataFrame:
@@ -152,9 +175,9 @@ def at_lowest_load(table: pd.DataFrame) -> pd.DataFrame:
     clients = table["clients"].to_numpy()
     is_lowest = np.zeros(len(table), bool)
     for curve in split_into_curves(table.reset_index(drop=True)):
-        places = curve.rows.index.to_numpy()
-        is_lowest[places] = clients[places] == clients[places].min()
-    # They now stand for their curves. As lower loads, figures would leave them out.
+        positions = curve.rows.index.to_numpy()
+        is_lowest[positions] = clients[positions] == clients[positions].min()
+    # Figures leave out rows whose `peak_role` marks them as loads below the peak, so clear it.
     return table[is_lowest].assign(peak_role="")
 
 
@@ -174,254 +197,64 @@ def has_curves_by_clients(points: pd.DataFrame) -> bool:
 
 
 def has_few_settings(points: pd.DataFrame) -> bool:
-    """Return whether there are at most 12 curves, so that each can have a line."""
-    return len(split_into_curves(points)) <= 12
+    """Return whether there are so few curves that each can have a line."""
+    return len(split_into_curves(points)) <= _LINES_MAX
 
 
 def rows_of(table: pd.DataFrame, keys: Sequence[str]) -> list[tuple[Any, ...]]:
-    """Return the values of some columns, for each row. Its elements can be in sets."""
-    return [*map(tuple, table[[*keys]].to_numpy(object).tolist())]
+    """Return a tuple for each row, with its values in the columns `keys`."""
+    return [tuple(row) for row in table[list(keys)].to_numpy(object).tolist()]
 
 
 def matching(
     table: pd.DataFrame, others: pd.DataFrame, keys: Sequence[str] = POINT
 ) -> pd.DataFrame:
     """Return the runs or points of a table that have the settings `keys` of one of `others`."""
-    wanted = {*rows_of(others, keys)}
-    return table[np.array([each in wanted for each in rows_of(table, keys)], bool)]
+    wanted = set(rows_of(others, keys))
+    is_wanted = np.array([values in wanted for values in rows_of(table, keys)], bool)
+    return table[is_wanted]
 
 
 def swept_settings(points: pd.DataFrame) -> set[str]:
     """Return the `KEYS` that the user has varied, without those that a search has chosen."""
-    return {*varying_settings(as_asked(points), points.columns.intersection([*KEYS]))}
+    keys = points.columns.intersection(list(KEYS))
+    return set(varying_settings(as_asked(points), keys))
 
 
 def distinguishing_settings(table: pd.DataFrame, keys: Iterable[str]) -> list[str]:
-    """Return the varied `keys`, except those that a case, profile or folder implies.
+    """Return those of the `keys` that a reader needs in order to tell the rows of a table apart.
 
-    Of the settings that a search for the peak has chosen, only those that shape it are among them.
+    These are the settings that vary, with two exceptions. Of the settings that a search for the
+    peak has chosen, only the clients and `SHOWN_CHOICES` are kept. And a setting is left out if it
+    follows from a name that varies, such as that of a case, a profile or a folder.
     """
     varying = varying_settings(table, keys)
-    if (asked := as_asked(table)) is not table:
+    asked = as_asked(table)
+    if asked is not table:  # A search has chosen some settings.
         kept = {"clients", *SHOWN_CHOICES, *varying_settings(asked, varying)}
         varying = [key for key in varying if key in kept]
     for name in (*NAMES, "folder"):
         if name in varying:
-            by_name = table.groupby(name)[varying].nunique().max()
-            varying = [key for key in varying if key == name or by_name[key] > 1]
+            values_per_name = table.groupby(name)[varying].nunique().max()
+            varying = [key for key in varying if key == name or values_per_name[key] > 1]
     return varying
 
 
-def measured_line(curve: Curve, x: str, y: str) -> dict[str, Any]:
-    """Return the trace of a curve, with error bars if the table has intervals of `y`."""
-    # A dict, because Plotly would validate a go.Scatter twice.
-    rows = curve.rows
-    return {
-        "type": "scatter",
-        "x": rows[x].tolist(),
-        "y": rows[y].tolist(),
-        "error_y": theme.interval(rows, y) if f"{y}_low" in rows else None,
-        "mode": "lines+markers",
-        "cliponaxis": False,
-        "name": curve.name,
-        "legendgroup": curve.name,
-        "line": theme.line(curve.protocol, theme.dash(curve.rank)),
-        "marker": theme.marker(curve.protocol, curve.rank),
-        **marker_attributes(rows, [hover_text(curve.name, row) for row in curve.records]),
-    }
-
-
-def guide(x: Iterable[Any], y: Iterable[Any], name: str, **look: Mapping[str, Any]) -> go.Scatter:
-    """Return a `line` or `marker`s that help to read the data: by default grey, without hover."""
-    mode = "+".join(f"{part}s" for part in look)
-    grey = {part: {"color": theme.MUTED, **style} for part, style in look.items()}
-    return go.Scatter(x=[*x], y=[*y], name=name, mode=mode, hoverinfo="skip", **grey)
-
-
-def shaded_area(x: Iterable[Any], y: Iterable[Any], name: str) -> go.Scatter:
-    """Return a pale grey polygon with these corners."""
-    outline = guide(x, y, name, line={"width": 0})
-    return outline.update(fill="toself", fillcolor=theme.NEUTRAL_BACKGROUND)
-
-
-def halo(x: float | None, y: float | None, colour: str, name: str = "") -> go.Scatter:
-    """Return a pale disc that marks a point. Add it before the data, so that it covers none."""
-    disc = guide([x], [y], name, marker={"color": colour, "opacity": 0.3, "size": 18})
-    return disc.update(cliponaxis=False)
-
-
-ring_around = halo  # Its name in release 0.1.0.
-
-
-def legend_entry(name: str, **look: Mapping[str, Any]) -> go.Scatter:
-    """Return an entry of the legend that explains a `line` or a `marker`, by default in grey."""
-    return guide([None], [None], name, **look)
-
-
-def marker_attributes(points: pd.DataFrame, texts: Sequence[str]) -> dict[str, Any]:
-    """Return trace attributes with the hover label and the row name of each point."""
-    # A list, because Plotly does not return the elements of an array in click events.
-    return {"hovertext": texts, "hoverinfo": "text", "customdata": points.index.tolist()}
-
-
-def hover_text(name: str, row: Row, further: Mapping[str, str] = {}) -> str:
-    """Return the hover label of a point of `experiments.results.statistics.aggregate_repeats`.
-
-    It lists the results, then the lines in `further`, then the settings that are not default.
-    """
-    facts = {
-        "Replicas": f"{row['replicas']}",
-        "Clients": f"{row['clients']:,.0f}",
-        "Throughput": theme.measured(row, "throughput_rps", "requests/s"),
-        **_size(row),
-        **({"Limited by": limit_name(row)} if row["limited_by"] else {}),
-        **_capacity(row),
-        **{
-            f"Latency {percentile}": theme.measured(row, measure, "ms")
-            for percentile, measure in PERCENTILES.items()
-        },
-        "CPU of all hosts": cpu_per_request(row),
-        "Repeats": f"{row['repeats']:.0f}",
-    }
-    return theme.hover(name, {**facts, **further, **setting_labels.hover_lines(row)})
-
-
-def _size(row: Row) -> dict[str, str]:
-    size = f"{row['request_bytes']:,.0f} bytes"
-    if row["service"] == "kv":
-        return {} if row["kv_trace"] else {"Record size": size}
-    mbit_s = row["throughput_rps"] * row["request_bytes"] * 8e-6  # Without protocol overhead.
-    bandwidth = f"{theme.format_significant(mbit_s)} Mbit/s"
-    return {"Request size": size, "Goodput": bandwidth}
-
-
 def size_name(points: pd.DataFrame) -> str:
-    """Return what `request_bytes` is the size of: in a key-value store, it is that of a record."""
-    items = {setting_labels.sized_item([each]) for each in points["service"].unique()}
-    return f"{' or '.join(sorted(items, reverse=True)).capitalize()} size"
+    """Return the title of `request_bytes`: "Request size", "Record size", or one for both."""
+    items = {setting_labels.sized_item([service]) for service in points["service"].unique()}
+    alternatives = " or ".join(sorted(items, reverse=True))
+    return f"{alternatives.capitalize()} size"
 
 
-def cpu_per_request(row: Row) -> str:
-    """Return the CPU time per request on all hosts, given the row of a run or point."""
-    if row["throughput_rps"] > 0 and math.isnan(row["cpu_us_per_request"]):
-        return theme.NOT_MODELLED
-    return theme.measured(row, "cpu_us_per_request", "µs/request")
-
-
-def _capacity(row: Row) -> dict[str, str]:
-    if not math.isfinite(row["capacity_rps"]):
-        return {}
-    capacity = theme.format_si(row["capacity_rps"], "requests/s")
-    return {"Computed limit": f"{capacity} ({row['bottleneck']})"}
-
-
-def _numbered(texts: Iterable[str]) -> list[str]:
-    """Return texts with a number after those that occurred before. Long names may look alike."""
-    found: dict[str, None] = {}
-    for text in texts:
-        same = (f"{text} ({number})" for number in count(2))
-        found[next(each for each in chain([text], same) if each not in found)] = None
-    return [*found]
-
-
-# --- Grouped bars -------------------------------------------------------------------------------
-
-
-_ROOM_FOR_LABELS = 1.15
-_GROUP_NAME_MAX = 36
-
-
-def group_names(names: "pd.Series[str]") -> "pd.Series[str]":
-    """Return names that users chose as names of groups, as HTML. Each has its own group."""
-    own = names.unique()
-    shown = _numbered(figure_text(shorten(name, _GROUP_NAME_MAX)) or "none" for name in own)
-    return names.map(dict(zip(own, shown, strict=True)))
-
-
-def in_groups(points: pd.DataFrame) -> pd.DataFrame:
-    """Return points with the column `group`: the settings that distinguish them, as HTML."""
-    curves = sorted(split_into_curves(points, "protocol"), key=lambda curve: curve.rank)
-    names = (curve.settings.replace(", ", "<br>") or " " for curve in curves)
-    return pd.concat(
-        curve.rows.assign(group=name) for curve, name in zip(curves, names, strict=True)
-    )
-
-
-def grouped_bars(bars: pd.DataFrame, measure: str) -> Iterator[go.Bar | go.Scatter]:
-    """Yield the bars and labels of each protocol, for a figure with `groups_layout`.
-
-    The column `group` has the name of each bar's group, as HTML. The label of a bar is in the
-    column `number`, or else it is its value.
-    """
-    for protocol, rows in variants.with_variants(bars).groupby("protocol"):
-        name = theme.label(str(protocol))
-        hovers = [
-            hover_text(f"{name}, {row['group'].replace('<br>', ', ')}", row)
-            for row in rows.to_dict("records")
-        ]
-        entry = {"name": name, "legendgroup": name, "offsetgroup": name}
-        colour = theme.colour(str(protocol))
-        yield measured_bars(rows, measure, hovers).update(entry, marker_color=colour)
-        yield bar_labels(rows, measure).update(entry)
-
-
-def measured_bars(
-    bars: pd.DataFrame, measure: str, hovers: Sequence[str], *, is_horizontal: bool = False
-) -> go.Bar:
-    """Return a bar with its error bar for each point. The column `group` has their places."""
-    values, errors = bars[measure], theme.interval(bars, measure)
-    pointed = marker_attributes(bars, hovers)
-    if is_horizontal:
-        return go.Bar(x=values, y=bars["group"], error_x=errors, orientation="h", **pointed)
-    return go.Bar(x=bars["group"], y=values, error_y=errors, **pointed)
-
-
-def bar_labels(bars: pd.DataFrame, measure: str) -> go.Scatter:
-    """Return labels above error bars: the column `number`, or else the median of each bar."""
-    return go.Scatter(
-        x=bars["group"],
-        y=bars[f"{measure}_high"].fillna(0.0),
-        mode="text",
-        text=[row.get("number") or bar_number(row, measure) for row in bars.to_dict("records")],
-        textposition="top center",
-        textfont={"size": 12},
-        showlegend=False,
-        hoverinfo="skip",
-    )
-
-
-def bar_number(point: Row, measure: str) -> str:
-    """Return the label of a bar: its median, with the mark of a lower bound."""
-    found = Estimate.of(point, measure)
-    return theme.format_si(found.value) if measure == THROUGHPUT else found.number
-
-
-def groups_layout(bars: pd.DataFrame) -> dict[str, Any]:
-    """Return the layout that puts the bars of a group side by side, each below its label."""
-    return {"xaxis": theme.categories(bars["group"]), "barmode": "group", "scattermode": "group"}
-
-
-def measure_axis(
-    bars: pd.DataFrame, measure: str, title: str, ticks: str = theme.SI_TICKS
-) -> dict[str, Any]:
-    """Return the y axis, with space for labels. `title` ends with the unit in parentheses."""
-    top = _ROOM_FOR_LABELS * float(bars[f"{measure}_high"].max())
-    return theme.linear_axis(title, ticks) | {"range": [0, top]}
-
-
-def heat_map(protocol: str, cells: pd.DataFrame, x: str, y: str, **look: Any) -> go.Heatmap:
-    """Return points as texts on shades of a protocol's colour, by two settings.
-
-    `cells` have the columns `shade`, `text` and `hover`. The axes need `CELLS_AXIS`.
-    """
-    table = cells.assign(name=cells.index).pivot(index=y, columns=x)
-    shades = [[end, theme.with_opacity(protocol, end * _CELL_OPACITY_MAX)] for end in (0, 1)]
-    return go.Heatmap(
-        x=[f"{each:,}" + " hosts" * (x == "replicas") for each in table["shade"].columns],
-        y=[f"{each:,}" for each in table.index],
-        z=table["shade"],
-        text=table["text"].fillna(""),
-        hovertext=table["hover"],
-        customdata=table["name"].to_numpy(object).tolist(),
-        **_CELLS | {"colorscale": shades} | look,
-    )
+def number_duplicates(labels: Iterable[str]) -> list[str]:
+    """Append (2), (3) and so on to repeated labels. Long names may be equal once shortened."""
+    unique: dict[str, None] = {}  # An ordered set.
+    for label in labels:
+        numbered = label
+        number = 1
+        while numbered in unique:
+            number += 1
+            numbered = f"{label} ({number})"
+        unique[numbered] = None
+    return list(unique)

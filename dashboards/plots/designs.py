@@ -1,26 +1,25 @@
-"""Plots the ways to offload a leader side by side: their peaks, and the price of each.
+"""Plots the ways to offload a leader side by side: their peaks, and what each of them costs.
 
 A *design* is a protocol with its groups. A *panel* shows one measure of all designs under one
-condition. The settings of a point say to which panel it belongs.
+condition. The first panels show the peak throughput for each size of requests. The others show the
+*price* of a design: how it does under a condition such as a fault or a wide-area network. The
+settings of a point say to which panel it belongs.
 """
 
 import math
+from enum import IntEnum
 from typing import NamedTuple
 
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.builders import Axis, Place
-from dashboards.plots.curves import (
-    Curve,
-    bar_labels,
-    bar_number,
-    hover_text,
-    measured_bars,
-    measured_line,
-)
+from dashboards.plots.bar_groups import bar_labels, bar_number, measured_bars
+from dashboards.plots.builders import Axis, Place, place_in_grid
+from dashboards.plots.curves import Curve
+from dashboards.plots.hover import hover_text
 from dashboards.plots.latency import felt_after
 from dashboards.plots.relief import in_order
+from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from dashboards.style.markup import figure_text, shorten
 from experiments.analysis.fault_words import name_faults
@@ -36,37 +35,55 @@ _LEGEND_PIXELS = 48
 _ROOM_FOR_LABELS = 1.3
 
 
+class Condition(IntEnum):
+    """The kinds of panels, in the order of the figure."""
+
+    REQUEST_SIZE = 0
+    OFFERED_LOAD = 1
+    REGIONS = 2
+    SLOW_HOST = 3
+    HOT_KEY = 4
+    OUTAGE = 5
+
+
 class Panel(NamedTuple):
     """A condition, and the measure that shows its effect. Panels sort as the figure has them."""
 
-    place: tuple[int, int]
+    condition: Condition
+    request_bytes: int
+    """Orders the panels of `Condition.REQUEST_SIZE`. It is 0 for all others."""
     title: str
     measure: str
 
     @property
     def axis(self) -> Axis:
-        """The axis of its measure."""
-        return Axis.of(self.measure, "Peak throughput (requests/s)" * (self.measure == THROUGHPUT))
+        """The axis of the panel's measure."""
+        if self.measure == THROUGHPUT:
+            return Axis.of(THROUGHPUT, "Peak throughput (requests/s)")
+        return Axis.of(self.measure)
 
     @property
     def is_price(self) -> bool:
-        """Whether it has a bar for each design, and not a line against the number of hosts."""
-        return self.place[0] > 0
+        """Whether the panel shows what designs give up, and not their plain peak throughput."""
+        return self.condition != Condition.REQUEST_SIZE
 
 
 def panel_of(point: Row) -> Panel:
     """Return the panel that shows a point."""
     if point["faults"]:
         measure = felt_after(point["faults"])
-        return Panel((5 if measure == WAIT else 3, 0), name_faults(point["faults"]), measure)
+        condition = Condition.OUTAGE if measure == WAIT else Condition.SLOW_HOST
+        return Panel(condition, 0, name_faults(point["faults"]), measure)
     if point["regions"]:
-        return Panel((2, 0), "Hosts in several regions", MEAN_LATENCY)
+        return Panel(Condition.REGIONS, 0, "Hosts in several regions", MEAN_LATENCY)
     if point["arrival_rate_rps"]:
-        return Panel((1, 0), f"A load of {point['arrival_rate_rps']:,.0f} requests/s", MEAN_LATENCY)
-    if hot := point["kv_conflict_fraction"]:
-        return Panel((4, 0), f"{hot:.0%} of the requests for one key", THROUGHPUT)
+        title = f"A load of {point['arrival_rate_rps']:,.0f} requests/s"
+        return Panel(Condition.OFFERED_LOAD, 0, title, MEAN_LATENCY)
+    if point["kv_conflict_fraction"]:
+        title = f"{point['kv_conflict_fraction']:.0%} of the requests for one key"
+        return Panel(Condition.HOT_KEY, 0, title, THROUGHPUT)
     size = point["request_bytes"]
-    return Panel((0, size), f"Requests of {size:,} bytes", THROUGHPUT)
+    return Panel(Condition.REQUEST_SIZE, size, f"Requests of {size:,} bytes", THROUGHPUT)
 
 
 def design_name(point: Row) -> str:
@@ -81,7 +98,8 @@ def classified(points: pd.DataFrame) -> pd.DataFrame:
     points = without_lower_loads(points)
     rows = points.to_dict("records")
     protocols = in_order(points["protocol"])
-    order = [
+    # Designs with one leader come first, then those that offload it, then those with groups.
+    sort_keys = [
         (
             row["groups"] != 1,
             row["group_replicas"],
@@ -93,26 +111,38 @@ def classified(points: pd.DataFrame) -> pd.DataFrame:
     ]
     panels = pd.Series([*map(panel_of, rows)], points.index, object)
     named = points.assign(design=[*map(design_name, rows)], panel=panels)
-    return named.iloc[sorted(range(len(rows)), key=order.__getitem__)]
+    order = sorted(range(len(rows)), key=lambda position: sort_keys[position])
+    return named.iloc[order]
 
 
 def has_designs(points: pd.DataFrame) -> bool:
-    """Return whether groups meet other protocols under several conditions, once under each."""
+    """Return whether the points compare designs, with and without groups, as the figure needs."""
     if not has_groups(points) or points["protocol"].nunique() < 2:
         return False
     found = classified(points)
     is_price = found["panel"].map(lambda panel: panel.is_price)
-    places = found[["design", "panel"]].assign(hosts=found["replicas"].mask(is_price, 0))
-    loaded = found[is_price & (found["faults"] == "")]  # Timeouts decide a wait, not the load.
-    is_of_designs = {*found["suite"]} == {"designs"}  # Also with one size and one number of hosts.
-    rates = {*loaded["arrival_rate_rps"]} - {0}
-    return bool(
-        (places[["panel", "hosts"]].drop_duplicates().shape[0] > 1 or is_of_designs)
-        and not places.duplicated().any()
-        and found.loc[is_price, "replicas"].nunique() <= 1
-        and loaded["request_bytes"].nunique() <= 1
-        and len(rates) <= 1  # A sweep of the load has figures of its own.
-        and (is_price | (found["tuned"] != "")).all()
+    # A panel of peaks has a position for each number of hosts. A panel of a price has only one.
+    positions = found[["design", "panel"]].assign(hosts=found["replicas"].mask(is_price, 0))
+    has_several_positions = len(positions[["panel", "hosts"]].drop_duplicates()) > 1
+    is_shipped_suite = set(found["suite"]) == {"designs"}  # It may have been cut down to one.
+    has_one_point_per_position = not positions.duplicated().any()
+    are_peaks_searched = bool((found.loc[~is_price, "tuned"] != "").all())
+    return (
+        (has_several_positions or is_shipped_suite)
+        and has_one_point_per_position
+        and are_peaks_searched
+        and _share_one_setup(found[is_price])
+    )
+
+
+def _share_one_setup(prices: pd.DataFrame) -> bool:
+    """Return whether the points of prices have one number of hosts, one size and one load."""
+    without_faults = prices[prices["faults"] == ""]  # Timeouts decide a wait, not the load.
+    offered_loads = set(without_faults["arrival_rate_rps"]) - {0}
+    return (
+        prices["replicas"].nunique() <= 1
+        and without_faults["request_bytes"].nunique() <= 1
+        and len(offered_loads) <= 1  # A sweep of the load has figures of its own.
     )
 
 
@@ -128,70 +158,92 @@ def has_designs(points: pd.DataFrame) -> bool:
 def designs(points: pd.DataFrame) -> go.Figure:
     """Plot a panel of lines for each size of requests, and one of bars for each price."""
     found = classified(points)
-    panels: list[Panel] = sorted({*found["panel"]})
-    # Peaks of a single number of hosts are bars, too.
-    peaks = [each for each in panels if not each.is_price and found["replicas"].nunique() > 1]
-    grid = [*peaks, *[None] * (-len(peaks) % _COLUMNS), *panels[len(peaks) :]]
-    columns = 2 if len(grid) == 4 and not peaks else min(len(grid), _COLUMNS)
-    rows = math.ceil(len(grid) / columns)
+    panels: list[Panel] = sorted(set(found["panel"]))
+    line_panels = []
+    if found["replicas"].nunique() > 1:  # Otherwise the peaks are bars, too.
+        line_panels = [panel for panel in panels if not panel.is_price]
+    bar_panels = [panel for panel in panels if panel not in line_panels]
+    cells, columns = _arrange(line_panels, bar_panels)
+    rows = math.ceil(len(cells) / columns)
     figure = theme.panels(
         designs.title,
         rows=rows,
         cols=columns,
-        subplot_titles=[figure_text(shorten(each.title, 44)) if each else " " for each in grid],
+        subplot_titles=[figure_text(shorten(panel.title, 44)) if panel else " " for panel in cells],
         horizontal_spacing=0.05,
         vertical_spacing=0.42 / rows,
     )
+    all_designs = list(found["design"].unique())
     for panel in panels:
-        own = found[[each == panel for each in found["panel"]]]
-        row, column = divmod(grid.index(panel), columns)
-        place = {"row": row + 1, "col": column + 1}
-        if panel in peaks:
-            _add_lines(figure, panel, own, place)
+        of_panel = found[[other == panel for other in found["panel"]]]
+        place = place_in_grid(cells.index(panel), columns)
+        if panel in line_panels:
+            _add_lines(figure, panel, of_panel, place)
         else:
-            _add_bars(figure, panel, own, [*found["design"].unique()], place)
+            _add_bars(figure, panel, of_panel, all_designs, place)
     theme.deduplicate_legend(figure)
     figure.update_annotations(font_size=14)
-    # The names of the bars already take the width that a legend on the right would need.
-    top = theme.TITLE_PIXELS + 48 + _LEGEND_PIXELS * bool(peaks)
+    # The legend is on top, because the names of the bars take the width that it would need.
+    top = theme.TITLE_PIXELS + 48
+    if line_panels:
+        top += _LEGEND_PIXELS
     height = _ROW_PIXELS * rows + top + 48
     legend = {"orientation": "h", "x": 0, "yanchor": "bottom", "y": 1 + 30 / (height - top)}
     return figure.update_layout(height=height, margin_t=top, legend=legend)
 
 
+def _arrange(line_panels: list[Panel], bar_panels: list[Panel]) -> tuple[list[Panel | None], int]:
+    """Return the cells of the grid row by row, with None for empty ones, and its columns."""
+    cells: list[Panel | None] = list(line_panels)
+    while len(cells) % _COLUMNS:  # The bars begin in a new row.
+        cells.append(None)
+    cells += bar_panels
+    if not line_panels and len(bar_panels) == 4:
+        return cells, 2
+    return cells, min(len(cells), _COLUMNS)
+
+
 def _add_lines(figure: go.Figure, panel: Panel, points: pd.DataFrame, place: Place) -> None:
-    for rank, (design, own) in enumerate(points.groupby("design", sort=False)):
-        rows = own.to_dict("records")
+    """Add a line for each design against the number of hosts. Only peaks have filled markers."""
+    for rank, (design, of_design) in enumerate(points.groupby("design", sort=False)):
+        rows = of_design.to_dict("records")
         # Several designs reach the same ceiling, so their lines must differ in more than colour.
-        curve = Curve.of(variant_of(rows[0]), own, figure_text(str(design)), rank)
+        curve = Curve.of(variant_of(rows[0]), of_design, figure_text(str(design)), rank)
         line = measured_line(curve, "replicas", panel.measure)
         marker = line["marker"]
         marker["symbol"] = [marker["symbol"] + ("" if is_peak(row) else "-open") for row in rows]
         figure.add_trace(line, **place)
     title = panel.axis.in_two_lines.title if place["col"] == 1 else ""
     figure.update_yaxes(theme.linear_axis(title), **place)
-    hosts = sorted({*points["replicas"]})
+    hosts = sorted(set(points["replicas"]))
     figure.update_xaxes(title_text="Hosts (count)", tickvals=hosts, **place)
 
 
 def _add_bars(
-    figure: go.Figure, panel: Panel, points: pd.DataFrame, order: list[str], place: Place
+    figure: go.Figure, panel: Panel, points: pd.DataFrame, all_designs: list[str], place: Place
 ) -> None:
-    rows, names = points.to_dict("records"), [*map(figure_text, points["design"])]
-    ends = points[f"{panel.measure}_high"].fillna(points[panel.measure])
-    named, hovers = points.assign(group=names), [*map(hover_text, names, rows)]
+    """Add a horizontal bar for each point. The axis lists `all_designs` from the top."""
+    rows = points.to_dict("records")
+    names = [figure_text(design) for design in points["design"]]
+    named = points.assign(group=names)
+
+    hovers = [*map(hover_text, names, rows)]
     bars = measured_bars(named, panel.measure, hovers, is_horizontal=True)
     bars.update(marker_color=[theme.colour(variant_of(row)) for row in rows], showlegend=False)
+    figure.add_trace(bars, **place)
+
+    ends = points[f"{panel.measure}_high"].fillna(points[panel.measure])
     numbers = [f" {bar_number(row, panel.measure)}" for row in rows]
     labels = bar_labels(named.assign(number=numbers), panel.measure)
     labels.update(x=ends.tolist(), y=names, textposition="middle right")
-    figure.add_trace(bars, **place).add_trace(labels, **place)
+    figure.add_trace(labels, **place)
+
     figure.update_xaxes(
         panel.axis.layout(points), range=[0, _ROOM_FOR_LABELS * ends.max()], **place
     )
     figure.update_yaxes(
-        theme.categories(pd.Series([*map(figure_text, order)])),
-        range=[len(order) - 0.5, -0.5],
+        theme.categories(pd.Series([figure_text(design) for design in all_designs])),
+        range=[len(all_designs) - 0.5, -0.5],
         showticklabels=place["col"] == 1,
         **place,
     )

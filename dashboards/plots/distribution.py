@@ -7,7 +7,8 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.curves import busiest, has_few_settings, split_into_curves, step_line
+from dashboards.plots.curves import Curve, busiest, has_few_settings, split_into_curves
+from dashboards.plots.traces import step_line
 from dashboards.style import theme
 from experiments.results.statistics import distribution, in_window, measured_window
 from experiments.results.window_latency import waiting_at
@@ -23,15 +24,20 @@ def _in_window(
 
     The tables contain only that run.
     """
-    span = measured_window(run)
-    answered = latency[latency["bin"].isin(in_window(timeline, *span)["bin"])]
-    return pd.concat([answered, waiting_at(latency, sum(span))])
+    start_s, length_s = measured_window(run)
+    bins = in_window(timeline, start_s, length_s)["bin"]
+    answered = latency[latency["bin"].isin(bins)]
+    return pd.concat([answered, waiting_at(latency, start_s + length_s)])
 
 
-def _from_zero(found: pd.DataFrame) -> pd.DataFrame:
-    """Return a `distribution` that starts at share 0, with the number of requests `beyond`."""
-    found = pd.concat([found.head(1).assign(share=0.0, count=0), found], ignore_index=True)
-    return found.assign(beyond=found["count"].sum() - found["count"].cumsum())
+def _cumulative(buckets: pd.DataFrame) -> pd.DataFrame:
+    """Prepare the result of `distribution` for a cumulative line.
+
+    This adds a first row at share 0, and the column `beyond`: how many requests took longer.
+    """
+    start = buckets.head(1).assign(share=0.0, count=0)
+    steps = pd.concat([start, buckets], ignore_index=True)
+    return steps.assign(beyond=steps["count"].sum() - steps["count"].cumsum())
 
 
 # --- Several protocols --------------------------------------------------------------------------
@@ -40,7 +46,8 @@ def _from_zero(found: pd.DataFrame) -> pd.DataFrame:
 def at_highest_load(runs: pd.DataFrame) -> pd.DataFrame:
     """Return the runs with the highest offered load, and with the most clients of each curve."""
     rates = runs["arrival_rate_rps"]
-    return busiest(runs[rates.isin([0, rates.max()])])
+    is_closed_loop = rates == 0
+    return busiest(runs[is_closed_loop | (rates == rates.max())])
 
 
 @theme.plot(
@@ -55,38 +62,61 @@ def at_highest_load(runs: pd.DataFrame) -> pd.DataFrame:
 def latency_cdf(runs: pd.DataFrame, timeline: pd.DataFrame, latency: pd.DataFrame) -> go.Figure:
     """Plot the CDF and the CCDF of the latency, one line per curve. All runs must be valid."""
     figure = theme.panels(latency_cdf.title, cols=2, shared_xaxes="all", horizontal_spacing=0.1)
-    shown_ms, rarest = [], 0.1
+    shown_ms = []
+    lowest_share = 0.1
     for curve in split_into_curves(at_highest_load(runs)):
-        repeats = (
-            _in_window(
-                run, *(each[each["run_id"] == run["run_id"]] for each in (timeline, latency))
-            )
-            for run in curve.records
+        steps = _cumulative(distribution(_pool_repeats(curve, timeline, latency)))
+        # The tail ends with the first step that has too few requests beyond it.
+        tail = steps[steps["beyond"].shift(fill_value=FEW_REQUESTS) >= FEW_REQUESTS]
+        share_beyond = (tail["beyond"].clip(lower=FEW_REQUESTS) / steps["count"].sum()).clip(
+            upper=1
         )
-        found = _from_zero(distribution(pd.concat(repeats)))
-        # The last step ends at the smallest share that has enough samples.
-        tail = found[found["beyond"].shift(fill_value=FEW_REQUESTS) >= FEW_REQUESTS]
-        longer = (tail["beyond"].clip(lower=FEW_REQUESTS) / found["count"].sum()).clip(upper=1)
-        parts = {"at most": (found, found["share"]), "more than": (tail, longer)}
-        for column, (relation, (rows, shares)) in enumerate(parts.items(), 1):
-            hover = f"%{{y:.3~%}} took {relation} %{{x:.3~f}} ms"
-            line = step_line(curve, rows["latency_ms"], shares, hover, is_first=column == 1)
-            figure.add_trace(line.update(customdata=[curve.rows.index[0]] * len(rows)), 1, column)
-        shown_ms += found["latency_ms"].tolist()
-        rarest = min([rarest, *longer])
+        _add_shares(figure, curve, steps["latency_ms"], steps["share"], is_tail=False)
+        _add_shares(figure, curve, tail["latency_ms"], share_beyond, is_tail=True)
+        shown_ms += steps["latency_ms"].tolist()
+        lowest_share = min([lowest_share, *share_beyond])
     figure.update_xaxes(theme.padded_log_axis("Latency (ms)", shown_ms, theme.PLAIN_TICKS))
     figure.update_yaxes(title_text="CDF", tickformat=".0%", range=[0, 1.02], col=1)
-    powers = [np.floor(np.log10(rarest)), 0.05]
-    tail_axis = {"type": "log", "dtick": 1, "tickformat": ".4~%", "range": powers}
+    exponents = [np.floor(np.log10(lowest_share)), 0.05]  # It ends a little above 100%.
+    tail_axis = {"type": "log", "dtick": 1, "tickformat": ".4~%", "range": exponents}
     return figure.update_yaxes(tail_axis, title_text="CCDF", col=2)
+
+
+def _pool_repeats(curve: Curve, timeline: pd.DataFrame, latency: pd.DataFrame) -> pd.DataFrame:
+    """Return the histograms of the measurement windows of all runs of a curve."""
+    histograms = []
+    for run in curve.records:
+        own_timeline = timeline[timeline["run_id"] == run["run_id"]]
+        own_latency = latency[latency["run_id"] == run["run_id"]]
+        histograms.append(_in_window(run, own_timeline, own_latency))
+    return pd.concat(histograms)
+
+
+def _add_shares(
+    figure: go.Figure,
+    curve: Curve,
+    latencies_ms: "pd.Series[float]",
+    shares: "pd.Series[float]",
+    *,
+    is_tail: bool,
+) -> None:
+    """Add the CDF of a curve to the left panel, or its tail (the CCDF) to the right one."""
+    relation = "more than" if is_tail else "at most"
+    hover = f"%{{y:.3~%}} took {relation} %{{x:.3~f}} ms"
+    line = step_line(curve, latencies_ms, shares, hover, is_first=not is_tail)
+    first_run = curve.rows.index[0]  # A click on the line opens it.
+    line.update(customdata=[first_run] * len(latencies_ms))
+    figure.add_trace(line, row=1, col=2 if is_tail else 1)
 
 
 # --- One run ------------------------------------------------------------------------------------
 
 
 _LABELLED_SHARES = (0.5, 0.9, 0.99, 0.999, 0.9999)
-_RAREST = 10 * 1 / (1 - _LABELLED_SHARES[-1])
-"""Largest x of a point, beyond the end of the axis. The last request would be at infinity."""
+"""The percentiles on the axis. A share is drawn at its rarity, 1 / (1 - share): 100 for 99%."""
+
+_RARITY_MAX = 10 / (1 - _LABELLED_SHARES[-1])
+"""Where the slowest request is drawn, beyond the end of the axis. Its rarity is infinite."""
 
 
 @theme.plot(
@@ -99,53 +129,54 @@ def latency_distribution(
     run: "pd.Series[Any]", latency: pd.DataFrame, timeline: pd.DataFrame
 ) -> go.Figure:
     """Plot the latencies of one run. The tables contain only that run."""
-    found = distribution(_in_window(run.to_dict(), timeline, latency))
+    buckets = distribution(_in_window(run.to_dict(), timeline, latency))
     figure = theme.panels(latency_distribution.title, cols=2, horizontal_spacing=0.1)
     line = theme.line(run["protocol"])
-    figure.add_traces(_percentile_curve(found, line), rows=1, cols=1)
-    figure.add_trace(_histogram(found, line), 1, 2)
+    figure.add_traces(_percentile_curve(buckets, line), rows=1, cols=1)
+    figure.add_trace(_histogram(buckets, line), 1, 2)
     figure.update_xaxes(
         title={"text": "Percentile (%)"},
         type="log",
-        tickvals=[1 / (1 - mark) for mark in _LABELLED_SHARES],
-        ticktext=[f"{100 * mark:g}" for mark in _LABELLED_SHARES],
+        tickvals=[1 / (1 - share) for share in _LABELLED_SHARES],
+        ticktext=[f"{100 * share:g}" for share in _LABELLED_SHARES],
         range=[0, np.log10(1.2 / (1 - _LABELLED_SHARES[-1]))],
         col=1,
     )
-    latency_axis = theme.padded_log_axis("Latency (ms)", found["latency_ms"], theme.PLAIN_TICKS)
+    latency_axis = theme.padded_log_axis("Latency (ms)", buckets["latency_ms"], theme.PLAIN_TICKS)
     figure.update_yaxes(latency_axis, col=1)
     figure.update_xaxes(latency_axis, col=2)
     figure.update_yaxes(theme.linear_axis("Requests (count)"), col=2)
     return figure.update_layout(showlegend=False)
 
 
-def _percentile_curve(found: pd.DataFrame, line: dict[str, Any]) -> list[go.Scatter]:
+def _percentile_curve(buckets: pd.DataFrame, line: dict[str, Any]) -> list[go.Scatter]:
     """Return the latency by share of requests, dotted if fewer than `FEW_REQUESTS` took longer."""
-    found = _from_zero(found)
-    rarity = 1 / np.maximum(1 - found["share"], 1 / _RAREST)
-    # The dotted part begins at the last point of the solid part.
-    is_few = found["beyond"] < FEW_REQUESTS
-    parts = {"solid": ~is_few.shift(fill_value=False), "dot": is_few | is_few.shift(-1)}
+    steps = _cumulative(buckets)
+    rarity = 1 / np.maximum(1 - steps["share"], 1 / _RARITY_MAX)
+    # Each part reaches one step into the other, so that the line has no gap.
+    is_few = steps["beyond"] < FEW_REQUESTS
+    is_solid = ~is_few.shift(fill_value=False)
+    is_dotted = is_few | is_few.shift(-1)
     hover = "%{text}% took at most %{y:.3~f} ms<extra></extra>"
     return [
         go.Scatter(
             x=rarity[part],
-            y=found["latency_ms"][part],
-            text=[f"{100 * share:.6g}" for share in found["share"][part]],
+            y=steps["latency_ms"][part],
+            text=[f"{100 * share:.6g}" for share in steps["share"][part]],
             mode="lines",
             line={**line, "dash": dash, "shape": "vh"},
             hovertemplate=hover,
         )
-        for dash, part in parts.items()
+        for dash, part in (("solid", is_solid), ("dot", is_dotted))
     ]
 
 
-def _histogram(found: pd.DataFrame, line: dict[str, Any]) -> go.Scatter:
+def _histogram(buckets: pd.DataFrame, line: dict[str, Any]) -> go.Scatter:
     return go.Scatter(
-        x=found["latency_ms"],
-        y=found["count"],
+        x=buckets["latency_ms"],
+        y=buckets["count"],
         # If all requests had the same latency, there is only one point and no line.
-        mode="lines" if len(found) > 1 else "markers",
+        mode="lines" if len(buckets) > 1 else "markers",
         fill="tozeroy",
         line={**line, "shape": "hvh"},
         hovertemplate="%{y:,} took about %{x:.3~f} ms<extra></extra>",

@@ -7,13 +7,9 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.curves import (
-    has_few_settings,
-    legend_entry,
-    measured_bars,
-    split_into_curves,
-    varies,
-)
+from dashboards.plots.bar_groups import measured_bars
+from dashboards.plots.curves import has_few_settings, split_into_curves, varies
+from dashboards.plots.guides import legend_entry
 from dashboards.style import setting_labels, theme
 from experiments.results.limits import own_capacities
 from experiments.results.statistics import medians, usage_by_run
@@ -26,7 +22,9 @@ PANELS = {
 NEAR_SHARE = 0.4
 """The capacity of a host is shown if a host uses at least this share of it."""
 
-_TINTS = {"replica": 1.0, "coordinator": 0.5}
+_OPACITY_BY_ROLE = {"replica": 1.0, "coordinator": 0.5}
+"""The opacity of the part of a bar that the actors with each role use."""
+
 _BAR_PIXELS = 30
 _FRAME_PIXELS = 150
 
@@ -41,17 +39,17 @@ def usage_under_most_clients(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.D
     """
     used = _usage_by_role(runs, counters).merge(runs.assign(run=runs.index), on="run_id")
     parts = []
-    for series in split_into_curves(used):
-        rows = series.rows[series.rows["clients"] == series.rows["clients"].max()]
+    for curve in split_into_curves(used):
+        rows = curve.rows[curve.rows["clients"] == curve.rows["clients"].max()]
         rows = rows.sort_values(["host", "role"], kind="stable")
-        bars = rows.groupby(["host", "role"])
+        repeats = rows.groupby(["host", "role"])
         parts.append(
             medians(rows, ["host", "role"], PANELS).assign(
-                leads=(bars["leads"].mean() > 0.5).to_numpy(),
-                run=bars["run"].first().to_numpy(),
+                leads=(repeats["leads"].mean() > 0.5).to_numpy(),
+                run=repeats["run"].first().to_numpy(),
                 clients=rows["clients"].iloc[0],
-                protocol=series.protocol,
-                curve=series.name,
+                protocol=curve.protocol,
+                curve=curve.name,
             )
         )
     rows = pd.concat(parts, ignore_index=True)
@@ -59,9 +57,12 @@ def usage_under_most_clients(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.D
 
 
 def _usage_by_role(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
+    """Return the usage for each run, host and role. `leads` is about the host, not the role."""
+    parts = []
+    for role in _OPACITY_BY_ROLE:
+        used = usage_by_run(runs, counters[counters["role"] == role])
+        parts.append(used.assign(role=role).drop(columns="leads"))
     leads = usage_by_run(runs, counters)[["run_id", "host", "leads"]]
-    by_role = {role: usage_by_run(runs, counters[counters["role"] == role]) for role in _TINTS}
-    parts = [used.assign(role=role).drop(columns="leads") for role, used in by_role.items()]
     return pd.concat(parts, ignore_index=True).merge(leads, on=["run_id", "host"])
 
 
@@ -86,40 +87,53 @@ def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame) -> go.Figure:
     )
     limits = pd.DataFrame(map(own_capacities, by_name.values()))
     for column, (measure, title) in enumerate(panels.items(), start=1):
-        figure.add_traces([*_usage_bars(rows, measure)], rows=1, cols=column)
-        most, used = limits[measure].max(), rows.groupby("label")[f"{measure}_high"].sum().max()
-        has_limit = not varies(limits[measure]) and used >= NEAR_SHARE * most
-        end = 1.05 * max(used, most if has_limit else 0) or 1
+        figure.add_traces(list(_usage_bars(rows, measure)), rows=1, cols=column)
+        longest_bar = rows.groupby("label")[f"{measure}_high"].sum().max()
+        limit = limits[measure].max()
+        shows_limit = not varies(limits[measure]) and longest_bar >= NEAR_SHARE * limit
+        highest = max(longest_bar, limit) if shows_limit else longest_bar
+        end = 1.05 * highest if highest else 1
         axis = theme.linear_axis(title, theme.PLAIN_TICKS)
         figure.update_xaxes(axis, range=[0, end], col=column)
-        if has_limit:
-            label = {"text": f"limit: {most:g}", "font": {"size": 11}}
-            figure.add_vline(
-                most,
-                line={"color": theme.MUTED, "dash": "dash", "width": 1},
-                annotation={**label, "xanchor": "right", "yanchor": "bottom"},
-                col=column,
-            )
-    if varies(rows["role"]):  # The names of the bars have the protocols.
-        for role, tint in _TINTS.items():
-            swatch = {"symbol": "square", "size": 12, "opacity": tint}
+        if shows_limit:
+            _add_limit(figure, limit, column)
+    # The legend explains only the roles, because the names of the bars have the protocols.
+    if varies(rows["role"]):
+        for role, opacity in _OPACITY_BY_ROLE.items():
+            swatch = {"symbol": "square", "size": 12, "opacity": opacity}
             figure.add_trace(legend_entry(role, marker=swatch))
     figure.update_yaxes(theme.categories(rows["label"]), autorange="reversed")
     height = _FRAME_PIXELS + _BAR_PIXELS * rows["label"].nunique()
     return figure.update_layout(barmode="stack", height=height)
 
 
+def _add_limit(figure: go.Figure, limit: float, column: int) -> None:
+    label = {"text": f"limit: {limit:g}", "font": {"size": 11}}
+    figure.add_vline(
+        limit,
+        line={"color": theme.MUTED, "dash": "dash", "width": 1},
+        annotation={**label, "xanchor": "right", "yanchor": "bottom"},
+        col=column,
+    )
+
+
 def _usage_bars(rows: pd.DataFrame, measure: str) -> Iterator[go.Bar]:
+    """Yield a trace for each look of bars, which the role, the leader and the protocol decide."""
     rows = rows.assign(group=rows["label"]).set_index("run")
+    protocols = rows["protocol"].unique()
     # Replicas come first, because the bottom of a stack is easiest to compare.
-    for role, leads, protocol in product(_TINTS, (False, True), rows["protocol"].unique()):
-        same = (rows["role"] == role) & (rows["leads"] == leads) & (rows["protocol"] == protocol)
-        bars, name = rows[same], f"{theme.label(protocol)} {role}"
-        if len(bars):
-            colour = theme.with_opacity(protocol, _TINTS[role])
-            marker = {"color": colour, "pattern": theme.hatching([leads] * len(bars))}
-            drawn = measured_bars(bars, measure, [*bars["hover"]], is_horizontal=True)
-            yield drawn.update(width=0.8, name=name, showlegend=False, marker=marker)
+    for role, leads, protocol in product(_OPACITY_BY_ROLE, (False, True), protocols):
+        alike = (rows["role"] == role) & (rows["leads"] == leads) & (rows["protocol"] == protocol)
+        bars = rows[alike]
+        if bars.empty:
+            continue
+        name = f"{theme.label(protocol)} {role}"
+        marker = {
+            "color": theme.with_opacity(protocol, _OPACITY_BY_ROLE[role]),
+            "pattern": theme.hatching([leads] * len(bars)),
+        }
+        trace = measured_bars(bars, measure, list(bars["hover"]), is_horizontal=True)
+        yield trace.update(width=0.8, name=name, showlegend=False, marker=marker)
 
 
 def _host_label(row: dict[Hashable, Any]) -> str:

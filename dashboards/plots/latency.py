@@ -9,26 +9,22 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots import world_map
+from dashboards.plots.bar_groups import group_names, in_groups, measured_bars
 from dashboards.plots.builders import Axis, Panel, bars, lines
 from dashboards.plots.curves import (
     LATENCIES,
     PERCENTILES,
     Curve,
-    group_names,
-    halo,
     has_closed_loads,
-    in_groups,
-    legend_entry,
-    measured_bars,
-    measured_line,
     split_into_curves,
-    step_line,
 )
 from dashboards.plots.distribution import (  # Released programs import it from here.
     latency_distribution as latency_distribution,  # noqa: PLC0414
 )
+from dashboards.plots.guides import halo, legend_entry
 from dashboards.plots.open_loop import has_offered_loads
 from dashboards.plots.time_series.partitions import has_partitions
+from dashboards.plots.traces import measured_line, step_line
 from dashboards.style import theme
 from experiments.analysis.fault_words import only_slows
 from experiments.results.estimate import SAME_SHARE, leading
@@ -81,30 +77,30 @@ def latency_by_throughput(points: pd.DataFrame, percentile: str = "p99") -> go.F
     Lines connect the points from few clients to many. `percentile` is a key of `curves.LATENCIES`.
     """
     shown = list(dict.fromkeys([_KNEE_PERCENTILE, percentile]))
-    latencies = points[[LATENCIES[each] for each in shown]]
+    latencies = points[[LATENCIES[name] for name in shown]]
     figure = theme.figure(
         latency_by_throughput.title,
         xaxis=Axis.of(THROUGHPUT).layout(points),
         yaxis=theme.log_axis("Latency (ms)", latencies, theme.PLAIN_TICKS),
     )
-    knees, drawn, entries = [], [], []
-    for series in split_into_curves(points):
-        rates, medians = (series.rows[key].tolist() for key in ("throughput_rps", _KNEE_MEASURE))
+    curves = split_into_curves(points)
+    knees = []
+    traces = []
+    for curve in curves:
+        rates = curve.rows["throughput_rps"].tolist()
+        medians = curve.rows[_KNEE_MEASURE].tolist()
         at_knee = knee(rates, medians)
-        # The legend has an entry for each curve and for each percentile, not for each pair.
-        look = {
-            "line": theme.line(series.protocol),
-            "marker": theme.marker(series.protocol, series.rank),
-        }
-        drawn += [_latency_line(series, each, at_knee) for each in shown]
-        entries.append(legend_entry(series.name, **look).update(legendgroup=series.name))
+        traces += [_latency_line(curve, name, at_knee) for name in shown]
         if at_knee is not None:
-            colour, name = theme.colour(series.protocol), f"{series.name}, knee"
-            disc = halo(rates[at_knee], medians[at_knee], colour, name)
-            knees.append(disc.update(legendgroup=series.name, showlegend=False))
-    entries += [legend_entry(each, line={"dash": _dash(each)}) for each in shown]
-    entries += [halo(None, None, theme.MUTED, "knee")] if knees else []
-    return figure.add_traces([*knees, *drawn, *entries])
+            colour = theme.colour(curve.protocol)
+            disc = halo(rates[at_knee], medians[at_knee], colour, f"{curve.name}, knee")
+            knees.append(disc.update(legendgroup=curve.name, showlegend=False))
+    # The legend has an entry for each curve and for each percentile, not for each pair.
+    legend = [_legend_entry_of(curve) for curve in curves]
+    legend += [legend_entry(name, line={"dash": _dash(name)}) for name in shown]
+    if knees:
+        legend.append(halo(None, None, theme.MUTED, "knee"))
+    return figure.add_traces([*knees, *traces, *legend])
 
 
 def knee(throughput_rps: Sequence[float], latency_ms: Sequence[float]) -> int | None:
@@ -122,12 +118,19 @@ def knee(throughput_rps: Sequence[float], latency_ms: Sequence[float]) -> int | 
     return None if best in (known[0], known[-1]) else best
 
 
-def _latency_line(series: Curve, percentile: str, at_knee: int | None) -> dict[str, Any]:
-    drawn = measured_line(series, "throughput_rps", LATENCIES[percentile])
+def _latency_line(curve: Curve, percentile: str, at_knee: int | None) -> dict[str, Any]:
+    drawn = measured_line(curve, "throughput_rps", LATENCIES[percentile])
     if at_knee is not None:
         drawn["hovertext"][at_knee] += f"<br><b>Knee of the {_KNEE_PERCENTILE} line</b>"
-    line = theme.line(series.protocol, _dash(percentile))
-    return drawn | {"name": f"{series.name}, {percentile}", "line": line, "showlegend": False}
+    line = theme.line(curve.protocol, _dash(percentile))
+    return drawn | {"name": f"{curve.name}, {percentile}", "line": line, "showlegend": False}
+
+
+def _legend_entry_of(curve: Curve) -> go.Scatter:
+    """Return an entry that shows and hides all lines of a curve."""
+    line = theme.line(curve.protocol)
+    marker = theme.marker(curve.protocol, curve.rank)
+    return legend_entry(curve.name, line=line, marker=marker).update(legendgroup=curve.name)
 
 
 def _dash(percentile: str) -> str:
@@ -152,8 +155,8 @@ def latency_without_load(points: pd.DataFrame) -> go.Figure:
     """Plot the mean latency by n and `accept_to`. Each protocol has one point per combination."""
     ordered = points.sort_values(["accept_to", "replicas", "protocol"])
     pairs = zip(ordered["replicas"], ordered["accept_to"], strict=True)
-    drawn = ordered.assign(group=[f"n = {n}<br>{_VOTES[votes]}" for n, votes in pairs])
-    numbers = [*map(_unloaded_label, drawn[MEAN_LATENCY], relative_to_jpaxos(drawn))]
+    drawn = ordered.assign(group=[f"n = {n}<br>{_VOTES[accept_to]}" for n, accept_to in pairs])
+    numbers = list(map(_unloaded_label, drawn[MEAN_LATENCY], relative_to_jpaxos(drawn)))
     panel = Panel(drawn.assign(number=numbers), Axis.of(MEAN_LATENCY))
     legend = {"text": "% relative to JPaxos", "font": {"size": 13}}
     return bars(latency_without_load.title, [panel]).update_layout(legend_title=legend)
@@ -165,16 +168,18 @@ def relative_to_jpaxos(points: pd.DataFrame) -> "pd.Series[float]":
     Compares points with equal `replicas` and `accept_to`. The result is nan for JPaxos itself, and
     if JPaxos has no such point.
     """
-    is_base = points["protocol"] == "jpaxos"
-    alike = ["replicas", "accept_to"]
-    base = points[is_base].set_index(alike)[MEAN_LATENCY]
-    ratios = points[MEAN_LATENCY] / points[alike].join(base, on=alike)[MEAN_LATENCY]
-    return (ratios - 1).mask(is_base)
+    is_jpaxos = points["protocol"] == "jpaxos"
+    keys = ["replicas", "accept_to"]
+    of_jpaxos = points[is_jpaxos].set_index(keys)[MEAN_LATENCY]
+    baseline_ms = points[keys].join(of_jpaxos, on=keys)[MEAN_LATENCY]
+    return (points[MEAN_LATENCY] / baseline_ms - 1).mask(is_jpaxos)
 
 
-def _unloaded_label(latency_ms: float, more: float) -> str:
-    percent = f"<br><b>{more:+.0%}</b>" if math.isfinite(more) else ""
-    return theme.format_significant(latency_ms) + percent
+def _unloaded_label(latency_ms: float, share_above_jpaxos: float) -> str:
+    label = theme.format_significant(latency_ms)
+    if math.isfinite(share_above_jpaxos):
+        label += f"<br><b>{share_above_jpaxos:+.0%}</b>"
+    return label
 
 
 # --- Side by side -------------------------------------------------------------------------------
@@ -184,7 +189,11 @@ _BARS_MAX = 24
 
 
 def felt_after(faults: str) -> str:
-    """Return the measure that shows what clients notice of a schedule of faults, or of none."""
+    """Return the measure that shows what clients notice of a schedule of faults.
+
+    That is the longest wait after an outage. It is the mean latency if the schedule is empty, or
+    only slows something down.
+    """
     return WAIT if faults and not only_slows(faults) else MEAN_LATENCY
 
 
@@ -195,10 +204,11 @@ def is_about_latency(points: pd.DataFrame) -> bool:
 
 def _has_few_delays(points: pd.DataFrame) -> bool:
     """Return whether no other figure compares 3 to 24 faults, or 2 to 24 points of light load."""
-    if faulty := int((points["faults"] != "").sum()):
-        return 2 < faulty <= _BARS_MAX and not has_partitions(points)
+    faulty_count = int((points["faults"] != "").sum())
+    if faulty_count:
+        return 3 <= faulty_count <= _BARS_MAX and not has_partitions(points)
     has_other_figure = has_regions(points) or has_offered_loads(points)
-    return 1 < len(points) <= _BARS_MAX and is_about_latency(points) and not has_other_figure
+    return 2 <= len(points) <= _BARS_MAX and is_about_latency(points) and not has_other_figure
 
 
 @theme.plot(
@@ -212,8 +222,8 @@ def delays(points: pd.DataFrame) -> go.Figure:
     """Plot a bar for each point with faults or, if there are none, for each point."""
     faulty = points[points["faults"] != ""]
     drawn = in_groups(faulty if len(faulty) else points)
-    measures = sorted({*map(felt_after, drawn["faults"])})
-    return bars(delays.title, [Panel(drawn, Axis.of(each)) for each in measures])
+    measures = sorted({felt_after(faults) for faults in drawn["faults"]})
+    return bars(delays.title, [Panel(drawn, Axis.of(measure)) for measure in measures])
 
 
 # --- Over many trials ---------------------------------------------------------------------------
@@ -244,6 +254,7 @@ def waits_after_faults(trials: pd.DataFrame) -> go.Figure:
 
     `trials` are all runs with faults, including those that failed.
     """
+    # A failed trial has no times, but counts towards the total. So its line ends below 100%.
     trials = trials.assign(**{key: trials[key].where(is_valid(trials)) for key in _FAILOVER_TIMES})
     shown = {key: MEASURES[key].title for key in _FAILOVER_TIMES if trials[key].notna().any()}
     figure = theme.panels(
@@ -256,7 +267,7 @@ def waits_after_faults(trials: pd.DataFrame) -> go.Figure:
             hover = "%{y:.0%} of the trials: at most %{x:.3~g} s<extra></extra>"
             shares = np.arange(len(rows)) / len(curve.rows)
             line = step_line(curve, rows[measure], shares, hover, is_first=column == 1)
-            figure.add_trace(line.update(customdata=[*rows.index], cliponaxis=False), 1, column)
+            figure.add_trace(line.update(customdata=list(rows.index), cliponaxis=False), 1, column)
         figure.update_xaxes(theme.linear_axis(title, theme.PLAIN_TICKS), col=column)
     figure.update_yaxes(tickformat=".0%")
     return figure.update_yaxes(title_text="Share of trials (%)", col=1)
@@ -266,6 +277,7 @@ def waits_after_faults(trials: pd.DataFrame) -> go.Figure:
 
 
 _MARKS = {"p50": {"type": "bar"}, "p99": {"type": "scatter", "mode": "markers"}}
+"""How each percentile is drawn. These attributes replace those of a bar."""
 
 
 def has_regions(points: pd.DataFrame) -> bool:
@@ -290,29 +302,38 @@ def has_map(points: pd.DataFrame) -> bool:
 def latency_by_region(regions: pd.DataFrame) -> go.Figure:
     """Plot the latency by region. `regions` is the result of `statistics.latency_by_region`."""
     regions = regions.assign(group=group_names(regions["region"].map(world_map.place_name)))
-    sizes = sorted(regions["replicas"].unique())
+    host_counts = sorted(regions["replicas"].unique())
     figure = theme.panels(
         latency_by_region.title,
-        rows=len(sizes),
+        rows=len(host_counts),
         shared_xaxes=True,
         shared_yaxes="all",
-        subplot_titles=[f"{size} hosts" for size in sizes],
+        subplot_titles=[f"{hosts} hosts" for hosts in host_counts],
         vertical_spacing=0.1,
     )
-    for (size, protocol), rows in regions.set_index("run").groupby(["replicas", "protocol"]):
-        name, colour = theme.label(str(protocol)), theme.colour(str(protocol))
-        for percentile, kind in _MARKS.items():
-            measure, points = PERCENTILES[percentile], rows.to_dict("records")
-            hovers = [f"{name}, {percentile}: {theme.measured(e, measure, 'ms')}" for e in points]
-            drawn = measured_bars(rows, measure, hovers)
-            drawn.update(name=name, legendgroup=name, offsetgroup=name, marker_color=colour)
-            figure.add_trace(drawn.to_plotly_json() | kind, sizes.index(size) + 1, 1)
+    for (hosts, protocol), rows in regions.set_index("run").groupby(["replicas", "protocol"]):
+        for percentile in _MARKS:
+            trace = _region_trace(str(protocol), rows, percentile)
+            figure.add_trace(trace, row=host_counts.index(hosts) + 1, col=1)
     figure.add_trace(legend_entry("p99", marker={"size": 6}))
     theme.deduplicate_legend(figure)
     figure.update_xaxes(theme.categories(regions["group"]))
     figure.update_yaxes(theme.linear_axis("Latency (ms)", theme.PLAIN_TICKS))
-    height = 120 + 260 * len(sizes)
+    height = 120 + 260 * len(host_counts)
     return figure.update_layout(height=height, barmode="group", scattermode="group")
+
+
+def _region_trace(protocol: str, rows: pd.DataFrame, percentile: str) -> dict[str, Any]:
+    """Return the bars or the dots of one protocol in all regions."""
+    name = theme.label(protocol)
+    measure = PERCENTILES[percentile]
+    hovers = [
+        f"{name}, {percentile}: {theme.measured(row, measure, 'ms')}"
+        for row in rows.to_dict("records")
+    ]
+    trace = measured_bars(rows, measure, hovers)
+    trace.update(name=name, legendgroup=name, offsetgroup=name, marker_color=theme.colour(protocol))
+    return {**trace.to_plotly_json(), **_MARKS[percentile]}
 
 
 def with_most_hosts(table: pd.DataFrame) -> pd.DataFrame:
@@ -333,25 +354,29 @@ def with_most_hosts(table: pd.DataFrame) -> pd.DataFrame:
 )
 def latency_map(regions: pd.DataFrame) -> go.Figure:
     """Plot a map for the most hosts. `regions` is as for `latency_by_region`."""
-    labels, colours, points = {}, [], []
+    labels = {}
+    colours = []
+    winners = []
     for region, rows in with_most_hosts(regions).groupby("region"):
         first, *others = leading(rows.to_dict("records"), "latency_ms_p50")
-        tied = sorted(each["protocol"] for each in (first, *others))
-        names = f"{'tie: ' if len(tied) > 1 else ''}{', '.join(map(theme.label, tied))}"
+        protocols = sorted(point["protocol"] for point in (first, *others))
+        names = ", ".join(theme.label(protocol) for protocol in protocols)
+        if others:
+            names = f"tie: {names}"
         labels[str(region)] = f"{names}<br>{theme.measured(first, 'latency_ms_p50', 'ms')}"
-        colours.append(theme.MUTED if len(tied) > 1 else theme.colour(first["protocol"]))
-        points.append(first)
+        colours.append(theme.MUTED if others else theme.colour(first["protocol"]))
+        winners.append(first)
     return world_map.labelled(latency_map.title, labels).add_scatter(
-        x=[world_map.PLACES[region][1] for region in labels],
-        y=[world_map.PLACES[region][0] for region in labels],
+        x=[world_map.PLACES[region].longitude for region in labels],
+        y=[world_map.PLACES[region].latitude for region in labels],
         mode="markers",
         marker={
             "color": colours,
             "size": 12,
-            "symbol": ["circle" if each["has_host"] else "circle-open" for each in points],
+            "symbol": ["circle" if point["has_host"] else "circle-open" for point in winners],
             "line": {"color": colours, "width": 2},
         },
-        hovertext=[*map(world_map.place_name, labels)],
+        hovertext=[world_map.place_name(region) for region in labels],
         hoverinfo="text",
-        customdata=[each["run"] for each in points],
+        customdata=[point["run"] for point in winners],
     )

@@ -9,7 +9,9 @@ import plotly.graph_objects as go
 
 from dashboards.findings import VARIED
 from dashboards.plots.builders import Axis
-from dashboards.plots.curves import Curve, hover_text, measured_line, points_with, split_into_curves
+from dashboards.plots.curves import Curve, points_with, split_into_curves
+from dashboards.plots.hover import hover_text
+from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from experiments.errors import InputError
 from experiments.results.estimate import Estimate
@@ -50,7 +52,8 @@ def latency_under_load(
     if percentile not in PERCENTILES:
         raise InputError(f"percentile {percentile!r}: {one_of(percentile, PERCENTILES)}")
     measure = f"latency_ms_{percentile}"
-    points = points_with(runs.assign(**{_P90: percentile_of_runs(runs, latency, 90.0)}), _P90)
+    runs = runs.assign(**{_P90: percentile_of_runs(runs, latency, 90.0)})
+    points = points_with(runs, _P90)
     figure = theme.figure(
         f"{latency_under_load.title}, {percentile}",
         height=_HEIGHT_PIXELS,
@@ -67,7 +70,7 @@ def latency_under_load(
 
 
 def curves_along_load(points: pd.DataFrame) -> list[Curve]:
-    """Split points into curves along the load, or along the setting that has more values."""
+    """Split points into curves along that setting of `VARIED` which has the most values."""
     asked = as_asked(points)
     along = max(VARIED, key=lambda key: asked[key].nunique())
     return split_into_curves(points, along)

@@ -11,14 +11,17 @@ ALONG = {"request_bytes": "Request size (bytes)", "replicas": "Hosts (count)"}
 """The settings against which it can plot, with the titles of their axes."""
 
 _VALUES = {"request_bytes": [1 << bits for bits in range(5, 17)], "replicas": [3, 5, 7, 9, 11]}
+"""The values at which the peaks are computed. The question's own value is added to them."""
 _SYMBOLS = {"CPU": "circle", "link": "triangle-up", "disk": "square"}
 
 
 def limit_curves(question: Question, along: str) -> go.Figure:
     """Plot a line for each design, whose markers show its limit, and a mark at the question."""
-    configs = [each for each in question.designs().values() if not isinstance(each, str)]
-    own = getattr(configs[0], along)
-    values, rates = sorted({*_VALUES[along], own}), []
+    # A design that is impossible has a text with the reason in place of its settings.
+    configs = [config for config in question.designs().values() if not isinstance(config, str)]
+    asked = getattr(configs[0], along)
+    values = sorted({*_VALUES[along], asked})
+    rates = []
     figure = theme.figure("Where the limit moves (computed)", height=420)
     for rank, config in enumerate(configs):
         points = [Design.computed(replace(config, **{along: value})) for value in values]
@@ -34,10 +37,13 @@ def limit_curves(question: Question, along: str) -> go.Figure:
             text=[each.limit for each in points],
             hovertemplate="%{y:,.3r} requests/s, limited by %{text}",
         )
-    figure.add_vline(own, line={"color": theme.MUTED, "width": 6}, opacity=0.3)
-    by_hosts = {"title": {"text": ALONG[along]}, "tickvals": values}
+    figure.add_vline(asked, line={"color": theme.MUTED, "width": 6}, opacity=0.3)
+    if along == "replicas":
+        x_axis = {"title": {"text": ALONG[along]}, "tickvals": values}
+    else:
+        x_axis = theme.log_axis(ALONG[along], values)
     return figure.update_layout(
-        xaxis=by_hosts if along == "replicas" else theme.log_axis(ALONG[along], values),
+        xaxis=x_axis,
         yaxis=theme.log_axis("Peak throughput (requests/s)", rates),
         legend={"orientation": "h", "x": 0, "yanchor": "top", "y": -0.25},
     )

@@ -8,17 +8,12 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
+from dashboards.plots.bar_groups import bar_labels, groups_layout, measured_bars
 from dashboards.plots.builders import Axis
-from dashboards.plots.curves import (
-    Curve,
-    bar_labels,
-    groups_layout,
-    guide,
-    has_curves_by_clients,
-    hover_text,
-    measured_bars,
-    measured_line,
-)
+from dashboards.plots.curves import Curve, has_curves_by_clients
+from dashboards.plots.guides import guide
+from dashboards.plots.hover import hover_text
+from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from experiments.results.measures import THROUGHPUT
 from experiments.results.variants import with_variants
@@ -27,32 +22,39 @@ from experiments.results.variants import with_variants
 
 
 BAR_LABELS = {"limit": "computed limit", "simulation": "virtual time", "ray": "real time on Ray"}
-_RATES = ("throughput_rps", "throughput_rps_low", "throughput_rps_high")
+"""The three bars of each protocol: the computed capacity, and the throughput on two backends."""
+
 _OPACITIES = {"limit": 0.0, "simulation": 0.4, "ray": 1.0}
-_HEADROOM = 1.22
+_LEGEND_COLOURS = {"limit": theme.CLEAR, "simulation": theme.NEUTRAL_BACKGROUND, "ray": theme.MUTED}
+_RATES = ("throughput_rps", "throughput_rps_low", "throughput_rps_high")
+_ROOM_FOR_LABELS = 1.22
 
 
 def validation_bars(points: pd.DataFrame) -> pd.DataFrame:
-    """Return one row per protocol, number of replicas and key of `BAR_LABELS`.
+    """Return a row for each protocol, number of replicas and `bar`, a key of `BAR_LABELS`.
 
-    It is the point with the highest throughput, with its row name as `point`. The throughput of the
-    limit is the capacity. Without a valid point, everything else is nan.
+    The row of a backend is its point with the highest throughput, whose row name is in `point`.
+    The row of the limit has the computed capacity as its throughput. If there is no valid point
+    for a row, its other columns are nan.
     """
     points = with_variants(points)
-    fastest = points.assign(point=points.index, bar=points["backend"])
-    fastest = fastest.sort_values("throughput_rps", ascending=False, kind="stable")
-    limits = fastest.assign(bar="limit", **dict.fromkeys(_RATES, fastest["capacity_rps"]))
-    keys = ["protocol", "replicas"]
-    groups = points[keys].drop_duplicates().sort_values(keys)
-    every = groups.merge(pd.DataFrame({"bar": list(BAR_LABELS)}), how="cross")
-    found = pd.concat([limits, fastest]).drop_duplicates([*every])
-    return every.merge(found, how="left", on=[*every])
+    measured = points.assign(point=points.index, bar=points["backend"])
+    fastest_first = measured.sort_values("throughput_rps", ascending=False, kind="stable")
+    capacity_as_throughput = dict.fromkeys(_RATES, fastest_first["capacity_rps"])
+    limits = fastest_first.assign(bar="limit", **capacity_as_throughput)
+    group_keys = ["protocol", "replicas"]
+    bar_keys = [*group_keys, "bar"]
+    known_bars = pd.concat([limits, fastest_first]).drop_duplicates(bar_keys)
+
+    groups = points[group_keys].drop_duplicates().sort_values(group_keys)
+    all_bars = groups.merge(pd.DataFrame({"bar": list(BAR_LABELS)}), how="cross")
+    return all_bars.merge(known_bars, how="left", on=bar_keys)
 
 
 def _compares_backends(points: pd.DataFrame) -> bool:
     """Return whether modelled hosts ran on both backends, without a sweep of clients."""
     has_limits = bool(np.isfinite(points["capacity_rps"]).any())
-    has_both = {"ray", "simulation"} <= {*points["backend"]}
+    has_both = {"ray", "simulation"} <= set(points["backend"])
     return has_both and has_limits and not has_curves_by_clients(points)
 
 
@@ -71,11 +73,11 @@ def capacity_and_throughput(points: pd.DataFrame) -> go.Figure:
     rows = validation_bars(points)
     rows["group"] = rows["protocol"].map(theme.label) + rows["replicas"].map(", n = {}".format)
     rows["number"] = [_bar_text(row) for row in rows.to_dict("records")]
-    top = float(np.nanmax(rows[[*_RATES]].to_numpy(np.float64), initial=1.0))
+    top = float(np.nanmax(rows[list(_RATES)].to_numpy(np.float64), initial=1.0))
     figure = theme.figure(
         capacity_and_throughput.title,
         **groups_layout(rows),
-        yaxis=Axis.of(THROUGHPUT).layout(rows) | {"range": [0, _HEADROOM * top]},
+        yaxis=Axis.of(THROUGHPUT).layout(rows) | {"range": [0, _ROOM_FOR_LABELS * top]},
     )
     for bar, of_kind in rows.groupby("bar", sort=False):
         labels = bar_labels(of_kind, "throughput_rps").update(offsetgroup=str(bar))
@@ -85,18 +87,17 @@ def capacity_and_throughput(points: pd.DataFrame) -> go.Figure:
 
 def _bars(rows: pd.DataFrame, bar: str) -> go.Bar:
     marker = {
-        "color": [theme.with_opacity(each, _OPACITIES[bar]) for each in rows["protocol"]],
-        "line": {"color": [*map(theme.colour, rows["protocol"])], "width": 1.5},
+        "color": [theme.with_opacity(protocol, _OPACITIES[bar]) for protocol in rows["protocol"]],
+        "line": {"color": [theme.colour(protocol) for protocol in rows["protocol"]], "width": 1.5},
     }
-    hovers = [*map(_bar_hover_text, rows.to_dict("records"))]
+    hovers = [_bar_hover_text(row) for row in rows.to_dict("records")]
     drawn = measured_bars(rows.set_index("point"), THROUGHPUT, hovers)
     return drawn.update(offsetgroup=bar, name=BAR_LABELS[bar], showlegend=False, marker=marker)
 
 
 def _bar_legend(bar: str) -> go.Bar:
     """Return the legend entry of a kind of bar, in grey."""
-    grey = {"limit": theme.CLEAR, "simulation": theme.NEUTRAL_BACKGROUND, "ray": theme.MUTED}[bar]
-    marker = {"color": grey, "line": {"color": theme.MUTED, "width": 1.5}}
+    marker = {"color": _LEGEND_COLOURS[bar], "line": {"color": theme.MUTED, "width": 1.5}}
     return go.Bar(x=[None], y=[None], name=BAR_LABELS[bar], marker=marker)
 
 
@@ -112,19 +113,22 @@ def _bar_text(row: dict[Hashable, Any]) -> str:
 def _bar_hover_text(row: dict[Hashable, Any]) -> str:
     if math.isnan(row["throughput_rps"]):
         return ""  # There is no bar.
-    is_known = not math.isnan(row["capacity_rps"])
-    share = {"Of the limit": f"{row['throughput_rps'] / row['capacity_rps']:.1%}"}
-    return hover_text(f"{row['group']}: {BAR_LABELS[row['bar']]}", row, share if is_known else {})
+    facts = {}
+    if not math.isnan(row["capacity_rps"]):
+        facts["Of the limit"] = f"{row['throughput_rps'] / row['capacity_rps']:.1%}"
+    return hover_text(f"{row['group']}: {BAR_LABELS[row['bar']]}", row, facts)
 
 
 # --- Calibration --------------------------------------------------------------------------------
 
 
 SHIPPED_SHARE = 0.1
-"""Share of execution in the CPU time of a request, as in the profile."""
+"""Share of execution in the CPU time of a request, as the shipped host profile assumes it."""
 
 _PREDICTED = "spaxos"
+"""The protocol whose throughput depends on that share, and is drawn as a band."""
 _ORIGINS = {"jpaxos": "fitted at n = 3", "spaxos": "predicted", "multipaxos": "predicted"}
+"""How the model arrives at the throughput of each protocol, for the legend."""
 _BAND_OPACITY = 0.18
 _SPLIT_OPACITY = 0.6
 
@@ -132,15 +136,16 @@ _SPLIT_OPACITY = 0.6
 def throughput_by_split(points: pd.DataFrame) -> pd.DataFrame:
     """Return the highest throughput for each protocol, split of CPU time and number of replicas.
 
-    Columns: protocol, share (of execution in the CPU time of a request, from 0 to 1), replicas and
-    throughput_rps. Each row has the name of its point.
+    The CPU time of a request is split between serving its client and executing it. Columns:
+    protocol, share (of execution, from 0 to 1), replicas and throughput_rps. Each row has the name
+    of its point.
     """
     cpu_us = points["cpu_us_per_executed_request"] + points["cpu_us_per_client_request"]
     share = (points["cpu_us_per_executed_request"] / cpu_us).round(3)
     keys = ["protocol", "share", "replicas"]
-    shared = points.assign(share=share)
-    best = shared.groupby(keys)["throughput_rps"].idxmax()
-    return shared.loc[best, [*keys, "throughput_rps"]]
+    with_share = points.assign(share=share)
+    best = with_share.groupby(keys)["throughput_rps"].idxmax()
+    return with_share.loc[best, [*keys, "throughput_rps"]]
 
 
 @theme.plot(
@@ -163,8 +168,9 @@ def calibration(points: pd.DataFrame) -> go.Figure:
     predicted = rows[rows["protocol"] == _PREDICTED]
     figure.add_traces(_split_band(predicted))
     for _, line in rows.groupby(["protocol", "share"]):
-        protocol, share = line[["protocol", "share"]].iloc[0]
-        figure.add_trace(_split_line(protocol, share, points.loc[line.index]))
+        first = line.iloc[0]
+        figure.add_trace(_split_line(first["protocol"], first["share"], points.loc[line.index]))
+    # Label each line of the band with its share, at its right end.
     for end in predicted.groupby("share").tail(1).to_dict("records"):
         place = {"x": end["replicas"], "y": end[THROUGHPUT], "xanchor": "left", "xshift": 8}
         percent = f"{end['share']:.0%}"
@@ -176,15 +182,18 @@ def calibration(points: pd.DataFrame) -> go.Figure:
 def _split_band(rows: pd.DataFrame) -> list[go.Scatter]:
     """Return the edges of the band. The space between them is filled."""
     by_replicas = rows.groupby("replicas")["throughput_rps"]
-    low, high = by_replicas.min(), by_replicas.max()
+    low = by_replicas.min()
+    high = by_replicas.max()
     shares = f"{rows['share'].min():.0%} to {rows['share'].max():.0%}"
     band = {"fill": "tonexty", "fillcolor": theme.with_opacity(_PREDICTED, _BAND_OPACITY)}
     name = f"{theme.label(_PREDICTED)}, {shares}"
-    lower, upper = (guide(edge.index, edge, name, line={"width": 0}) for edge in (low, high))
+    lower = guide(low.index, low, name, line={"width": 0})
+    upper = guide(high.index, high, name, line={"width": 0})
     return [lower.update(showlegend=False), upper.update(band)]
 
 
 def _split_line(protocol: str, share: float, points: pd.DataFrame) -> dict[str, Any]:
+    """Return the line of one share of execution. It is solid for the shipped share, else dotted."""
     curve = Curve.of(protocol, points, f"{theme.label(protocol)}, {share:.0%} execution")
     name = f"{theme.label(protocol)} ({_ORIGINS[protocol]})"
     line = measured_line(curve, "replicas", THROUGHPUT) | {"name": name, "error_y": None}

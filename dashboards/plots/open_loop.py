@@ -7,13 +7,10 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots.builders import Axis, Panel, lines
-from dashboards.plots.curves import (
-    Curve,
-    hover_text,
-    legend_entry,
-    measured_line,
-    split_into_curves,
-)
+from dashboards.plots.curves import Curve, split_into_curves
+from dashboards.plots.guides import legend_entry
+from dashboards.plots.hover import hover_text
+from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from experiments.results.offered_load import sustained_load
 from experiments.results.variants import with_variants
@@ -23,11 +20,15 @@ def open_loop_points(points: pd.DataFrame) -> pd.DataFrame:
     """Return the points with open-loop clients, ordered by offered load.
 
     `points` is the result of `statistics.aggregate_repeats`. The new column `kept_up` says whether
-    the system sustained the offered load. If not, its latency depends on the length of the run.
+    the system sustained the offered load. If not, its latency depends on the length of the run, so
+    `points` has none. This function fills in what was observed.
     """
     arriving = points[points["arrival_rate_rps"] > 0].sort_values("arrival_rate_rps")
-    observed = {f"latency_ms_{q}": arriving[f"observed_ms_{q}"] for q in ("p50", "p99")}
-    return arriving.assign(kept_up=sustained_load(arriving), **observed)
+    return arriving.assign(
+        kept_up=sustained_load(arriving),
+        latency_ms_p50=arriving["observed_ms_p50"],
+        latency_ms_p99=arriving["observed_ms_p99"],
+    )
 
 
 def has_offered_loads(points: pd.DataFrame) -> bool:
@@ -71,6 +72,7 @@ def latency_at_equal_load(points: pd.DataFrame) -> go.Figure:
 
 
 def _load_line(curve: Curve, x: str, y: str) -> dict[str, Any]:
+    """Return the line of a curve, with hollow markers where the system is overloaded."""
     colour = theme.colour(curve.protocol)
     symbols = ["circle" if kept_up else "circle-open" for kept_up in curve.rows["kept_up"]]
     marker = {"color": colour, "size": 9, "symbol": symbols, "line": {"width": 2, "color": colour}}

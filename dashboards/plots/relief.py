@@ -8,16 +8,10 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.curves import (
-    CELLS_AXIS,
-    grouped_bars,
-    groups_layout,
-    heat_map,
-    hover_text,
-    measure_axis,
-    size_name,
-    swept_settings,
-)
+from dashboards.plots.bar_groups import grouped_bars, groups_layout, measure_axis
+from dashboards.plots.curves import size_name, swept_settings
+from dashboards.plots.hover import hover_text
+from dashboards.plots.traces import CELLS_AXIS, heat_map
 from dashboards.style import theme
 from experiments.results import presentations
 from experiments.results.estimate import format_ratio, is_ahead

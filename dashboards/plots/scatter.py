@@ -1,8 +1,8 @@
 """Plots any measure against any other, from one result folder or several."""
 
+import math
 from collections.abc import Sequence
 from pathlib import PurePosixPath
-from typing import Any
 
 import pandas as pd
 import plotly.graph_objects as go
@@ -19,12 +19,12 @@ FACETS_PER_ROW = 3
 
 
 LATENCY = "latency"
-"""The metric that has a column for each percentile."""
+"""The name of an axis that shows whichever percentile of the latency the reader has chosen."""
 
 _USUAL = ("clients", "arrival_rate_rps", "replicas", "request_bytes", "batch_bytes_max", "window")
-NUMBERS = (
-    *dict.fromkeys([*_USUAL, *(k for k in SETTINGS if type(getattr(RunConfig(), k)) is not str)]),
-)
+_NUMERIC = [key for key in SETTINGS if not isinstance(getattr(RunConfig(), key), str)]
+
+NUMBERS = tuple(dict.fromkeys([*_USUAL, *_NUMERIC]))
 """The settings that are numbers. Those that are usually varied come first."""
 
 
@@ -37,14 +37,16 @@ def scatter_plot(
     `points` is a nonempty result of `statistics.aggregate_repeats`. Lines connect them in the order
     of `along`. With `facet`, each value of that setting has its own panel.
     """
-    values = sorted(points[facet].unique()) if facet else []
-    panels = [Panel(points[points[facet] == each], y, label(facet, each)) for each in values]
-    columns = min(FACETS_PER_ROW, len(panels) or 1)
-    rows = -(-len(panels) // columns) or 1
-    grid: dict[str, Any] = {"columns": columns, "vertical_spacing": min(0.12, 0.6 / rows)}
-    figure = lines(
-        f"{y.name} against {x.name}", x, panels or [Panel(points, y)], along=along, **grid
-    )
+    if facet:
+        values = sorted(points[facet].unique())
+        panels = [Panel(points[points[facet] == value], y, label(facet, value)) for value in values]
+    else:
+        panels = [Panel(points, y)]
+    columns = min(FACETS_PER_ROW, len(panels))
+    rows = math.ceil(len(panels) / columns)
+    title = f"{y.name} against {x.name}"
+    spacing = min(0.12, 0.6 / rows)
+    figure = lines(title, x, panels, along=along, columns=columns, vertical_spacing=spacing)
     if not figure.data:
         theme.add_placeholder_text(figure, f"not measured: {y.title}", 1, 1)
     return figure.update_layout(height=theme.HEIGHT_PIXELS if rows == 1 else 320 * rows)
@@ -56,8 +58,9 @@ def custom(
 ) -> go.Figure:
     """Draw `scatter_plot` of these measures or settings. `x` is by default `usual_x`."""
     along = x if x in NUMBERS else usual_x(points)
-    axes = axis_of(x or along, percentile), axis_of(y, percentile)
-    return scatter_plot(points, *axes, along=along, facet=facet)
+    x_axis = axis_of(x or along, percentile)
+    y_axis = axis_of(y, percentile)
+    return scatter_plot(points, x_axis, y_axis, along=along, facet=facet)
 
 
 def axis_of(key: str, percentile: str = "p99") -> Axis:
@@ -68,11 +71,17 @@ def axis_of(key: str, percentile: str = "p99") -> Axis:
 
 
 def usual_x(points: pd.DataFrame) -> str:
-    """Return the setting for the horizontal axis: the first that joins points, else `clients`."""
-    swept = varying_settings(points, points.columns.intersection([*KEYS]))
-    for key in filter(swept.__contains__, NUMBERS):
-        if len({*rows_of(points, [each for each in swept if each != key])}) < len(points):
-            return key
+    """Return the first of `NUMBERS` along which some points form a line, or else `clients`.
+
+    Two points form a line along a setting if they differ in nothing else.
+    """
+    swept = varying_settings(points, points.columns.intersection(list(KEYS)))
+    for key in NUMBERS:
+        if key in swept:
+            others = [other for other in swept if other != key]
+            line_count = len(set(rows_of(points, others)))
+            if line_count < len(points):
+                return key
     return "clients"
 
 
@@ -85,7 +94,8 @@ def label_by_folder(points: pd.DataFrame) -> pd.DataFrame:
     if len(folders) < 2:
         return points
     names = points["folder"].map(short_names(folders))
-    return points.assign(case=names.where(points["case"] == "", names + ", " + points["case"]))
+    has_case = points["case"] != ""
+    return points.assign(case=names.mask(has_case, names + ", " + points["case"]))
 
 
 def short_names(folders: Sequence[str]) -> dict[str, str]:

@@ -3,8 +3,9 @@
 import pandas as pd
 import plotly.graph_objects as go
 
+from dashboards.plots.bar_groups import group_names
 from dashboards.plots.builders import Axis, Panel, bars, lines
-from dashboards.plots.curves import group_names, has_closed_loads, size_name, swept_settings, varies
+from dashboards.plots.curves import has_closed_loads, size_name, swept_settings, varies
 from dashboards.style import theme
 from experiments.results.measures import THROUGHPUT
 from experiments.results.peaks import without_lower_loads
@@ -20,7 +21,7 @@ from experiments.results.variants import with_variants
 )
 def throughput_by_clients(points: pd.DataFrame) -> go.Figure:
     """Plot the median throughput against the clients, one line per curve."""
-    return _against(Axis.of("clients"), throughput_by_clients.title, points)
+    return _throughput_lines(Axis.of("clients"), throughput_by_clients.title, points)
 
 
 def _has_several_replicas(points: pd.DataFrame) -> bool:
@@ -37,7 +38,7 @@ def _has_several_replicas(points: pd.DataFrame) -> bool:
 )
 def throughput_by_replicas(points: pd.DataFrame) -> go.Figure:
     """Plot the median throughput and the computed limit against the number of replicas."""
-    return _against(Axis.of("replicas"), throughput_by_replicas.title, points)
+    return _throughput_lines(Axis.of("replicas"), throughput_by_replicas.title, points)
 
 
 def _has_several_sizes(points: pd.DataFrame) -> bool:
@@ -56,10 +57,10 @@ def _has_several_sizes(points: pd.DataFrame) -> bool:
 def throughput_by_request_size(points: pd.DataFrame) -> go.Figure:
     """Plot the median throughput and the computed limit against the size of a request."""
     size = Axis.of("request_bytes", f"{size_name(points)} (bytes)")
-    return _against(size, throughput_by_request_size.title, points)
+    return _throughput_lines(size, throughput_by_request_size.title, points)
 
 
-def _against(x: Axis, title: str, points: pd.DataFrame) -> go.Figure:
+def _throughput_lines(x: Axis, title: str, points: pd.DataFrame) -> go.Figure:
     return lines(title, x, [Panel(points, Axis.of(THROUGHPUT))], has_capacity=True)
 
 
@@ -69,7 +70,9 @@ _RELATIVE = "relative_rps"
 def has_workloads(points: pd.DataFrame) -> bool:
     """Return whether each protocol has one point for each of several workloads."""
     of_protocols = with_variants(without_lower_loads(points)).groupby("protocol")["workload"]
-    return bool((of_protocols.nunique() > 1).all() and (of_protocols.value_counts() == 1).all())
+    has_several = (of_protocols.nunique() > 1).all()
+    has_one_point_each = (of_protocols.value_counts() == 1).all()
+    return bool(has_several and has_one_point_each)
 
 
 @theme.plot(
@@ -90,10 +93,12 @@ def throughput_by_workload(points: pd.DataFrame) -> go.Figure:
     }
     ordered = points.assign(**relative).sort_values("workload")
     names = ordered["case"].where(ordered["case"] != "", ordered["workload"])
-    drawn = ordered.assign(group=group_names(names).str.replace(" (", "<br>(", regex=False))
-    numbered = drawn.assign(number=drawn[THROUGHPUT].map(theme.format_si))
+    drawn = ordered.assign(
+        group=group_names(names).str.replace(" (", "<br>(", regex=False),
+        number=ordered[THROUGHPUT].map(theme.format_si),
+    )
     share = Axis(_RELATIVE, "Throughput (% of the highest)", ".0%")
-    return bars(throughput_by_workload.title, [Panel(numbered, share)])
+    return bars(throughput_by_workload.title, [Panel(drawn, share)])
 
 
 # --- All protocols ------------------------------------------------------------------------------
@@ -120,13 +125,12 @@ def landscape(points: pd.DataFrame) -> go.Figure:
     """Plot throughput and latency against the number of hosts, with a column per request size."""
     points = points.assign(**{_PER_HOST: points["throughput_rps"] / points["replicas"]})
     per_host = Axis(_PER_HOST, "Throughput per host (requests/s)")
-    rows = Axis.of(THROUGHPUT), per_host, Axis.of("latency_ms_p50")
-    sizes = dict([*points.groupby("request_bytes")])
-    panels = [
-        Panel(part, y.in_two_lines, f"{size:,} bytes" * (y is rows[0]))
-        for y in rows
-        for size, part in sizes.items()
-    ]
+    sizes = list(points.groupby("request_bytes"))
+    panels = []
+    for row, y in enumerate([Axis.of(THROUGHPUT), per_host, Axis.of("latency_ms_p50")]):
+        for size, of_size in sizes:
+            title = f"{size:,} bytes" if row == 0 else ""
+            panels.append(Panel(of_size, y.in_two_lines, title))
     hosts = Axis.of("replicas", "Hosts (count)")
     figure = lines(landscape.title, hosts, panels, has_capacity=True, columns=len(sizes))
     return figure.update_layout(height=760, margin_t=48 + theme.TITLE_PIXELS)

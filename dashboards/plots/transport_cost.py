@@ -2,13 +2,15 @@
 
 from collections.abc import Iterator
 from dataclasses import replace
-from typing import Any
+from typing import Any, NamedTuple
 
 import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots.builders import Axis, Panel, lines
-from dashboards.plots.curves import Curve, hover_text, measured_line, points_with
+from dashboards.plots.curves import Curve, points_with
+from dashboards.plots.hover import hover_text
+from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from experiments.results.limits import Row
 from experiments.results.measures import MEASURES
@@ -16,27 +18,43 @@ from experiments.results.statistics import host_us_per_message, ratio
 from experiments.results.store import CONFIGURATION_COLUMNS
 
 _PER_MESSAGE = "host_us_per_message"
+
 PANELS = {
-    **{key: MEASURES[key].title for key in ("throughput_rps", "latency_ms_p50")},
+    "throughput_rps": MEASURES["throughput_rps"].title,
+    "latency_ms_p50": MEASURES["latency_ms_p50"].title,
     _PER_MESSAGE: "CPU of hosts (µs/message)",
 }
-_NULL_ACTOR = "null actor"
-_APART = ("backend", "transport", "case")
+"""The title of each panel, by its measure."""
+
+_MAY_VARY = ("backend", "transport", "case")
 """Settings that distinguish curves, in addition to the protocol and its replicas."""
+
+_TOP_MARGIN_PIXELS = 56 + theme.TITLE_PIXELS
+"""Space for the buttons above the titles of the panels."""
+
+_LEGEND_BELOW = {"orientation": "h", "x": 0, "xanchor": "left", "y": -0.2, "yanchor": "top"}
+
+
+class _Style(NamedTuple):
+    """How the curves of one transport look."""
+
+    name: str
+    dash: str
+    marker_rank: int
 
 
 _STYLES = {
-    ("ray", "sockets"): ("sockets", "solid", 0),
-    ("ray", "tcp"): ("TCP", "dashdot", 0),
-    ("ray", "ray"): ("Ray calls", "dash", 1),
-    ("null_actor", "ray"): (_NULL_ACTOR, "dot", 2),
+    ("ray", "sockets"): _Style("sockets", "solid", 0),
+    ("ray", "tcp"): _Style("TCP", "dashdot", 0),
+    ("ray", "ray"): _Style("Ray calls", "dash", 1),
+    ("null_actor", "ray"): _Style("Null actor", "dot", 2),
 }
-"""The name, the line style and the rank of the marker, by backend and transport."""
+"""The styles by backend and transport."""
 
 
 def has_both_transports(runs: pd.DataFrame) -> bool:
     """Return whether some runs use Ray calls, and all other configuration settings are equal."""
-    others = [key for key in CONFIGURATION_COLUMNS if key not in _APART]
+    others = [key for key in CONFIGURATION_COLUMNS if key not in _MAY_VARY]
     uses_calls = (runs["transport"] == "ray") & (runs["backend"] != "simulation")
     return bool(uses_calls.any() and (runs[others].nunique() == 1).all())
 
@@ -50,20 +68,23 @@ def cost_per_curve(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
     per_message = host_us_per_message(runs, counters).rename(_PER_MESSAGE)
     measured = runs[runs["backend"] != "simulation"].join(per_message, on="run_id")
     points = points_with(measured, _PER_MESSAGE)
-    return points.assign(curve=[*map(_curve, points.to_dict("records"))])
+    return points.assign(curve=[*map(_curve_name, points.to_dict("records"))])
 
 
-def _curve(point: Row) -> str:
-    way, _, _ = _STYLES[point["backend"], point["transport"]]
-    return way.capitalize() if way == _NULL_ACTOR else f"{theme.label(point['protocol'])}, {way}"
+def _curve_name(point: Row) -> str:
+    style = _STYLES[point["backend"], point["transport"]]
+    if point["backend"] == "null_actor":  # It runs no protocol.
+        return style.name
+    return f"{theme.label(point['protocol'])}, {style.name}"
 
 
 def summary_sentences(table: pd.DataFrame) -> Iterator[str]:
     """Yield sentences, as HTML, about the table of `cost_per_curve` with the most clients."""
     most = table[table["clients"] == table["clients"].max()]
     for protocol, rows in most[most["backend"] == "ray"].groupby("protocol"):
-        points = rows.sort_values("repeats").set_index("transport").to_dict("index")
-        ray, sockets = points.pop("ray", None), next(iter(points.values()), None)
+        by_transport = rows.sort_values("repeats").set_index("transport").to_dict("index")
+        ray = by_transport.pop("ray", None)
+        sockets = next(iter(by_transport.values()), None)  # Both other transports are sockets.
         if ray and sockets:
             times = {
                 key: theme.format_interval(ratio(ray, sockets, key), "times") for key in PANELS
@@ -74,12 +95,13 @@ def summary_sentences(table: pd.DataFrame) -> Iterator[str]:
                 f"{times['latency_ms_p50']}, and the CPU of a message "
                 f"{times['host_us_per_message']}."
             )
-    null = table[table["backend"] == "null_actor"].sort_values("clients").to_dict("records")
-    if null:
-        alone, busiest = null[0], max(null, key=lambda point: float(point["throughput_rps"]))
+    null_points = table[table["backend"] == "null_actor"].sort_values("clients").to_dict("records")
+    if null_points:
+        fewest_clients = null_points[0]
+        busiest = max(null_points, key=lambda point: float(point["throughput_rps"]))
         yield (
             f"The round trip of an empty Ray call takes "
-            f"{theme.measured(alone, 'latency_ms_p50', 'ms')}. An actor serves at most "
+            f"{theme.measured(fewest_clients, 'latency_ms_p50', 'ms')}. An actor serves at most "
             f"{theme.measured(busiest, 'throughput_rps')} of them per second."
         )
 
@@ -104,29 +126,33 @@ def transport_costs(table: pd.DataFrame) -> go.Figure:
         Panel(table, Axis.of(measure, title, is_log=True), title)
         for measure, title in PANELS.items()
     ]
-    grid: dict[str, Any] = {
-        "columns": len(panels),
-        "horizontal_spacing": 0.09,
-        "shared_yaxes": False,
-    }
-    figure = lines(transport_costs.title, Axis.of("clients"), panels, line=_line, **grid)
+    figure = lines(
+        transport_costs.title,
+        Axis.of("clients"),
+        panels,
+        line=_line,
+        columns=len(panels),
+        horizontal_spacing=0.09,
+        shared_yaxes=False,
+    )
     figure.update_xaxes(dtick=1).update_yaxes(title_text="")
-    sentences = [*summary_sentences(table)]
-    return figure.update_layout(height=500, legend=_BELOW, margin_t=_TOP, meta=sentences)
-
-
-_TOP = 56 + theme.TITLE_PIXELS
-"""Space for the buttons above the titles of the panels."""
-
-_BELOW = {"orientation": "h", "x": 0, "xanchor": "left", "y": -0.2, "yanchor": "top"}
+    sentences = list(summary_sentences(table))
+    return figure.update_layout(
+        height=500, legend=_LEGEND_BELOW, margin_t=_TOP_MARGIN_PIXELS, meta=sentences
+    )
 
 
 def _line(curve: Curve, x: str, y: str) -> dict[str, Any]:
+    """Return the line of a curve, with the name and the style of its transport."""
     first = curve.records[0]
-    _, dash, rank = _STYLES[first["backend"], first["transport"]]
+    style = _STYLES[first["backend"], first["transport"]]
     hovers = [
         hover_text(row["curve"], row, {PANELS[_PER_MESSAGE]: theme.measured(row, _PER_MESSAGE)})
         for row in curve.records
     ]
-    look = {"line": theme.line(curve.protocol, dash), "marker": theme.marker(curve.protocol, rank)}
-    return measured_line(replace(curve, label=first["curve"]), x, y) | look | {"hovertext": hovers}
+    return {
+        **measured_line(replace(curve, label=first["curve"]), x, y),
+        "line": theme.line(curve.protocol, style.dash),
+        "marker": theme.marker(curve.protocol, style.marker_rank),
+        "hovertext": hovers,
+    }

@@ -5,22 +5,12 @@ import math
 import pandas as pd
 import plotly.graph_objects as go
 
+from dashboards.plots.bar_groups import group_names, in_groups
 from dashboards.plots.builders import Axis, Panel, bars
-from dashboards.plots.curves import (
-    CELLS_AXIS,
-    Curve,
-    at_lowest_load,
-    group_names,
-    guide,
-    halo,
-    has_few_settings,
-    heat_map,
-    hover_text,
-    in_groups,
-    legend_entry,
-    measured_line,
-    swept_settings,
-)
+from dashboards.plots.curves import Curve, at_lowest_load, has_few_settings, swept_settings
+from dashboards.plots.guides import guide, halo, legend_entry
+from dashboards.plots.hover import hover_text
+from dashboards.plots.traces import CELLS_AXIS, heat_map, measured_line
 from dashboards.style import theme
 from dashboards.style.phrases import READS
 from experiments.results.estimate import is_at_most
@@ -41,7 +31,7 @@ def has_many_settings(points: pd.DataFrame) -> bool:
 
 
 def within_bound(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
-    """Return the points whose 99th percentile is known to be at most this."""
+    """Return the points whose p99 latency is known to be at most `p99_ms_max`."""
     if p99_ms_max == math.inf:
         return points
     return points[[is_at_most(each, _LATENCY, p99_ms_max) for each in points.to_dict("records")]]
@@ -69,27 +59,41 @@ def best_settings(points: pd.DataFrame, p99_ms_max: float = math.inf) -> go.Figu
         ),
         yaxis=Axis.of(THROUGHPUT).layout(points),
     )
+    has_bound = math.isfinite(p99_ms_max)
+    traces = []
     for protocol, rows in with_variants(points).groupby("protocol"):
-        name, colour = theme.label(str(protocol)), theme.colour(str(protocol))
         ordered = rows.sort_values([_LATENCY, THROUGHPUT], ascending=[True, False])
-        highest = ordered[THROUGHPUT].cummax()
-        best = ordered[highest > highest.shift(fill_value=0)]
-        steps = {**theme.line(str(protocol)), "shape": "hv"}
-        frontier = guide(best[_LATENCY], best[THROUGHPUT], name, line=steps)
-        figure.add_trace(frontier.update(legendgroup=name, showlegend=False))
+        traces.append(_pareto_frontier(str(protocol), ordered))
         marks = measured_line(Curve.of(str(protocol), ordered), _LATENCY, THROUGHPUT)
-        figure.add_trace(marks | {"mode": "markers", "error_y": None})
+        traces.append(marks | {"mode": "markers", "error_y": None})
         accepted = within_bound(ordered, p99_ms_max)
-        if math.isfinite(p99_ms_max) and len(accepted):
-            (x, y), *_ = accepted.nlargest(1, THROUGHPUT)[[_LATENCY, THROUGHPUT]].to_numpy()
-            figure.add_trace(halo(x, y, colour).update(legendgroup=name, showlegend=False))
-            figure.data = (figure.data[-1], *figure.data[:-1])
-    figure.add_trace(legend_entry("Pareto frontier", line={}))
-    if math.isfinite(p99_ms_max):
-        figure.add_trace(halo(None, None, theme.MUTED, "best"))
-        name, ends = f"bound: {p99_ms_max:g} ms", [0, points[THROUGHPUT].max()]
-        figure.add_trace(guide([p99_ms_max] * 2, ends, name, line={"dash": "dash"}))
-    return figure
+        if has_bound and len(accepted):
+            # The first trace is drawn lowest, so the disc covers no marker.
+            traces.insert(0, _mark_best(str(protocol), accepted))
+    traces.append(legend_entry("Pareto frontier", line={}))
+    if has_bound:
+        traces.append(halo(None, None, theme.MUTED, "best"))
+        x = [p99_ms_max, p99_ms_max]
+        y = [0, points[THROUGHPUT].max()]
+        traces.append(guide(x, y, f"bound: {p99_ms_max:g} ms", line={"dash": "dash"}))
+    return figure.add_traces(traces)
+
+
+def _pareto_frontier(protocol: str, by_latency: pd.DataFrame) -> go.Scatter:
+    """Return a line through the points that have more throughput than all with a lower latency."""
+    highest_so_far = by_latency[THROUGHPUT].cummax()
+    best = by_latency[highest_so_far > highest_so_far.shift(fill_value=0)]
+    name = theme.label(protocol)
+    steps = {**theme.line(protocol), "shape": "hv"}
+    frontier = guide(best[_LATENCY], best[THROUGHPUT], name, line=steps)
+    return frontier.update(legendgroup=name, showlegend=False)
+
+
+def _mark_best(protocol: str, points: pd.DataFrame) -> go.Scatter:
+    """Return a pale disc at the point with the highest throughput."""
+    best = points.nlargest(1, THROUGHPUT).iloc[0]
+    disc = halo(best[_LATENCY], best[THROUGHPUT], theme.colour(protocol))
+    return disc.update(legendgroup=theme.label(protocol), showlegend=False)
 
 
 # --- Batch size and window ----------------------------------------------------------------------
@@ -137,7 +141,8 @@ def throughput_by_batch_and_window(points: pd.DataFrame) -> go.Figure:
 
 def _heat_map(protocol: str, rows: pd.DataFrame, right: float) -> go.Heatmap:
     """Return a heat map. `right` is the position of its scale, from 0 to 1 of the plot width."""
-    name, axes = theme.label(protocol), _HEAT_MAPS[protocol]
+    name = theme.label(protocol)
+    axes = _HEAT_MAPS[protocol]
     hovers = [
         hover_text(name, row, {title: f"{row[key]:,}" for key, title in axes.items()})
         for row in rows.to_dict("records")
@@ -146,7 +151,8 @@ def _heat_map(protocol: str, rows: pd.DataFrame, right: float) -> go.Heatmap:
     cells = rows.assign(hover=hovers, shade=rates, text=rates.map(theme.format_si))
     scale = {"x": right, "thickness": 12, "outlinewidth": 0, "tickformat": theme.SI_TICKS}
     colorbar = scale | {"title": {"text": "requests/s"}}
-    return heat_map(protocol, cells, *axes, zmax=rates.max(), colorbar=colorbar)
+    window_key, batch_key = axes
+    return heat_map(protocol, cells, window_key, batch_key, zmax=rates.max(), colorbar=colorbar)
 
 
 # --- Ablation -----------------------------------------------------------------------------------
@@ -181,8 +187,9 @@ def _throughput_above_latency(title: str, busy: pd.DataFrame, idle: pd.DataFrame
 
 
 def has_readers(points: pd.DataFrame) -> bool:
-    """Return whether the points differ in who serves reads, and else only in clients."""
-    return "reads_from" in swept_settings(points) <= {"protocol", "clients", "reads_from"}
+    """Return whether `reads_from` varies, and nothing else but the protocol and the clients."""
+    swept = swept_settings(points)
+    return "reads_from" in swept and swept <= {"protocol", "clients", "reads_from"}
 
 
 @theme.plot(
@@ -197,7 +204,8 @@ def has_readers(points: pd.DataFrame) -> bool:
 def readers(points: pd.DataFrame) -> go.Figure:
     """Plot the throughput with the most clients and the median latency with the fewest."""
     drawn = points.assign(group=points["reads_from"].map(READS))
-    drawn = drawn.sort_values("reads_from", key=lambda values: values.map([*READS].index))
+    position = {reads_from: index for index, reads_from in enumerate(READS)}
+    drawn = drawn.sort_values("reads_from", key=lambda column: column.map(position))
     idle = at_lowest_load(drawn)
     return _throughput_above_latency(readers.title, with_most_clients(drawn), idle)
 
@@ -227,10 +235,13 @@ def with_fewest_clients(points: pd.DataFrame) -> pd.DataFrame:
 
 
 def _with_latency_of(operation: str, rows: pd.DataFrame) -> pd.DataFrame:
-    """Return rows whose latencies are those of reads or of writes."""
-    own = {
-        f"{column}{end}": rows[f"{operation}{column.removeprefix('latency')}{end}"]
-        for column in PERCENTILES
-        for end in ENDS
-    }
-    return rows.assign(**own)
+    """Return rows whose latencies are those of one `operation`, "read" or "write".
+
+    For example, the column `latency_ms_p50` gets the values of `read_ms_p50`.
+    """
+    replaced = {}
+    for column in PERCENTILES:
+        source = operation + column.removeprefix("latency")
+        for end in ENDS:
+            replaced[column + end] = rows[source + end]
+    return rows.assign(**replaced)

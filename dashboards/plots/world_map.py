@@ -1,36 +1,45 @@
 """Draws a map of the continents with labelled regions."""
 
 from collections.abc import Mapping
+from typing import NamedTuple
 
 import plotly.graph_objects as go
 
-from dashboards.plots.curves import shaded_area
+from dashboards.plots.guides import shaded_area
 from dashboards.style import theme
 
+
+class Position(NamedTuple):
+    """A position on Earth, in degrees."""
+
+    latitude: float
+    longitude: float
+
+
 PLACES = {
-    "bahrain": (26.1, 50.5),
-    "california": (37.4, -122.0),
-    "canada": (45.5, -73.6),
-    "cape-town": (-33.9, 18.4),
-    "frankfurt": (50.1, 8.7),
-    "hong-kong": (22.3, 114.2),
-    "ireland": (53.3, -6.3),
-    "jakarta": (-6.2, 106.8),
-    "london": (51.5, -0.1),
-    "milan": (45.5, 9.2),
-    "mumbai": (19.1, 72.9),
-    "ohio": (40.0, -83.0),
-    "oregon": (45.8, -119.7),
-    "paris": (48.9, 2.4),
-    "sao-paulo": (-23.6, -46.6),
-    "seoul": (37.6, 127.0),
-    "singapore": (1.4, 103.8),
-    "stockholm": (59.3, 18.1),
-    "sydney": (-33.9, 151.2),
-    "tokyo": (35.7, 139.7),
-    "virginia": (39.0, -77.5),
+    "bahrain": Position(26.1, 50.5),
+    "california": Position(37.4, -122.0),
+    "canada": Position(45.5, -73.6),
+    "cape-town": Position(-33.9, 18.4),
+    "frankfurt": Position(50.1, 8.7),
+    "hong-kong": Position(22.3, 114.2),
+    "ireland": Position(53.3, -6.3),
+    "jakarta": Position(-6.2, 106.8),
+    "london": Position(51.5, -0.1),
+    "milan": Position(45.5, 9.2),
+    "mumbai": Position(19.1, 72.9),
+    "ohio": Position(40.0, -83.0),
+    "oregon": Position(45.8, -119.7),
+    "paris": Position(48.9, 2.4),
+    "sao-paulo": Position(-23.6, -46.6),
+    "seoul": Position(37.6, 127.0),
+    "singapore": Position(1.4, 103.8),
+    "stockholm": Position(59.3, 18.1),
+    "sydney": Position(-33.9, 151.2),
+    "tokyo": Position(35.7, 139.7),
+    "virginia": Position(39.0, -77.5),
 }
-"""Latitude and longitude of regions, in degrees."""
+"""The positions of the regions that a map can show."""
 
 # Longitude and latitude of each corner, in degrees. A semicolon separates outlines. Simplified from
 # the map of Natural Earth, which is in the public domain.
@@ -80,10 +89,26 @@ _LAND = (
     "-41"
 )
 
+_NORTH_MAX_DEGREES = 84
+"""No land lies further north."""
 _MARGIN_DEGREES = 18
 _ASPECT = 3.2
 """Width of a map, relative to its height."""
 _LABEL_PIXELS = 76
+
+
+class _View(NamedTuple):
+    """The part of the world that a map shows, in degrees."""
+
+    west: float
+    north: float
+    width: float
+    height: float
+
+    @property
+    def south(self) -> float:
+        """The latitude of the lower edge."""
+        return self.north - self.height
 
 
 def labelled(title: str, labels: Mapping[str, str]) -> go.Figure:
@@ -92,40 +117,62 @@ def labelled(title: str, labels: Mapping[str, str]) -> go.Figure:
     The labels stand in one row above the map and in one below it, so that those of neighbours
     cannot overlap. A line leads from each to its region.
     """
-    ys, xs = zip(*(PLACES[region] for region in labels), strict=True)
-    width, height = (max(each) - min(each) + 2 * _MARGIN_DEGREES for each in (xs, ys))
-    width = max(width, min(_ASPECT * height, 360))
-    height = max(height, width / _ASPECT)
-    west = (min(xs) + max(xs) - width) / 2
-    north = min((min(ys) + max(ys) + height) / 2, 84)  # No land lies further north.
+    view = _view_of([PLACES[region] for region in labels])
     axis = {"visible": False, "constrain": "domain"}
     figure = theme.figure(
         title,
         showlegend=False,
         height=theme.HEIGHT_PIXELS + _LABEL_PIXELS,
         margin={"l": 0, "r": 0, "t": _LABEL_PIXELS + theme.TITLE_PIXELS + 8, "b": _LABEL_PIXELS},
-        xaxis={**axis, "range": [west, west + width]},
-        yaxis={**axis, "range": [north - height, north], "scaleanchor": "x"},
+        xaxis={**axis, "range": [view.west, view.west + view.width]},
+        yaxis={**axis, "range": [view.south, view.north], "scaleanchor": "x"},
     )
-    from_south = sorted(labels, key=PLACES.__getitem__)
+    from_south = sorted(labels.items(), key=lambda item: PLACES[item[0]])
     half = len(labels) // 2
-    for side, row in enumerate((from_south[:half], from_south[half:])):
-        for at, region in enumerate(sorted(row, key=lambda each: PLACES[each][1])):
-            (y, x), share = PLACES[region], (at + 0.5) / len(row)
-            end = {"x1": west + share * width, "y1": north - (1 - side) * height}
-            line = {"color": theme.MUTED, "width": 1}
-            figure.add_shape(type="line", x0=x, y0=y, **end, line=line, layer="below")
-            figure.add_annotation(
-                text=f"<b>{place_name(region)}</b><br>{labels[region]}",
-                x=share,
-                xref="x domain",
-                xanchor="center",
-                y=side,
-                yref="y domain",
-                yanchor="bottom" if side else "top",
-                showarrow=False,
-            )
+    _add_labels(figure, view, dict(from_south[:half]), is_above=False)
+    _add_labels(figure, view, dict(from_south[half:]), is_above=True)
     return figure.add_trace(land())
+
+
+def _view_of(positions: list[Position]) -> _View:
+    """Return a view around some positions, widened or heightened towards the ratio `_ASPECT`."""
+    longitudes = [position.longitude for position in positions]
+    latitudes = [position.latitude for position in positions]
+    width = max(longitudes) - min(longitudes) + 2 * _MARGIN_DEGREES
+    height = max(latitudes) - min(latitudes) + 2 * _MARGIN_DEGREES
+    width = max(width, min(_ASPECT * height, 360))
+    height = max(height, width / _ASPECT)
+    west = (min(longitudes) + max(longitudes) - width) / 2
+    north = (min(latitudes) + max(latitudes) + height) / 2
+    return _View(west, min(north, _NORTH_MAX_DEGREES), width, height)
+
+
+def _add_labels(
+    figure: go.Figure, view: _View, labels: Mapping[str, str], *, is_above: bool
+) -> None:
+    """Spread labels evenly above or below the map, and draw a line from each to its region."""
+    from_west = sorted(labels, key=lambda region: PLACES[region].longitude)
+    for index, region in enumerate(from_west):
+        share_of_width = (index + 0.5) / len(from_west)
+        figure.add_shape(
+            type="line",
+            x0=PLACES[region].longitude,
+            y0=PLACES[region].latitude,
+            x1=view.west + share_of_width * view.width,
+            y1=view.north if is_above else view.south,
+            line={"color": theme.MUTED, "width": 1},
+            layer="below",
+        )
+        figure.add_annotation(
+            text=f"<b>{place_name(region)}</b><br>{labels[region]}",
+            x=share_of_width,
+            xref="x domain",
+            xanchor="center",
+            y=1 if is_above else 0,
+            yref="y domain",
+            yanchor="bottom" if is_above else "top",
+            showarrow=False,
+        )
 
 
 def land() -> go.Scatter:
@@ -134,7 +181,7 @@ def land() -> go.Scatter:
     y: list[int | None] = []
     for outline in _LAND.split(";"):
         numbers = [int(number) for number in outline.split()]
-        x += [*numbers[::2], None]
+        x += [*numbers[::2], None]  # Plotly ends a polygon at None.
         y += [*numbers[1::2], None]
     return shaded_area(x, y, "land").update(showlegend=False)
 

@@ -19,16 +19,18 @@ from experiments.results import statistics, store
 from experiments.suite.run_config import one_of
 
 BY_NAME_ONLY = ("custom", "latency_under_load", "run_over_time", "latency_distribution")
-"""Figures that can be drawn from any runs, so that they are not listed."""
+"""Figures that can be drawn from any runs. `names` leaves them out, but `figure` draws them."""
 
 
 def names(folder: Path, runs: pd.DataFrame | None = None) -> list[str]:
     """Return the names of the figures that suit a result folder, or some of its runs.
 
-    Those of its report come first, and the one of its main finding before all others. There are
-    none without valid runs. Raises ResultsError if the runs cannot be read.
+    The figures of the main finding come first, and then the others of the report. The list is
+    empty if no run is valid. Raises ResultsError if the runs cannot be read.
     """
-    return [*_suitable(folder, store.runs(folder) if runs is None else runs)]
+    if runs is None:
+        runs = store.runs(folder)
+    return list(_suitable(folder, runs))
 
 
 def figure(
@@ -38,19 +40,22 @@ def figure(
 
     Raises InputError if it does not suit them, or ResultsError if a table cannot be read.
     """
-    runs = store.runs(folder) if runs is None else runs
+    if runs is None:
+        runs = store.runs(folder)
     suitable = _suitable(folder, runs)
-    if suitable and name in BY_NAME_ONLY:
-        suitable = {name: (CATALOGUE[name].plot, runs)}
     if not suitable:
         raise InputError(f"{folder}: no run is valid, so there is nothing to draw")
+    if name in BY_NAME_ONLY:
+        suitable = {name: (CATALOGUE[name].plot, runs)}
     name = current_name(name, suitable) or next(iter(suitable))
     if name not in suitable:
         raise InputError(f"{folder}: figure {name!r}: {one_of(name, suitable)}")
-    plot, drawn = suitable[name]
-    for key in options.keys() - {*entry_of(plot).options}:
-        raise InputError(f"figure {name!r}: option {key!r}: {one_of(key, entry_of(plot).options)}")
-    return entry_of(plot).draw(folder, drawn, **options)
+    plot, runs_to_draw = suitable[name]
+    entry = entry_of(plot)
+    for key in options:
+        if key not in entry.options:
+            raise InputError(f"figure {name!r}: option {key!r}: {one_of(key, entry.options)}")
+    return entry.draw(folder, runs_to_draw, **options)
 
 
 def _suitable(
@@ -62,14 +67,22 @@ def _suitable(
         return {}
     found = find(runs, points, folder)
     compared = runs if found.runs is None else found.runs
-    plots = [
+    other_plots = [
         *of_report(points, accepted_p99_ms(folder)),
-        *(each.plot for each in CATALOGUE.values() if each.suits(points)),
+        *(entry.plot for entry in CATALOGUE.values() if entry.suits(points)),
     ]
-    first: list[theme.Plot[...]] = [headline.throughput, headline.host_usage]
-    first = [found.plot] if found.plot else first * bool(found.comparison)
-    main = {plot.__name__: (plot, compared) for plot in first}
-    return main | {plot.__name__: (plot, runs) for plot in plots}
+    main = {plot.__name__: (plot, compared) for plot in _plots_of_finding(found)}
+    others = {plot.__name__: (plot, runs) for plot in other_plots}
+    return main | others
+
+
+def _plots_of_finding(found: Findings) -> list[theme.Plot[...]]:
+    """Return the plots that show the main finding."""
+    if found.plot:
+        return [found.plot]
+    if found.comparison:
+        return [headline.throughput, headline.host_usage]
+    return []
 
 
 def of_headline(
@@ -81,7 +94,8 @@ def of_headline(
         compared = runs if found.runs is None else found.runs
         yield found.plot, attempt(found.plot, partial(draw, found.plot, folder, compared))
     elif comparison:
-        throughput, usage = headline.throughput, headline.host_usage
+        throughput = headline.throughput
+        usage = headline.host_usage
         yield throughput, attempt(throughput, lambda: throughput(comparison))
         yield usage, attempt(usage, lambda: usage(read_load(folder, runs, comparison)))
 

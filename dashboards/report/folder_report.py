@@ -18,13 +18,15 @@ def write(folder: Path, warnings: pd.DataFrame | None = None) -> Path:
     `warnings` is the result of `check_results` for the runs of a suite, if the caller has it.
     """
     folder = result_folder(folder)
-    replace_file(path := folder / REPORT_FILE, render(folder, warnings).encode())
+    path = folder / REPORT_FILE
+    replace_file(path, render(folder, warnings).encode())
     return path
 
 
 def update(folder: Path) -> None:
     """Write the report of a suite, unless there is one that is as new as the results."""
-    report, runs = folder / REPORT_FILE, folder / RUNS_FILE
+    report = folder / REPORT_FILE
+    runs = folder / RUNS_FILE
     if not report.is_file() or report.stat().st_mtime < runs.stat().st_mtime:
         write(folder)
 

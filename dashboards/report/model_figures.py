@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 
 import plotly.graph_objects as go
 
-from dashboards.plots.curves import guide, shaded_area
+from dashboards.plots.guides import guide, shaded_area
 from dashboards.style import theme
 from dashboards.style.markup import figure_text
 from experiments.results.calibration_file import Calibration
@@ -16,73 +16,97 @@ _MARGIN = 1.5
 
 
 def predicted_against_measured(groups: Mapping[str, Sequence[Point]]) -> go.Figure:
-    """Plot the model's peak against the measured one. Fitted points are hollow."""
-    points = [each for group in groups.values() for each in group]
-    rates = [rate for each in points for rate in (each.model_rps, each.measured_rps) if rate]
-    low, high = min(rates) / _MARGIN, max(rates) * _MARGIN
+    """Plot the model's peak against the measured one, with a colour for each group of points.
+
+    Points that do not test the model, such as those that it was fitted to, are hollow.
+    """
+    points = [point for group in groups.values() for point in group]
+    rates = [rate for point in points for rate in (point.model_rps, point.measured_rps) if rate]
     figure = theme.figure(
         "Predicted against measured",
         xaxis=theme.log_axis("Measured peak (requests/s)", rates),
         yaxis=theme.log_axis("Peak of the model (requests/s)", rates),
         height=620,
     )
-    below, above = 1 - CLOSE_SHARE, 1 + CLOSE_SHARE
-    corners = [below * low, below * high, above * high, above * low]
-    band = shaded_area([low, high, high, low], corners, f"within {CLOSE_SHARE:.0%}")
-    dotted = {"dash": "dot", "width": 1}
-    twice = guide([low, high], [2 * low, 2 * high], "twice the measured peak", line=dotted)
-    figure.add_traces([band.update(legendrank=2000), twice.update(legendrank=2001)])
+    figure.add_traces(_error_guides(min(rates) / _MARGIN, max(rates) * _MARGIN))
     for rank, (name, group) in enumerate(groups.items()):
-        symbol = _SYMBOLS[rank % len(_SYMBOLS)]
-        colour = theme.COLOURS[rank % len(theme.COLOURS)]
-        for is_hollow in (False, True):
-            shown = [each for each in group if (each.role in UNCOUNTED) == is_hollow]
-            figure.add_scatter(
-                x=[each.measured_rps for each in shown],
-                y=[each.model_rps for each in shown],
-                mode="markers",
-                name=figure_text(name),
-                legendgroup=name,
-                showlegend=not is_hollow or len(shown) == len(group),
-                marker={
-                    "color": colour,
-                    "symbol": f"{symbol}-open" if is_hollow else symbol,
-                    "size": 10,
-                    "line": {"width": 1.5 * is_hollow},
-                },
-                text=[figure_text(f"{each.name}: {format_error(each.error)}") for each in shown],
-                hoverinfo="text+name",
-            )
+        counted = [point for point in group if point.role not in UNCOUNTED]
+        uncounted = [point for point in group if point.role in UNCOUNTED]
+        filled = _markers(name, rank, counted, is_hollow=False)
+        hollow = _markers(name, rank, uncounted, is_hollow=True)
+        # The legend shows a hollow marker only for a group that has no filled ones.
+        figure.add_traces([filled.update(showlegend=True), hollow.update(showlegend=not counted)])
     return figure.update_layout(legend_tracegroupgap=0)
+
+
+def _error_guides(low_rps: float, high_rps: float) -> list[go.Scatter]:
+    """Return the band in which a prediction is close, and the line at which it is twice as high."""
+    below = 1 - CLOSE_SHARE
+    above = 1 + CLOSE_SHARE
+    band = shaded_area(
+        [low_rps, high_rps, high_rps, low_rps],
+        [below * low_rps, below * high_rps, above * high_rps, above * low_rps],
+        f"within {CLOSE_SHARE:.0%}",
+    )
+    twice = guide(
+        [low_rps, high_rps],
+        [2 * low_rps, 2 * high_rps],
+        "twice the measured peak",
+        line={"dash": "dot", "width": 1},
+    )
+    # Plotly's default rank is 1000, so these come last in the legend.
+    return [band.update(legendrank=2000), twice.update(legendrank=2001)]
+
+
+def _markers(name: str, rank: int, points: Sequence[Point], *, is_hollow: bool) -> go.Scatter:
+    """Return the markers of some points of the `rank`-th group."""
+    symbol = _SYMBOLS[rank % len(_SYMBOLS)]
+    return go.Scatter(
+        x=[point.measured_rps for point in points],
+        y=[point.model_rps for point in points],
+        mode="markers",
+        name=figure_text(name),
+        legendgroup=name,
+        marker={
+            "color": theme.COLOURS[rank % len(theme.COLOURS)],
+            "symbol": f"{symbol}-open" if is_hollow else symbol,
+            "size": 10,
+            "line": {"width": 1.5 if is_hollow else 0.0},
+        },
+        text=[figure_text(f"{point.name}: {format_error(point.error)}") for point in points],
+        hoverinfo="text+name",
+    )
 
 
 def peaks_by_hosts(calibration: Calibration) -> go.Figure:
     """Plot the peaks of the main point's workload against the number of hosts."""
-    main = next(each for each in calibration.points if each.name == calibration.main)
-    points = [each for each in calibration.points if each.conditions == main.conditions]
-    points.sort(key=lambda each: each.replicas)
-    counts = sorted({each.replicas for each in points})
+    main = next(point for point in calibration.points if point.name == calibration.main)
+    points = [point for point in calibration.points if point.conditions == main.conditions]
+    points.sort(key=lambda point: point.replicas)
+    host_counts = sorted({point.replicas for point in points})
     figure = theme.figure(
         "Peaks by the number of hosts",
-        xaxis={"title": {"text": "Hosts"}, "tickvals": counts},
+        xaxis={"title": {"text": "Hosts"}, "tickvals": host_counts},
         yaxis=theme.linear_axis("Peak throughput (requests/s)"),
     )
-    percent = calibration.error_percent
-    for protocol in dict.fromkeys(each.protocol for each in points):
-        curve = [each for each in points if each.protocol == protocol]
+    error_bars = None
+    if calibration.error_percent:
+        error_bars = {"type": "percent", "value": calibration.error_percent, "thickness": 1}
+    for protocol in dict.fromkeys(point.protocol for point in points):
+        curve = [point for point in points if point.protocol == protocol]
         figure.add_scatter(
-            x=[each.replicas for each in curve],
-            y=[each.model_rps for each in curve],
+            x=[point.replicas for point in curve],
+            y=[point.model_rps for point in curve],
             name=figure_text(f"{calibration.name_of(curve[0])}, model"),
             mode="lines+markers",
             line=theme.line(protocol, "dash"),
             marker={"symbol": "circle-open", "size": 10, "color": theme.colour(protocol)},
-            error_y={"type": "percent", "value": percent, "thickness": 1} if percent else None,
+            error_y=error_bars,
         )
-    measured = [each for each in points if each.measured_rps]
+    measured = [point for point in points if point.measured_rps]
     return figure.add_scatter(
-        x=[each.replicas for each in measured],
-        y=[each.measured_rps for each in measured],
+        x=[point.replicas for point in measured],
+        y=[point.measured_rps for point in measured],
         name=figure_text(f"{calibration.name_of(measured[0])}, measured"),
         mode="markers",
         marker={"symbol": "diamond", "size": 11, "color": theme.SCHEMES["light"].ink},

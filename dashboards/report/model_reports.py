@@ -14,11 +14,12 @@ from experiments.results.model_errors import CLOSE_SHARE, VALIDATION_FILE, Valid
 def of_validation(folder: Path) -> str:
     """Return the report of a folder with `VALIDATION_FILE`. Raise ResultsError."""
     validation = model_errors.read(folder / VALIDATION_FILE, Validation)
+    points_by_study = {study.name: study.points for study in validation.studies}
     return html.render(
         "validation.html",
         title="Paxoscope: the model against real systems",
         validation=validation,
-        figure=predicted_against_measured({each.name: each.points for each in validation.studies}),
+        figure=predicted_against_measured(points_by_study),
         error=format_error,
         close=f"{CLOSE_SHARE:.0%}",
     )
@@ -27,10 +28,17 @@ def of_validation(folder: Path) -> str:
 def of_calibration(folder: Path) -> str:
     """Return the report of a folder with `CALIBRATION_FILE`. Raise ResultsError."""
     calibration = model_errors.read(folder / CALIBRATION_FILE, Calibration)
-    number = theme.format_significant
+    costs = [
+        [setting, theme.format_significant(cost.value), _format_range(cost)]
+        for setting, cost in calibration.costs.items()
+    ]
     usage = [
         [
-            *(row.point, row.host, row.resource, number(row.measured), number(row.model)),
+            row.point,
+            row.host,
+            row.resource,
+            theme.format_significant(row.measured),
+            theme.format_significant(row.model),
             format_error(row.model / row.measured - 1),
         ]
         for row in calibration.usage
@@ -42,14 +50,16 @@ def of_calibration(folder: Path) -> str:
         advice=Advice.stored(folder / ADVICE_FOLDER),
         stand_in=presentations.find(calibration.stand_in).label,
         figure=peaks_by_hosts(calibration),
-        measured=[each for each in calibration.points if each.measured_rps],
-        predicted=[each for each in calibration.points if not each.measured_rps],
-        costs=[[key, number(each.value), _range(each)] for key, each in calibration.costs.items()],
+        measured=[point for point in calibration.points if point.measured_rps],
+        predicted=[point for point in calibration.points if not point.measured_rps],
+        costs=costs,
         usage=usage,
         error=format_error,
     )
 
 
-def _range(cost: Cost) -> str:
-    low, high = map(theme.format_significant, (cost.low, cost.high))
+def _format_range(cost: Cost) -> str:
+    """Return the range of values that fit equally well, or "" if it is a single value."""
+    low = theme.format_significant(cost.low)
+    high = theme.format_significant(cost.high)
     return "" if low == high else f"{low} to {high}"

@@ -3,11 +3,14 @@
 They are three quarters of the script. Without them, reports are smaller, and pages show their first
 figure sooner. If the script has an unexpected structure, as in other versions of Plotly, it stays
 unchanged.
+
+The minified script is a sequence of modules, `var ab=W(...);`, and `ab()` imports one. One module
+registers all trace types: `.register([ab(),cd(),...])`. We shorten that list, and then drop the
+modules that are no longer imported.
 """
 
 import re
 from functools import cache
-from itertools import pairwise
 from pathlib import Path
 
 from plotly.offline import get_plotlyjs
@@ -15,61 +18,83 @@ from plotly.offline import get_plotlyjs
 TRACES = frozenset({"bar", "heatmap"})
 """Trace types of the figures, except scatter, which is part of Plotly's core."""
 
-_FACTORY = ('this, () => {\n"use strict";', 'this, (() => {\n"use strict";')
-_FACTORY_ENDS = ("return Plotly;\n}));", "return Plotly;\n})));")
-"""Replacements that put functions in brackets, so that browsers compile them in the background."""
+_BRACKETS = {
+    'this, () => {\n"use strict";': 'this, (() => {\n"use strict";',
+    "return Plotly;\n}));": "return Plotly;\n})));",
+}
+"""Replacements that put Plotly's function in brackets, to compile it in the background."""
 
-_TAKEN_UP = re.compile(r"\.register\(\[((?:[\w$]+\(\),?){20,})\]\)")
-_EXPORTS = re.compile(r"[^{]*\{\"use strict\";[\w$]+\.exports=([\w$]+)\(\)")
-_MODULE = re.compile(r"(?<=\}\);)var ([\w$]+)=W\(")
-_CALL = re.compile(r"([\w$]+)\(\)")
-_NAME = re.compile(r"\bname[:=]\"(\w+)\"")
+_REGISTERED_LIST = re.compile(r"\.register\(\[((?:[\w$]+\(\),?){20,})\]\)")
+"""Matches the registration of the trace types. Its group is the list of imports."""
+
+_REEXPORT = re.compile(r"[^{]*\{\"use strict\";[\w$]+\.exports=([\w$]+)\(\)")
+"""Matches a module that only exports another one. Its group is the name of the other."""
+
+_MODULE_START = re.compile(r"(?<=\}\);)var ([\w$]+)=W\(")
+_IMPORT = re.compile(r"([\w$]+)\(\)")
+_TRACE_NAME = re.compile(r"\bname[:=]\"(\w+)\"")
 
 
 @cache
 def text() -> str:
-    """Return the shortened script. It defines `window.Plotly`, which keeps tick labels apart."""
+    """Return the script that defines `window.Plotly`, and our code to keep tick labels apart."""
     tick_labels = Path(__file__).parent / "templates" / "tick_labels.js"
     return f"{strip_unused_traces(get_plotlyjs())};\n{tick_labels.read_text(encoding='utf-8')}"
 
 
 def strip_unused_traces(script: str) -> str:
     """Return Plotly's script with only the trace types in `TRACES` and scatter."""
-    found = _TAKEN_UP.search(script)
-    if found is None or any(script.count(old) != 1 for old, _ in (_FACTORY, _FACTORY_ENDS)):
+    registered = _REGISTERED_LIST.search(script)
+    if registered is None or any(script.count(old) != 1 for old in _BRACKETS):
         return script
-    kept = [entry for entry in found[1].split(",") if _trace(script, entry) in TRACES]
+    kept = [call for call in registered[1].split(",") if _trace_type(script, call) in TRACES]
     if len(kept) != len(TRACES):
         return script
-    script = script[: found.start(1)] + ",".join(kept) + script[found.end(1) :]
-    return _drop_unused_modules(script).replace(*_FACTORY).replace(*_FACTORY_ENDS)
+    script = script[: registered.start(1)] + ",".join(kept) + script[registered.end(1) :]
+    script = _drop_unused_modules(script)
+    for old, new in _BRACKETS.items():
+        script = script.replace(old, new)
+    return script
 
 
 def _drop_unused_modules(script: str) -> str:
-    """Return the script with only the modules on which its last module depends."""
-    found = [*_MODULE.finditer(script)]
-    bounds = pairwise([0, *(module.start() for module in found), len(script)])
-    names = ["", *(module[1] for module in found)]
-    modules = {name: script[start:end] for name, (start, end) in zip(names, bounds, strict=True)}
+    """Return the script with only its start, its last module, and all that these import."""
+    modules = _split_into_modules(script)
+    names = list(modules)
     to_read = [names[0], names[-1]]
-    used = {*to_read}
+    used = set(to_read)
     while to_read:
-        called = {*_CALL.findall(modules[to_read.pop()])} & modules.keys() - used
-        used |= called
-        to_read += called
-    return "".join(text for name, text in modules.items() if name in used)
+        for imported in _IMPORT.findall(modules[to_read.pop()]):
+            if imported in modules and imported not in used:
+                used.add(imported)
+                to_read.append(imported)
+    return "".join(code for name, code in modules.items() if name in used)
 
 
-def _trace(script: str, entry: str) -> str | None:
-    """Return the trace type of an entry of the list. The entry calls a module that exports it."""
-    passed_on = _EXPORTS.match(script, _module(script, entry.removesuffix("()")))
-    if passed_on is None:
+def _split_into_modules(script: str) -> dict[str, str]:
+    """Return the code of each module by its name. The start of the script has the name ""."""
+    modules = {}
+    name = ""
+    start = 0
+    for next_module in _MODULE_START.finditer(script):
+        modules[name] = script[start : next_module.start()]
+        name = next_module[1]
+        start = next_module.start()
+    modules[name] = script[start:]
+    return modules
+
+
+def _trace_type(script: str, call: str) -> str | None:
+    """Return the trace type that an import such as `ab()` yields, or None if it is no trace."""
+    reexport = _REEXPORT.match(script, _module_position(script, call.removesuffix("()")))
+    if reexport is None:
         return None
-    start = _module(script, passed_on[1])
-    named = _NAME.search(script, start, script.find("});var ", start))
-    return named and named[1]
+    start = _module_position(script, reexport[1])
+    end = script.find("});var ", start)
+    name = _TRACE_NAME.search(script, start, end)
+    return name[1] if name else None
 
 
-def _module(script: str, name: str) -> int:
+def _module_position(script: str, name: str) -> int:
     """Return the position at which a module starts, or -1."""
     return script.find(f"var {name}=")

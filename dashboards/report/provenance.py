@@ -20,6 +20,8 @@ BACKENDS = {
     "ray": "real time on Ray",
     "null_actor": "a null actor on Ray",
 }
+"""What readers are told about where a run ran, by the value of `backend`."""
+
 _LIMITS = ("egress_mbit_s", "ingress_mbit_s", "network_delay_ms", "modelled_cores")
 _FITTED_PROFILE = "srds12"
 
@@ -37,29 +39,40 @@ def fit(runs: pd.DataFrame) -> Fit | None:
     of_profile = runs[runs["profile"] == _FITTED_PROFILE]
     if of_profile.empty:
         return None
-    client, execution = (
-        of_profile[key] for key in ("cpu_us_per_client_request", "cpu_us_per_executed_request")
+    client_us = of_profile["cpu_us_per_client_request"]
+    execution_us = of_profile["cpu_us_per_executed_request"]
+    leader_us = (client_us + execution_us).round(3)
+    return Fit(
+        leader_us=f"{_most_common(leader_us):.3g}",
+        client_us=f"{_most_common(client_us):.3g}",
+        execution_us=f"{_most_common(execution_us):.3g}",
     )
-    parts = ((client + execution).round(3), client, execution)
-    return Fit(*(f"{_most_common(each):.3g}" for each in parts))
 
 
 def limits(runs: pd.DataFrame, profiles: Sequence[str]) -> list[list[str]]:
     """Return one row per limit of hosts: its name, then its value in each profile."""
     costs = [key for key in settings_with(Trait.CPU_COST | Trait.OVERHEAD) if runs[key].any()]
-    parts = [runs[runs["profile"] == profile] for profile in profiles]
-    return [[title(key), *(_setting(each, key) for each in parts)] for key in (*_LIMITS, *costs)]
+    runs_by_profile = [runs[runs["profile"] == profile] for profile in profiles]
+    rows = []
+    for key in (*_LIMITS, *costs):
+        values = [_describe_setting(of_profile, key) for of_profile in runs_by_profile]
+        rows.append([title(key), *values])
+    return rows
 
 
 def _most_common(column: "pd.Series[float]") -> float:
     return float(column.mode().iloc[0])
 
 
-def _setting(runs: pd.DataFrame, key: str) -> str:
+def _describe_setting(runs: pd.DataFrame, key: str) -> str:
     """Return the most common value of a setting and, if it was varied, its range."""
-    usual, low, high = _most_common(runs[key]), runs[key].min(), runs[key].max()
-    swept = "" if low == high else f" (swept: {low:g} to {high:g})"
-    return (f"{usual:,g}" if usual else theme.MISSING_VALUE) + swept
+    usual = _most_common(runs[key])
+    text = f"{usual:,g}" if usual else theme.MISSING_VALUE
+    low = runs[key].min()
+    high = runs[key].max()
+    if low != high:
+        text += f" (swept: {low:g} to {high:g})"
+    return text
 
 
 class ExcludedRun(NamedTuple):
@@ -78,14 +91,14 @@ def excluded_runs(runs: pd.DataFrame, figures: Sequence[Figure]) -> list[Exclude
         ExcludedRun(
             [figure for figure in figures if run["suite"] in figure.suites],
             run["suite"],
-            _name(run),
+            _run_name(run),
             failure_reason(run),
         )
         for run in runs[~statistics.is_valid(runs)].to_dict("records")
     ]
 
 
-def _name(run: Mapping[Any, Any]) -> str:
+def _run_name(run: Mapping[Any, Any]) -> str:
     case = f", case {run['case']}" if run["case"] else ""
     return f"{point_name(run)}{case}, {BACKENDS[run['backend']]}, {repeat_name(run['repeat'])}"
 
@@ -93,15 +106,15 @@ def _name(run: Mapping[Any, Any]) -> str:
 def durations(runs: pd.DataFrame) -> list[tuple[str, str, int, str]]:
     """Return one row per suite and a total: suite, backends, number of runs, time."""
     rows = [
-        (str(suite), backends(own), len(own), format_duration(own["wall_s"].sum()))
-        for suite, own in runs.groupby("suite", sort=False)
+        (str(suite), backends(of_suite), len(of_suite), format_duration(of_suite["wall_s"].sum()))
+        for suite, of_suite in runs.groupby("suite", sort=False)
     ]
     return [*rows, ("all", "", len(runs), format_duration(runs["wall_s"].sum()))]
 
 
 def backends(runs: pd.DataFrame) -> str:
     """Return where some runs ran, such as "real time on Ray and virtual time"."""
-    return " and ".join(BACKENDS[each] for each in sorted(runs["backend"].unique()))
+    return " and ".join(BACKENDS[backend] for backend in sorted(runs["backend"].unique()))
 
 
 def commands(folder: Path) -> str:

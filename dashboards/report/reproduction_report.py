@@ -49,26 +49,29 @@ def available_figures(folder: Path) -> list[Figure]:
     """Return the figures whose results are in a reproduction, those of its evaluation first."""
     ordered = dict.fromkeys([*evaluation_of(folder).figures, *FIGURES])
     figures = [FIGURES[figure_id] for figure_id in ordered]
-    return [each for each in figures if all(map(Path.exists, _sources(folder, each)))]
+    return [figure for figure in figures if _has_results(folder, figure)]
 
 
-def _sources(folder: Path, figure: Figure) -> list[Path]:
-    return [folder / each / RUNS_FILE for each in figure.suites] or [folder / COUNTS]
+def _has_results(folder: Path, figure: Figure) -> bool:
+    """Return whether a reproduction has all tables that a figure is drawn from."""
+    if not figure.suites:  # It is the table of messages per request.
+        return (folder / COUNTS).exists()
+    return all((folder / suite / RUNS_FILE).exists() for suite in figure.suites)
 
 
 def missing_results_command(folder: Path) -> str:
     """Return the command that adds the missing results to a reproduction."""
     options = _options(folder)
+    command = ["paxoscope", "reproduce"]
+    if "evaluation" in options:
+        command.append(str(options["evaluation"]))
+    if is_quick(folder):
+        command.append("--quick")
     backend = options.get("backend")
-    return shlex.join(
-        [
-            *("paxoscope", "reproduce"),
-            *([str(options["evaluation"])] if "evaluation" in options else []),
-            *(["--quick"] if is_quick(folder) else []),
-            *(["--backend", backend] if isinstance(backend, str) else []),
-            *("--out", str(folder)),
-        ]
-    )
+    if isinstance(backend, str):
+        command += ["--backend", backend]
+    command += ["--out", str(folder)]
+    return shlex.join(command)
 
 
 def is_quick(folder: Path) -> bool:
@@ -78,7 +81,8 @@ def is_quick(folder: Path) -> bool:
 
 def evaluation_of(folder: Path) -> Evaluation:
     """Return the evaluation that was reproduced, or the default one if it is not known."""
-    return EVALUATIONS.get(str(_options(folder).get("evaluation")), EVALUATIONS[DEFAULT])
+    name = str(_options(folder).get("evaluation"))
+    return EVALUATIONS.get(name, EVALUATIONS[DEFAULT])
 
 
 def _options(folder: Path) -> Mapping[str, object]:
@@ -95,14 +99,15 @@ def render(folder: Path, figures: Sequence[Figure]) -> str:
     suites = list(dict.fromkeys(suite for figure in figures for suite in figure.suites))
     evaluation = evaluation_of(folder)
     fastest = ""
-    if "family" in suites:
+    if "family" in suites:  # That suite compares all protocols.
         fastest = findings.fastest(statistics.aggregate_repeats(store.runs(folder / "family")))
     scores = read_scores(folder)
+    main_finding = _main_finding(folder / suites[0]) if suites else {"found": None}
     return html.render(
         "reproduction.html",
         title=f"Paxoscope: {evaluation.title}",
         is_quick=is_quick(folder),
-        **(_main_finding(folder / suites[0]) if suites else {"found": None}),
+        **main_finding,
         summary=summary(scores),
         about=evaluation.about,
         fastest=fastest,
@@ -110,7 +115,7 @@ def render(folder: Path, figures: Sequence[Figure]) -> str:
         groups=in_groups(scores),
         outdated=outdated_note(scores),
         draw_evidence=draw_evidence,
-        figures=[_figure(folder, each) for each in figures],
+        figures=[_figure_section(folder, figure) for figure in figures],
         provenance=_provenance(_runs(folder, suites), figures) if suites else None,
         commands=provenance.commands(folder),
         suites=suites,
@@ -118,6 +123,7 @@ def render(folder: Path, figures: Sequence[Figure]) -> str:
 
 
 def _main_finding(folder: Path) -> Mapping[str, Any]:
+    """Return the values with which the template shows the main finding of a suite's folder."""
     runs = runs_of_suite(folder)
     return suite_report.summary(folder, runs, statistics.aggregate_repeats(runs))
 
@@ -128,7 +134,8 @@ def _runs(folder: Path, suites: Sequence[str]) -> pd.DataFrame:
 
 
 def _provenance(runs: pd.DataFrame, figures: Sequence[Figure]) -> Mapping[str, Any]:
-    profiles = [str(each) for each in runs["profile"].unique()]
+    """Return the values with which the template shows how the runs were made."""
+    profiles = [str(profile) for profile in runs["profile"].unique()]
     return {
         "runs": len(runs),
         "fit": provenance.fit(runs),
@@ -146,21 +153,22 @@ def _warnings(runs: pd.DataFrame) -> pd.DataFrame:
 
     Each suite is checked separately. Another section lists the runs that do not count.
     """
-    sound = runs[statistics.is_valid(runs)]
+    valid = runs[statistics.is_valid(runs)]
     parts = [
         at_percentile(check_results(rows)).assign(suite=suite)
-        for suite, rows in sound.groupby("suite", sort=False)
+        for suite, rows in valid.groupby("suite", sort=False)
     ]
-    return pd.concat([check_results(sound.head(0)), *parts], ignore_index=True)
+    no_warnings = check_results(valid.head(0))  # It has the columns even if no run is valid.
+    return pd.concat([no_warnings, *parts], ignore_index=True)
 
 
 # --- The scorecard ------------------------------------------------------------------------------
 
 
-def judged(scores: Sequence[Score]) -> list[Score]:
-    """Return the tested claims of papers, the main claim first.
+def published_claims(scores: Sequence[Score]) -> list[Score]:
+    """Return the scores of the claims that papers make and that were tested, the main claim first.
 
-    The objections of the notes and our own checks are not among them.
+    Claims from other sources, and our own checks, are left out.
     """
     grouped = in_groups(scores)
     return tested([*grouped.get(PAPER, []), *grouped.get(RELATED, [])])
@@ -168,11 +176,14 @@ def judged(scores: Sequence[Score]) -> list[Score]:
 
 def summary(scores: Sequence[Score]) -> str:
     """Return how many of the tested claims of papers are reproduced."""
-    return f"Published claims: {PAPER.tally(judged(scores))}"
+    return f"Published claims: {PAPER.tally(published_claims(scores))}"
 
 
 def outdated_note(scores: Sequence[Score]) -> str:
-    """Return a remark if a release that searched no peaks has judged some of the claims, or ""."""
+    """Return a remark if some verdicts are from a release that did not search for peaks, or "".
+
+    Only the scores of those releases lack `evidence`.
+    """
     if all("evidence" in score for score in scores):
         return ""
     return (
@@ -196,25 +207,34 @@ def draw(folder: Path, figure: Figure) -> go.Figure | None:
     return CATALOGUE[figure.plot].draw(folder / figure.suites[0], runs)
 
 
-def _figure(folder: Path, figure: Figure) -> Mapping[str, Any]:
+def _figure_section(folder: Path, figure: Figure) -> Mapping[str, Any]:
     """Return the values with which the template shows a figure."""
     if not figure.suites:
-        counts = to_pandas(read_table(folder / COUNTS, folder)).to_dict("records")
-        (one_request,) = [each for each in LESSONS if each.key == "1"]
-        played = player.record(one_request, ["jpaxos", "spaxos"])
-        return {**figure._asdict(), "counts": counts, "played": played, "description": ""}
+        return _messages_section(folder, figure)
     runs = _runs(folder, figure.suites)
+    is_valid = statistics.is_valid(runs)
     drawn: go.Figure | Failure | None = None
-    if statistics.is_valid(runs).any():
-        drawn = attempt(CATALOGUE[figure.plot].plot, partial(draw, folder, figure))
-    repeats = [*runs.groupby("suite")["repeat"].nunique()] or [0]
+    description = ""
+    if is_valid.any():
+        plot = CATALOGUE[figure.plot].plot
+        drawn = attempt(plot, partial(draw, folder, figure))
+        description = plot.description
+    repeats_by_suite = runs.groupby("suite")["repeat"].nunique().tolist()
     return {
         **figure._asdict(),
         "runs": len(runs),
-        "repeats": span(repeats),
+        "repeats": span(repeats_by_suite or [0]),
         "backends": provenance.backends(runs),
         "profiles": sorted(set(runs["profile"])),
-        "excluded": int((~statistics.is_valid(runs)).sum()),
+        "excluded": int((~is_valid).sum()),
         "drawing": drawn,
-        "description": "" if drawn is None else CATALOGUE[figure.plot].plot.description,
+        "description": description,
     }
+
+
+def _messages_section(folder: Path, figure: Figure) -> Mapping[str, Any]:
+    """Return the values for the table of messages per request, and for an animation of them."""
+    counts = to_pandas(read_table(folder / COUNTS, folder)).to_dict("records")
+    one_request = next(lesson for lesson in LESSONS if lesson.key == "1")
+    played = player.record(one_request, ["jpaxos", "spaxos"])
+    return {**figure._asdict(), "counts": counts, "played": played, "description": ""}

@@ -18,7 +18,6 @@ from dashboards.plots.curves import varying_settings
 from dashboards.report import figures, folder_report, html
 from dashboards.style.phrases import count
 from experiments.analysis.result_checks import (
-    RuleSummary,
     at_percentile,
     check_results,
     group_by_rule,
@@ -79,11 +78,11 @@ class Results:
         """
         points = statistics.aggregate_repeats(self.runs)
         varying = varying_settings(points, statistics.POINT) if len(points) else []
-        measured = [f"{each}{end}" for each in _MEASURES for end in statistics.ENDS]
-        settings = [*dict.fromkeys([*_SETTINGS, *varying])]
-        first = [*settings, "repeats", *measured, "limited_by"]
-        points = points[[*first, *points.columns.difference(first, sort=False)]]
-        return points.sort_values(settings, ignore_index=True)
+        measured = [f"{measure}{end}" for measure in _MEASURES for end in statistics.ENDS]
+        settings = list(dict.fromkeys([*_SETTINGS, *varying]))
+        first_columns = [*settings, "repeats", *measured, "limited_by"]
+        other_columns = points.columns.difference(first_columns, sort=False)
+        return points[[*first_columns, *other_columns]].sort_values(settings, ignore_index=True)
 
     @cached_property
     def findings(self) -> Findings:
@@ -125,13 +124,14 @@ class Results:
 
     def latex_table(self) -> str:
         """Return the points as a table for LaTeX, which needs the packages booktabs and siunitx."""
-        return to_latex(result_table(self._described()))
+        return to_latex(result_table(self._runs_to_describe()))
 
     def methods(self) -> str:
         """Return the methods paragraph for a paper, as Markdown. It says how the runs were made."""
-        return methods(self._described(), MARKDOWN, self.folder)
+        return methods(self._runs_to_describe(), MARKDOWN, self.folder)
 
-    def _described(self) -> pd.DataFrame:
+    def _runs_to_describe(self) -> pd.DataFrame:
+        """Return the runs. Raise InputError if none of them is valid."""
         if self.points.empty:
             raise InputError(f"{self.folder}: no run is valid, so there is nothing to describe")
         return self.runs
@@ -142,21 +142,23 @@ class Results:
 
     def __repr__(self) -> str:
         """Return the findings, the warnings, and where the results are."""
-        words = [f"{each.rule.severity}: {each.text}" for each in self._rules]
-        total = [f"{count([len(self.runs)], 'run')} in {self.folder}"]
-        total += [f"{len(self.failures):,} failed"] if len(self.failures) else []
-        total += [] if self.is_complete else ["some are missing"]
-        return "\n".join([repr(self.findings), *words, "; ".join(total)])
+        warnings = [
+            f"{summary.rule.severity}: {summary.text}"
+            for summary in group_by_rule(self.warnings, self.runs)
+        ]
+        total = f"{count([len(self.runs)], 'run')} in {self.folder}"
+        if len(self.failures):
+            total += f"; {len(self.failures):,} failed"
+        if not self.is_complete:
+            total += "; some are missing"
+        return "\n".join([repr(self.findings), *warnings, total])
 
     def _ipython_display_(self) -> None:
         from IPython.display import display  # noqa: PLC0415 # Only notebooks have it.
 
-        text = html.render("notebook.html", found=self.findings, warnings=self._rules)
+        warnings = group_by_rule(self.warnings, self.runs)
+        text = html.render("notebook.html", found=self.findings, warnings=warnings)
         display({"text/plain": repr(self), "text/html": text}, raw=True)
         # On a terminal, IPython would open a browser for it.
         if Terminal().is_jupyter and self.figures:
             display(self.figure())
-
-    @property
-    def _rules(self) -> list[RuleSummary]:
-        return group_by_rule(self.warnings, self.runs)

@@ -3,7 +3,6 @@
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-import msgspec
 import pandas as pd
 
 from dashboards.plots.curves import SETTINGS, distinguishing_settings
@@ -18,14 +17,16 @@ from experiments.results.variants import with_variants
 from experiments.suite import SHOWN_CHOICES
 from experiments.suite.run_config import SYSTEM_SETTINGS, RunConfig, format_value
 
-_SETTINGS = ("protocol", *SETTINGS, "clients")
+_SETTINGS_OF_A_PROTOCOL = (*SETTINGS, "clients")
+_SETTINGS = ("protocol", *_SETTINGS_OF_A_PROTOCOL)
 
-_SYSTEM = "system_version"
-_OF_SYSTEMS = {
+
+_SYSTEM_VERSION = "system_version"
+_SETTINGS_OF_REAL_SYSTEMS = {
     "protocol", "replicas", "clients", "service", "crash_model", "heartbeat_interval_ms",
     "suspect_timeout_ms",
 }  # fmt: skip
-"""The settings of a replicated system that also describe a real one."""
+"""The settings that describe a real system, such as etcd, even at their default values."""
 
 
 class RunTable(NamedTuple):
@@ -43,26 +44,41 @@ def run_table(runs: pd.DataFrame, warnings: pd.DataFrame, shown: Sequence[str] =
     Results have intervals over the valid repeats. The settings `shown` always get a column.
     """
     runs = with_variants(runs)
-    varied = [key for key in distinguishing_settings(runs, _SETTINGS[1:]) if key not in shown]
-    swept = ["protocol", *varied, *shown]
-    measures = {each.column: each.heading for each in in_tables(runs)}
-    found = runs[["run_id", *swept]].merge(at_percentile(warnings), on="run_id")
-    rules = found.groupby(swept)["rule"].agg(lambda each: ", ".join(each.unique()))
-    results = medians(runs[is_valid(runs)], swept, measures)
-    points = runs[swept].drop_duplicates().merge(results, "left").join(rules, on=swept)
-    points = points.fillna({"repeats": 0, "rule": "", "limited_by": ""}).sort_values(swept)
+    varied = distinguishing_settings(runs, _SETTINGS_OF_A_PROTOCOL)
+    settings = ["protocol", *(key for key in varied if key not in shown), *shown]
+    headings = {measure.column: measure.heading for measure in in_tables(runs)}
+    points = _summarise_points(runs, warnings, settings, list(headings))
     rows = points.to_dict("records")
-    settings = {key: [_format_cell(key, row[key]) for row in rows] for key in swept}
-    numbers = {head: [theme.measured(row, key) for row in rows] for key, head in measures.items()}
-    numbers["repeats"] = [f"{row['repeats']:.0f}" for row in rows]
-    columns = settings | numbers
+
+    columns = {key: [_format_cell(key, row[key]) for row in rows] for key in settings}
+    for measure, heading in headings.items():
+        columns[heading] = [theme.measured(row, measure) for row in rows]
+    columns["repeats"] = [f"{row['repeats']:.0f}" for row in rows]
     if points["limited_by"].any():
         columns["limited by"] = [*map(limit_name, rows)]
-    if len(rules):
-        columns["warnings"] = [*points["rule"]]
-    numeric = [key for key in swept if pd.api.types.is_numeric_dtype(runs[key])]
-    cells = [list(row) for row in zip(*columns.values(), strict=True)]
-    return RunTable([*columns], cells, [*numeric, *numbers])
+    if points["rule"].any():
+        columns["warnings"] = list(points["rule"])
+
+    numeric_settings = [key for key in settings if pd.api.types.is_numeric_dtype(runs[key])]
+    return RunTable(
+        heads=list(columns),
+        rows=[list(cells) for cells in zip(*columns.values(), strict=True)],
+        numeric=[*numeric_settings, *headings.values(), "repeats"],
+    )
+
+
+def _summarise_points(
+    runs: pd.DataFrame, warnings: pd.DataFrame, settings: list[str], measures: list[str]
+) -> pd.DataFrame:
+    """Return a row for each combination of `settings`, even if none of its runs is valid.
+
+    It has the medians of `measures`, and the names of its warnings in the column `rule`.
+    """
+    results = medians(runs[is_valid(runs)], settings, measures)
+    warned = runs[["run_id", *settings]].merge(at_percentile(warnings), on="run_id")
+    rules = warned.groupby(settings)["rule"].agg(lambda names: ", ".join(names.unique()))
+    points = runs[settings].drop_duplicates().merge(results, "left").join(rules, on=settings)
+    return points.fillna({"repeats": 0, "rule": "", "limited_by": ""}).sort_values(settings)
 
 
 def peak_table(runs: pd.DataFrame, warnings: pd.DataFrame) -> RunTable | None:
@@ -70,32 +86,35 @@ def peak_table(runs: pd.DataFrame, warnings: pd.DataFrame) -> RunTable | None:
     at_peaks = runs[runs["peak_role"] == AT]
     if at_peaks.empty:
         return None
-    usual = msgspec.structs.asdict(RunConfig())
-    chosen = [key for key in SHOWN_CHOICES if (at_peaks[key] != usual[key]).any()]
-    return run_table(at_peaks, warnings.head(0), ["clients", *chosen])
+    chosen = [key for key in SHOWN_CHOICES if not _is_default(at_peaks, key)]
+    no_warnings = warnings.head(0)  # The table of all runs has them.
+    return run_table(at_peaks, no_warnings, ["clients", *chosen])
 
 
 def constant_settings(runs: pd.DataFrame) -> list[tuple[str, str]]:
     """Return the settings that are equal in all runs, with their values."""
     constant = [key for key in _SETTINGS if runs[key].nunique() == 1]
     if is_real(runs).all():  # The defaults of protocols and of the model mean nothing.
-        usual = {key: getattr(RunConfig(), key) for key in SYSTEM_SETTINGS}
-        unused = {key for key in usual.keys() - _OF_SYSTEMS if (runs[key] == usual[key]).all()}
+        of_our_protocols = set(SYSTEM_SETTINGS) - _SETTINGS_OF_REAL_SYSTEMS
+        unused = {key for key in of_our_protocols if _is_default(runs, key)}
         constant = [key for key in constant if key not in unused]
     return [(key, _distinct_values(key, runs[key])) for key in constant]
 
 
+def _is_default(runs: pd.DataFrame, key: str) -> bool:
+    """Return whether a setting has its default value in all runs."""
+    return bool((runs[key] == getattr(RunConfig(), key)).all())
+
+
 def environment(runs: pd.DataFrame) -> list[tuple[str, str]]:
     """Return the machines, versions and commits of the runs, each with all its values."""
-    versions = [key for key in runs.columns if key.endswith("_version") and key != _SYSTEM]
-    systems = runs[is_real(runs)].groupby("protocol")[_SYSTEM]
-    return [
-        *(
-            (key, _distinct_values(key, runs[key]))
-            for key in [*MACHINE_COLUMNS, "commit", *versions]
-        ),
-        *((f"{name}_version", _distinct_values(_SYSTEM, column)) for name, column in systems),
-    ]
+    versions = [key for key in runs.columns if key.endswith("_version") and key != _SYSTEM_VERSION]
+    keys = [*MACHINE_COLUMNS, "commit", *versions]
+    facts = [(key, _distinct_values(key, runs[key])) for key in keys]
+    for system, of_system in runs[is_real(runs)].groupby("protocol"):
+        version = _distinct_values(_SYSTEM_VERSION, of_system[_SYSTEM_VERSION])
+        facts.append((f"{system}_version", version))
+    return facts
 
 
 def _distinct_values(key: str, column: "pd.Series[Any]") -> str:

@@ -6,8 +6,9 @@ from pathlib import Path
 from typing import Any
 
 import pandas as pd
+import plotly.graph_objects as go
 
-from dashboards.findings import accepted_p99_ms, find, listed
+from dashboards.findings import Findings, accepted_p99_ms, find, listed
 from dashboards.findings.questions import of_report
 from dashboards.paper.methods import methods
 from dashboards.paper.references import PLAIN
@@ -41,31 +42,27 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
     """
     runs = store.runs(folder)
     points = statistics.aggregate_repeats(runs)
-    main = summary(folder, runs, points)
-    regions = main["found"].regions if main["found"].runs is None else None
-    unread, description, advice = "", "", None
+    main_finding = summary(folder, runs, points)
+    found: Findings = main_finding["found"]
+    advice = None
+    description = ""
+    read_error = ""
     try:
         advice = Advice.stored(folder)
         description = str(store.read_suite(folder).get("description", ""))
     except ResultsError as error:
-        unread = str(error)
-    figures, failures = [], []
-    for plot in of_report(points, accepted_p99_ms(folder)):
-        drawn = attempt(plot, partial(draw, plot, folder, runs, regions))
-        if isinstance(drawn, Failure):
-            failures.append(drawn)
-        else:
-            figures.append((plot, drawn))
-    warnings = check_results(runs) if warnings is None else warnings
-    days = sorted({str(moment)[:10] for moment in runs["started_at"]})
+        read_error = str(error)
+    figures, failures = _draw_figures(folder, runs, points, found)
+    if warnings is None:
+        warnings = check_results(runs)
     return html.render(
         "suite.html",
         title=f"Paxoscope: {runs['suite'].iloc[0]}",
-        period=days[0] if len(days) == 1 else f"{days[0]} to {days[-1]}",
-        **main,
+        period=_period(runs),
+        **main_finding,
         introduction=split_description(description)[1],
         notes=[*_predictions(runs), *_places(runs)],
-        unread=unread,
+        unread=read_error,
         failures=failures,
         warnings=group_by_rule(at_percentile(warnings), runs),
         figures=figures,
@@ -74,10 +71,43 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
         peaks=peak_table(runs, warnings),
         runs=run_table(runs, warnings),
         methods="" if points.empty else methods(runs, PLAIN, folder),
-        latex=_latency_in_latex(main["found"].regions),
+        latex=_latency_in_latex(found.regions),
         settings=constant_settings(runs),
         environment=environment(runs),
     )
+
+
+def summary(folder: Path, runs: pd.DataFrame, points: pd.DataFrame) -> dict[str, Any]:
+    """Return the main finding and its figures, as arguments of the templates' macro `headline`."""
+    found = find(runs, points, folder)
+    if found.plot:  # That figure has its own section.
+        return {"found": found, "headline": []}
+    return {"found": found, "headline": [drawn for _, drawn in of_headline(folder, runs, found)]}
+
+
+def _draw_figures(
+    folder: Path, runs: pd.DataFrame, points: pd.DataFrame, found: Findings
+) -> tuple[list[tuple[theme.Plot[...], go.Figure]], list[Failure]]:
+    """Return the figures of the report with their plots, and those that could not be drawn."""
+    # The finding has already read the latency by region. That is of use if it is about all runs.
+    regions = found.regions if found.runs is None else None
+    figures = []
+    failures = []
+    for plot in of_report(points, accepted_p99_ms(folder)):
+        drawn = attempt(plot, partial(draw, plot, folder, runs, regions))
+        if isinstance(drawn, Failure):
+            failures.append(drawn)
+        else:
+            figures.append((plot, drawn))
+    return figures, failures
+
+
+def _period(runs: pd.DataFrame) -> str:
+    """Return the day on which the runs started, or the first and the last day."""
+    days = sorted({str(moment)[: len("YYYY-MM-DD")] for moment in runs["started_at"]})
+    if len(days) == 1:
+        return days[0]
+    return f"{days[0]} to {days[-1]}"
 
 
 def _predictions(runs: pd.DataFrame) -> Iterator[str]:
@@ -98,9 +128,9 @@ def _predictions(runs: pd.DataFrame) -> Iterator[str]:
 def _places(runs: pd.DataFrame) -> Iterator[str]:
     """Name the region of each host, once for each value of the setting `regions`."""
     of_regions = runs[runs["regions"] != ""].groupby("regions")
-    for text, replicas in of_regions["replicas"].max().items():
-        names = map(place_name, placement(str(text), replicas, 0).hosts)
-        which = f" (regions = {shorten(str(text))})" if runs["regions"].nunique() > 1 else ""
+    for setting, replicas in of_regions["replicas"].max().items():
+        names = map(place_name, placement(str(setting), replicas, 0).hosts)
+        which = f" (regions = {shorten(str(setting))})" if runs["regions"].nunique() > 1 else ""
         yield f"Hosts 0 to {replicas - 1} are in {listed(names)}, in this order{which}."
 
 
@@ -115,11 +145,3 @@ def _latency_in_latex(regions: pd.DataFrame | None) -> str:
     )
     table = medians.pivot(index="region", columns="column", values="median")
     return to_latex(table.rename_axis(columns=None).reset_index())
-
-
-def summary(folder: Path, runs: pd.DataFrame, points: pd.DataFrame) -> dict[str, Any]:
-    """Return the arguments of the macro `headline`: the main finding and its figures."""
-    found = find(runs, points, folder)
-    if found.plot:  # That figure has its own section.
-        return {"found": found, "headline": []}
-    return {"found": found, "headline": [drawn for _, drawn in of_headline(folder, runs, found)]}

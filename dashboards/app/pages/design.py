@@ -2,7 +2,6 @@
 
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
 from typing import Any, NamedTuple
 from urllib.parse import parse_qsl, urlencode
 
@@ -42,43 +41,58 @@ class Field(NamedTuple):
 
     label: str
     default: str | float
+    """A number whose default is "" may be left empty."""
     choices: Mapping[str, str] = {}
-    """Their labels by their values."""
+    """The label of each choice, by its value. Empty for a number."""
     least: float = 0
     most: float = 0
 
 
-def _named(*values: str) -> dict[str, str]:
-    return dict(zip(values, values, strict=True))
+def _choices(*values: str) -> dict[str, str]:
+    """Return choices that are labelled with their own values."""
+    return {value: value for value in values}
 
 
-_ORDER = {"none": "not sure", "yes": "needed", "no": "not needed"}
+_NOT_GIVEN = "none"
+"""The choice that leaves a field of the question at its default."""
 
-FIELDS = {
-    "replicas": Field("Hosts", "5", _named("3", "5", "7", "9")),
+_SERVICE_FIELDS = {
+    "replicas": Field("Hosts", "5", _choices("3", "5", "7", "9")),
     "link_mbit_s": Field("Link (Mbit/s)", 1000, least=10, most=100_000),
     "request_bytes": Field("Request (bytes)", 1000, least=10, most=65_536),
     "cpu_us": Field("CPU time (µs)", "", least=1, most=10_000),
-    "disk": Field("Disk", "none", _named(*DISK_NAMES)),
-    "regions": Field("Regions", "none", _named(*REGION_NAMES)),
-    "one_order": Field("One order of all requests", "none", _ORDER),
-    "crashes": Field("Crashes to tolerate", "none", {"none": "not sure"} | _named(*"1234")),
+    "disk": Field("Disk", _NOT_GIVEN, _choices(*DISK_NAMES)),
+    "regions": Field("Regions", _NOT_GIVEN, _choices(*REGION_NAMES)),
+}
+
+_NEED_FIELDS = {
+    "one_order": Field(
+        "One order of all requests",
+        _NOT_GIVEN,
+        {_NOT_GIVEN: "not sure", "yes": "needed", "no": "not needed"},
+    ),
+    "crashes": Field(
+        "Crashes to tolerate", _NOT_GIVEN, {_NOT_GIVEN: "not sure"} | _choices("1", "2", "3", "4")
+    ),
     "load_rps": Field("Load (requests/s)", "", least=1, most=10_000_000),
 }
+
+FIELDS = _SERVICE_FIELDS | _NEED_FIELDS
 """The fields of a `Question` that the form has. The address has the same names."""
 
 _FORM = {"design-field": ALL}
+"""Matches the ids of all inputs. Dash passes their values in the order of `FIELDS`."""
 
 
 def layout(_results: ResultIndex, query: str) -> Any:
     """Return the page, with the form filled in from the query of a link."""
     given = dict(parse_qsl(query))
-    inputs = [_input(key, given.get(key, each.default)) for key, each in FIELDS.items()]
+    inputs = {key: _input(key, given.get(key, field.default)) for key, field in FIELDS.items()}
     form = [
         dmc.Title("Your service", order=2, fz="lg"),
-        dmc.SimpleGrid(inputs[:6], cols=2, spacing="xs"),
+        dmc.SimpleGrid([inputs[key] for key in _SERVICE_FIELDS], cols=2, spacing="xs"),
         dmc.Title("What it needs", order=2, fz="lg"),
-        *inputs[6:],
+        *(inputs[key] for key in _NEED_FIELDS),
         dmc.Group(dmc.Button("Simulate", id="design-simulate")),
         dmc.Stack(id="design-status", gap="xs"),
     ]
@@ -128,16 +142,19 @@ def connect(app: Dash, results: ResultIndex) -> None:
             except InputError as error:
                 status.append(error_alert("The simulation was not started", str(error)))
         running = activity.running_commands(results)  # First, so that no answer is missed.
-        stored = None
-        with suppress(ResultsError):
-            stored = Advice.stored(results.root / question.folder_name)
+        stored = _stored_advice(results, question)
         advice = Advice.computed(question) if stored is None else replace(stored, question=question)
         # With other needs, the stored runs are enough, but the report is out of date.
-        has_report = bool(stored and stored.sentence == advice.sentence)
+        has_report = (
+            stored is not None
+            and stored.simulated_share == 1
+            and stored.sentence == advice.sentence
+        )
         status += _status(advice, running, has_report=has_report)
         # An unchanged query would draw the figure again.
         query = no_update if question.query == known_query else question.query
-        return list(_answer(advice)), status, query, bool(running) or has_report
+        is_button_disabled = bool(running) or has_report
+        return list(_answer(advice)), status, query, is_button_disabled
 
     @app.callback(
         Output({"graph": "where-the-limit-moves"}, "figure"),
@@ -153,65 +170,92 @@ def connect(app: Dash, results: ResultIndex) -> None:
         return limit_curves(question, along) if along in ALONG else no_update
 
 
+def _stored_advice(results: ResultIndex, question: Question) -> Advice | None:
+    """Return what has been simulated for a question, or None if nothing can be read."""
+    try:
+        return Advice.stored(results.root / question.folder_name)
+    except ResultsError:
+        return None
+
+
 def _input(key: str, value: Any) -> Any:
-    label, _, choices, least, most = FIELDS[key]
+    field = FIELDS[key]
     field_id = {"design-field": key}
-    if choices:
-        return select(field_id, label, choices, value)
+    if field.choices:
+        return select(field_id, field.label, field.choices, value)
     look: Any = {"placeholder": "not sure", "hideControls": True, "thousandSeparator": ","}
-    return dmc.NumberInput(id=field_id, label=label, value=value, min=least, max=most, **look)
+    return dmc.NumberInput(
+        id=field_id, label=field.label, value=value, min=field.least, max=field.most, **look
+    )
 
 
 def _question(values: Sequence[Any]) -> Question:
     """Return the question of a form. Raise InputError: a link or a request may hold anything."""
     given: dict[str, Any] = {}
-    for value, (key, (label, default, choices, least, most)) in zip(
-        values, FIELDS.items(), strict=True
-    ):
-        text = "" if value is None else str(value)
-        if choices and text not in choices:
-            raise InputError(f"{label}: must be {' or '.join(choices.values())}")
-        if text == "none" or text == default == "":
+    for (key, field), value in zip(FIELDS.items(), values, strict=True):
+        text = _checked_text(field, value)
+        if text is None:
             continue
-        is_number = text.replace(".", "", 1).isdecimal()
-        if not (choices or (is_number and least <= float(text) <= most)):
-            raise InputError(f"{label}: must be a number from {least:,} to {most:,}")
-        given[key] = text == "yes" if key == "one_order" else text
+        given[key] = (text == "yes") if key == "one_order" else text
     return Question.of(given, {})
 
 
+def _checked_text(field: Field, value: object) -> str | None:
+    """Return the value of a field as text, or None if it is not given. Raise InputError."""
+    text = "" if value is None else str(value)
+    if field.choices:
+        if text not in field.choices:
+            raise InputError(f"{field.label}: must be {' or '.join(field.choices.values())}")
+        return None if text == _NOT_GIVEN else text
+    may_be_empty = field.default == ""
+    if text == _NOT_GIVEN or (text == "" and may_be_empty):
+        return None
+    is_number = text.replace(".", "", 1).isdecimal()
+    if not is_number or not field.least <= float(text) <= field.most:
+        raise InputError(f"{field.label}: must be a number from {field.least:,} to {field.most:,}")
+    return text
+
+
 def _answer(advice: Advice) -> Iterator[Any]:
+    """Yield the recommendation, a bar for the peak of each design, a table, and the notes."""
     yield dmc.Title(advice.sentence, order=1, fz={"base": 20, "sm": 24})
     explanations = [*advice.details, *advice.remarks]
-    if not advice:
+    if advice.simulated_share != 1:
         explanations.append("Simulate to confirm the peaks, and to measure latencies and waits.")
     help_on_answer = help_button("this answer", *explanations)
     yield dmc.Group([note(advice.hosts), help_on_answer], gap="xs", wrap="nowrap")
     most_rps = max(each.peak_rps for each in advice.designs)
     yield html.Div([_bar(advice, each, most_rps) for each in advice.designs], id="design-bars")
-    # The bars have the peak and its limit.
+    # The table leaves out the columns 1 and 3, the peak and its limit, which the bars show.
     head, *rows = ([row[0], row[2], *row[4:]] for row in (advice.HEADINGS, *advice.rows()))
     yield table(head, rows)
-    yield from (dmc.Text(each, size="sm") for each in advice.notes)
+    yield from (dmc.Text(text, size="sm") for text in advice.notes)
 
 
 def _bar(advice: Advice, design: Design, most_rps: float) -> Any:
     """Return a bar that is pale while it is computed. Its name links to a lesson."""
-    why, protocol = advice.why_excluded(design), Variant.named(design.variant).protocol
+    why = advice.why_excluded(design)
     colour = theme.MUTED if why else theme.colour(design.variant)
     look = {"width": f"{design.peak_rps / most_rps:.1%}", "background": colour}
     source = "simulated" if design.simulated_rps else "computed"
-    lesson = {"lesson": 2, "protocols": ",".join(dict.fromkeys(["raft", protocol]))}
-    link = urlencode({"lesson": "mencius"} if protocol == "mencius" else lesson)
     limit = f"excluded: {why}" if why else design.limit
     return html.Div(
         [
-            dcc.Link(design.name, href=f"/playground?{link}", className="link"),
+            dcc.Link(design.name, href=_lesson_link(design), className="link"),
             html.Div(html.Div(style=look, className=source), className="track"),
             html.Span([html.B(design.peak), f" requests/s, {source}; {limit}"]),
         ],
-        className="recommended" * (design is advice.recommended),
+        className="recommended" if design is advice.recommended else "",
     )
+
+
+def _lesson_link(design: Design) -> str:
+    """Return the address of a lesson that shows the protocol of a design, usually beside Raft."""
+    protocol = Variant.named(design.variant).protocol
+    if protocol == "mencius":
+        return "/playground?lesson=mencius"
+    protocols = "raft" if protocol == "raft" else f"raft,{protocol}"
+    return f"/playground?{urlencode({'lesson': 2, 'protocols': protocols})}"
 
 
 def _task(question: Question) -> Task:
@@ -223,6 +267,7 @@ def _task(question: Question) -> Task:
 def _status(
     advice: Advice, running: Sequence[RunningCommand], *, has_report: bool
 ) -> Iterator[Any]:
+    """Yield the progress of the simulation or its report, what is running, and its command."""
     question = advice.question
     if any(command.folder == question.folder_name for command in running):
         yield dmc.Progress(value=100 * advice.simulated_share, **{"aria-label": "Simulated"})

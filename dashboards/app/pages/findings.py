@@ -1,7 +1,6 @@
 """Shows the main result: which protocol has the higher throughput, by how much, and why."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
 from typing import Any
 from urllib.parse import parse_qs, urlencode
 
@@ -21,16 +20,17 @@ from dashboards.app.components import (
     select,
     warnings_alert,
 )
-from dashboards.app.export import figure_code
+from dashboards.app.figure_code import figure_code
 from dashboards.app.pages import findings_latency
 from dashboards.app.pages.runs.url_state import PROTOCOL, RunsState, filter_by
 from dashboards.app.result_index import ResultIndex
-from dashboards.findings import Comparison, Fact, compared_runs
+from dashboards.findings import Comparison, Fact, Findings, compared_runs
 from dashboards.findings.comparison import protocols_of
 from dashboards.playground.lessons import REQUEST_BYTES
+from dashboards.plots import headline
 from dashboards.plots.curves import KEYS, distinguishing_settings
 from dashboards.report import figures
-from dashboards.report.reproduction_report import judged
+from dashboards.report.reproduction_report import published_claims
 from dashboards.style import theme
 from experiments.results.reproduction_files import read_scores
 from experiments.results.store import ResultsError
@@ -39,6 +39,19 @@ _PLAIN_LINK = {"color": "inherit", "textDecoration": "none"}
 
 _FOLDERS_MAX = 20
 """Number of folders that are searched for a comparison under load."""
+
+_CARDS_MAX = 4
+"""Number of cards with facts, including that about published claims."""
+
+_GRAPH_NAMES: Mapping[theme.Plot[...], str] = {
+    headline.throughput: "throughput",
+    headline.host_usage: "hosts",
+}
+"""The names of the graphs of a comparison. The graph of any other finding has a fixed name."""
+
+_LESSON_ON_LOAD = "2"
+_LESSON_ON_CRASH = "3"
+"""The keys of two lessons of the playground."""
 
 
 def layout(results: ResultIndex, query: str) -> Any:
@@ -74,73 +87,106 @@ def _latest_comparison(results: ResultIndex, names: Sequence[str]) -> str:
     """Return the latest folder that compares protocols under load, or else the latest."""
     for name in names[:_FOLDERS_MAX]:
         findings = results.findings(name)
-        compared = findings.comparison
-        is_by_clients = compared and compared.is_under_load and compared.along == "clients"
-        if is_by_clients and not findings.plot:
+        comparison = findings.comparison
+        if comparison is None or findings.plot:  # The finding is about something else.
+            continue
+        if comparison.is_under_load and comparison.along == "clients":
             return name
     return names[0]
 
 
 def _page(results: ResultIndex, names: list[str], name: str, percentile: str) -> Iterator[Any]:
+    """Yield the parts of the page for the folder `name`, which is one of `names`."""
     findings = results.findings(name)
-    title = [
-        html.Span(part, style={"color": colour, "whiteSpace": "nowrap"}) if colour else part
-        for part, colour in theme.split_by_protocol(findings.sentence)
-    ]
-    shown = {} if findings.plot else _settings(results.points([name]), findings.comparison)
-    heading = dmc.Title(title, order=1, fz={"base": 20, "sm": 26}, lh=1.25)
-    to_runs, folders = _runs_link(name, shown), {each: each for each in names}
+    compared_settings = {}
+    if not findings.plot:
+        compared_settings = _compared_settings(results.points([name]), findings.comparison)
+    to_runs = _runs_link(name, compared_settings)
+
+    folders = {folder: folder for folder in names}
     choice = select("findings-folder", "Results", folders, name, searchable=True)
-    headline = dcc.Link(heading, href=to_runs, style=_PLAIN_LINK)
-    reason = dmc.Text(findings.reason, c="dimmed")
-    yield html.Div([html.Div([headline, reason]), choice], className="headline")
+    yield html.Div([_headline(findings, to_runs), choice], className="headline")
     see_runs = _button("See the runs", to_runs, variant="default")
     yield dmc.Group([_watch_button(findings.comparison), see_runs, report_link(name)], gap="xs")
     yield conditions_line(findings.conditions)
-    cells = [
-        *findings_latency.layout(results, name, percentile),
-        *results.cached("findings", [name], lambda: list(_draw(results, name))),
-    ]
-    if findings.plot:  # The figure of the sentence comes first, and may have several panels.
-        yield from reversed(cells)
-        cells = []
-    claims = [*_claims(results)]
-    facts = [
-        _fact(fact, _runs_link(name, {**shown, **fact.settings}))
-        for fact in findings.facts[: 4 - len(claims)]
-    ]
-    if cards := facts + claims:
-        cells.append(html.Div(cards, className="facts"))
-    yield html.Div(cells, className="findings")
-    if alert := warnings_alert(_warnings(results, name, findings.comparison), results.runs([name])):
+
+    latency_graphs = list(findings_latency.layout(results, name, percentile))
+    main_graphs = results.cached("findings", [name], lambda: list(_main_graphs(results, name)))
+    if findings.plot:
+        # The finding's own figure may have several panels. So it comes first, and outside the grid.
+        yield from main_graphs
+        yield from latency_graphs
+        grid = []
+    else:
+        grid = [*latency_graphs, *main_graphs]
+    if cards := _cards(results, name, compared_settings):
+        grid.append(html.Div(cards, className="facts"))
+    yield html.Div(grid, className="findings")
+
+    warnings = _warnings(results, name, findings.comparison)
+    if alert := warnings_alert(warnings, results.runs([name])):
         yield alert
+
+
+def _headline(findings: Findings, href: str) -> Any:
+    """Return the sentence of a finding as a link, with protocols in colour, and its reason."""
+    parts = [
+        html.Span(part, style={"color": colour, "whiteSpace": "nowrap"}) if colour else part
+        for part, colour in theme.split_by_protocol(findings.sentence)
+    ]
+    title = dmc.Title(parts, order=1, fz={"base": 20, "sm": 26}, lh=1.25)
+    reason = dmc.Text(findings.reason, c="dimmed")
+    return html.Div([dcc.Link(title, href=href, style=_PLAIN_LINK), reason])
 
 
 def _warnings(results: ResultIndex, name: str, comparison: Comparison | None) -> pd.DataFrame:
     """Return the warnings about the compared runs. Others would seem to doubt the headline."""
-    found = results.warnings([name])
+    warnings = results.warnings([name])
     if comparison is None:
-        return found
-    return found[found["point"].isin(compared_runs(results.runs([name]), comparison)["point"])]
+        return warnings
+    compared = compared_runs(results.runs([name]), comparison)
+    return warnings[warnings["point"].isin(compared["point"])]
 
 
-def _draw(results: ResultIndex, name: str) -> Iterator[Any]:
-    findings, folder = results.findings(name), results.path(name)
+def _main_graphs(results: ResultIndex, name: str) -> Iterator[Any]:
+    """Yield the graphs of the main finding of a folder."""
+    findings = results.findings(name)
+    folder = results.path(name)
     for plot, drawn in figures.of_headline(folder, results.runs([name]), findings):
-        shown_as = "findings" if findings.plot else plot.__name__.replace("host_usage", "hosts")
-        yield explained_graph(shown_as, plot, drawn, figure_code({folder: ""}, plot.__name__))
+        graph_name = _GRAPH_NAMES.get(plot, "findings")
+        yield explained_graph(graph_name, plot, drawn, figure_code({folder: ""}, plot.__name__))
 
 
-def _claims(results: ResultIndex) -> Iterator[Any]:
-    """Yield how many claims the latest reproduction confirms, if there is one, and the first."""
-    for name in results.reproductions()[:1]:
-        with suppress(ResultsError):
-            if scores := judged(read_scores(results.reproduction(name))):
-                held = sum(score["verdict"] == "reproduced" for score in scores)
-                text = f"{scores[0]['claim']}. Paxoscope measured {scores[0]['ours']}."
-                text = f"{text} {scores[0].get('caveat', '')}".strip()
-                fact = Fact("Published claims", f"{held} of {len(scores)} reproduced", text, {})
-                yield _fact(fact, f"/paper?{urlencode({'folder': name})}")
+def _cards(results: ResultIndex, name: str, compared_settings: Mapping[str, Any]) -> list[Any]:
+    """Return cards with the first facts about a folder, and one about the latest reproduction."""
+    claims_card = _claims_card(results)
+    last_cards = [] if claims_card is None else [claims_card]
+    cards = []
+    for fact in results.findings(name).facts[: _CARDS_MAX - len(last_cards)]:
+        to_runs = _runs_link(name, {**compared_settings, **fact.settings})
+        cards.append(_card(fact, to_runs))
+    return cards + last_cards
+
+
+def _claims_card(results: ResultIndex) -> Any | None:
+    """Return a card on the latest reproduction: how many claims hold, and the main claim.
+
+    Return None if there is no reproduction, or it has no readable verdict.
+    """
+    names = results.reproductions()
+    if not names:
+        return None
+    try:
+        scores = published_claims(read_scores(results.reproduction(names[0])))
+    except ResultsError:
+        return None
+    if not scores:
+        return None
+    reproduced = sum(score["verdict"] == "reproduced" for score in scores)
+    main = scores[0]
+    text = f"{main['claim']}. Paxoscope measured {main['ours']}. {main.get('caveat', '')}".strip()
+    fact = Fact("Published claims", f"{reproduced} of {len(scores)} reproduced", text, {})
+    return _card(fact, f"/paper?{urlencode({'folder': names[0]})}")
 
 
 def _button(text: str, href: str, variant: str = "filled") -> Any:
@@ -150,37 +196,42 @@ def _button(text: str, href: str, variant: str = "filled") -> Any:
     return dcc.Link(dmc.Button(text, variant=variant, tabIndex=-1, **wraps), href=href)
 
 
-def _fact(fact: Fact, href: str) -> Any:
+def _card(fact: Fact, href: str) -> Any:
     value = dmc.Text(fact.value, fw=650, fz=18, lh=1.3, my=2)
     lines = [note(fact.title), value, dmc.Text(fact.text, size="sm")]
     card = dmc.Paper(lines, withBorder=True, p="sm", h="100%")
     return dcc.Link(card, href=href, style=_PLAIN_LINK)
 
 
-def _settings(points: pd.DataFrame, comparison: Comparison | None) -> dict[str, Any]:
+def _compared_settings(points: pd.DataFrame, comparison: Comparison | None) -> dict[str, Any]:
     """Return the settings that select the compared points, among all points of the folder."""
     if comparison is None:
         return {}
     varied = distinguishing_settings(points, KEYS)
-    slower, faster = comparison.slower, comparison.faster
+    slower = comparison.slower
+    faster = comparison.faster
     # A search chooses settings for each protocol. A filter by them would hide the other one.
-    free = {PROTOCOL, comparison.along, *slower["tuned"].split(), *faster["tuned"].split()}
-    return {key: slower[key] for key in varied if key not in free and slower[key] == faster[key]}
+    searched = {*slower["tuned"].split(), *faster["tuned"].split()}
+    left_open = {PROTOCOL, comparison.along, *searched}
+    shared = [key for key in varied if key not in left_open and slower[key] == faster[key]]
+    return {key: slower[key] for key in shared}
 
 
 def _runs_link(name: str, settings: Mapping[str, Any]) -> str:
-    return f"/runs{RunsState(folders=(name,), filters=filter_by(settings)).to_query()}"
+    """Return the address of the page Runs for a folder, filtered by some settings."""
+    state = RunsState(folders=(name,), filters=filter_by(settings))
+    return f"/runs{state.to_query()}"
 
 
 def _watch_button(comparison: Comparison | None) -> Any:
     """Return a link to a lesson with the compared protocols, if the playground has both."""
     text = "Watch it happen"
     if comparison is None:
-        return _button(text, "/playground?lesson=2")
+        return _button(text, f"/playground?lesson={_LESSON_ON_LOAD}")
     pair = protocols_of(comparison)
-    if not theme.PROTOCOLS.keys() >= {*pair}:
+    if any(protocol not in theme.PROTOCOLS for protocol in pair):
         return None
     if comparison.slower["request_bytes"] != REQUEST_BYTES:
         text += f", with requests of {REQUEST_BYTES:,} bytes"
-    lesson = 3 if comparison.slower["faults"] else 2
+    lesson = _LESSON_ON_CRASH if comparison.slower["faults"] else _LESSON_ON_LOAD
     return _button(text, f"/playground?lesson={lesson}&protocols={','.join(pair)}")

@@ -11,7 +11,7 @@ from dash import Dash, Input, Output, State, dcc
 from dash.exceptions import PreventUpdate
 
 from dashboards.app.components import error_alert, figure_help, graph, sync_url
-from dashboards.app.export import figure_code
+from dashboards.app.figure_code import figure_code
 from dashboards.app.result_index import ResultIndex
 from dashboards.plots.catalogue import entry_of
 from dashboards.plots.latency_under_load import (
@@ -32,7 +32,10 @@ _CURVES_MAX = 12
 
 
 def layout(results: ResultIndex, name: str, percentile: str) -> Iterator[Any]:
-    """Yield the figure of a folder, if it suits its runs. An unknown percentile is the default."""
+    """Yield the graph of a folder, if the figure suits its runs.
+
+    An unknown `percentile` is replaced by the default.
+    """
     if _runs(results, name).empty:
         return
     if percentile not in PERCENTILES:
@@ -92,10 +95,16 @@ def _runs(results: ResultIndex, name: str) -> pd.DataFrame:
 
 
 def _point_ids(results: ResultIndex, name: str) -> list[str]:
-    """Return the points that the headline compares or, without a comparison, all of them."""
-    findings, points = results.findings(name), results.points([name])
+    """Return the points that the headline compares or, without a comparison, all of them.
+
+    Return none if the figure would be of no use.
+    """
+    findings = results.findings(name)
+    points = results.points([name])
     if findings.comparison:
-        compared = [each for curve in findings.comparison.curves for each in curve.rows.index]
+        compared = [
+            point_id for curve in findings.comparison.curves for point_id in curve.rows.index
+        ]
         points = points[points.index.isin(compared)]
     if not points["latency_ms_p50"].notna().any():
         return []
@@ -117,6 +126,6 @@ def _draw(results: ResultIndex, name: str, percentile: str) -> go.Figure | Failu
 def _code(results: ResultIndex, name: str, percentile: str) -> str:
     run_ids = _runs(results, name)["run_id"].tolist()
     if len(run_ids) == is_valid(results.runs([name])).sum():
-        run_ids = []
+        run_ids = []  # The program need not list them all.
     folders = {results.path(name): ""}
     return figure_code(folders, latency_under_load.__name__, run_ids, percentile=percentile)

@@ -1,5 +1,6 @@
 """Shows one command: its current run, and below it a figure of the runs that have finished."""
 
+from collections.abc import Sequence
 from pathlib import PurePosixPath
 from typing import Any
 from urllib.parse import urlencode
@@ -9,7 +10,7 @@ from dash import Dash, Input, Output, State, dcc
 
 from dashboards.app import activity, following
 from dashboards.app.activity import RunningCommand
-from dashboards.app.command_controls import preliminary, start_button
+from dashboards.app.command_controls import start_button, still_running_note
 from dashboards.app.components import error_alert, graph, link
 from dashboards.app.following import Change
 from dashboards.app.pages import start
@@ -26,7 +27,7 @@ def layout(results: ResultIndex, query: str) -> Any:
     running = activity.running_commands(results)
     if not folder and running:
         folder = running[0].folder
-    parts = [status(results, folder)]
+    parts = [status(results, running, folder)]
     if folder:
         parts += [
             dcc.Store(id="live-folder", data=folder),
@@ -53,31 +54,36 @@ def connect(app: Dash, results: ResultIndex) -> None:
             return error_alert("The finished runs cannot be shown", str(error))
 
 
-def status(results: ResultIndex, folder: str) -> Any:
-    """Return the current run of the command that writes a folder, or else how it has ended."""
-    for command in activity.running_commands(results):
+def status(results: ResultIndex, running: Sequence[RunningCommand], folder: str) -> Any:
+    """Return the current run of the command that writes a folder, or else how it has ended.
+
+    `running` is the result of `activity.running_commands`.
+    """
+    for command in running:
         if command.folder == folder:
-            return _running(command)
-    is_unfinished = folder in activity.unfinished_folders(results)
+            return _running_view(command)
+    is_unfinished = folder in activity.unfinished_folders(results, running)
     failure = results.background.failure
     if failure and failure.task.folder == folder:
         alert = error_alert(f"{failure.task.title} has failed", failure.reason)
-        return dmc.Stack([alert, _stopped(results, folder)]) if is_unfinished else alert
+        return (
+            dmc.Stack([alert, _stopped_alert(results, running, folder)]) if is_unfinished else alert
+        )
     if is_unfinished:
-        return _stopped(results, folder)
+        return _stopped_alert(results, running, folder)
     others = link("Start a sweep", start.PATH)
     if folder and _shown_folder(results, folder):
         return dmc.Alert(others, title=f"{folder} is no longer running", color="teal")
     return dmc.Alert(others, title="Nothing is running here", color="blue")
 
 
-def _stopped(results: ResultIndex, folder: str) -> Any:
+def _stopped_alert(results: ResultIndex, running: Sequence[RunningCommand], folder: str) -> Any:
     text = dmc.Text("Its finished runs are saved. The same command runs the others.", size="sm")
-    parts = dmc.Group([text, *start_button(results, folder, "Resume")])
+    parts = dmc.Group([text, *start_button(results, running, folder, "Resume")])
     return dmc.Alert(parts, title=f"{folder} was stopped", color="yellow")
 
 
-def _running(command: RunningCommand) -> Any:
+def _running_view(command: RunningCommand) -> Any:
     if command.progress is not None:
         return current_run.view(command.folder)
     if command.is_starting:
@@ -99,8 +105,8 @@ def _finished_runs(results: ResultIndex, folder: str) -> list[Any]:
         links.insert(0, link("See the verdicts", f"/paper?{urlencode({'folder': folder})}"))
     heading = dmc.Title(f"Finished runs of {name}", order=2, fz="lg")
     parts = [dmc.Group([heading, *links], gap="4px 16px")]
-    if any(command.folder == folder for command in activity.running_commands(results)):
-        parts += preliminary(results, folder)
+    running = activity.running_commands(results)
+    parts += [still_running_note(command) for command in running if command.folder == folder]
     return [*parts, *_figure(results, name)]
 
 
@@ -111,7 +117,8 @@ def _figure(results: ResultIndex, name: str) -> list[Any]:
     if points.empty:
         return []
     plot = plot_catalog.select_plot(state, points)
-    chosen, _ = plot_catalog.limit_lines(Selection.of(results, state, list(points.index)), plot)
+    all_points = Selection.of(results, state, list(points.index))
+    chosen, _hint = plot_catalog.limit_lines(all_points, plot)
     return [graph("finished", plot_catalog.draw(chosen, plot), plot_catalog.code(chosen, plot))]
 
 
@@ -126,6 +133,7 @@ def _shown_folder(results: ResultIndex, folder: str) -> str | None:
         if current in names:
             return current
     for name in names:
-        if folder in (name, PurePosixPath(name).parent.as_posix()):
+        parent = PurePosixPath(name).parent.as_posix()  # A reproduction has a folder per suite.
+        if folder in (name, parent):
             return name
     return None

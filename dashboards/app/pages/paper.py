@@ -26,7 +26,7 @@ from dashboards.app.components import (
     warning_badge,
     warnings_for_column,
 )
-from dashboards.app.export import figure_code
+from dashboards.app.figure_code import figure_code
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.plots.claim_evidence import HEIGHT_PIXELS, draw_evidence
@@ -53,7 +53,8 @@ def layout(results: ResultIndex, query: str) -> Any:
         return empty_state("Nothing to show yet", text, "paxoscope reproduce --quick")
     requested = parse_qs(query).get("folder", [""])[-1]
     name = requested if requested in names else names[0]
-    choice = select("paper-folder", "Reproduction", {each: each for each in names}, name, size="xs")
+    folders = {folder: folder for folder in names}
+    choice = select("paper-folder", "Reproduction", folders, name, size="xs")
     notes = [*missing_folders([requested], names), *preliminary(results, name)]
     return dmc.Stack([*notes, *_page(results, name, choice)])
 
@@ -63,7 +64,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
     open_chosen_folder(app, "paper-folder", "/paper")
     app.clientside_callback(
         ClientsideFunction("paxoscope", "noteWhatIsSeen"),
-        Output("claims", "className"),  # Without one, Dash ignores new pages.
+        Output("claims", "className"),  # Without an output, Dash ignores new pages.
         Input({"claim": ALL, "part": "figure"}, "id"),
     )
 
@@ -78,6 +79,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
 
 
 def _page(results: ResultIndex, name: str, choice: Any) -> list[Any]:
+    """Return the parts of the page for a reproduction. `choice` is the control to open another."""
     try:
         folder = results.reproduction(name)
         scores = read_scores(folder)
@@ -109,16 +111,18 @@ def _page(results: ResultIndex, name: str, choice: Any) -> list[Any]:
 def _heading(group: Group, scores: Sequence[Score]) -> Any:
     """Return the title of a group with its tally, its help, and the links to its sources."""
     title = dmc.Title(f"{group.title}: {group.tally(scores)}", order=2, fz={"base": 17, "sm": 20})
-    links = [
-        html.A(source.title, href=source.url, rel="noreferrer", className="link")
+    sources = [
+        note(html.A(source.title, href=source.url, rel="noreferrer", className="link"), span=True)
         for source in group.sources
     ]
-    sources = [note(link, span=True) for link in links]
     return dmc.Group([title, help_button(group.title, group.about), *sources], gap="4px 16px")
 
 
 def _card(results: ResultIndex, name: str, score: Score, group: Group, available: set[str]) -> Any:
-    """Return the card of a claim: its verdict, both numbers, and a place for its figure."""
+    """Return the card of a claim: its verdict, both numbers, and a place for its figure.
+
+    `available` are the ids of the figures whose results are in the reproduction.
+    """
     claim = find_claim(score["id"])
     colour = VERDICT_COLOURS[score["verdict"]]
     verdict = dmc.Badge(group.word_for(score["verdict"]), color=colour, variant="light")
@@ -140,7 +144,7 @@ def _card(results: ResultIndex, name: str, score: Score, group: Group, available
         lines.append(note(score["reason"]))
     if caveat := score.get("caveat"):
         lines.append(note(caveat))
-    if score.get("evidence") or _stand_in(score) in available:
+    if score.get("evidence") or _substitute_figure(score) in available:
         place = {"minHeight": _FIGURE_PIXELS, "marginTop": "auto"}
         lines.append(html.Div(id={"claim": score["id"], "part": "figure"}, style=place))
         lines.append(dcc.Store(id={"claim": score["id"], "part": "seen"}))
@@ -148,13 +152,17 @@ def _card(results: ResultIndex, name: str, score: Score, group: Group, available
     return dmc.Paper(dmc.Stack(lines, gap=6, h="100%"), withBorder=True, p="sm", **label)
 
 
-def _stand_in(score: Score) -> str:
-    """Return the id of the figure for a claim that an earlier release has judged, or ""."""
+def _substitute_figure(score: Score) -> str:
+    """Return the id of the figure to show in place of a claim's evidence, or "" if there is none.
+
+    Earlier releases stored no evidence, so their claims get a figure of the whole evaluation.
+    """
     claim = find_claim(score["id"])
     return claim.figure if claim and "evidence" not in score else ""
 
 
 def _folders(name: str, suites: Sequence[str]) -> list[str]:
+    """Return the names of the result folders of some suites of the reproduction `name`."""
     return [str(PurePosixPath(name, suite)) for suite in suites]
 
 
@@ -165,7 +173,7 @@ def _figure(results: ResultIndex, name: str, claim_id: str) -> Any:
         score = scores.get(claim_id)
         if score and (evidence := score.get("evidence")):
             return graph(claim_id, draw_evidence(evidence))
-        if score and (figure_id := _stand_in(score)):
+        if score and (figure_id := _substitute_figure(score)):
             return _figure_of_suites(results, name, claim_id, FIGURES[figure_id])
     except ResultsError as error:
         return error_alert("This figure cannot be shown", str(error))
@@ -176,14 +184,14 @@ def _figure_of_suites(results: ResultIndex, name: str, claim_id: str, figure: Fi
     """Return a figure of the evaluation in place of that of a claim. Raises ResultsError."""
     folder = results.reproduction(name)
     suites = _folders(name, figure.suites)
-    drawn = results.cached(figure.figure_id, suites, partial(_draw, folder, figure))
+    drawn = results.cached(figure.figure_id, suites, partial(_draw_for_card, folder, figure))
     if drawn is None:
         return error_alert("Nothing to draw", "No run of this figure is valid.")
     code = figure_code({folder / suite: "" for suite in figure.suites}, figure.plot)
     return graph(claim_id, drawn, code)
 
 
-def _draw(folder: Path, figure: Figure) -> go.Figure | None:
+def _draw_for_card(folder: Path, figure: Figure) -> go.Figure | None:
     """Draw a figure in the size of a card, with its legend below it."""
     drawn = reproduction_report.draw(folder, figure)
     if drawn is None:
@@ -200,12 +208,13 @@ def _draw(folder: Path, figure: Figure) -> go.Figure | None:
 def _warnings(results: ResultIndex, name: str, claim: Claim | None) -> pd.DataFrame:
     """Return the warnings about the numbers that decide whether a claim is reproduced."""
     folders = _folders(name, claim.suites) if claim else []
-    runs, found = results.runs(folders), results.warnings(folders)
-    if claim is None or found.empty:
-        return found
-    judged_by = claim.chosen(runs[is_valid(runs)])
-    found = found[found["point"].isin(judged_by["point"])]
+    runs = results.runs(folders)
+    warnings = results.warnings(folders)
+    if claim is None or warnings.empty:
+        return warnings
+    deciding_runs = claim.chosen(runs[is_valid(runs)])
+    warnings = warnings[warnings["point"].isin(deciding_runs["point"])]
     if not any(column in PERCENTILES for column in claim.columns):
-        found = found[found["rule"] != TOO_SHORT]  # It concerns only percentiles.
-    about = [warnings_for_column(found, column) for column in claim.columns]
+        warnings = warnings[warnings["rule"] != TOO_SHORT]  # It concerns only percentiles.
+    about = [warnings_for_column(warnings, column) for column in claim.columns]
     return pd.concat(about).drop_duplicates()

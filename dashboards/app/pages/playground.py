@@ -1,7 +1,8 @@
 """Plays the protocols side by side, message by message. Readers inject faults by a click.
 
-The scripts of `dashboards.playground` draw it. This module serves them and the plays. A link with
-a protocol and a seed shows that test case of `paxoscope check` instead.
+A *script* has the settings and the faults of a short simulation, and a *play* is the recording of
+one protocol under it. This module serves the plays, and the JavaScript of `dashboards.playground`
+that draws them. A link with a protocol and a seed shows that test case of `paxoscope check`.
 """
 
 from typing import Any
@@ -21,7 +22,7 @@ PLAYS = "/playground/plays"
 """The address that returns the plays of a script, one for each protocol."""
 
 PLAYER = "/playground/player.js"
-"""The address of the script for saved plays."""
+"""The address of the JavaScript that a reader saves together with a play."""
 
 SCRIPTS = "/playground/scripts"
 """The address of the folder of modules and style sheets."""
@@ -30,27 +31,26 @@ STYLE_SHEETS = [f"{SCRIPTS}/{name}" for name in player.STYLE_SHEETS]
 
 
 def layout(_results: ResultIndex, query: str) -> Any:
-    """Return the page. The script in the browser reads the link of a script."""
-    settings = dict(parse_qsl(query))
-    recorded, protocol = None, settings.get("protocol")
-    try:
-        if protocol:
-            recorded = read_recorded_case(settings, theme.protocol_name(protocol))
-    except InputError as error:
-        return error_alert("Nothing to play", str(error))
+    """Return the page. Only a link to a test case is read here; the browser reads all others."""
     setup = {
         **player.setup(),
-        **({"protocols": player.looks([protocol])} if protocol else {}),
         "plays": PLAYS,
         "player": PLAYER,
         "scripts": SCRIPTS,
-        "recorded": recorded,
+        "recorded": None,
     }
+    settings = dict(parse_qsl(query))
+    if protocol := settings.get("protocol"):
+        try:
+            setup["recorded"] = read_recorded_case(settings, theme.protocol_name(protocol))
+        except InputError as error:
+            return error_alert("Nothing to play", str(error))
+        setup["protocols"] = player.looks([protocol])
     return [dcc.Store(id="playground-setup", data=setup), html.Div(id="playground")]
 
 
 def connect(app: Dash, _results: ResultIndex) -> None:
-    """Serve plays, and start the script when the page opens."""
+    """Serve the plays and the JavaScript, and start the playground when the page opens."""
     app.server.add_url_rule(PLAYS, view_func=_plays)
     app.server.add_url_rule(PLAYER, view_func=_player)
     app.server.add_url_rule(f"{SCRIPTS}/<name>", view_func=_script)
@@ -71,5 +71,6 @@ def _player() -> Response:
 
 def _plays() -> Response:
     answer = answer_plays(request.query_string.decode())
-    status = 400 if answer.startswith('{"error"') else 200
+    is_error = answer.startswith("{")  # Plays are a JSON array, and an error is an object.
+    status = 400 if is_error else 200
     return Response(answer, status, mimetype="application/json")

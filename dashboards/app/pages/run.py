@@ -21,12 +21,13 @@ from dashboards.app.components import (
     warnings_alert,
     warnings_for_column,
 )
-from dashboards.app.export import figure_code
+from dashboards.app.figure_code import figure_code
 from dashboards.app.result_index import ResultIndex
 from dashboards.findings import bottleneck
-from dashboards.plots.curves import cpu_per_request, matching
+from dashboards.plots.curves import matching
 from dashboards.plots.distribution import latency_distribution
 from dashboards.plots.host_usage import usage_of_hosts
+from dashboards.plots.hover import cpu_per_request
 from dashboards.plots.time_series.events import events_in_window, has_faults
 from dashboards.plots.time_series.run import run_over_time
 from dashboards.report.failures import attempt
@@ -42,18 +43,26 @@ from experiments.results.store import ResultsError
 from experiments.suite.run_config import DECLARED, RunConfig, format_value
 
 _TABLES = ("timeline", "latency", "counters", "events")
-_TILES = (THROUGHPUT, "latency_ms_p50", "latency_ms_p99", "latency_ms_p999", "cpu_us_per_request")
+"""The tables with the measurements of a run over time. `store` has a function to read each."""
+
+_CPU = "cpu_us_per_request"
+_TILES = (THROUGHPUT, "latency_ms_p50", "latency_ms_p99", "latency_ms_p999", _CPU)
+_TILES_OF_FAULTS = (WAIT, "recovery_s", "catch_up_s")
+"""The measures at the top of the page: for every run, and in addition for a run with faults."""
+
 _VERDICT = (
     "outcome", "safety", "linearizability_checked",
     "retried", "unavailability_s", "recovery_s", "lag_ms",
 )  # fmt: skip
 _PROVENANCE = ("started_at", "wall_s", "backend", "seed", "run_id", "suite", "commit")
+"""The columns in two of the tables at the bottom of the page."""
 
 
 def layout(results: ResultIndex, query: str) -> Any:
     """Return the page for the query of a link: `folder` and `run`."""
     parameters = parse_qs(query, keep_blank_values=True)
-    folder, run_id = (parameters.get(key, [""])[-1] for key in ("folder", "run"))
+    folder = parameters.get("folder", [""])[-1]
+    run_id = parameters.get("run", [""])[-1]
     if not folder and not run_id:
         text = ["Click a point in ", link("Runs", "/runs"), " to open one of its runs."]
         return dmc.Alert(dmc.Text(text, size="sm"), title="Choose a run", color="blue")
@@ -71,7 +80,7 @@ def run_link(folder: str, run_id: str) -> str:
 def _page(results: ResultIndex, folder: str, run_id: str) -> Iterator[Any]:
     path = results.path(folder)
     runs = store.runs(path)
-    found = runs[runs["run_id"] == run_id]
+    found = runs[runs["run_id"] == run_id]  # Some functions need it as a table with one row.
     if found.empty:
         raise ResultsError(f"{folder}: no run {run_id}")
     run = found.iloc[0]
@@ -103,27 +112,32 @@ def _head(run: "pd.Series[Any]", folder: str) -> Any:
 
 
 def _links(runs: pd.DataFrame, run: "pd.Series[Any]", folder: str) -> Any:
-    own = run.to_frame().T
-    repeats = matching(runs, own).sort_values("repeat")["run_id"].tolist()
-    place = repeats.index(run["run_id"])
-    others = matching(runs, own, [key for key in statistics.POINT if key != "protocol"])
-    nearest = others.assign(away=(others["repeat"] - run["repeat"]).abs()).sort_values("away")
-    found = [
-        *([("Previous repeat", repeats[place - 1])] if place else []),
-        *([("Next repeat", repeats[place + 1])] if place + 1 < len(repeats) else []),
-        *(
-            (f"Same point with {theme.protocol_name(str(protocol))}", rows["run_id"].iloc[0])
-            for protocol, rows in nearest.astype({"protocol": str}).groupby("protocol")
-            if protocol != run["protocol"]
-        ),
-    ]
-    return dmc.Group(
-        [
-            *(link(name, run_link(folder, to), loads=True) for name, to in found),
-            link("All points of these results", f"/runs?{urlencode({'folders': folder})}"),
-        ],
-        className="links",
-    )
+    """Return links to the neighbouring repeats of a run, to other protocols, and to all runs."""
+    targets = [*_neighbouring_repeats(runs, run), *_other_protocols(runs, run)]
+    links = [link(text, run_link(folder, run_id), loads=True) for text, run_id in targets]
+    links.append(link("All points of these results", f"/runs?{urlencode({'folders': folder})}"))
+    return dmc.Group(links, className="links")
+
+
+def _neighbouring_repeats(runs: pd.DataFrame, run: "pd.Series[Any]") -> Iterator[tuple[str, str]]:
+    """Yield the text of a link and the id of the run, for the previous and the next repeat."""
+    repeats = matching(runs, run.to_frame().T).sort_values("repeat")["run_id"].tolist()
+    index = repeats.index(run["run_id"])
+    if index > 0:
+        yield "Previous repeat", repeats[index - 1]
+    if index + 1 < len(repeats):
+        yield "Next repeat", repeats[index + 1]
+
+
+def _other_protocols(runs: pd.DataFrame, run: "pd.Series[Any]") -> Iterator[tuple[str, str]]:
+    """Yield the text of a link and the id of the nearest repeat, for each other protocol."""
+    other_settings = [key for key in statistics.POINT if key != "protocol"]
+    alike = matching(runs, run.to_frame().T, other_settings)
+    distance = (alike["repeat"] - run["repeat"]).abs()
+    nearest_first = alike.assign(distance=distance).sort_values("distance")
+    for protocol, rows in nearest_first.astype({"protocol": str}).groupby("protocol"):
+        if protocol != run["protocol"]:
+            yield f"Same point with {theme.protocol_name(str(protocol))}", rows["run_id"].iloc[0]
 
 
 # --- Bottleneck and metrics ---------------------------------------------------------------------
@@ -146,54 +160,71 @@ def _verdict(found: pd.DataFrame, measured: Mapping[str, pd.DataFrame]) -> Itera
 
 
 def _numbers(run: Row, warnings: pd.DataFrame) -> Iterator[Any]:
-    shown = [*_TILES, *([WAIT, "recovery_s", "catch_up_s"] if run["faults"] else [])]
-    if run["retry_wait_s"] >= 0:
-        shown += WAIT_PARTS
-    texts = {key: in_words(run, key) for key in shown} | {_TILES[-1]: cpu_per_request(run)}
-    tiles = [tile(MEASURES[key].label, text, *_badge(warnings, key)) for key, text in texts.items()]
-    safety = {"ok": "passed", "": "not checked"}.get(run["safety"], "broken")
-    if safety == "passed" and limits.is_undecided(run):
-        safety = "undecided"
-    tiles.append(tile("Safety", safety))
+    """Yield a tile for each main measure and one for safety, and then the warnings."""
+    measures: list[str] = list(_TILES)
+    if run["faults"]:
+        measures += _TILES_OF_FAULTS
+    if run["retry_wait_s"] >= 0:  # It is nan if the wait was not split into parts.
+        measures += WAIT_PARTS
+    tiles = []
+    for measure in measures:
+        text = cpu_per_request(run) if measure == _CPU else in_words(run, measure)
+        tiles.append(tile(MEASURES[measure].label, text, *_badge(warnings, measure)))
+    tiles.append(tile("Safety", _safety_in_words(run)))
     columns = {"base": 2, "sm": 3, "lg": len(tiles) if len(tiles) <= 6 else 4}
     yield dmc.SimpleGrid(tiles, cols=columns, spacing="sm")
     if alert := warnings_alert(at_percentile(warnings)):
         yield alert
 
 
+def _safety_in_words(run: Row) -> str:
+    if run["safety"] == "":
+        return "not checked"
+    if run["safety"] != "ok":
+        return "broken"
+    return "undecided" if limits.is_undecided(run) else "passed"
+
+
 def _badge(warnings: pd.DataFrame, column: str) -> Iterator[Any]:
-    """Yield the badge of a number. Warnings about the whole run would mark all numbers."""
-    warnings = warnings[warnings["rule"].isin([rule for rule in RULES if RULES[rule].is_specific])]
+    """Yield a badge with the warnings about one measure, if there are any."""
+    # Warnings about the whole run are left out, because they would mark every measure.
+    specific_rules = [name for name, rule in RULES.items() if rule.is_specific]
+    specific = warnings[warnings["rule"].isin(specific_rules)]
     percentile = column if column in statistics.PERCENTILES else PERCENTILE
-    return warning_badge(warnings_for_column(at_percentile(warnings, percentile), column))
+    return warning_badge(warnings_for_column(at_percentile(specific, percentile), column))
 
 
 # --- Figures ------------------------------------------------------------------------------------
 
 
 def _figures(path: Path, found: pd.DataFrame, tables: Mapping[str, pd.DataFrame]) -> Iterator[Any]:
+    """Yield the figures for which a run has data. `found` is a table with only that run."""
     run = found.iloc[0]
-    timeline, latency, counters, events = tables.values()
+    timeline = tables["timeline"]
+    latency = tables["latency"]
+    counters = tables["counters"]
+    events = tables["events"]
 
-    def shown(name: str, plot: theme.Plot[...], *arguments: object) -> Any:
+    def graph_of(name: str, plot: theme.Plot[...], *arguments: object) -> Any:
         code = figure_code({path: ""}, plot.__name__, [run["run_id"]])
         return explained_graph(name, plot, attempt(plot, lambda: plot(*arguments)), code)
 
     if len(timeline):
-        yield shown("over-time", run_over_time, run, timeline, latency, counters, events)
+        yield graph_of("over-time", run_over_time, run, timeline, latency, counters, events)
         if has_faults(found).any():
-            yield _events(run, events)
+            yield _events_table(run, events)
     if len(statistics.usage_by_run(found, counters)):
-        yield shown("hosts", usage_of_hosts, found, counters)
+        yield graph_of("hosts", usage_of_hosts, found, counters)
     if len(latency):
-        yield shown("distribution", latency_distribution, run, latency, timeline)
+        yield graph_of("distribution", latency_distribution, run, latency, timeline)
 
 
-def _events(run: "pd.Series[Any]", events: pd.DataFrame) -> Any:
-    rows = [
-        [f"{time_s:.2f}", html.unescape(text), f"{end_s - time_s:.2f}" * (end_s > time_s)]
-        for time_s, text, _, end_s in events_in_window(run.to_dict(), events)
-    ]
+def _events_table(run: "pd.Series[Any]", events: pd.DataFrame) -> Any:
+    rows = []
+    for event in events_in_window(run.to_dict(), events):
+        duration_s = event.ended_s - event.time_s
+        duration = f"{duration_s:.2f}" if duration_s > 0 else ""
+        rows.append([f"{event.time_s:.2f}", html.unescape(event.text), duration])
     return table(["time in the measurement window (s)", "event", "duration (s)"], rows)
 
 
@@ -201,7 +232,9 @@ def _events(run: "pd.Series[Any]", events: pd.DataFrame) -> Any:
 
 
 def _configuration(run: "pd.Series[Any]") -> Any:
-    changed, others = [], []
+    """Return folded tables with the settings of a run, and with all that it has recorded."""
+    changed = []
+    others = []
     for key, default in msgspec.structs.asdict(RunConfig()).items():
         value = format_value(run[key])
         if run[key] == default:
@@ -209,23 +242,27 @@ def _configuration(run: "pd.Series[Any]") -> Any:
         else:
             changed.append([key, value, format_value(default), DECLARED[key].description])
     versions = [key for key in run.index if str(key).endswith("_version")]
-    first = "Configuration: changed settings"
+    open_title = "Configuration: changed settings"
     tables = {
-        first: table(["setting", "value", "default", "description"], changed),
+        open_title: table(["setting", "value", "default", "description"], changed),
         "Configuration: settings with their default values": table(
             ["setting", "value", "description"], others
         ),
         "Verdict": _facts(run, [key for key in _VERDICT if key in run]),
         "Provenance": _facts(run, [*_PROVENANCE, *store.MACHINE_COLUMNS, *versions]),
-        "Everything that was recorded": _facts(run, [*run.index]),
+        "Everything that was recorded": _facts(run, list(run.index)),
     }
     items = [
-        dmc.AccordionItem([dmc.AccordionControl(title), dmc.AccordionPanel(each)], value=title)
-        for title, each in tables.items()
+        dmc.AccordionItem([dmc.AccordionControl(title), dmc.AccordionPanel(body)], value=title)
+        for title, body in tables.items()
     ]
-    return dmc.Accordion(items, multiple=True, value=[first])
+    return dmc.Accordion(items, multiple=True, value=[open_title])
 
 
 def _facts(run: "pd.Series[Any]", keys: Sequence[str]) -> Any:
-    rows = [[k, theme.MISSING_VALUE if pd.isna(run[k]) else format_value(run[k])] for k in keys]
+    """Return a table with the names and the values of some columns of a run."""
+    rows = []
+    for key in keys:
+        value = theme.MISSING_VALUE if pd.isna(run[key]) else format_value(run[key])
+        rows.append([key, value])
     return table(["name", "value"], rows)

@@ -1,6 +1,7 @@
 """Shows the findings and the claims or, before there are any, the welcome or a running command."""
 
 import os
+from collections.abc import Sequence
 from typing import Any
 
 import dash_mantine_components as dmc
@@ -16,26 +17,28 @@ def findings_layout(results: ResultIndex, query: str) -> Any:
     """Return the first page: the findings, or what there is to see before the first result."""
     if not results.is_empty:
         return findings.layout(results, query)
-    if running := activity.running_commands(results):
-        return _waiting(results, running[0].folder, "The findings appear when a run has finished")
-    return start.welcome(results)
+    running = activity.running_commands(results)
+    if running:
+        title = "The findings appear when a run has finished"
+        return _waiting(results, running, running[0].folder, title)
+    return start.welcome(results, running)
 
 
 def paper_layout(results: ResultIndex, query: str) -> Any:
     """Return the page of the paper, also for a reproduction that has no verdict yet."""
-    judged = results.reproductions()
+    with_verdicts = results.reproductions()
     requested = following.requested_folder(query)
     running = activity.running_commands(results)
     under_way = [command.folder for command in running if _is_reproduction(results, command)]
-    if requested or not judged:  # Otherwise a stopped reproduction would hide finished ones.
-        stopped = activity.unfinished_folders(results)
+    if requested or not with_verdicts:  # Otherwise a stopped reproduction would hide finished ones.
+        stopped = activity.unfinished_folders(results, running)
         under_way += [folder for folder in stopped if _has_options(results, folder)]
     for folder in under_way:
-        if folder not in judged and requested in ("", folder):
-            return _waiting(results, folder, "The verdicts appear as the suites finish")
+        if folder not in with_verdicts and requested in ("", folder):
+            return _waiting(results, running, folder, "The verdicts appear as the suites finish")
     page = paper.layout(results, query)
-    if not judged:
-        return dmc.Stack([page, start.reproduction_card(results)], maw=720, mx="auto")
+    if not with_verdicts:
+        return dmc.Stack([page, start.reproduction_card(results, running)], maw=720, mx="auto")
     return page
 
 
@@ -49,9 +52,13 @@ def _is_reproduction(results: ResultIndex, command: RunningCommand) -> bool:
 
 
 def _has_options(results: ResultIndex, folder: str) -> bool:
+    """Return whether a folder has the file of options, which only a reproduction writes."""
     return os.path.isfile(results.root / folder / OPTIONS_FILE)
 
 
-def _waiting(results: ResultIndex, folder: str, title: str) -> Any:
+def _waiting(
+    results: ResultIndex, running: Sequence[RunningCommand], folder: str, title: str
+) -> Any:
+    """Return a page without results, which shows the state of the command that writes `folder`."""
     heading = dmc.Title(title, order=1, fz={"base": 20, "sm": 24})
-    return dmc.Stack([heading, live.status(results, folder)], maw=1180, mx="auto")
+    return dmc.Stack([heading, live.status(results, running, folder)], maw=1180, mx="auto")

@@ -1,11 +1,13 @@
 """Welcomes a new user, and offers to start the demo, the reproduction or any shipped suite."""
 
+from collections.abc import Sequence
 from typing import Any
 
 import dash_mantine_components as dmc
 from dash import Dash, Input, Output, dcc, html
 
 from dashboards.app import activity, manual, tasks
+from dashboards.app.activity import RunningCommand
 from dashboards.app.command_controls import copyable_command, running_notice, start_button
 from dashboards.app.components import error_alert, link, note, select
 from dashboards.app.result_index import ResultIndex
@@ -29,7 +31,7 @@ _COLUMNS: Any = {"base": 1, "sm": 2}
 _WIDTH_MAX_PIXELS = 980
 
 
-def welcome(results: ResultIndex) -> Any:
+def welcome(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
     """Return the first page of a dashboard without results."""
     playground = _link_card(
         "Playground",
@@ -44,7 +46,7 @@ def welcome(results: ResultIndex) -> Any:
         "/design",
     )
     to_manual = link("Read the manual", manual.PATH, loads=True)
-    cards = [_demo_card(results), reproduction_card(results), playground, design]
+    cards = [_demo_card(results, running), reproduction_card(results, running), playground, design]
     parts = [
         dmc.Title("A laboratory for consensus", order=1, fz={"base": 24, "sm": 32}),
         dmc.Text(_ABOUT, size="lg"),
@@ -67,11 +69,13 @@ def layout(results: ResultIndex, _query: str) -> Any:
         persistence_type="session",
         maw=360,
     )
+    running = activity.running_commands(results)
+    cards = [_demo_card(results, running), reproduction_card(results, running)]
     parts = [
         dmc.Title("Start a sweep", order=1, fz={"base": 24, "sm": 32}),
-        *map(running_notice, activity.running_commands(results)),
+        *map(running_notice, running),
         *_why_no_buttons(results),
-        dmc.SimpleGrid([_demo_card(results), reproduction_card(results)], cols=_COLUMNS),
+        dmc.SimpleGrid(cards, cols=_COLUMNS),
         choice,
         html.Div(note("Estimating its duration…"), id="start-estimating", hidden=True),
         html.Div(id="start-chosen"),
@@ -80,7 +84,7 @@ def layout(results: ResultIndex, _query: str) -> Any:
 
 
 def connect(app: Dash, results: ResultIndex) -> None:
-    """Describe the chosen suite. To estimate a search for many peaks takes seconds."""
+    """Describe the chosen suite. A callback does so, because its estimate may take seconds."""
 
     @app.callback(
         Output("start-chosen", "children"),
@@ -94,23 +98,50 @@ def connect(app: Dash, results: ResultIndex) -> None:
         try:
             task = tasks.task_named(name)
             summary, _ = split_description(load_suite(task.folder).description)
-            return _task_card(results, task.folder, task.title, summary, f"Run {task.title}")
+            return _task_card(
+                results,
+                activity.running_commands(results),
+                task.folder,
+                title=task.title,
+                text=summary,
+                action=f"Run {task.title}",
+            )
         except InputError as error:
             return error_alert("This suite cannot be started", str(error))
 
 
-def reproduction_card(results: ResultIndex) -> Any:
+def reproduction_card(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
     """Return the card that offers the quick reproduction."""
-    text = "Repeat the evaluation of the S-Paxos paper with short runs, and judge each claim."
-    return _task_card(results, tasks.REPRODUCTION, "S-Paxos paper", text, "Reproduce the paper")
+    return _task_card(
+        results,
+        running,
+        tasks.REPRODUCTION,
+        title="S-Paxos paper",
+        text="Repeat the evaluation of the S-Paxos paper with short runs, and judge each claim.",
+        action="Reproduce the paper",
+    )
 
 
-def _demo_card(results: ResultIndex) -> Any:
-    text = "Measure JPaxos and S-Paxos on this machine, and watch the curves grow."
-    return _task_card(results, tasks.DEMO, "Demo", text, "Run the demo")
+def _demo_card(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
+    return _task_card(
+        results,
+        running,
+        tasks.DEMO,
+        title="Demo",
+        text="Measure JPaxos and S-Paxos on this machine, and watch the curves grow.",
+        action="Run the demo",
+    )
 
 
-def _task_card(results: ResultIndex, name: str, title: str, text: str, action: str) -> Any:
+def _task_card(
+    results: ResultIndex,
+    running: Sequence[RunningCommand],
+    name: str,
+    *,
+    title: str,
+    text: str,
+    action: str,
+) -> Any:
     """Return a card with the duration of a task, its button and its command."""
     task = tasks.task_named(name)
     if conflict := tasks.conflict(task, results.root):
@@ -119,13 +150,13 @@ def _task_card(results: ResultIndex, name: str, title: str, text: str, action: s
     duration = f"It takes about {format_duration(tasks.expected_s(task))}"
     if (results.root / task.folder).is_dir():
         duration += ", less its finished runs"
-    if name in activity.unfinished_folders(results):
+    if name in activity.unfinished_folders(results, running):
         action = f"Resume {task.title}"
     return _card(
         title,
         text,
         dmc.Text(f"{duration}.", size="sm", fw=600),
-        dmc.Group(start_button(results, name, action)),
+        dmc.Group(start_button(results, running, name, action)),
         copyable_command(tasks.command_line(task, results.root)),
     )
 

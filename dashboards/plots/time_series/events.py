@@ -26,7 +26,10 @@ _PHRASES = {
     "view": "{} leads",
     "recovered": "{} rejoins",
 }
+"""The description of each kind of event. Its target replaces the braces."""
+
 _ENDED_BY = {"kill": "recovered", "pause": "resume", "cut": "heal", "slow": "heal"}
+"""For each kind of fault that lasts, the kind of event that ends it."""
 
 
 class FaultyRun(NamedTuple):
@@ -47,6 +50,8 @@ class Event(NamedTuple):
     ended_s: float
     """End of the fault or of the window, or `time_s` if the event has no duration."""
 
+    is_new_leader: bool = False
+
 
 def has_faults(runs: pd.DataFrame) -> "pd.Series[bool]":
     """Return for each run whether it has a fault schedule."""
@@ -62,17 +67,20 @@ def select_runs(runs: pd.DataFrame) -> list[FaultyRun]:
     worst_first = faulty.sort_values("unavailability_s", ascending=False, kind="stable")
     chosen = worst_first.drop_duplicates(["protocol", *SETTINGS, "clients"])[:MAX_RUNS]
     return [
-        FaultyRun(_name(series.name, row, chosen), row)
-        for series in split_into_curves(chosen)
-        for row in series.rows.sort_values("clients").to_dict("records")
+        FaultyRun(_run_name(curve.name, row, chosen), row)
+        for curve in split_into_curves(chosen)
+        for row in curve.rows.sort_values("clients").to_dict("records")
     ]
 
 
-def _name(curve: str, row: Mapping[Hashable, Any], runs: pd.DataFrame) -> str:
-    """Return the name of a run: its curve, and its clients and repeat if these vary."""
-    clients = f"{row['clients']:,} clients" if runs["clients"].nunique() > 1 else ""
-    repeat = repeat_name(row["repeat"]) if runs["repeat"].nunique() > 1 else ""
-    return ", ".join(filter(None, (curve, clients, repeat)))
+def _run_name(curve_name: str, row: Mapping[Hashable, Any], runs: pd.DataFrame) -> str:
+    """Return the name of a run: its curve, and its clients and repeat if these vary in `runs`."""
+    name = curve_name
+    if runs["clients"].nunique() > 1:
+        name += f", {row['clients']:,} clients"
+    if runs["repeat"].nunique() > 1:
+        name += f", {repeat_name(row['repeat'])}"
+    return name
 
 
 def events_in_window(
@@ -80,23 +88,29 @@ def events_in_window(
 ) -> list[Event]:
     """Return the events in the window of a run, in order. `events` may contain other runs.
 
-    The row `run` needs only `run_id` and the columns of its window. If it has a single leader, and
-    with `names_leader`, faults say whether they hit it.
+    The row `run` needs only `run_id` and the columns of its window. The text of a fault says if it
+    has hit the leader, unless `names_leader` is false or the run has no single leader.
     """
     of_run = events[events["run_id"] == run["run_id"]].sort_values("time_s", kind="stable")
     rows = of_run.to_dict("records")
     warmup_s, duration_s = measured_window(run)
+    marks_leader = names_leader and has_single_leader(run)
+    leader = "0"  # Replica 0 leads the first view.
     found = []
-    is_led = names_leader and has_single_leader(run)
-    leader = "0"  # Of the first view.
     for index, row in enumerate(rows):
-        _, _, number = row["target"].rpartition("-")
-        leader = number if row["event"] == "view" else leader
-        leads = row["target"] in {f"{part}-{leader}" for part in ("host", "replica", "node")}
-        since_s = row["time_s"] - warmup_s
-        until_s = min(_ended_at(row, rows[index + 1 :]) - warmup_s, duration_s)
+        is_new_leader = row["event"] == "view"
+        if is_new_leader:
+            _, _, leader = row["target"].rpartition("-")  # The target is such as "replica-1".
         is_fault = row["event"] in FAULTS
-        found.append(Event(since_s, _text(row, is_fault and leads and is_led), is_fault, until_s))
+        hits_leader = row["target"] in (f"host-{leader}", f"replica-{leader}", f"node-{leader}")
+        event = Event(
+            time_s=row["time_s"] - warmup_s,
+            text=_describe(row, is_leader=marks_leader and is_fault and hits_leader),
+            is_fault=is_fault,
+            ended_s=min(_ended_at(row, rows[index + 1 :]) - warmup_s, duration_s),
+            is_new_leader=is_new_leader,
+        )
+        found.append(event)
     return [event for event in found if 0 <= event.time_s < duration_s]
 
 
@@ -104,16 +118,20 @@ def _ended_at(row: Mapping[Hashable, Any], later: Sequence[Mapping[Hashable, Any
     """Return when a fault ended, or inf if it never did. Other events end immediately."""
     if row["event"] not in _ENDED_BY:
         return float(row["time_s"])
-    by = _ENDED_BY[row["event"]]
-    times = (
-        float(each["time_s"])
-        for each in later
-        if each["event"] == by and each["target"] in (row["target"], "")
-    )
-    return next(times, math.inf)
+    for other in later:
+        # An event without a target, such as `heal`, applies to all.
+        if other["event"] == _ENDED_BY[row["event"]] and other["target"] in (row["target"], ""):
+            return float(other["time_s"])
+    return math.inf
 
 
-def _text(row: Mapping[Hashable, Any], leads: bool) -> str:
+def _describe(row: Mapping[Hashable, Any], *, is_leader: bool) -> str:
+    """Return the text of an event as HTML, such as "host 0 (leader) killed"."""
+    target = row["target"].replace("-", " ")
+    if is_leader:
+        target += " (leader)"
     phrase = _PHRASES.get(row["event"], "{} " + row["event"])
-    target = row["target"].replace("-", " ") + (" (leader)" if leads else "")
-    return figure_text(" ".join(filter(None, (phrase.replace("{}", target), row["detail"]))))
+    text = phrase.replace("{}", target)
+    if row["detail"]:
+        text += f" {row['detail']}"
+    return figure_text(text)

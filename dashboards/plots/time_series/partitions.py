@@ -6,8 +6,9 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
+from dashboards.plots.bar_groups import in_groups
 from dashboards.plots.builders import Axis, Panel, bars
-from dashboards.plots.curves import in_groups, points_with
+from dashboards.plots.curves import points_with
 from dashboards.plots.time_series.events import events_in_window
 from dashboards.style import theme
 from experiments.results import statistics
@@ -42,14 +43,15 @@ def costs_of_broken_links(
 ) -> go.Figure:
     """Plot three measures of each case as bars, one for each protocol. All runs must be valid."""
     shares = [_throughput_after(run, timeline, events) for run in runs.to_dict("records")]
-    drawn = in_groups(points_with(runs.assign(throughput_after=shares), _RECOVERED.column))
-    changes, recovered = (drawn[key] for key in ("leader_changes", _RECOVERED.column))
+    points = points_with(runs.assign(throughput_after=shares), _RECOVERED.column)
+    drawn = in_groups(points)
+    changes = drawn["leader_changes"]
+    change_labels = [f"{count:g}" for count in changes]
+    recovery_labels = [f"{share:.0%}" for share in drawn[_RECOVERED.column]]
     panels = [
-        Panel(
-            drawn.assign(number=changes.map("{:g}".format)), Axis.of("leader_changes").in_two_lines
-        ),
+        Panel(drawn.assign(number=change_labels), Axis.of("leader_changes").in_two_lines),
         Panel(drawn, Axis.of(WAIT).in_two_lines),
-        Panel(drawn.assign(number=recovered.map("{:.0%}".format)), _RECOVERED),
+        Panel(drawn.assign(number=recovery_labels), _RECOVERED),
     ]
     figure = bars(costs_of_broken_links.title, panels).update_layout(height=640)
     return figure.update_yaxes(dtick=1 + changes.max() // 4, row=1)  # Whole numbers.
@@ -62,6 +64,8 @@ def _throughput_after(
     of_run = timeline[timeline["run_id"] == run["run_id"]]
     replies = statistics.replies_by_bin(of_run, *statistics.measured_window(run))
     faults_s = [event.time_s for event in events_in_window(run, events) if event.is_fault]
-    before = replies[: round(min(faults_s, default=0.0) / BIN_S)]
-    usual = before.mean() if len(before) else float("nan")
-    return float(replies[-round(AFTER_S / BIN_S) :].mean() / usual)
+    bins_before = round(min(faults_s, default=0.0) / BIN_S)
+    bins_after = round(AFTER_S / BIN_S)
+    if bins_before == 0:
+        return float("nan")
+    return float(replies[-bins_after:].mean() / replies[:bins_before].mean())

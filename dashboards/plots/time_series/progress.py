@@ -1,4 +1,4 @@
-"""Plots the current run."""
+"""Plots a run while it goes on, from the samples in its progress file."""
 
 from collections.abc import Iterator, Sequence
 from itertools import product
@@ -8,13 +8,9 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots.builders import Axis
+from dashboards.plots.time_series.event_marks import event_texts, phase_shapes
 from dashboards.plots.time_series.events import Event, events_in_window
-from dashboards.plots.time_series.faults import (
-    event_texts,
-    legend_above,
-    line_over_time,
-    phase_shapes,
-)
+from dashboards.plots.time_series.panels import legend_above, line_over_time
 from dashboards.style import theme
 from experiments.results.capacity import batch_settings
 from experiments.results.measures import THROUGHPUT
@@ -33,23 +29,33 @@ class _Panel(NamedTuple):
     column: int
     rows: int
     legend: str | None = None
+    """Plotly's name for the legend above the panel, if it has one."""
 
 
-_THROUGHPUT = _Panel(Axis.of(THROUGHPUT), 1, 1, 3)
+_ROWS = 6
+_COLUMNS = 2
+_THROUGHPUT = _Panel(Axis.of(THROUGHPUT), row=1, column=1, rows=3)
 # A fault can increase latency a thousandfold. A linear axis would make all other values flat.
-_LATENCY = _Panel(Axis.of("latency_ms_p50", "Latency (ms)", is_log=True), 4, 1, 3, "legend2")
-_OF_HOSTS = (  # They share the legend of the first.
-    _Panel(Axis.of("cpu_cores", "CPU by host (cores)"), 1, 2, 2, "legend"),
-    _Panel(Axis.of("network_mbit_s_out", "Network out (Mbit/s)"), 3, 2, 2),
-    _Panel(Axis.of("network_mbit_s_in", "Network in (Mbit/s)"), 5, 2, 2),
+_LATENCY = _Panel(
+    Axis.of("latency_ms_p50", "Latency (ms)", is_log=True),
+    row=4,
+    column=1,
+    rows=3,
+    legend="legend2",
 )
-_ROWS, _COLUMNS = 6, 2
+_OF_HOSTS = (  # They share the legend of the first.
+    _Panel(Axis.of("cpu_cores", "CPU by host (cores)"), row=1, column=2, rows=2, legend="legend"),
+    _Panel(Axis.of("network_mbit_s_out", "Network out (Mbit/s)"), row=3, column=2, rows=2),
+    _Panel(Axis.of("network_mbit_s_in", "Network in (Mbit/s)"), row=5, column=2, rows=2),
+)
 _HEIGHT_PIXELS = 560
 _FAULT_MARK = "\N{BLACK DOWN-POINTING SMALL TRIANGLE}"
 _OTHER_MARK = "\N{WHITE DOWN-POINTING SMALL TRIANGLE}"
 
 
 class _Line(NamedTuple):
+    """A line of the figure, with one value for each sample."""
+
     name: str
     panel: _Panel
     look: dict[str, Any]
@@ -73,6 +79,7 @@ def run_in_progress(run: CurrentRun) -> go.Figure:
         figure.add_trace(line, panel.row, panel.column)
     figure.update_xaxes(range=[0, run.config.load_s])
     events = fault_events(run)[-MAX_EVENTS:]
+    # Each shape spans a whole column of panels.
     columns = [{"xref": axis, "yref": "paper", "y0": 0, "y1": 1} for axis in ("x", "x2")]
     window_s = run.config.warmup_s, run.config.warmup_s + run.config.duration_s
     return figure.update_layout(
@@ -91,20 +98,24 @@ def new_data(run: CurrentRun, moments: Sequence[ProgressSample]) -> dict[str, li
 def fault_events(run: CurrentRun) -> list[Event]:
     """Return the events so far, in order. Times are relative to the start of the clients."""
     events = pd.DataFrame(run.events, columns=[*EVENTS_COLUMNS]).assign(run_id=run.run_id)
-    whole = {"run_id": run.run_id, "warmup_s": 0.0, "duration_s": run.config.load_s}
-    # Nothing is measured yet. A leader orders all batches if it makes them, or if they have ids.
+    whole_run = {"run_id": run.run_id, "warmup_s": 0.0, "duration_s": run.config.load_s}
+    # Nothing is measured yet, so the settings must tell whether there is a single leader. There is
+    # if one host makes all batches, or if the hosts disseminate them and one orders their ids.
     batches = batch_settings(run.config)
-    return events_in_window(whole, events, names_leader=batches.hosts == 1 or batches.disseminates)
+    has_single_leader = batches.hosts == 1 or batches.disseminates
+    return events_in_window(whole_run, events, names_leader=has_single_leader)
 
 
 def _lines(run: CurrentRun, moments: Sequence[ProgressSample]) -> Iterator[_Line]:
     """Yield each line, with its values at some moments."""
-    solid, dashed = (theme.line(run.config.protocol, dash) for dash in ("solid", "dash"))
-    yield _Line("throughput", _THROUGHPUT, solid, [each.throughput_rps for each in moments])
-    yield _Line("p50", _LATENCY, solid, [each.latency_ms_p50 for each in moments])
-    yield _Line("p99", _LATENCY, dashed, [each.latency_ms_p99 for each in moments])
+    solid = theme.line(run.config.protocol, "solid")
+    dashed = theme.line(run.config.protocol, "dash")
+    yield _Line("throughput", _THROUGHPUT, solid, [moment.throughput_rps for moment in moments])
+    yield _Line("p50", _LATENCY, solid, [moment.latency_ms_p50 for moment in moments])
+    yield _Line("p99", _LATENCY, dashed, [moment.latency_ms_p99 for moment in moments])
     for panel, host in product(_OF_HOSTS, range(run.config.replicas)):
-        used = [getattr(each.hosts.get(host), panel.y.column, None) for each in moments]
+        samples = [moment.hosts.get(host) for moment in moments]  # A host may have sent none.
+        used = [None if sample is None else getattr(sample, panel.y.column) for sample in samples]
         yield _Line(f"host {host}", panel, theme.host_line(host), used)
 
 
@@ -112,6 +123,7 @@ def _lines(run: CurrentRun, moments: Sequence[ProgressSample]) -> Iterator[_Line
 
 
 def _grid() -> go.Figure:
+    """Return the empty figure, with its panels, axes and legends."""
     specs: list[list[dict[str, int] | None]] = [[None] * _COLUMNS for _ in range(_ROWS)]
     panels = _THROUGHPUT, _LATENCY, *_OF_HOSTS
     for panel in panels:
@@ -123,7 +135,8 @@ def _grid() -> go.Figure:
     for y, row, column, rows, legend in panels:
         axis = theme.linear_axis(y.in_two_lines.title, y.ticks)
         figure.update_yaxes(axis, type="log" if y.is_log else None, row=row, col=column)
-        if row + rows > _ROWS:
+        is_lowest = row + rows > _ROWS
+        if is_lowest:
             time = "Time since the clients started (s)"
             figure.update_xaxes(title_text=time, showticklabels=True, row=row, col=column)
         if legend:

@@ -9,18 +9,16 @@ import plotly.graph_objects as go
 from numpy.typing import NDArray
 
 from dashboards.plots.builders import Axis
-from dashboards.plots.curves import guide
+from dashboards.plots.guides import guide
 from dashboards.plots.host_usage import NEAR_SHARE
-from dashboards.plots.time_series.events import events_in_window
-from dashboards.plots.time_series.faults import (
+from dashboards.plots.time_series.event_marks import (
     event_markers,
     event_texts,
-    legend_above,
-    line_over_time,
     phase_shapes,
-    two_columns,
     whole_panel,
 )
+from dashboards.plots.time_series.events import events_in_window
+from dashboards.plots.time_series.panels import legend_above, line_over_time, two_columns
 from dashboards.style import theme
 from experiments.results.group_leaders import groups_led
 from experiments.results.limits import own_capacities
@@ -39,7 +37,7 @@ PERCENTILES = {"p50": 50.0, "p99": 99.0, "p99.9": 99.9}
 _LEGEND_PIXELS = 22
 """Height of the legend above a panel."""
 
-_MBIT = 8e-6
+_MBIT_PER_BYTE = 8e-6
 
 _Floats = NDArray[np.float64]
 
@@ -86,15 +84,16 @@ def run_over_time(
         for column, panel in enumerate(pair, start=1):
             _add_panel(figure, panel, row, column, end_s)
     whole_run = {"run_id": run["run_id"], "warmup_s": 0.0, "duration_s": end_s}
-    found = events_in_window(whole_run, events, names_leader=has_single_leader(run.to_dict()))
-    figure.add_trace(event_markers(found, figure.layout.yaxis.range[1]), row=1, col=1)
-    for text in event_texts(found, end_s, gap_pixels=_LEGEND_PIXELS):
+    marked = events_in_window(whole_run, events, names_leader=has_single_leader(run.to_dict()))
+    _, top_of_first_panel = figure.layout.yaxis.range
+    figure.add_trace(event_markers(marked, top_of_first_panel), row=1, col=1)
+    for text in event_texts(marked, end_s, gap_pixels=_LEGEND_PIXELS):
         figure.add_annotation(text)
-    whole = map(whole_panel, range(1, 2 * len(pairs) + 1))
+    all_panels = [whole_panel(number) for number in range(1, 2 * len(pairs) + 1)]
     start_s, length_s = measured_window(run.to_dict())
     window_s = start_s, start_s + length_s
     # Added together, because Plotly takes quadratic time to add them one by one.
-    figure.update_layout(shapes=list(phase_shapes(whole, window_s, end_s, found)))
+    figure.update_layout(shapes=list(phase_shapes(all_panels, window_s, end_s, marked)))
     figure.update_xaxes(range=[0, end_s])
     return figure.update_xaxes(title_text="Time since the clients started (s)", row=len(pairs))
 
@@ -105,6 +104,7 @@ def run_over_time(
 def _client_panels(
     run: "pd.Series[Any]", timeline: pd.DataFrame, latency: pd.DataFrame, counters: pd.DataFrame
 ) -> list[Panel]:
+    """Return the left column: throughput, latency, unanswered requests, and the backlog."""
     replies = replies_by_bin(timeline, 0.0, float(timeline["time_s"].max()))
     middles_s = (np.arange(len(replies)) + 0.5) * BIN_S
     protocol = run["protocol"]
@@ -154,64 +154,78 @@ def _gauge(
     counters: pd.DataFrame, column: str, over_actors: Literal["sum", "max"]
 ) -> "pd.Series[float]":
     """Return the sum or maximum of a gauge over the actors of all hosts, at the end of each bin."""
-    of_hosts = counters[counters["host"] >= 0].reindex(columns=["actor", "bin", column])
-    samples = of_hosts.dropna()
+    # Unlike a look-up, `reindex` allows for a column that these counters lack.
+    samples = _of_hosts(counters).reindex(columns=["actor", "bin", column]).dropna()
     by_actor = samples.pivot_table(index="bin", columns="actor", values=column, aggfunc="last")
     # Samples of a busy actor can be up to two bins late. A dead actor has none.
     found: pd.Series[float] = by_actor.ffill(limit=2).agg(over_actors, axis=1)
-    return found.rename(lambda number: number * BIN_S)
+    return found.rename(_bin_to_time_s)
+
+
+def _bin_to_time_s(number: int) -> float:
+    return number * BIN_S
+
+
+def _of_hosts(counters: pd.DataFrame) -> pd.DataFrame:
+    """Return the counters of the actors on hosts. Those of clients have a negative `host`."""
+    return counters[counters["host"] >= 0]
 
 
 def _host_panels(run: "pd.Series[Any]", counters: pd.DataFrame, end_s: float) -> list[Panel]:
+    """Return the right column: the CPU, the network and the send queues of each host."""
     used = usage_by_host(counters, *measured_window(run.to_dict()))
     leads = dict(zip(used["host"], used["leads"], strict=True))
-    has = own_capacities(run.to_dict())
-    is_modelled = np.isfinite(has["cpu_cores"])
-    rates = [
-        ("CPU of each host<br>(cores)", "modelled_cpu_s" if is_modelled else "cpu_s", 1.0),
-        ("Network out<br>(Mbit/s)", "network_bytes_out", _MBIT),
-        ("Network in<br>(Mbit/s)", "network_bytes_in", _MBIT),
-    ]
-    panels = [
-        Panel(
-            title,
-            theme.PLAIN_TICKS,
-            _host_lines(run, leads, dict(_rates(counters, column, unit, end_s))),
-            most,
-        )
-        for (title, column, unit), most in zip(rates, has.values(), strict=True)
-    ]
+    capacities = own_capacities(run.to_dict())
+
+    def rate_panel(title: str, counter: str, factor: float, capacity: float) -> Panel:
+        lines = _host_lines(run, leads, _rates(counters, counter, factor, end_s))
+        return Panel(title, theme.PLAIN_TICKS, lines, capacity)
+
+    cores = capacities["cpu_cores"]
+    cpu_counter = "modelled_cpu_s" if np.isfinite(cores) else "cpu_s"
+    cpu = rate_panel("CPU of each host<br>(cores)", cpu_counter, 1.0, cores)
     if used["cpu_cores"].isna().any():
-        panels[0] = panels[0]._replace(lines=[], placeholder=theme.NOT_MODELLED)
+        cpu = cpu._replace(lines=[], placeholder=theme.NOT_MODELLED)
+    panels = [cpu]
+    for direction in ("out", "in"):
+        title = f"Network {direction}<br>(Mbit/s)"
+        capacity = capacities[f"network_mbit_s_{direction}"]
+        panels.append(rate_panel(title, f"network_bytes_{direction}", _MBIT_PER_BYTE, capacity))
     queued = {
         host: _gauge(counters[counters["host"] == host], "queued_bytes", "sum") for host in leads
     }
-    waiting = Panel("Queued to send<br>(bytes)", theme.SI_TICKS, _host_lines(run, leads, queued))
-    panels.append(waiting)
-    for panel in [each for each in panels if each.lines][1:]:
+    panels.append(
+        Panel("Queued to send<br>(bytes)", theme.SI_TICKS, _host_lines(run, leads, queued))
+    )
+
+    with_lines = [panel for panel in panels if panel.lines]
+    for panel in with_lines[1:]:  # The first of them has the legend for all.
         for line in panel.lines:
-            line.showlegend = False  # The first panel with lines has the legend for all.
+            line.showlegend = False
     return panels
 
 
 def _group_panels(run: "pd.Series[Any]", counters: pd.DataFrame) -> Iterator[tuple[Panel, Panel]]:
-    """Yield a row with the groups that have a leader, and those of each host, if there are any."""
+    """For a run with groups, yield a row: how many have a leader, and how many each host leads."""
     if run["groups"] != 1 and "leads" in counters:
-        led = groups_led(counters).rename(lambda number: number * BIN_S)
+        led = groups_led(counters).rename(_bin_to_time_s)
         total = _dashed_lines(run, {"all hosts": led.sum(axis=1)})
         by_host = _dashed_lines(run, {f"host {host}": led[host] for host in led})
         yield Panel("Groups<br>(count)", "d", total), Panel("Groups led<br>(count)", "d", by_host)
 
 
 def _rates(
-    counters: pd.DataFrame, column: str, unit: float, end_s: float
-) -> Iterator[tuple[int, "pd.Series[float]"]]:
-    """Yield each host with its rate per second in each bin. `unit` converts the counter."""
+    counters: pd.DataFrame, column: str, factor: float, end_s: float
+) -> dict[int, "pd.Series[float]"]:
+    """Return by how much a counter of each host grows per second in each bin, times `factor`."""
     edges_s: _Floats = np.arange(round(end_s / BIN_S) + 1) * np.float64(BIN_S)
-    for host, rows in counters[counters["host"] >= 0].groupby("host"):
-        so_far = [_cumulative(actor, column, edges_s) for _, actor in rows.groupby("actor")]
-        per_s = np.diff(np.sum(so_far, axis=0)) * unit / BIN_S
-        yield int(str(host)), pd.Series(per_s, index=edges_s[1:] - BIN_S / 2)
+    middles_s = edges_s[1:] - BIN_S / 2
+    rates = {}
+    for host, rows in _of_hosts(counters).groupby("host"):
+        by_actor = [_cumulative(actor, column, edges_s) for _, actor in rows.groupby("actor")]
+        per_s = np.diff(np.sum(by_actor, axis=0)) * factor / BIN_S
+        rates[int(str(host))] = pd.Series(per_s, index=middles_s)
+    return rates
 
 
 def _cumulative(actor: pd.DataFrame, column: str, edges_s: _Floats) -> _Floats:
@@ -231,6 +245,7 @@ def _cumulative(actor: pd.DataFrame, column: str, edges_s: _Floats) -> _Floats:
 
 
 def _add_panel(figure: go.Figure, panel: Panel, row: int, column: int, end_s: float) -> None:
+    """Draw a panel with a legend of its own, and with its capacity if its lines come near that."""
     number = 2 * (row - 1) + column
     legend = f"legend{number}" if number > 1 else "legend"
     for line in panel.lines:
@@ -239,47 +254,51 @@ def _add_panel(figure: go.Figure, panel: Panel, row: int, column: int, end_s: fl
     if not panel.lines and panel.placeholder:
         theme.add_placeholder_text(figure, panel.placeholder, row, column)
     values = np.concatenate([[0.0], *(np.asarray(line.y, np.float64) for line in panel.lines)])
-    peak = float(np.nanmax(values))
-    if peak >= NEAR_SHARE * panel.capacity:
-        name, dashed = f"limit: {theme.format_si(panel.capacity)}", {"dash": "dash", "width": 1}
-        limit = guide([0, end_s], [panel.capacity] * 2, name, line=dashed)
+    highest = float(np.nanmax(values))
+    if highest >= NEAR_SHARE * panel.capacity:
+        name = f"limit: {theme.format_si(panel.capacity)}"
+        limit = guide([0, end_s], [panel.capacity] * 2, name, line={"dash": "dash", "width": 1})
         figure.add_trace(limit.update(legend=legend, showlegend=True), row=row, col=column)
-        peak = max(peak, panel.capacity)
-    figure.update_yaxes(_axis(panel, values[values > 0], peak), row=row, col=column)
+        highest = max(highest, panel.capacity)
+    figure.update_yaxes(_axis(panel, values[values > 0], highest), row=row, col=column)
     figure.update_layout({legend: legend_above(figure, row, column)})
 
 
-def _axis(panel: Panel, above_0: _Floats, peak: float) -> dict[str, Any]:
+def _axis(panel: Panel, positive_values: _Floats, highest: float) -> dict[str, Any]:
     if panel.is_log:
-        return theme.padded_log_axis(panel.title, above_0, panel.ticks)
+        return theme.padded_log_axis(panel.title, positive_values, panel.ticks)
     axis = theme.linear_axis(panel.title, panel.ticks)
-    if not peak:
+    if not highest:
         return axis | {"range": [0, 1], "tickvals": [0]}
-    return axis | {"range": [0, 1.18 * peak]}
+    return axis | {"range": [0, 1.18 * highest]}
 
 
 def _host_lines(
-    run: "pd.Series[Any]", leads: dict[int, bool], found: dict[int, "pd.Series[float]"]
+    run: "pd.Series[Any]", leads: dict[int, bool], by_host: dict[int, "pd.Series[float]"]
 ) -> list[go.Scatter]:
     """Return one line per host. The leader's line is highlighted, and all others look the same."""
-    protocol = run["protocol"]
-    others = [host for host in found if not leads.get(host)]
-    rest = "other hosts" if any(leads.values()) else "each host"
+    leaders = [host for host in by_host if leads.get(host)]
+    others = [host for host in by_host if not leads.get(host)]
+    name_of_others = "other hosts" if any(leads.values()) else "each host"
     lines = []
-    for host in [*others, *(host for host in found if leads.get(host))]:  # Draws the leader on top.
+    for host in [*others, *leaders]:  # The last line is drawn on top.
         name = f"host {host}"
-        line = _line(found[host].index, found[host], protocol, name)
-        if host in others:
-            line.update(name=rest, legendgroup=rest, showlegend=host == others[0])
-            line.line.update(color=theme.MUTED, width=1)
-        else:
+        line = _line(by_host[host].index, by_host[host], run["protocol"], name)
+        if host in leaders:
             line.update(name=f"{name} (leader)", legendgroup=name, showlegend=True)
+        else:
+            is_first = host == others[0]
+            line.update(name=name_of_others, legendgroup=name_of_others, showlegend=is_first)
+            line.line.update(color=theme.MUTED, width=1)
         lines.append(line)
     return lines
 
 
-def _dashed_lines(run: "pd.Series[Any]", found: dict[str, "pd.Series[float]"]) -> list[go.Scatter]:
-    drawn = {name: values for name, values in found.items() if len(values)}
+def _dashed_lines(
+    run: "pd.Series[Any]", by_name: dict[str, "pd.Series[float]"]
+) -> list[go.Scatter]:
+    """Return a line for each series that has values, each in another line style."""
+    drawn = {name: values for name, values in by_name.items() if len(values)}
     return [
         _line(values.index, values, run["protocol"], name, theme.dash(rank))
         for rank, (name, values) in enumerate(drawn.items())

@@ -18,9 +18,9 @@ from dashboards.app import (
     activity,
     activity_bar,
     following,
-    result_index,
     server,
     server_pipe,
+    sweep_watcher,
     tasks,
 )
 from dashboards.app.background import Task
@@ -43,8 +43,8 @@ PROGRESS = Progress(suite="mine", runs=4, ended=1, failed=0, updated_at_s=0.0, r
 @pytest.fixture
 def results(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[ResultIndex]:
     """Return an empty root whose sweeps are seen at once, and never count as killed."""
-    monkeypatch.setattr(result_index, "SEARCH_S", 0.0)
-    monkeypatch.setattr(result_index, "STALE_AFTER_S", float("inf"))
+    monkeypatch.setattr(sweep_watcher, "SEARCH_S", 0.0)
+    monkeypatch.setattr(sweep_watcher, "STALE_AFTER_S", float("inf"))
     results = ResultIndex(tmp_path / "results")
     results.background.accepts_suites = True
     yield results
@@ -240,7 +240,7 @@ def test_the_progress_of_a_killed_sweep_neither_delays_a_start_nor_is_shown_for_
 ) -> None:
     write_progress(results, "designs", updated_at_s=time.time() - 3600)
     assert post(client, "start", "designs") == 400, "while it counts as running, this is said"
-    monkeypatch.setattr(result_index, "STALE_AFTER_S", progress_file.STALE_AFTER_S)
+    monkeypatch.setattr(sweep_watcher, "STALE_AFTER_S", progress_file.STALE_AFTER_S)
     assert post(client, "start", "designs") == 200
     (command,) = activity.running_commands(results)
     assert command.is_ours

@@ -13,7 +13,7 @@ from playwright.sync_api import Browser, Download, Page, expect
 
 from dashboards.app import server
 from dashboards.app.components import graph
-from dashboards.app.export import figure_to_table, to_csv
+from dashboards.app.figure_table import figure_to_table, to_csv
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.latency import latency_by_clients
 from dashboards.plots.throughput import throughput_by_clients

@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 import pytest
 from playwright.sync_api import Page, expect
 
-from dashboards.app import layout, server
+from dashboards.app import index_page, server
 from dashboards.app.components import graph
 from dashboards.app.result_index import ResultIndex
 from dashboards.plots.throughput import throughput_by_clients
@@ -115,7 +115,9 @@ def test_figures_use_the_colour_scheme_of_the_system_by_default(site: Site, samp
     site.page.emulate_media(color_scheme="dark")
     page = site.open(sample)
     expect_paper(page, "dark")
-    assert [path for path in requested if "plotly" in path] == [layout._PLOTLY], "it is loaded once"
+    assert [path for path in requested if "plotly" in path] == [index_page._PLOTLY], (
+        "it is loaded once"
+    )
     page.emulate_media(color_scheme="light")
     expect_paper(page, "light")
     for scheme in ("dark", "light", "dark"):
@@ -139,11 +141,11 @@ def test_a_redrawn_figure_keeps_the_colour_scheme(site: Site) -> None:
 def test_the_reduced_plotly_script_is_served_and_cached(root: Path) -> None:
     client = server.create(ResultIndex(root)).server.test_client()
     linked = re.findall(r'(?:src|href)="([^"]*)"', client.get("/").text)
-    assert [each for each in linked if "plotly" in each] == [layout._PLOTLY]
-    answer = client.get(layout._PLOTLY)
+    assert [each for each in linked if "plotly" in each] == [index_page._PLOTLY]
+    answer = client.get(index_page._PLOTLY)
     assert answer.mimetype == "text/javascript"
     assert answer.text == plotly_script.text()
-    known = client.get(layout._PLOTLY, headers={"If-None-Match": answer.headers["ETag"]})
+    known = client.get(index_page._PLOTLY, headers={"If-None-Match": answer.headers["ETag"]})
     assert (known.status_code, known.data) == (304, b"")
 
 

@@ -11,11 +11,12 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from dashboards.app import result_index
+from dashboards.app import result_index, sweep_watcher
 from dashboards.app.pages import findings, paper
 from dashboards.app.pages.run import layout
 from dashboards.app.pages.runs import page as runs_page
-from dashboards.app.result_index import ResultIndex, SweepWatcher
+from dashboards.app.result_index import ResultIndex
+from dashboards.app.sweep_watcher import SweepWatcher
 from experiments.results import progress_file, statistics, store
 from experiments.results.progress_file import PROGRESS_FILE, STALE_AFTER_S, Progress
 from experiments.results.store import ResultsError
@@ -294,7 +295,7 @@ class Clock:
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
     clock = Clock()
-    monkeypatch.setattr(result_index, "time", clock)
+    monkeypatch.setattr(sweep_watcher, "time", clock)
     return clock
 
 
@@ -323,7 +324,7 @@ def test_a_sweep_without_new_progress_counts_as_killed(
     assert watcher.sweeps() == {}
     for name in ("one", "other"):
         write_progress(tmp_path / name)
-    clock.now_s += result_index.SEARCH_S
+    clock.now_s += sweep_watcher.SEARCH_S
     assert list(watcher.sweeps()) == ["one", "other"]
     clock.now_s += STALE_AFTER_S + 1
     write_progress(tmp_path / "other")
@@ -341,7 +342,7 @@ def test_an_update_that_nobody_has_watched_has_the_age_that_its_sweep_states(
     clock.now_s += 1
     write_progress(tmp_path / "one", hour_ago_s + 1)
     assert not watcher.sweeps()["one"].was_killed, "only the clock of its machine is late"
-    clock.now_s += result_index.WATCHED_S + 1
+    clock.now_s += sweep_watcher.WATCHED_S + 1
     write_progress(tmp_path / "one", hour_ago_s + 2)
     assert watcher.sweeps()["one"].was_killed
 
@@ -353,7 +354,7 @@ def test_new_sweeps_are_searched_only_at_intervals(
     assert list(watcher.sweeps()) == ["one"]
     write_progress(tmp_path / "other")
     assert list(watcher.sweeps()) == ["one"]
-    clock.now_s += result_index.SEARCH_S
+    clock.now_s += sweep_watcher.SEARCH_S
     assert list(watcher.sweeps()) == ["one", "other"]
     (tmp_path / "other" / PROGRESS_FILE).unlink()
     assert list(watcher.sweeps()) == ["one"]

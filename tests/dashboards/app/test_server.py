@@ -171,7 +171,7 @@ def test_an_unexpected_error_is_shown_on_the_page(
 def test_a_folder_name_that_is_not_utf_8_breaks_no_page(
     browser: Browser, root: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("dashboards.app.result_index.STALE_AFTER_S", float("inf"))
+    monkeypatch.setattr("dashboards.app.sweep_watcher.STALE_AFTER_S", float("inf"))
     for name in (b"good", b"bad\xff"):
         folder = tmp_path / os.fsdecode(name)
         shutil.copytree(root / "before", folder / "suite")
@@ -305,12 +305,12 @@ def test_the_server_ends_only_after_the_pages_that_it_reads_ahead(
 ) -> None:
     """Otherwise Python may end in the middle of pyarrow, which aborts the process."""
     is_interrupted, prepared = threading.Event(), []
-    show = server._shown
-    monkeypatch.setattr(server, "_signals_raise", lambda: [KeyboardInterrupt()])
+    show = server._lay_out
+    monkeypatch.setattr(server, "_raise_on_signals", lambda: [KeyboardInterrupt()])
     monkeypatch.setattr(server, "serve_requests", lambda *_: is_interrupted.set())
     monkeypatch.setattr(server, "_LAST_WORK_S", TIMEOUT_S)
     monkeypatch.setattr(
-        server, "_shown", lambda *page: is_interrupted.wait() and prepared.append(show(*page))
+        server, "_lay_out", lambda *page: is_interrupted.wait() and prepared.append(show(*page))
     )
     with pytest.raises(KeyboardInterrupt):
         server.serve(root, "127.0.0.1", 0)
@@ -345,7 +345,9 @@ def test_a_public_server_prints_a_warning_and_closes_idle_connections(
 
 
 def test_errors_at_the_start_are_one_line(root: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(server, "_signals_raise", list)  # Keep the signal handlers of this process.
+    monkeypatch.setattr(
+        server, "_raise_on_signals", list
+    )  # Keep the signal handlers of this process.
     with socket.create_server(("127.0.0.1", 0)) as taken:
         port = str(taken.getsockname()[1])
         reason = f"127.0.0.1, port {port}: Address already in use; choose another --port"

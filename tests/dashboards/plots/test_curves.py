@@ -2,13 +2,9 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from dashboards.plots.curves import (
-    grouped_bars,
-    groups_layout,
-    hover_text,
-    measure_axis,
-    split_into_curves,
-)
+from dashboards.plots.bar_groups import grouped_bars, groups_layout, measure_axis
+from dashboards.plots.curves import split_into_curves
+from dashboards.plots.hover import hover_text
 from dashboards.plots.open_loop import open_loop_points
 from dashboards.style import theme
 from experiments.results.statistics import aggregate_repeats

@@ -21,7 +21,7 @@ CHOICES = ("figure", "percentile", "y", "x", "facet")
 def layout(results: ResultIndex, state: RunsState) -> list[Any]:
     """Return the controls for the folders of a state, set to its choices."""
     points = results.points(state.folders)
-    if points.empty:
+    if points.empty:  # The callbacks need the controls even if these have nothing to offer.
         return [*(_select(key, "", {}, "") for key in CHOICES), dmc.Box(id="runs-axes")]
     offered = options(results, state)
     shown = select_plot(state, points)
@@ -43,10 +43,10 @@ def options(results: ResultIndex, state: RunsState) -> dict[str, dict[str, str]]
     points = results.points(state.folders)
     if points.empty:
         return {key: {} for key in CHOICES}
-    figures = {name: each.plot.title for name, each in CATALOGUE.items() if can_draw(name, points)}
+    figures = {name: CATALOGUE[name].plot.title for name in CATALOGUE if can_draw(name, points)}
     varied = varying_settings(points, KEYS)
     x = state.x or usual_x(points)
-    settings = {key: SETTINGS[key].title for key in SETTINGS if key in {*varied, x}}
+    settings = {key: axis.title for key, axis in SETTINGS.items() if key in varied or key == x}
     metrics = {key: metric.title for key, metric in METRICS.items()} | settings
     return {
         "figure": figures,

@@ -14,7 +14,8 @@ from dash import Dash, Input, Output, State, dcc, html, no_update
 
 from dashboards.app import following
 from dashboards.app.components import error_alert, figure_help, graph, note, tile
-from dashboards.app.result_index import ResultIndex, WatchedSweep
+from dashboards.app.result_index import ResultIndex
+from dashboards.app.sweep_watcher import WatchedSweep
 from dashboards.plots.time_series.progress import fault_events, new_data, run_in_progress
 from experiments.results.estimate import in_words
 from experiments.results.measures import MEASURES, USUAL
@@ -41,7 +42,7 @@ def view(folder: str) -> Any:
 
 def connect(app: Dash, results: ResultIndex) -> None:
     """Update the view while its sweep runs."""
-    # The figure is drawn by the update that follows the one that shows it.
+    # Plotly cannot draw a hidden figure. So one update unhides it, and this asks for the next.
     app.clientside_callback(
         "_ => { dash_clientside.activity.fireAgain('current-clock'); }",
         Input("current-run", "hidden"),
@@ -76,25 +77,40 @@ def connect(app: Dash, results: ResultIndex) -> None:
         run = sweep.progress.run
         if run is None:  # Between two runs, the last one stays.
             return answer
-        if is_hidden == run.is_live:  # Even an equal value would ask for the next update at once.
-            answer["is_hidden"] = not run.is_live
-        # Plotly cannot draw a hidden figure.
-        return answer if is_hidden else answer | _updates(run, drawn)
+        shall_hide = not run.is_live
+        if shall_hide != is_hidden:  # Even an equal value would ask for the next update at once.
+            answer["is_hidden"] = shall_hide
+        if not is_hidden:
+            answer |= _figure_updates(run, drawn)
+        return answer
 
 
-def _updates(run: CurrentRun, drawn: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a new figure if it is needed, or else the data to add to the current one."""
-    known = [_sample_key(moment) for moment in run.moments]
-    about = {"run_id": run.run_id, "events": len(run.events)}
-    last = {"last": known[-1] if known else None}
-    if drawn == about | last:
+def _figure_updates(run: CurrentRun, drawn: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the outputs that update the figure: none, the new samples, or a whole new figure.
+
+    `drawn` says what the figure shows: its run, its number of events, and its last sample.
+    """
+    samples = [_sample_key(moment) for moment in run.moments]
+    now = {
+        "run_id": run.run_id,
+        "events": len(run.events),
+        "last": samples[-1] if samples else None,
+    }
+    if drawn == now:
         return {}
-    # A run that starts again has the same id, which depends only on its settings.
-    is_longer = drawn.get("last") in known and all(drawn[key] == about[key] for key in about)
-    if not is_longer:
-        return {"figure": run_in_progress(run), "drawn": about | last}
-    added = new_data(run, run.moments[known.index(drawn["last"]) + 1 :])
-    return {"added": [added, list(range(len(added["y"])))], "drawn": about | last}
+    # A run that starts again has the same id, which depends only on its settings. So its samples
+    # must match, too.
+    can_extend = (
+        drawn.get("last") in samples
+        and drawn["run_id"] == now["run_id"]
+        and drawn["events"] == now["events"]
+    )
+    if not can_extend:
+        return {"figure": run_in_progress(run), "drawn": now}
+    first_new = samples.index(drawn["last"]) + 1
+    added = new_data(run, run.moments[first_new:])
+    trace_numbers = list(range(len(added["y"])))
+    return {"added": [added, trace_numbers], "drawn": now}
 
 
 def _sample_key(moment: ProgressSample) -> list[float | None]:
@@ -133,6 +149,7 @@ def _head(sweep: WatchedSweep) -> Any:
 
 
 def _current(progress: Progress) -> Iterator[Any]:
+    """Yield the name of the current run and, if it has any, its latest metrics and events."""
     run = progress.run
     if run is None:
         return
@@ -148,9 +165,12 @@ def _current(progress: Progress) -> Iterator[Any]:
 
 
 def _tiles(run: CurrentRun, last: ProgressSample) -> Sequence[Any]:
-    known = pd.Series({key: getattr(last, key) for key in USUAL}, dtype=float).to_dict()
-    time = tile("Time", f"{last.time_s:.0f} of {run.config.load_s:g} s")
-    return [*(tile(MEASURES[key].label, in_words(known, key)) for key in USUAL), time]
+    """Return tiles with the latest metrics of a run, and with its time."""
+    # The series turns None into nan.
+    metrics = pd.Series({key: getattr(last, key) for key in USUAL}, dtype=float).to_dict()
+    tiles = [tile(MEASURES[key].label, in_words(metrics, key)) for key in USUAL]
+    tiles.append(tile("Time", f"{last.time_s:.0f} of {run.config.load_s:g} s"))
+    return tiles
 
 
 def _recent_events(run: CurrentRun) -> Iterator[Any]:
@@ -158,6 +178,6 @@ def _recent_events(run: CurrentRun) -> Iterator[Any]:
     events = fault_events(run)
     earlier = len(events) - EVENTS_LISTED
     words = [f"{earlier} earlier"] if earlier > 0 else []
-    words += [f"{each.time_s:.1f} s {unescape(each.text)}" for each in events[-EVENTS_LISTED:]]
+    words += [f"{event.time_s:.1f} s {unescape(event.text)}" for event in events[-EVENTS_LISTED:]]
     if words:
         yield dmc.Text(f"Events: {'; '.join(words)}", size="sm")

@@ -7,11 +7,19 @@ from dashboards.plots.curves import LATENCIES
 from dashboards.plots.scatter import LATENCY, NUMBERS
 from experiments.results.measures import MEASURES
 
-METRICS: Mapping[str, Axis] = dict(
-    (LATENCY, Axis(LATENCY, "Latency (ms)")) if key in LATENCIES.values() else (key, Axis.of(key))
-    for key in MEASURES
-)
-"""The measured columns, with one entry for all of the latency. Each has an interval."""
+
+def _metric_axes() -> dict[str, Axis]:
+    axes = {}
+    for column in MEASURES:
+        if column in LATENCIES.values():
+            axes[LATENCY] = Axis(LATENCY, "Latency (ms)")
+        else:
+            axes[column] = Axis.of(column)
+    return axes
+
+
+METRICS: Mapping[str, Axis] = _metric_axes()
+"""The axes of the measures. `LATENCY` stands for all percentiles, which another control chooses."""
 
 SETTINGS: Mapping[str, Axis] = {key: Axis.of(key) for key in NUMBERS}
-"""The settings that are numbers."""
+"""The axes of the settings that are numbers."""

@@ -9,7 +9,7 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.app.export import figure_code
+from dashboards.app.figure_code import figure_code
 from dashboards.app.pages.runs.url_state import PROTOCOL, RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.findings import accepted_p99_ms
@@ -65,68 +65,87 @@ def limit_lines(chosen: Selection, figure: str) -> tuple[Selection, str]:
     along = CATALOGUE[figure].along
     if figure == CUSTOM:
         along = chosen.state.x if chosen.state.x in NUMBERS else usual_x(points)
-    keys = [key for key in varying_settings(points, KEYS) if key not in {PROTOCOL, along}]
-    settings = rows_of(points, keys)
-    lines = {*zip(points[PROTOCOL], settings, strict=True)}
-    if len(lines) <= LINES_MAX or not along:
+    if not along:  # The figure has no lines.
         return chosen, ""
-    kept = [*dict.fromkeys(settings)][: max(1, LINES_MAX // points[PROTOCOL].nunique())]
-    drawn = sum(each in kept for _, each in lines)
-    hint = f"{drawn} of {len(lines)} lines are drawn. Filter or tick rows to choose which."
-    return replace(chosen, points=points[[each in kept for each in settings]]), hint
+    keys = [key for key in varying_settings(points, KEYS) if key not in {PROTOCOL, along}]
+    combinations = rows_of(points, keys)
+    lines = set(zip(points[PROTOCOL], combinations, strict=True))
+    if len(lines) <= LINES_MAX:
+        return chosen, ""
+    combinations_max = max(1, LINES_MAX // points[PROTOCOL].nunique())
+    kept = list(dict.fromkeys(combinations))[:combinations_max]
+    drawn_count = sum(combination in kept for _, combination in lines)
+    hint = f"{drawn_count} of {len(lines)} lines are drawn. Filter or tick rows to choose which."
+    is_kept = [combination in kept for combination in combinations]
+    return replace(chosen, points=points[is_kept]), hint
 
 
 def can_draw(name: str, points: pd.DataFrame) -> bool:
-    """Return whether a figure suits some points. Other tables can be read only from one folder."""
+    """Return whether a figure can be drawn from some points."""
+    if name == CUSTOM:
+        return True
     entry = CATALOGUE[name]
-    is_readable = entry.takes_points or not varies(points["folder"])
-    return name == CUSTOM or (is_readable and entry.suits(points))
+    if not entry.takes_points and varies(points["folder"]):
+        return False  # It needs further tables, which can be read from only one folder.
+    return entry.suits(points)
 
 
 def select_plot(state: RunsState, points: pd.DataFrame) -> str:
     """Return the name of the chosen figure or, if it cannot be drawn, of a suitable one."""
-    wanted = (current_name(state.figure, [CUSTOM]), *_OVERVIEWS)
-    return next(each for each in wanted if each in CATALOGUE and can_draw(each, points))
+    chosen = current_name(state.figure, [CUSTOM])
+    if chosen in CATALOGUE and can_draw(chosen, points):
+        return chosen
+    # The search always ends, because `CUSTOM` is an overview.
+    return next(name for name in CATALOGUE if _is_overview(name) and can_draw(name, points))
+
+
+def _is_overview(name: str) -> bool:
+    """Return whether the page may open with a figure.
+
+    It may with the main figures of the findings' questions. It also may with figures that need only
+    the points, unless a question has them as an aside.
+    """
+    entry = CATALOGUE[name]
+    if any(entry.plot in question.figures for question in QUESTIONS):
+        return True
+    is_aside = any(entry.plot in question.asides for question in QUESTIONS)
+    return entry.takes_points and not is_aside
 
 
 def draw(chosen: Selection, name: str) -> go.Figure:
     """Draw a figure of the chosen points. Raises ResultsError."""
-    entry, options = CATALOGUE[name], _options(chosen, name)
-    if entry.takes_points:  # They are known already.
+    entry = CATALOGUE[name]
+    options = _options(chosen, name)
+    if entry.takes_points:  # This saves computing them from the runs again.
         return entry.plot(chosen.points, **options)
     return entry.draw(chosen.path, chosen.runs, **options)
 
 
 def code(chosen: Selection, name: str) -> str:
     """Return a complete Python program that draws the same figure from the files."""
-    results, names = chosen.results, chosen.points["folder"].unique().tolist()
-    cases = short_names(names) if names[1:] else {names[0]: ""}
+    results = chosen.results
+    names = chosen.points["folder"].unique().tolist()
+    labels = short_names(names) if len(names) > 1 else {names[0]: ""}
     runs = results.runs(names)
     is_chosen = runs["point"].isin(chosen.points.index)
     run_ids = () if is_chosen.all() else runs.loc[is_chosen, "run_id"].tolist()
-    folders = {results.path(folder): case for folder, case in cases.items()}
+    folders = {results.path(folder): label for folder, label in labels.items()}
     return figure_code(folders, name, run_ids, **_options(chosen, name))
 
 
 def missing(chosen: Selection) -> list[str]:
     """Return what a figure with custom axes cannot show, and why."""
-    state, points = chosen.state, chosen.points
-    axes = (axis_of(key, state.percentile) for key in (state.x or usual_x(points), state.y))
-    return [words for axis in axes for words in axis.missing(points)]
+    state = chosen.state
+    x_axis = axis_of(state.x or usual_x(chosen.points), state.percentile)
+    y_axis = axis_of(state.y, state.percentile)
+    return [*x_axis.missing(chosen.points), *y_axis.missing(chosen.points)]
 
 
 def _options(chosen: Selection, name: str) -> dict[str, Any]:
     """Return those choices of the reader, and the latency bound of `tune`, that a figure takes."""
     known = asdict(chosen.state)
-    if not varies(chosen.points["folder"]) and (bound := accepted_p99_ms(chosen.path)) < math.inf:
-        known["p99_ms_max"] = bound
+    if not varies(chosen.points["folder"]):
+        bound_ms = accepted_p99_ms(chosen.path)
+        if bound_ms < math.inf:
+            known["p99_ms_max"] = bound_ms
     return {key: known[key] for key in CATALOGUE[name].options if key in known}
-
-
-_OVERVIEWS = [
-    name
-    for name, entry in CATALOGUE.items()
-    if any(entry.plot in each.figures for each in QUESTIONS)
-    or (entry.takes_points and not any(entry.plot in each.asides for each in QUESTIONS))
-]
-"""The figures that give an overview. The first that can be drawn is shown, and `CUSTOM` can."""

@@ -8,11 +8,12 @@ import dash_ag_grid as dag
 import msgspec
 import pandas as pd
 
-from dashboards.app.export import to_csv
+from dashboards.app.figure_table import to_csv
 from dashboards.app.pages.runs.current_run import describe
 from dashboards.app.pages.runs.metrics import SETTINGS
 from dashboards.app.pages.runs.url_state import PROTOCOL, RunsState
-from dashboards.app.result_index import ResultIndex, WatchedSweep
+from dashboards.app.result_index import ResultIndex
+from dashboards.app.sweep_watcher import WatchedSweep
 from dashboards.paper.tables import intervals, to_latex
 from dashboards.plots.curves import KEYS, distinguishing_settings
 from dashboards.style import theme
@@ -21,11 +22,16 @@ from experiments.results.measures import MEASURES, in_tables
 from experiments.results.statistics import ENDS, is_valid, ratio
 from experiments.results.tables import failure_reason
 
-_SHOWN = [key for key, each in MEASURES.items() if each.heading]
-"""The measured columns of rows. `<column>_low` and `<column>_high` have the interval, and
-`<column>_text` all three with their marks."""
+_SHOWN = [column for column, measure in MEASURES.items() if measure.heading]
+"""The measures in a row.
+
+Each also has the fields `<column>_low` and `<column>_high` with the ends of its interval, and
+`<column>_text` with what its cell shows.
+"""
 
 _CAVEATS = ("overloaded", "lower_bound_percentile", "unanswered")
+"""Hidden fields of a row, which tell an export whether a measure is only a lower bound."""
+
 
 _HEIGHT_PIXELS = 420
 
@@ -73,12 +79,12 @@ def table_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, A
         {
             **_settings(point, keys),
             **_measured(point),
-            "id": name,
+            "id": point_id,
             "repeats": int(point["repeats"]),
             "limited_by": limit_name(point),
-            "note": notes.get(name, ""),
+            "note": notes.get(point_id, ""),
         }
-        for name, point in points.sort_values(keys).to_dict("index").items()
+        for point_id, point in points.sort_values(keys).to_dict("index").items()
     ]
     for run in runs[~valid].to_dict("records"):
         name = f"{run['folder']}/{run['run_id']}"
@@ -86,11 +92,15 @@ def table_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, A
     return rows
 
 
-def _notes(warnings: pd.DataFrame, points: int) -> Mapping[Any, str]:
-    """Return the warnings about each point. Those about all points are only below the table."""
+def _notes(warnings: pd.DataFrame, point_count: int) -> Mapping[Any, str]:
+    """Return the warnings about each point as one text, by the id of the point.
+
+    Warnings about all points are left out. The page shows them below the table.
+    """
     warnings = warnings.drop_duplicates(["point", "rule"])
-    broken = warnings.groupby("rule")["point"].transform("size")
-    return warnings[broken < points].groupby("point")["words"].agg(". ".join).to_dict()
+    points_with_same_rule = warnings.groupby("rule")["point"].transform("size")
+    specific = warnings[points_with_same_rule < point_count]
+    return specific.groupby("point")["words"].agg(". ".join).to_dict()
 
 
 def running_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]]:
@@ -124,15 +134,17 @@ def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]
         return []
     measures = [
         {
-            "field": (key := each.column),
-            "headerName": each.heading,
-            "headerTooltip": f"{each.label}: {each.meaning}",
+            "field": measure.column,
+            "headerName": measure.heading,
+            "headerTooltip": f"{measure.label}: {measure.meaning}",
             "filter": "agNumberColumnFilter",
             "minWidth": 120,
             "cellClass": "measure",  # It shows the interval in a second line.
-            "valueFormatter": {"function": f"measured(params.value, params.data.{key}_text)"},
+            "valueFormatter": {
+                "function": f"measured(params.value, params.data.{measure.column}_text)"
+            },
         }
-        for each in in_tables(runs)
+        for measure in in_tables(runs)
     ]
     return [
         *map(_setting_column, _setting_keys(runs)),
@@ -144,6 +156,7 @@ def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]
 
 
 def _setting_keys(runs: pd.DataFrame) -> list[str]:
+    """Return the settings that get a column."""
     distinguishing = distinguishing_settings(runs, KEYS)
     return list(dict.fromkeys([PROTOCOL, "clients", *distinguishing]))
 
@@ -156,9 +169,17 @@ def _settings(row: Mapping[Any, Any], keys: Sequence[str]) -> dict[str, Any]:
 
 def _measured(point: Mapping[Any, Any]) -> dict[str, float | str | None]:
     """Return each measure, the ends of its interval, and all three as text."""
-    keys = [*_CAVEATS, *(f"{key}{end}" for key in _SHOWN for end in ENDS)]
-    texts = {f"{key}_text": theme.measured(point, key).replace(" (", "\n(") for key in _SHOWN}
-    return {**{key: point[key] if math.isfinite(point[key]) else None for key in keys}, **texts}
+    fields: dict[str, float | str | None] = {}
+    for key in _number_fields(_SHOWN):
+        fields[key] = point[key] if math.isfinite(point[key]) else None  # JSON has no nan.
+    for key in _SHOWN:
+        fields[f"{key}_text"] = theme.measured(point, key).replace(" (", "\n(")
+    return fields
+
+
+def _number_fields(measures: Sequence[str]) -> list[str]:
+    """Return the fields of a row that hold some measures, with their intervals and caveats."""
+    return [*_CAVEATS, *(f"{measure}{end}" for measure in measures for end in ENDS)]
 
 
 def _setting_column(key: str) -> dict[str, Any]:
@@ -172,29 +193,40 @@ def _setting_column(key: str) -> dict[str, Any]:
     }
 
 
+# --- Export -------------------------------------------------------------------------------------
+
+
+_CSV_SUFFIXES = {"": "", "_low": ", low", "_high": ", high", "_is_lower_bound": ", is lower bound"}
+"""For each ending of a field's name, the ending of its column's title in CSV."""
+
+
 def as_text(
     rows: Sequence[Mapping[str, Any]], shown: Sequence[Mapping[str, Any]], kind: str
 ) -> str:
-    """Return rows and intervals as CSV or, if `kind` is "tex", as a table for LaTeX."""
+    """Return rows and intervals as CSV or, if `kind` is "tex", as a table for LaTeX.
+
+    `rows` are from `table_rows`, and `shown` is the result of `columns`.
+    """
     frame = pd.DataFrame(list(rows))
     titles = {column["field"]: column.get("headerName") or column["field"] for column in shown}
-    measured = [key for key in titles if key in _SHOWN]
-    # Missing values are None, as JSON has them.
-    numbers = frame.reindex(columns=[*_CAVEATS, *(k + e for k in measured for e in ENDS)])
-    estimates = {key: intervals(numbers.astype(float), key) for key in measured}
+    measures = [key for key in titles if key in _SHOWN]
+    numbers = frame.reindex(columns=_number_fields(measures)).astype(float)  # None becomes nan.
+    estimates = {measure: intervals(numbers, measure) for measure in measures}
     if kind == "tex":
         # Notes are sentences, too wide for a paper.
         shown_keys = [key for key in titles if key in frame and key != "note"]
         return to_latex(frame.assign(**estimates)[shown_keys].rename(columns=titles))
-    for key, column in estimates.items():
-        if any(each.is_lower_bound for each in column):
-            frame[f"{key}_is_lower_bound"] = [each.is_lower_bound for each in column]
-    ends = {
-        f"{key}{end}": title + end.replace("_", ", ", 1).replace("_", " ")
+    for measure, column in estimates.items():
+        are_bounds = [estimate.is_lower_bound for estimate in column]
+        if any(are_bounds):
+            frame[f"{measure}_is_lower_bound"] = are_bounds
+    csv_titles = {
+        key + ending: title + title_ending
         for key, title in titles.items()
-        for end in (*ENDS, "_is_lower_bound")
+        for ending, title_ending in _CSV_SUFFIXES.items()
+        if key + ending in frame
     }
-    return to_csv(frame[[key for key in ends if key in frame]].rename(columns=ends))
+    return to_csv(frame[list(csv_titles)].rename(columns=csv_titles))
 
 
 # --- Two ticked points --------------------------------------------------------------------------
@@ -204,10 +236,10 @@ def compare(one: Mapping[Any, Any], other: Mapping[Any, Any]) -> list[tuple[str,
     """Return a row for each measure of two points: its title, both values, and their ratio."""
     return [
         (
-            each.heading,
-            theme.measured(one, key := each.column),
-            theme.measured(other, key),
-            theme.format_interval(ratio(other, one, key), "times"),
+            measure.heading,
+            theme.measured(one, measure.column),
+            theme.measured(other, measure.column),
+            theme.format_interval(ratio(other, one, measure.column), "times"),
         )
-        for each in in_tables(pd.DataFrame([one, other]))
+        for measure in in_tables(pd.DataFrame([one, other]))
     ]

@@ -105,11 +105,13 @@ def changed_parts(
     parts["rows"] = table.table_rows(results, folders)
     parts["columns"] = table.columns(results, folders)
     chosen: dict[str, Any] = {key: value for key, value in choices.items() if value}
-    if chosen.get("figure") == CUSTOM:  # There may have been too few runs for others.
+    # The custom figure may have been shown only because there were too few runs for any other.
+    if chosen.get("figure") == CUSTOM:
         del chosen["figure"]
     state = RunsState(tuple(folders), **chosen)
     before = {key: {option["value"] for option in offered[key]} for key in CHOICES}
     now = {key: set(values) for key, values in controls.options(results, state).items()}
-    if now != before:  # New controls undo what the reader has chosen meanwhile.
+    # Replace the controls only if necessary, since that undoes what the reader chooses meanwhile.
+    if now != before:
         parts["controls"] = controls.layout(results, state)
     return parts

@@ -41,19 +41,19 @@ class RunsState:
             found = parse_qs(query.removeprefix("?"), max_num_fields=1000)
         except ValueError:  # More fields than any state has.
             return cls()
-        known = {
+        allowed = {
             "x": {*METRICS, *SETTINGS},
             "y": {*METRICS, *SETTINGS},
             "percentile": set(LATENCIES),
             "facet": set(KEYS),
         }
-        one = {
-            key: values[-1]
-            for key, values in found.items()
-            if key in {"figure", "filters"} or values[-1] in known.get(key, ())
-        }
-        many = {key: tuple(dict.fromkeys(found.get(key, ()))) for key in ("folders", "ticked")}
-        return cls(**many, **one)  # type: ignore[arg-type] # All of `one` are texts.
+        choices: dict[str, Any] = {}
+        for key, values in found.items():
+            if key in ("folders", "ticked"):
+                choices[key] = tuple(dict.fromkeys(values))
+            elif key in ("figure", "filters") or values[-1] in allowed.get(key, ()):
+                choices[key] = values[-1]
+        return cls(**choices)
 
     @property
     def filter_model(self) -> dict[str, Any]:
@@ -67,8 +67,10 @@ class RunsState:
 
 def filter_by(settings: Mapping[str, Any]) -> str:
     """Return the filters that leave only the points with these settings."""
-    model = {}
+    model: dict[str, dict[str, Any]] = {}
     for key, value in settings.items():
-        kind, wanted = ("text", value) if isinstance(value, str) else ("number", float(value))
-        model[key] = {"filterType": kind, "type": "equals", "filter": wanted}
+        if isinstance(value, str):
+            model[key] = {"filterType": "text", "type": "equals", "filter": value}
+        else:
+            model[key] = {"filterType": "number", "type": "equals", "filter": float(value)}
     return json.dumps(model) if model else ""

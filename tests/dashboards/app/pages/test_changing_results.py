@@ -52,7 +52,7 @@ def test_results_may_change_after_each_step(
         step, found = step + 1, 0
         write_results(tmp_path / str(step) / "one", runs)
         with Flask("one request").app_context():
-            shown = server._shown(server.PAGES[address], ResultIndex(tmp_path / str(step)), query)
+            shown = server._lay_out(server.PAGES[address], ResultIndex(tmp_path / str(step)), query)
         assert texts(shown)
     assert step > 1
     assert not caplog.records, "a stack trace was printed"

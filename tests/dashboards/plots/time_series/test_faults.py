@@ -2,8 +2,9 @@ import numpy as np
 import plotly.graph_objects as go
 import pytest
 
+from dashboards.plots.time_series.event_marks import event_shapes, labels
 from dashboards.plots.time_series.events import Event
-from dashboards.plots.time_series.faults import event_shapes, labels, runs_with_faults
+from dashboards.plots.time_series.faults import runs_with_faults
 from dashboards.style import theme
 from tests.dashboards.result_set import (
     SCENARIOS,

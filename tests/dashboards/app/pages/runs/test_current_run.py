@@ -11,9 +11,9 @@ import msgspec
 import pytest
 from playwright.sync_api import Browser, Page, expect
 
-from dashboards.app import activity_bar, result_index
+from dashboards.app import activity_bar, sweep_watcher
 from dashboards.app.pages.runs import current_run
-from dashboards.app.result_index import WatchedSweep
+from dashboards.app.sweep_watcher import WatchedSweep
 from experiments.results import progress_file
 from experiments.results.progress_file import PROGRESS_FILE, Progress
 from tests.dashboards.app.browsing import POINTS, TRACES, open_site
@@ -31,7 +31,7 @@ def _short_periods(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("POLL_MS", "REDRAW_MS"):
         periods_ms = dict.fromkeys(getattr(activity_bar, name), PERIOD_MS)
         monkeypatch.setattr(activity_bar, name, periods_ms)
-    monkeypatch.setattr(result_index, "SEARCH_S", PERIOD_MS / 1e3)
+    monkeypatch.setattr(sweep_watcher, "SEARCH_S", PERIOD_MS / 1e3)
 
 
 RUN_WITH_SAMPLES = msgspec.structs.replace(RUN, moments=(moment(0.5), moment(1.0)))
@@ -53,7 +53,7 @@ def progress(**changes: object) -> Progress:
 @pytest.fixture
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Return the folder of a sweep that never counts as killed, however slow the machine is."""
-    monkeypatch.setattr(result_index, "STALE_AFTER_S", math.inf)
+    monkeypatch.setattr(sweep_watcher, "STALE_AFTER_S", math.inf)
     folder = tmp_path / "sweep"
     folder.mkdir()
     return folder

@@ -10,6 +10,7 @@ from playwright.sync_api import Browser, Page, expect
 from dashboards.app.components import warnings_alert
 from dashboards.app.pages import run
 from dashboards.app.pages.runs import page as runs_page
+from dashboards.app.pages.runs import selection_view
 from dashboards.app.pages.runs.plot_catalog import Selection
 from dashboards.app.pages.runs.url_state import RunsState, filter_by
 from dashboards.app.result_index import ResultIndex
@@ -150,7 +151,7 @@ def test_two_compared_points_are_named_by_what_distinguishes_them(tmp_path: Path
     points = results.points(["one"])
     first, second = points[points["clients"] == 10].index
     state = RunsState(folders=("one",), ticked=(first, second))
-    text = texts(runs_page._comparison(Selection.of(results, state, state.ticked)))
+    text = texts(selection_view._comparison(Selection.of(results, state, state.ticked)))
     assert "JPaxos | S-Paxos" in text
     assert " times (" in text
 
@@ -168,7 +169,7 @@ def test_the_command_repeats_only_the_chosen_runs(tmp_path: Path) -> None:
     points = results.points(["one", "two"])
     wanted = points[(points["case"] == name) & (points["clients"] > 10)]
     state = RunsState(folders=("one", "two"))
-    command = runs_page._command(Selection.of(results, state, wanted.index))
+    command = selection_view._command(Selection.of(results, state, wanted.index))
     assert shlex.split(command)[5:] == ["--set", "clients=[100, 1000]", "--set", f"case={name}"]
 
 

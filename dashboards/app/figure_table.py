@@ -1,0 +1,107 @@
+"""Turns the points of a Plotly figure into a table, and writes tables as CSV."""
+
+from collections.abc import Mapping
+from typing import Any
+
+import numpy as np
+import pandas as pd
+
+from dashboards.style.markup import plain_text, plain_values
+
+Json = Mapping[str, Any]
+
+
+def figure_to_table(figure: Json) -> pd.DataFrame:
+    """Return the points of a figure, given as `plotly.graph_objects.Figure.to_dict` returns it.
+
+    Columns: `panel` if there are several; `trace`, the name in the legend; one for each axis, named
+    by its title; `<title>, low` and `<title>, high` if there are error bars. Entries of the legend
+    and numbers written on bars are left out.
+    """
+    traces = [trace for trace in figure["data"] if trace.get("mode") != "text"]
+    panels = list(dict.fromkeys(map(_axes_of, traces)))
+    tables = []
+    for trace in traces:
+        table = _points(trace, figure["layout"])
+        table.insert(0, "trace", plain_text(trace.get("name") or ""))
+        if len(panels) > 1:
+            axes = _axes_of(trace)
+            number = 1 + panels.index(axes)
+            table.insert(0, "panel", _panel_title(figure["layout"], *axes) or str(number))
+        tables.append(table)
+    return pd.concat(tables, ignore_index=True) if tables else pd.DataFrame(columns=["trace"])
+
+
+def to_csv(table: pd.DataFrame) -> str:
+    """Return a table as CSV. Texts that a spreadsheet would run as formulas are escaped."""
+    return table.map(_escape_formula).to_csv(index=False)
+
+
+def _escape_formula(cell: object) -> object:
+    is_formula = isinstance(cell, str) and cell.startswith(("=", "+", "-", "@", "\t", "\r"))
+    return f"'{cell}" if is_formula else cell
+
+
+def _points(trace: Json, layout: Json) -> pd.DataFrame:
+    """Return the points of a trace, without those that have no coordinates."""
+    x_axis, y_axis = _axes_of(trace)
+    x_title = _axis_title(layout, x_axis) or "x"
+    y_title = _axis_title(layout, y_axis) or "y"
+    x = plain_values(trace.get("x", []))
+    y = plain_values(trace.get("y", []))
+    if trace["type"] == "heatmap":
+        z_title = plain_text(trace.get("colorbar", {}).get("title", {}).get("text", "")) or "z"
+        z = plain_values(trace["z"]).ravel()
+        return pd.DataFrame(
+            {x_title: np.tile(x, len(y)), y_title: np.repeat(y, len(x)), z_title: z}
+        )
+    table = pd.DataFrame(_columns(trace, "x", x_title, x) | _columns(trace, "y", y_title, y))
+    return table.dropna(subset=[x_title, y_title], how="all")
+
+
+def _columns(trace: Json, axis: str, title: str, values: Any) -> dict[str, Any]:
+    """Return the column of an axis and, if it has error bars, those of their ends."""
+    bars = trace.get(f"error_{axis}", {})
+    if "array" not in bars or not bars.get("visible", True):
+        return {title: values}
+    above = plain_values(bars["array"])
+    below = plain_values(bars.get("arrayminus", bars["array"]))
+    return {title: values, f"{title}, low": values - below, f"{title}, high": values + above}
+
+
+def _axes_of(trace: Json) -> tuple[str, str]:
+    """Return the keys of a trace's axes in the layout. The axis `x2` has the key `xaxis2`."""
+    x_number = (trace.get("xaxis") or "x").removeprefix("x")
+    y_number = (trace.get("yaxis") or "y").removeprefix("y")
+    return f"xaxis{x_number}", f"yaxis{y_number}"
+
+
+def _axis_title(layout: Json, axis: str) -> str:
+    """Return the title of an axis, or "".
+
+    The axes of inner panels have no title. They take that of an axis with which they share a scale.
+    """
+    direction = "xaxis" if axis.startswith("x") else "yaxis"
+    parallel = [key for key in layout if key.startswith(direction)]
+    same_scale = [key for key in parallel if _scale_of(layout, key) == _scale_of(layout, axis)]
+    for key in (axis, *same_scale):
+        if title := layout.get(key, {}).get("title", {}).get("text"):
+            return plain_text(title)
+    return ""
+
+
+def _scale_of(layout: Json, axis: str) -> str:
+    """Return the axis whose scale this one has, such as `x2`: one that it matches, or itself."""
+    own_name = axis.replace("axis", "")
+    return str(layout.get(axis, {}).get("matches") or own_name)
+
+
+def _panel_title(layout: Json, x_axis: str, y_axis: str) -> str:
+    """Return the title of a panel, or "". It is the annotation at the middle of the upper edge."""
+    left, right = layout.get(x_axis, {}).get("domain", (0, 1))
+    _, top = layout.get(y_axis, {}).get("domain", (0, 1))
+    top_middle = ((left + right) / 2, top)
+    for note in layout.get("annotations", ()):
+        if note.get("yref") == "paper" and np.allclose((note["x"], note["y"]), top_middle):
+            return plain_text(note["text"])
+    return ""

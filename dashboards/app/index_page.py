@@ -1,0 +1,101 @@
+"""Adapts the HTML page that Dash serves at every address, and the large scripts that it loads."""
+
+import re
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+
+import dash
+from dash import Dash, _dash_renderer
+from flask import Response, request
+from packaging.version import Version
+
+from dashboards.report import plotly_script
+from dashboards.style import theme
+
+_TINTED = ("red", "orange", "yellow", "teal", "blue", "gray")
+"""The colours of alerts and badges."""
+
+
+_TEXT_COLOURS = {
+    "light": {"red": "#c92a2a", "yellow": "#8a5200", "teal": "#087f5b"},
+    "dark": {"red": "#ff8787", "yellow": "#ffd43b", "teal": "#38d9a9"},
+}
+"""The colours of highlighted text in each scheme."""
+
+
+_LINKS = {"light": "#0b5cad", "dark": "#4dabf7"}
+"""The colour of links in each scheme."""
+
+
+_PLOTLY = "/_dash-component-suites/plotly/package_data/plotly.min.js"
+
+
+_POLYFILL = "/_dash-component-suites/dash/deps/polyfill<version>"
+"""The addresses at which Dash serves these scripts."""
+
+
+FIRST_SCRIPT = Path(__file__).with_name("reload_after_outage.js").read_text(encoding="utf-8")
+"""The script that runs before the page loads anything else."""
+
+
+def customize_index_html(index: str) -> str:
+    """Return Dash's HTML page with its language, and with text in the colours of the figures.
+
+    The browser loads Plotly while the server computes the first page. Dash alone would load it
+    after that.
+    """
+    style = "".join(_scheme_css(name, scheme) for name, scheme in theme.SCHEMES.items())
+    # Otherwise a dark page is white while it loads.
+    dark_paper = theme.SCHEMES["dark"].paper
+    while_loading = f"html:not([data-mantine-color-scheme]){{background:{dark_paper}}}"
+    style += f"@media (prefers-color-scheme:dark){{{while_loading}}}"
+    preload = f'<link rel="preload" as="script" fetchpriority="low" href="{_PLOTLY}">'
+    index = index.replace("<html>", '<html lang="en">')
+    index = index.replace("{%favicon%}", f"<script>{FIRST_SCRIPT}</script>{{%favicon%}}")
+    return index.replace("</head>", f"<style>{style}</style>{preload}</head>")
+
+
+def _scheme_css(name: str, scheme: theme.Scheme) -> str:
+    """Return a rule that sets Mantine's colours of text for the light or the dark scheme."""
+    colours = {
+        "text": scheme.ink,
+        "dimmed": scheme.muted,
+        "anchor": _LINKS[name],
+        **{f"{colour}-text": value for colour, value in _TEXT_COLOURS[name].items()},
+        # Text in the same colour is hard to read on a light tint of it.
+        **{f"{colour}-light-color": scheme.ink for colour in _TINTED},
+    }
+    variables = ";".join(f"--mantine-color-{key}:{value}" for key, value in colours.items())
+    # The repeated `:root` gives this rule a higher specificity than Mantine's.
+    return f':root:root[data-mantine-color-scheme="{name}"]{{{variables}}}'
+
+
+def connect(app: Dash) -> None:
+    """Choose the version of React, and serve shortened versions of two scripts."""
+    # By default Dash serves an older React than the components need, and every page stays empty.
+    _dash_renderer._set_react_version(max(_dash_renderer._available_react_versions, key=Version))
+    for address, script in ((_PLOTLY, plotly_script.text), (_POLYFILL, _generator_runtime)):
+        app.server.add_url_rule(address, endpoint=address, view_func=partial(_serve, script))
+
+
+def _serve(script: Callable[[], str], **_: str) -> Response:
+    """Return a shortened script instead of the one that Dash serves."""
+    response = Response(script(), mimetype="text/javascript")
+    response.add_etag()
+    response.make_conditional(request)
+    return response
+
+
+def _generator_runtime() -> str:
+    """Return Babel's polyfill, changed to run only the module that Dash needs.
+
+    The other modules replace fast functions of today's browsers with slow ones.
+    """
+    (path,) = Path(dash.__file__).parent.glob("deps/polyfill*")
+    script = path.read_text(encoding="utf-8")
+    # Each module begins with `<number>:[function`. Dash needs the one that defines this runtime.
+    before_runtime, _, _ = script.partition("regeneratorRuntime=")
+    needed_module = re.findall(r"(\d+):\[function", before_runtime)[-1]
+    # The script ends with the number of the module to run, as in `[1]);`.
+    return re.sub(r"\[\d+\]\);\s*$", f"[{needed_module}]);", script)

@@ -1,0 +1,100 @@
+"""Draws points as bars in groups, with a bar for each protocol and a number above each bar.
+
+The column `group` of a table of points names the group of each bar, as HTML.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+import pandas as pd
+import plotly.graph_objects as go
+
+from dashboards.plots.curves import number_duplicates, split_into_curves
+from dashboards.plots.hover import hover_text, marker_attributes
+from dashboards.style import theme
+from dashboards.style.markup import figure_text, shorten
+from experiments.results import variants
+from experiments.results.estimate import Estimate
+from experiments.results.limits import Row
+from experiments.results.measures import THROUGHPUT
+
+_ROOM_FOR_LABELS = 1.15
+"""The axis is this many times as high as the highest error bar."""
+
+_GROUP_NAME_MAX = 36
+"""Longer names of groups are shortened to this many characters."""
+
+
+def group_names(names: "pd.Series[str]") -> "pd.Series[str]":
+    """Shorten and escape users' texts for the column `group`. Different texts stay different."""
+    distinct = names.unique()
+    labels = [figure_text(shorten(name, _GROUP_NAME_MAX)) or "none" for name in distinct]
+    return names.map(dict(zip(distinct, number_duplicates(labels), strict=True)))
+
+
+def in_groups(points: pd.DataFrame) -> pd.DataFrame:
+    """Return points with the column `group`: the settings that distinguish them, as HTML."""
+    parts = []
+    for curve in sorted(split_into_curves(points, "protocol"), key=lambda curve: curve.rank):
+        one_setting_per_line = curve.settings.replace(", ", "<br>")
+        parts.append(curve.rows.assign(group=one_setting_per_line or " "))
+    return pd.concat(parts)
+
+
+def grouped_bars(bars: pd.DataFrame, measure: str) -> Iterator[go.Bar | go.Scatter]:
+    """Yield the bars of each protocol and their `bar_labels`, for a figure with `groups_layout`."""
+    for protocol, rows in variants.with_variants(bars).groupby("protocol"):
+        name = theme.label(str(protocol))
+        hovers = [
+            hover_text(f"{name}, {row['group'].replace('<br>', ', ')}", row)
+            for row in rows.to_dict("records")
+        ]
+        of_protocol = {"name": name, "legendgroup": name, "offsetgroup": name}
+        colour = theme.colour(str(protocol))
+        yield measured_bars(rows, measure, hovers).update(of_protocol, marker_color=colour)
+        yield bar_labels(rows, measure).update(of_protocol)
+
+
+def measured_bars(
+    bars: pd.DataFrame, measure: str, hovers: Sequence[str], *, is_horizontal: bool = False
+) -> go.Bar:
+    """Return a bar with its error bar for each point, at the name of its group."""
+    values = bars[measure]
+    errors = theme.interval(bars, measure)
+    attributes = marker_attributes(bars, hovers)
+    if is_horizontal:
+        return go.Bar(x=values, y=bars["group"], error_x=errors, orientation="h", **attributes)
+    return go.Bar(x=bars["group"], y=values, error_y=errors, **attributes)
+
+
+def bar_labels(bars: pd.DataFrame, measure: str) -> go.Scatter:
+    """Return a label above each error bar: the column `number` if there is one, else the median."""
+    return go.Scatter(
+        x=bars["group"],
+        y=bars[f"{measure}_high"].fillna(0.0),
+        mode="text",
+        text=[row.get("number") or bar_number(row, measure) for row in bars.to_dict("records")],
+        textposition="top center",
+        textfont={"size": 12},
+        showlegend=False,
+        hoverinfo="skip",
+    )
+
+
+def bar_number(point: Row, measure: str) -> str:
+    """Return the label of a bar: its median, with the mark of a lower bound."""
+    estimate = Estimate.of(point, measure)
+    return theme.format_si(estimate.value) if measure == THROUGHPUT else estimate.number
+
+
+def groups_layout(bars: pd.DataFrame) -> dict[str, Any]:
+    """Return the layout that puts the bars of a group side by side, each below its label."""
+    return {"xaxis": theme.categories(bars["group"]), "barmode": "group", "scattermode": "group"}
+
+
+def measure_axis(
+    bars: pd.DataFrame, measure: str, title: str, ticks: str = theme.SI_TICKS
+) -> dict[str, Any]:
+    """Return the y axis, with space for labels. `title` ends with the unit in parentheses."""
+    top = _ROOM_FOR_LABELS * float(bars[f"{measure}_high"].max())
+    return theme.linear_axis(title, ticks) | {"range": [0, top]}

@@ -1,0 +1,56 @@
+"""The parts that figures over time share: two columns of panels, their legends and their lines."""
+
+from collections.abc import Mapping
+from typing import Any
+
+import plotly.graph_objects as go
+
+from dashboards.plots.time_series.event_marks import LABEL_LEVELS, LABEL_PIXELS
+from dashboards.style import theme
+
+HEAD_PIXELS = 24 + LABEL_LEVELS * LABEL_PIXELS
+"""Height above a panel for its name and the labels of events."""
+
+_PLOT_PIXELS = 150
+_TITLE_GAP_PIXELS = 8
+_FOOT_PIXELS = 64
+
+
+def two_columns(title: str, rows: int, *, gap_pixels: int, spacing: float) -> go.Figure:
+    """Return a figure with two columns of panels that share their time axis.
+
+    `gap_pixels` lie between the rows, and the share `spacing` of the width between the columns.
+    """
+    pixels = rows * (_PLOT_PIXELS + gap_pixels) - gap_pixels
+    figure = theme.panels(
+        title,
+        rows=rows,
+        cols=2,
+        shared_xaxes="all",
+        horizontal_spacing=spacing,
+        vertical_spacing=gap_pixels / pixels,
+    )
+    top = HEAD_PIXELS + theme.TITLE_PIXELS + _TITLE_GAP_PIXELS
+    margin = {"t": top, "b": _FOOT_PIXELS}
+    return figure.update_layout(height=pixels + top + _FOOT_PIXELS, margin=margin)
+
+
+def legend_above(figure: go.Figure, row: int, column: int) -> dict[str, Any]:
+    """Return a horizontal legend above a panel. It is aligned with the panel's outer edge."""
+    left, right = next(figure.select_xaxes(row=row, col=column)).domain
+    _, top = next(figure.select_yaxes(row=row, col=column)).domain
+    return {
+        "x": left if column == 1 else right,
+        "xanchor": "left" if column == 1 else "right",
+        "y": top,
+        "yanchor": "bottom",
+        "orientation": "h",
+        "font": {"size": 11},
+        "bgcolor": theme.CLEAR,
+    }
+
+
+def line_over_time(x: Any, y: Any, name: str, look: Mapping[str, Any]) -> go.Scatter:
+    """Return a line whose hover label has its name, the time and the value."""
+    hover = f"{name}, %{{x:.2f}} s: %{{y:.3~s}}<extra></extra>"
+    return go.Scatter(x=x, y=y, mode="lines", name=name, line=look, hovertemplate=hover)
