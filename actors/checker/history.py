@@ -147,8 +147,12 @@ class ExecutionLog:
         return [request_of(command) for command in self.commands]
 
     def __str__(self) -> str:
-        incarnation = f" in incarnation {self.incarnation}" if self.incarnation else ""
-        return f"replica {self.host}{incarnation}{' before a snapshot' * self.is_replaced}"
+        name = f"replica {self.host}"
+        if self.incarnation:
+            name += f" in incarnation {self.incarnation}"
+        if self.is_replaced:
+            name += " before a snapshot"
+        return name
 
 
 @dataclass(frozen=True)
@@ -269,9 +273,9 @@ class RecordedReplica:
         self.synced: int | None = None
         """Number of commands that a crash cannot undo, or None for all."""
         self.restored: list[Fact] = []
-        """When it has installed a snapshot or a checkpoint."""
+        """When the replica has installed a snapshot or a checkpoint."""
         self.taken: list[Fact] = []
-        """When it has taken its last snapshot, for a checkpoint or for another replica."""
+        """When the replica has taken its last snapshot, for a checkpoint or for another replica."""
         self._started_s = clock()
         self._service = service
         self._moment = moment
@@ -377,7 +381,7 @@ class Recorder:
         self.reads: set[Request] = set()
         """Requests that need no order."""
         self.violations: list[str] = []
-        """Those that it has observed, and that leave no trace in the history."""
+        """Violations that were observed during the run, and leave no trace in the history."""
         self._config = config
         self._service = SERVICES.find(config.service).service
         self._clock = clock
@@ -433,7 +437,10 @@ class Recorder:
 
         def observe(effects: Sequence[Effect] | None, is_synced: bool) -> None:
             # Unless it is synced, a crash may undo an execution, and no message has revealed it.
-            recorded.synced = len(recorded.order) if is_synced else recorded.synced or 0
+            if is_synced:
+                recorded.synced = len(recorded.order)
+            elif recorded.synced is None:
+                recorded.synced = 0
             if monitored:
                 monitored(effects, is_synced)
 
@@ -479,10 +486,12 @@ class Recorder:
                 is_settled = host in settled and recorded is incarnations[-1]
                 log_of = partial(ExecutionLog, host, number)
                 synced = None if is_settled else recorded.synced
-                order, moments = recorded.order[:synced], recorded.moments[:synced]
+                order = recorded.order[:synced]
+                moments = recorded.moments[:synced]
+                times_s = recorded.times_s[:synced]
                 undone = list(zip(recorded.order, recorded.moments, strict=True))[len(order) :]
                 state = recorded.state() if is_settled else None
-                has_all, times_s = is_settled and not may_lag, recorded.times_s[:synced]
+                has_all = is_settled and not may_lag
                 yield log_of(order, moments, has_all, undone, state=state, times_s=times_s)
                 # The replica was up, so unsynced commands count.
                 for order, moments, times_s in recorded.replaced:

@@ -49,8 +49,9 @@ def memory(nodes: Mapping[NodeId, Node], config: WorkloadConfig, crashes: int = 
                 yield f"{address} has {name} {gauges[name]:g}, more than {limit}"
     if grown:
         return  # The search below takes longer.
-    has_origins = any(address.role == "coordinator" for address in nodes)
-    entries_max = COLLECTION_MAX + has_origins * crashes * config.replicas
+    entries_max = COLLECTION_MAX
+    if any(address.role == "coordinator" for address in nodes):
+        entries_max += crashes * config.replicas  # Each restart adds origins.
     for address, node in nodes.items():
         for name, entries in _collections(node):
             if entries > entries_max:

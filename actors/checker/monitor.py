@@ -55,7 +55,7 @@ class Monitor:
         quorums = quorums_of(config)
         in_regions = getattr(quorums, "in_regions", None)
         self.quorums: Quorums = in_regions(config) if config.regions and in_regions else quorums
-        """Those that the protocol declares."""
+        """The quorums that the protocol declares."""
         self._config = config
         self._clock = clock
 

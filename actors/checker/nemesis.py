@@ -55,7 +55,7 @@ from actors.simulation.system import System
 LEADERS = 9
 """How many leaders are cut off one after the other."""
 LEADER_S = 4.0
-"""How long after the previous one."""
+"""The time from cutting off one of these leaders until the next one is cut off."""
 
 
 _Faults = Callable[["FaultGenerator"], Iterator[Fault]]
@@ -66,14 +66,15 @@ class Scenario(NamedTuple):
 
     faults: _Faults
     settings: Settings
-    """They override the usual ones."""
+    """The settings that override the usual ones."""
     network: Callable[[random.Random], Network] = any_network
     extra_for: str = ""
-    """Who runs it outside the rotation: "all", protocols with "groups", or with a specification.
+    """The protocols that run this scenario in addition to the rotation; empty if it is part of it.
 
-    "paxos with ids" are those with that specification whose log orders the ids of batches.
+    The value is "all", "groups" for protocols that can form groups, the name of a specification, or
+    "paxos with ids" for protocols whose Paxos orders the ids of batches.
 
-    A new scenario needs this. In the rotation, it would change the case of every seed.
+    A new scenario needs a value. In the rotation, it would change the case of every seed.
     """
     is_encoded: bool = False
     """Whether every case encodes its messages, and checks that they fit into a frame."""

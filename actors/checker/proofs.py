@@ -94,7 +94,8 @@ def wrong_step(steps: Sequence[LogStep], reason: str, replicas: int) -> list[Fac
             case AcceptRecord(voted) if voted == instance:
                 votes.append(step)
             case SkipRecord(first, end) | AcceptNoOpsRecord(_, first, end):
-                votes += [step] * (instance in range(first, end, replicas))
+                if instance in range(first, end, replicas):
+                    votes.append(step)
             case PromiseRangeRecord(_, end) if (end - instance) % replicas and instance >= 0:
                 pass  # It is about another owner.
             case PromiseRecord() | PromiseRangeRecord() | StartRecord():
@@ -173,6 +174,8 @@ def outline(value: object) -> str:
         shown = (f"{name}={outline(getattr(value, name))}" for name in fields)
         return f"{type(value).__name__}({', '.join(shown)})"
     if isinstance(value, list | tuple):
-        items = ", ".join([*map(outline, value[:3]), *["..."] * (len(value) > 3)])
+        items = ", ".join(map(outline, value[:3]))
+        if len(value) > 3:
+            items += ", ..."
         return f"[{items}]" if isinstance(value, list) else f"({items})"
     return repr(value)

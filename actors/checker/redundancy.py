@@ -13,9 +13,9 @@ from actors.simulation.system import System
 
 class _Progress(NamedTuple):
     batches: int
-    """How many a replica has executed."""
+    """The number of batches that a replica has executed."""
     snapshots: float
-    """How many it has installed."""
+    """The number of snapshots that it has installed."""
 
 
 def await_catch_up(system: System, deadline_s: float) -> Iterator[str]:

@@ -16,7 +16,6 @@ from actors.protocols.log.leader_log import LeaderLog
 from actors.protocols.log.learner import Learner
 from actors.protocols.mencius.replica import MenciusReplica
 from actors.protocols.mencius.replicated_log import MenciusLog
-from actors.protocols.node import ReplaceRecords
 from actors.protocols.raft.raft import Raft
 from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.spaxos.replica import SPaxosReplica
@@ -31,7 +30,7 @@ Facts = Iterator[tuple[str, object]]
 
 INSPECTION_INTERVAL_S = 0.02
 INSPECTIONS = 20
-"""How many a case has. They cover the time of its faults."""
+"""The number of inspections in a case. They cover the time of its faults."""
 
 
 class JournalInspector:
@@ -81,17 +80,11 @@ def restore(
 
 def _restart_copy(host: ReplicaId, disk: Disk, config: WorkloadConfig) -> ReplicaNode:
     """Return the replica that would restart from a disk, once all its writes are synced."""
-    records = list(disk.records)
-    for write in (*disk.syncing, *disk.queued):
-        if isinstance(write, ReplaceRecords):
-            records = write.applied_to(records)
-        else:
-            records.append(write.record)
 
     def create_service(_group: int) -> RecordedReplica:
         return RecordedReplica(SERVICES.find(config.service).service(), lambda: 0)
 
-    return create_replica(host, config, create_service, records)
+    return create_replica(host, config, create_service, disk.records_once_synced())
 
 
 def _differences(running: ReplicaNode, restarted: ReplicaNode) -> Iterator[tuple[str, str, str]]:

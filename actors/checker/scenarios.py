@@ -47,9 +47,15 @@ RECOVERY_DEADLINE_S = 10.0
 LEADER_TIMEOUTS = 4
 """Timeouts after which a quorum must have a new leader."""
 RANDOM_LEADER_TIMEOUTS = 40
-"""The same if votes can split. On the slowest network, a third of the terms have no leader."""
+"""Timeouts after which a quorum must have a new leader if votes can split.
+
+On the slowest network, a third of the terms have no leader.
+"""
 GAP_TIMEOUTS = 0.9
-"""The longest time without a reply of an undisturbed leader. A failed transfer takes a timeout."""
+"""The longest time without a reply of an undisturbed leader, in timeouts.
+
+It is less than the whole timeout for which a failed transfer of the leadership stops Raft.
+"""
 PROGRESS = 2
 """Number of replies that each client must get after the faults."""
 ANSWER_S = 0.2
@@ -79,10 +85,12 @@ _DRAWN = ("network", "views", "crash", "epoch", "full", "slow", "plots")
 
 def extra_scenarios(protocol: str) -> list[str]:
     """Return the scenarios that the last seed of each rotation runs in addition to its own."""
-    found = PROTOCOLS.find(protocol)
-    kinds = ["all", found.specification or "raft"]  # It may use Raft's log undeclared.
-    kinds += ["groups"] if found.can_form_groups else []
-    kinds += ["paxos with ids"] if found.specification == "paxos" and found.orders_ids else []
+    declaration = PROTOCOLS.find(protocol)
+    kinds = ["all", declaration.specification or "raft"]  # It may use Raft's log undeclared.
+    if declaration.can_form_groups:
+        kinds.append("groups")
+    if declaration.specification == "paxos" and declaration.orders_ids:
+        kinds.append("paxos with ids")
     return [name for name, scenario in CATALOGUE.items() if scenario.extra_for in kinds]
 
 
@@ -91,7 +99,10 @@ def sizes_in_turn(seed: int) -> tuple[int, int]:
 
     Systems of 7 take twice as long as others, but only their grids are not square.
     """
-    return 3, 7 if seed // len(SCENARIOS_IN_TURN) % 8 == 1 else 5
+    rotation = seed // len(SCENARIOS_IN_TURN)
+    if rotation % 8 == 1:
+        return 3, 7
+    return 3, 5
 
 
 class Case(NamedTuple):

@@ -1,4 +1,9 @@
-"""Draws the settings and the network of a test case."""
+"""Draws the settings and the network of a test case.
+
+A case begins with the usual settings. Its scenario (`nemesis`) then overrides some of them, often
+with one of the named sets below. Each tuple costs one random draw. So adding a tuple, or moving
+one, changes the case of every seed.
+"""
 
 import random
 from collections.abc import Callable, Mapping
@@ -13,8 +18,11 @@ from actors.simulation.network import Network
 Settings = Mapping[str, Any]
 """Settings in the order in which they are drawn.
 
-Each is a value, a tuple of equally likely values, or a function of the settings so far that returns
-either.
+Each setting has one of three forms:
+
+- A value.
+- A tuple, from which one value is drawn. A value that is repeated in it is more likely.
+- A function that takes the settings drawn so far, and returns a value or a tuple.
 """
 
 _USUAL: Settings = {
@@ -42,11 +50,13 @@ _USUAL: Settings = {
     "retained_log_bytes_max": (1, 2000, 1 << 20),
     "journal_bytes_max": (500, 5000, 1 << 20),
 }
-"""Short timeouts, small batches and small windows."""
+"""The settings of every case. Timeouts and limits are small, so that a short run reaches them."""
 
 CRASH_MODELS = ("crash_stop", "epoch", "full")
+
 MANY_OPEN = {"window": 5, "clients": 5, "client_timeout_ms": 20, "accept_to": "leader"}
-"""These keep many instances open. Replicas do not learn a decision from each other."""
+"""Settings that keep many instances open. Followers learn of decisions only from the leader."""
+
 LONG_TIMEOUTS = {
     "clients": 3,
     "client_actors": 1,
@@ -57,6 +67,8 @@ LONG_TIMEOUTS = {
     "catch_up_delay_ms": 100,
     "fetch_delay_ms": 100,
 }
+"""Settings for cases that last for many seconds of virtual time, as on a `wide_network`."""
+
 STABLE_VIEWS = MANY_OPEN | {
     "client_actors": 2,
     "batch_bytes_max": 65507,
@@ -68,6 +80,8 @@ STABLE_VIEWS = MANY_OPEN | {
     "suspect_timeout_ms": 400,  # Only the attack changes the view.
     "heartbeat_interval_ms": 15,
 }
+"""Settings for long attacks, which no timeout, snapshot or checkpoint may disturb."""
+
 SMALL_FRAMES = MANY_OPEN | {
     "journal_bytes_max": 1 << 20,
     "batch_bytes_max": 20,
@@ -76,6 +90,8 @@ SMALL_FRAMES = MANY_OPEN | {
     "catch_up_delay_ms": 5,
     "suspect_timeout_ms": 200,
 }
+"""Settings with which the open instances do not all fit one message."""
+
 MANY_INSTANCES = STABLE_VIEWS | {
     "clients": 8,
     "requests_per_frame_max": 1,
@@ -85,7 +101,8 @@ MANY_INSTANCES = STABLE_VIEWS | {
     "dissemination_window": 8,
     "pending_requests_max": 65536,
 }
-"""Each request gets an instance of its own, and the window is often full."""
+"""Settings that give each request an instance of its own, so that the window is often full."""
+
 STEADY_LOAD = {
     "clients": 2,
     "client_timeout_ms": 80,
@@ -99,38 +116,58 @@ STEADY_LOAD = {
     "heartbeat_interval_ms": 50,
     "retained_log_bytes_max": 1 << 20,
 }
-"""For `steady_network`. A timeout lasts for about ten round trips, so a case has few requests."""
+"""Settings for faults that last for several timeouts on a `steady_network`.
+
+A timeout lasts for only about ten round trips there, so such a case still has few requests.
+"""
+
 ONE_KEY = {"service": "kv", "kv_keys": 1}
+"""Settings with which all requests conflict, so that a stale read shows."""
+
 MANY_KEYS = {
     "service": ("kv", "kv", "kv", "null"),
     "kv_keys": 8,
     "journal_bytes_max": (500, 2000, 1 << 20),
-    "reads_from": lambda config: ("log", *_reads(config)) if config.service == "kv" else "log",
+    "reads_from": lambda config: _any_reads(config) if config.service == "kv" else "log",
 }
+"""Settings with enough keys to give several groups some."""
+
 BACKPRESSURE = {"clients": 8, "pending_requests_max": (1, 1, 2, 65536)}
+"""Settings with which a host usually reaches its limit of pending requests."""
+
 GROUPS = {
     "group_replicas": lambda config: (3, config.replicas) if _can_form_groups(config) else 0,
     "groups": lambda config: _group_counts(config) if config.group_replicas else 1,
 }
-"""Groups on all hosts, or on three each. A protocol that cannot form them has one."""
+"""Settings for several groups, each on three hosts or on all, if the protocol can form groups."""
+
 TWO_GROUPS = {"groups": lambda config: 2 if _can_form_groups(config) else 1}
+"""Settings for two groups on all hosts, if the protocol can form groups."""
 
 
 def draw_config(
     seed: int, protocol: str, replicas: int, changes: Settings, rng: random.Random
 ) -> WorkloadConfig:
     """Draw the usual settings and then `changes`, as far as the protocol supports them."""
-    found = PROTOCOLS.find(protocol)
-    options = found.checked_options[seed % len(found.checked_options)]
+    declaration = PROTOCOLS.find(protocol)
+    options = declaration.checked_options[seed % len(declaration.checked_options)]
     config = WorkloadConfig(
         seed=seed, protocol=protocol, protocol_options=options, replicas=replicas
     )
-    for name, given in (*_USUAL.items(), *changes.items()):
-        value = given(config) if callable(given) else given
-        config = replace(config, **{name: rng.choice(value) if isinstance(value, tuple) else value})
-    if config.crash_model not in found.crash_models:
-        config = replace(config, crash_model=found.strongest_crash_model)
+    for name, setting in (*_USUAL.items(), *changes.items()):
+        config = replace(config, **{name: _draw_value(setting, config, rng)})
+    if config.crash_model not in declaration.crash_models:
+        config = replace(config, crash_model=declaration.strongest_crash_model)
     return config
+
+
+def _draw_value(setting: object, config: WorkloadConfig, rng: random.Random) -> object:
+    """Return the value of a setting in any of its three forms. `config` has the earlier ones."""
+    if callable(setting):
+        setting = setting(config)
+    if isinstance(setting, tuple):
+        return rng.choice(setting)
+    return setting
 
 
 def _can_form_groups(config: WorkloadConfig) -> bool:
@@ -138,17 +175,39 @@ def _can_form_groups(config: WorkloadConfig) -> bool:
 
 
 def _group_counts(config: WorkloadConfig) -> tuple[int, ...]:
-    least = max(2, config.replicas - config.group_replicas + 1)
-    return least, least + 1, least + 2
+    """Return the three smallest numbers of groups that use every host, from 2 on."""
+    fewest = max(2, config.replicas - config.group_replicas + 1)
+    return fewest, fewest + 1, fewest + 2
 
 
-def _reads(config: WorkloadConfig) -> tuple[ReadsFrom, ...]:
+def _supported_reads(config: WorkloadConfig) -> tuple[ReadsFrom, ...]:
     return PROTOCOLS.find(config.protocol).reads_from
 
 
+def _any_reads(config: WorkloadConfig) -> tuple[ReadsFrom, ...]:
+    """Return the values of `reads_from` that the protocol supports, with the log more likely."""
+    return "log", *_supported_reads(config)
+
+
 def reads_except(unwanted: ReadsFrom) -> Callable[[WorkloadConfig], tuple[ReadsFrom, ...]]:
-    """Return the setting `reads_from` with all other values of a protocol, or else the log."""
-    return lambda config: tuple(each for each in _reads(config) if each != unwanted) or ("log",)
+    """Return a setting that draws any supported value of `reads_from` but the `unwanted` one.
+
+    If a protocol supports no other value, its reads go through the log.
+    """
+
+    def choices(config: WorkloadConfig) -> tuple[ReadsFrom, ...]:
+        others = tuple(value for value in _supported_reads(config) if value != unwanted)
+        return others or ("log",)
+
+    return choices
+
+
+def regions_in_turn(config: WorkloadConfig) -> str:
+    """Return regions for every other seed. They change routes and grids, but delay no message."""
+    return "aws-2021" if config.seed % 2 else ""
+
+
+# --- Networks -----------------------------------------------------------------------------------
 
 
 def wide_network(rng: random.Random) -> Network:
@@ -176,16 +235,15 @@ def backpressure_network(rng: random.Random) -> Network:
     return network
 
 
-def regions_in_turn(config: WorkloadConfig) -> str:
-    """Return regions for every other seed. They change routes and grids, but delay no message."""
-    return "aws-2021" if config.seed % 2 else ""
-
-
 def any_network(
     rng: random.Random, *, is_lossy: bool | None = None, back_pressure: bool = False
 ) -> Network:
-    """Draw a network, by default a lossy one at times. Messages often overtake each other."""
-    is_lossy = rng.random() < 0.3 if is_lossy is None else is_lossy
+    """Draw a network in which messages often overtake each other.
+
+    A lossy one also loses and duplicates them. Unless `is_lossy` is given, 30% are lossy.
+    """
+    if is_lossy is None:
+        is_lossy = rng.random() < 0.3
     return Network(
         delay_max_s=rng.choice((0.002, 0.005, 0.010)),
         delay_shape=rng.choice(("uniform", "exponential", "long_tailed")),

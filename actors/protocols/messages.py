@@ -190,7 +190,7 @@ class AppendEntries(Message, frozen=True, tag=19):
 
 
 Append = AppendEntries
-"""Its name in protocols of earlier releases."""
+"""The name of `AppendEntries` in protocols of earlier releases."""
 
 
 class AppendOk(Message, frozen=True, tag=70):
@@ -383,7 +383,7 @@ GROUP_MESSAGES = (InGroup, Heartbeats)
 """With several groups, they carry all other messages. Their tags leave the others to protocols."""
 
 URGENT_MESSAGES = (Alive, Heartbeats)
-"""They overtake other messages in the network interface of a modelled host."""
+"""The messages that overtake others in the network interface of a modelled host."""
 
 
 def kind_of(message: Message) -> type[Message]:

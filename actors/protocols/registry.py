@@ -49,7 +49,7 @@ class ReplicaNode(Node, TypingProtocol):
 LEADER: ReplicaId = 0
 
 NUMBER = 100_000
-"""For views, instances and sequences: msgpack writes such numbers in 5 bytes."""
+"""A typical view, instance or sequence in cost models. msgpack writes it in 5 bytes."""
 
 
 class Round(TypingProtocol):

@@ -16,19 +16,19 @@ class Trait(Flag):
 
     NONE = 0
     CPU_COST = auto()
-    """It is CPU time that a modelled host spends."""
+    """The setting is CPU time that a modelled host spends."""
     OVERHEAD = auto()
     """A real network or a real system adds it to our messages (`actors.host_limits.overheads`)."""
     RANDOM = auto()
     """With another value than its default, results depend on the seed."""
     CAPACITY = auto()
-    """It changes the computed capacity much, as all limits of hosts do."""
+    """The setting changes the computed capacity much, as all limits of hosts do."""
     TUNED = auto()
     """A search for the peak may choose it."""
     SHOWN = auto()
     """The value that a search chooses is shown, because it shapes the peak."""
     THROTTLE = auto()
-    """Its value can keep the throughput below the peak."""
+    """The setting can keep the throughput below the peak."""
 
 
 class InWords(NamedTuple):

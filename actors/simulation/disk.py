@@ -46,6 +46,13 @@ class Disk(SyncBarrier):
             self._store(unsynced[: rng.randint(0, len(unsynced))])
         self.discard()
 
+    def records_once_synced(self) -> list[bytes]:
+        """Return what `records` will be when all writes so far are synced. Change nothing."""
+        copy = Disk()
+        copy.records = list(self.records)
+        copy._store([*self.syncing, *self.queued])
+        return copy.records
+
     def _store(self, writes: Iterable[Write]) -> None:
         if not self.keeps_records:
             return

@@ -95,7 +95,8 @@ def check_seeds(
     check_names(protocols, replicas, scenario)
     turns = len(protocols) * _count(seeds)
     turns += _count_last(seeds, scenario) * sum(len(extra_scenarios(each)) for each in protocols)
-    into.planned = (len(replicas) or 2) * turns
+    sizes = replicas or sizes_in_turn(seeds[0])
+    into.planned = len(sizes) * turns
     wanted = cases(protocols, replicas, seeds, scenario)
     bundles = iter(lambda: list(itertools.islice(wanted, CASES_PER_TASK)), [])
     with workers.progress_bar(console, "cases") as progress:
@@ -125,8 +126,9 @@ def _count_last(seeds: Sequence[int], scenario: str) -> int:
     # In a range they repeat with the rotation, so a long one needs no long loop.
     period = len(SCENARIOS_IN_TURN) if isinstance(seeds, range) else len(seeds)
     return sum(
-        _is_last(seed, scenario) * len(seeds[first::period])
+        len(seeds[first::period])
         for first, seed in enumerate(seeds[:period])
+        if _is_last(seed, scenario)
     )
 
 

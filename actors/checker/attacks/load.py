@@ -18,12 +18,17 @@ STAND_IN = 1
 class LoadAttacks(AttackSteps):
     """Draws faults around catching up, and around transfers of the leadership."""
 
+    @property
+    def _timeout_s(self) -> float:
+        """The time after which a replica suspects a silent peer."""
+        return self._system.config.suspect_timeout_ms / 1e3
+
     def _follower_returns(self) -> Iterator[Fault]:
         """Let a follower miss more than the log retains. The leader may then depend on it."""
-        timeout_s = self._system.config.suspect_timeout_ms / 1e3
         follower, *others = self._rng.sample(self._others(LEADER), len(self._hosts) - 1)
-        leaves_s = self._rng.uniform(0.0, timeout_s)
-        self.faults_s = returns_s = leaves_s + self._rng.uniform(2.0, 3.0) * timeout_s
+        leaves_s = self._rng.uniform(0.0, self._timeout_s)
+        returns_s = leaves_s + self._rng.uniform(2.0, 3.0) * self._timeout_s
+        self.faults_s = returns_s
         yield self._division([follower], self._others(follower), after_s=leaves_s)
         if not self._has_leader:  # A missing owner is revoked.
             return
@@ -32,16 +37,16 @@ class LoadAttacks(AttackSteps):
             needed = [LEADER, follower]
             while not self._quorums.can_decide(bits(needed)):
                 needed.append(others.pop())
-            self.faults_s += 3 * timeout_s
+            self.faults_s += 3 * self._timeout_s
             yield self._reconnection(returns_s)
-            yield self._dependence(follower, others, returns_s + 0.3 * timeout_s)
+            yield self._dependence(follower, others, returns_s + 0.3 * self._timeout_s)
 
     def _dependence(self, follower: ReplicaId, unreached: list[ReplicaId], at_s: float) -> Fault:
         """Make the leader depend on a slow follower, which restarts during its transfer if it may.
 
         This is one fault, since the leader would lose its quorum if only a part of it happened.
         """
-        delay_s = self._system.config.suspect_timeout_ms / 4e3
+        delay_s = self._timeout_s / 4
 
         def act() -> None:
             self._system.reconnect()
@@ -58,12 +63,11 @@ class LoadAttacks(AttackSteps):
 
     def _unfit_successor(self) -> Iterator[Fault]:
         """Replace the first leader of a group. Then its host is slow, or deaf to the new leader."""
-        timeout_s = self._system.config.suspect_timeout_ms / 1e3
-        at_s = self._rng.uniform(0.0, timeout_s / 4)
-        self.faults_s = at_s + 6 * timeout_s
+        at_s = self._rng.uniform(0.0, self._timeout_s / 4)
+        self.faults_s = at_s + 6 * self._timeout_s
         harm: Callable[[], None]
         if self._rng.random() < 0.5:
-            delay_s = self._rng.uniform(0.5, 0.7) * timeout_s
+            delay_s = self._rng.uniform(0.5, 0.7) * self._timeout_s
             harm = partial(self._system.slow, LEADER, None, delay_s)
             words = f"slow host {LEADER} by {delay_s * 1e3:g} ms"
         else:
@@ -75,10 +79,10 @@ class LoadAttacks(AttackSteps):
             if self._leads(STAND_IN)() and self._has_leader:
                 self.leader_stays_s = self._world.now, self.faults_s
                 # By then its peers have reported whom they suspect.
-                self.service_stays_s = self._world.now + 3 * timeout_s, self.faults_s
+                self.service_stays_s = self._world.now + 3 * self._timeout_s, self.faults_s
 
         yield from self._replacement(at_s)
-        yield Fault(at_s + 0.5 * timeout_s, words, act)
+        yield Fault(at_s + 0.5 * self._timeout_s, words, act)
 
     def _failed_transfer(self) -> Iterator[Fault]:
         """Replace the first leader of a group, and hold back the messages that would return it."""
@@ -92,11 +96,10 @@ class LoadAttacks(AttackSteps):
 
     def _replacement(self, at_s: float) -> Iterator[Fault]:
         """Make `STAND_IN` lead the first group, within half a timeout."""
-        timeout_s = self._system.config.suspect_timeout_ms / 1e3
         # Without requests, the logs become equal, and Raft elects the candidate.
         yield self._lost_clients(self._hosts)._replace(at_s=at_s)
-        yield self._suspicion(STAND_IN, at_s + 0.2 * timeout_s)
-        yield self._reconnection(at_s + 0.4 * timeout_s)
+        yield self._suspicion(STAND_IN, at_s + 0.2 * self._timeout_s)
+        yield self._reconnection(at_s + 0.4 * self._timeout_s)
 
 
 def _is_transfer(_sender: NodeId, _receiver: NodeId, message: Message) -> bool:

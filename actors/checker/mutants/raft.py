@@ -174,11 +174,11 @@ def decided_without_a_match(self: Raft, leader_commit: Instance) -> None:
     self._log.commit(min(leader_commit, self._log.end - 1))
 
 
-@mutant(Raft.observe_view, protocols=RAFT)
-def match_of_an_earlier_view(self: Raft, view: Term, sender: ReplicaId) -> None:
+@mutant(Raft.observe_term, protocols=RAFT)
+def match_of_an_earlier_view(self: Raft, term: Term, sender: ReplicaId) -> None:
     """A replica that has compared its log with one leader's trusts the next one, too."""
     last_new_index = self._last_new_index
-    match_of_an_earlier_view.original(self, view, sender)
+    match_of_an_earlier_view.original(self, term, sender)
     self._last_new_index = min(last_new_index, self._log.end - 1)
 
 
@@ -204,7 +204,7 @@ def next_index_never_lowered(
     self: Raft, sender: ReplicaId, message: AppendRejected, _: float
 ) -> None:
     """A leader does not back up after a rejection, so a gap is never filled."""
-    self.observe_view(message.term, sender)
+    self.observe_term(message.term, sender)
 
 
 @mutant(Raft._reject, protocols=RAFT)

@@ -62,7 +62,7 @@ def sample(rows: Rows, workload: CheckedWorkload, halvings: int) -> Rows:
 
 
 _GOLDEN_RATIO = 0x9E37_79B9_7F4A_7C15
-"""Of 2^64. Its multiples spread evenly, modulo 2^64."""
+"""2^64 divided by the golden ratio. Its multiples spread evenly, modulo 2^64."""
 
 
 class AnswerLog:

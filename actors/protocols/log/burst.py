@@ -15,7 +15,7 @@ from math import inf
 from actors.protocols.config import Config
 
 ROUND_TRIPS = 4
-"""How long a burst should take. It is also the most by which one is longer than the one before."""
+"""How many round trips a burst should take. A burst also grows by this factor at most."""
 
 RESPONSES_MAX = 128
 """The longest burst, which has 32 MiB by default."""
@@ -32,7 +32,7 @@ class Burst:
 
     def __init__(self, config: Config) -> None:
         self.responses = 1
-        """How many responses of about `response_bytes_max` it has."""
+        """The number of responses in the next burst. Each has about `response_bytes_max`."""
         self._responses_max = responses_max(config)
         self._quickest_s = inf
         self._began_at: float | None = None

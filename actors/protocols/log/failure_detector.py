@@ -61,7 +61,8 @@ class FailureDetector(Part):
 
         The replica may be this one.
         """
-        peer, leaderless_in = self._peers[replica], -1 if has_leader else view
+        peer = self._peers[replica]
+        leaderless_in = -1 if has_leader else view
         is_new = self._peers.record_suspects(replica, silent) or leaderless_in != peer.leaderless_in
         peer.leaderless_in = leaderless_in
         if replica == self._me and has_leader:
@@ -106,8 +107,10 @@ class FailureDetector(Part):
         if not (is_lost and self._quorums.can_decide(links)):
             return False
         if self._turn[0] != view:
-            rank = (self._me - view - 1) % self._replicas + is_behind * self._replicas
-            # The root leaves the most time to the first replicas, which nearly always succeed.
+            rank = (self._me - view - 1) % self._replicas  # The owner of the next view has rank 0.
+            if is_behind:
+                rank += self._replicas
+            # The square root leaves the most time to the first ranks, which nearly always succeed.
             wait_s = LAST_TURN * self._suspect_s * (rank / self._replicas) ** 0.5
             self._turn = view, now + wait_s
         if now < self._turn[1] - EARLY_S:

@@ -176,7 +176,8 @@ class Log:
         """Continue at `instance`: a snapshot covers all instances below it."""
         for passed in [i for i in self._entries if i < instance]:
             entry = self._entries.pop(passed)
-            self._decided_bytes -= (len(entry.value) + ENTRY_BYTES) * entry.decided
+            if entry.decided:
+                self._decided_bytes -= len(entry.value) + ENTRY_BYTES
         self.first_retained = instance
         self.end = max(self.end, instance)
         self._next_to_deliver = max(self._next_to_deliver, instance)

@@ -38,21 +38,21 @@ class Peer:
     leaderless_in: View = -1
     """The view in which it has no leader, by its latest report; -1 if it has one."""
     undecided: Instance = 0
-    """It knows all decisions below this instance."""
+    """The replica knows all decisions below this instance."""
     executed: Instance = 0
-    """It has executed all instances below this one."""
+    """The replica has executed all instances below this one."""
     round_trip_s: float = 0.0
     """How long its answers take."""
     measured_at: float = -inf
-    """When that was last measured."""
+    """When `round_trip_s` was last measured."""
     probes: int = 0
     """How many `Probe` messages it was sent."""
     next_probe_at: float = -inf
-    """When it may get the next one."""
+    """When it may be sent the next `Probe`."""
     confirmed_at: float = -inf
     """When the last `Probe` that it has answered was sent. No earlier message is in flight."""
     probe_s: float = 0.0
-    """How long that answer took."""
+    """How long its last answer to a `Probe` took."""
 
     # The leader of Raft sets these when it is elected.
     next_index: Instance = 0

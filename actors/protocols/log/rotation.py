@@ -107,9 +107,8 @@ class Rotation(Leadership):
             return self._failure_detector.trusts_leader(self._consensus.view, now)
         is_candidate = self._consensus.is_candidate
         if not (self._consensus.is_leader or is_candidate):
-            return (
-                False  # A former incarnation has started this view, and nobody else would end it.
-            )
+            # A former incarnation has started this view, and nobody else would end it.
+            return False
         return self._failure_detector.can_lead(now, is_candidate=is_candidate)
 
     def on_decisions(self, now: float) -> None:

@@ -94,7 +94,8 @@ class SnapshotTransfer:
         # would do so in turn. Chunks of snapshots after equally many batches fit together.
         offset, chunks = 0, 1
         if message.batches == snapshot.batches:
-            offset, chunks = message.offset, min(message.chunks, self._chunks_max)
+            offset = message.offset
+            chunks = min(message.chunks, self._chunks_max)
         whole = snapshot.state
         for _ in range(chunks):
             part = whole[offset : offset + self._chunk_bytes_max]

@@ -57,9 +57,9 @@ class Revocation(Part):
         super().__init__(context)
         config = context.config
         self.attempts: dict[ReplicaId, Attempt] = {}
-        """Those of this replica, by owner."""
+        """The revocations that this replica has in progress, by owner."""
         self.started = 0
-        """The number of its attempts so far."""
+        """The number of revocations that this replica has started."""
         # Each open suggestion may advance the log by a turn of all owners.
         open_max = min(config.replicas * config.window, config.clients)
         self._lead = min(LEAD_MAX, ROUND_TRIPS * open_max * config.replicas)

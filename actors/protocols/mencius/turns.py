@@ -35,8 +35,14 @@ class Ranges:
 
     def add(self, first: Instance, end: Instance) -> None:
         """Add a range, and merge it with those that it touches."""
-        low, high = bisect_left(self._bounds, first), bisect_right(self._bounds, end)
-        self._bounds[low:high] = [first] * (low % 2 == 0) + [end] * (high % 2 == 0)
+        low = bisect_left(self._bounds, first)
+        high = bisect_right(self._bounds, end)
+        bounds = []
+        if low % 2 == 0:  # At an odd position, a range has begun already.
+            bounds.append(first)
+        if high % 2 == 0:  # At an odd position, a range goes on.
+            bounds.append(end)
+        self._bounds[low:high] = bounds
 
     def first_missing(self, instance: Instance) -> Instance:
         """Return the end of the range that contains `instance`, or itself if there is none."""
@@ -57,7 +63,7 @@ class Turns:
     promised: Ballot = 0
     """The highest ballot that this replica has promised to a revoker."""
     promised_end: Instance = 0
-    """That promise holds for all of the owner's instances below this one."""
+    """The promise holds for all of the owner's instances below this one."""
     accepted_no_ops: list[AcceptedNoOps] = field(default_factory=list)
     """This replica's votes for no-ops. Those for suggestions are in the entries."""
 
@@ -100,11 +106,9 @@ class TurnLog(Log):
 
     def show_slot(self, instance: Instance, me: ReplicaId) -> Slot:
         """Return what replica `me` knows of an instance, from its entry or from a range."""
-        owner, turns, entry = (
-            instance % self._replicas,
-            self.turns_at(instance),
-            self.find(instance),
-        )
+        owner = instance % self._replicas
+        turns = self.turns_at(instance)
+        entry = self.find(instance)
         if instance in turns.no_ops or (entry and entry.decided and entry.value == NO_OP):
             return Slot(NO_OP, is_learned=True, owner=owner)
         filled = [

@@ -48,7 +48,7 @@ class Elections(Leadership):
         self._pre_votes = 0
         """Who would vote for this replica, with one bit for each; 0 unless it has asked."""
         self._request = RequestVote(0, -1, 0)
-        """That of this replica's latest election."""
+        """The request of this replica's latest election."""
         self._refusals = 0
         self.handlers = {
             RequestVote: self.on_request_vote,
@@ -69,7 +69,7 @@ class Elections(Leadership):
             return
         if self.lease.is_granted(now) or (self._finds_leader(now) and not message.is_forced):
             return  # The candidate asks again.
-        raft.observe_view(message.term, sender)
+        raft.observe_term(message.term, sender)
         # 2. If votedFor is null or candidateId, and the log is at least as up to date, grant vote.
         if self._may_vote_for(sender) and self._is_up_to_date(message):
             if raft.voted_for is None:  # A deaf candidate that asks again must not delay others.
@@ -95,8 +95,9 @@ class Elections(Leadership):
             self._set_timer(raft.leader_heard_at, now)
             return
         self._reset_timer(now)
-        if not raft.is_leader:
-            term, (last_log_term, last_log_index) = raft.current_term + 1, self._log.last
+        if raft.role != "leader":
+            term = raft.current_term + 1
+            last_log_term, last_log_index = self._log.last
             self._pre_votes = 1 << self._me
             self._out.broadcast(self._others, PreVote(term, last_log_index, last_log_term))
             self.on_pre_vote_ok(self._me, PreVoteOk(term), now)  # It may be the only replica.
@@ -110,13 +111,14 @@ class Elections(Leadership):
     def _finds_leader(self, now: float) -> bool:
         raft = self._raft
         is_recent = raft.knows_leader and now < raft.leader_heard_at + self._timeout_min_s
-        return raft.is_leader or is_recent
+        return raft.role == "leader" or is_recent
 
     # --- Rules for candidates ---
 
     def _start_election(self, now: float, *, is_forced: bool) -> None:
         """Increment currentTerm, vote for self, reset the election timer, send RequestVote."""
-        raft, (last_log_term, last_log_index) = self._raft, self._log.last
+        raft = self._raft
+        last_log_term, last_log_index = self._log.last
         self._reset_timer(now)
         if self.lease.is_granted(now):
             return
@@ -133,7 +135,7 @@ class Elections(Leadership):
     def on_vote_granted(self, sender: ReplicaId, message: VoteGranted, now: float) -> None:
         """If votes are received from a majority of servers: become leader."""
         raft = self._raft
-        if raft.is_candidate and message.term == raft.current_term:
+        if raft.role == "candidate" and message.term == raft.current_term:
             raft.votes |= 1 << sender
             if self._elects(raft.votes):
                 raft.become_leader(now)
@@ -144,7 +146,7 @@ class Elections(Leadership):
 
     def on_vote_refused(self, sender: ReplicaId, message: VoteRefused, _now: float) -> None:
         """Do not ask the sender again. If the votes split, the election timeout elapses anew."""
-        self._raft.observe_view(message.term, sender)
+        self._raft.observe_term(message.term, sender)
         if message.term == self._raft.current_term:
             self._refusals |= 1 << sender
 
@@ -170,17 +172,20 @@ class Elections(Leadership):
     def check(self, now: float, *, is_heartbeat: bool = False) -> None:
         """With each heartbeat, step down without a majority, or repeat unanswered requests."""
         raft = self._raft
-        if is_heartbeat and raft.is_leader:
+        if is_heartbeat and raft.role == "leader":
             self._reset_timer(now)  # It runs once this replica no longer leads.
             if not self._has_quorum(now):
                 raft.convert_to_follower()
-        elif is_heartbeat and raft.is_candidate and now >= self._campaigned_at + self._peers.busy_s:
+        elif is_heartbeat and raft.role == "candidate" and self._are_votes_overdue(now):
             answered = raft.votes | self._refusals
             silent = [each for each in self._others if not answered >> each.number & 1]
             self._out.broadcast(silent, self._request)
         self.has_leader = self._finds_leader(now)
         if is_heartbeat:
             self._send_alive(self._others, now)
+
+    def _are_votes_overdue(self, now: float) -> bool:
+        return now >= self._campaigned_at + self._peers.busy_s
 
     def _has_quorum(self, now: float) -> bool:
         is_new = now < self._campaigned_at + self._timeout_min_s  # Reports may be older.
@@ -197,7 +202,7 @@ class Elections(Leadership):
     @property
     def election_at(self) -> float | None:
         """When the election timer expires; None while this replica leads."""
-        if self._raft.is_leader:
+        if self._raft.role == "leader":
             return None
         return max(self._timer_from, self._raft.leader_heard_at) + self._timeout_s
 

@@ -41,7 +41,7 @@ class HelpedElections(Rotation):
             return  # A heartbeat brings it the newer term, or it asks again.
         if sender != leader_of(message.term, self._replicas):
             raise RemoteProtocolError(f"replica {sender} does not own term {message.term}")
-        raft.observe_view(message.term, sender)
+        raft.observe_term(message.term, sender)
         raft.vote_for(sender)
         is_newer = self._log.last > (message.last_log_term, message.last_log_index)
         uncommitted = self._log.accepted_from(raft.commit_index + 1) if is_newer else []

@@ -8,16 +8,23 @@
 | log[], commitIndex        | `RaftEntries`, `commit_index`                           |
 | lastApplied               | `executed` of the replicated log, whose replica applies |
 | nextIndex[], matchIndex[] | `next_index`, `match_index` of each `Peer`              |
-| a term T > currentTerm    | `observe_view`: other protocols call a term a view      |
+| the state of a server     | `role`: follower, candidate or leader                   |
+| a term T > currentTerm    | `observe_term`                                          |
 
-Two things go beyond the figure:
+The log that all protocols share calls a term a *view*, and the index of an entry an *instance*.
 
+Three things go beyond the figure:
+
+- Replica 0 leads term 0 without an election, as if all had voted for it. That is safe, because
+  there is no earlier term. After a restart it is a follower like any other.
 - The leader pipelines. It advances `next_index` when it sends, and backs up on a rejection. Until
   the follower accepts again, it *probes*: it has only one message in flight, as in etcd. Then the
   repair goes on with one `burst` of messages after the other.
 - The periodic heartbeat is `Alive`, which all replicas send and groups share. An empty
   `AppendEntries` goes only to a follower whose heartbeats show that it is stuck.
 """
+
+from typing import Literal
 
 from actors.protocols.log.burst import Burst
 from actors.protocols.log.consensus import NO_OP, Consensus
@@ -34,6 +41,8 @@ from actors.protocols.messages import (
 )
 from actors.protocols.raft.entries import RaftEntries, encode_entry, term_of, value_of
 from actors.protocols.types import Instance, NodeId, RemoteProtocolError, ReplicaId, Term
+
+Role = Literal["follower", "candidate", "leader"]
 
 
 class Raft(Consensus):
@@ -55,6 +64,13 @@ class Raft(Consensus):
         """Up to this entry, the log matches that of the leader of this term."""
         self._leader_commit: Instance = -1
         self._repairs = {number: Burst(context.config) for number in self._numbers}
+
+    @property
+    def role(self) -> Role:
+        """The state of this server in figure 4 of the paper."""
+        if self.is_leader:
+            return "leader"
+        return "candidate" if self.votes else "follower"
 
     @property
     def current_term(self) -> Term:
@@ -141,14 +157,18 @@ class Raft(Consensus):
 
     # --- Rules for all servers ---
 
-    def observe_view(self, view: Term, sender: ReplicaId) -> None:
+    def observe_term(self, term: Term, sender: ReplicaId) -> None:
         """If a message has a term T > currentTerm: set currentTerm = T, convert to follower."""
-        if view > self.current_term:
-            self.view, self.voted_for = view, None
+        if term > self.current_term:
+            self.view, self.voted_for = term, None
             self._journal.promise(self.persistent_state())
             self._last_new_index = self._leader_commit = -1
             self.convert_to_follower()
             self.leader = sender  # It knows more about this term.
+
+    def observe_view(self, view: Term, sender: ReplicaId) -> None:
+        """Observe the term in a message of the shared log, such as a heartbeat."""
+        self.observe_term(view, sender)
 
     def convert_to_follower(self) -> None:
         """Stop leading or campaigning, and wait for a leader."""
@@ -159,7 +179,7 @@ class Raft(Consensus):
     def become_candidate(self, term: Term) -> None:
         """Start a later term, and vote for this replica in it."""
         self.views_started += 1
-        self.observe_view(term, self._me)
+        self.observe_term(term, self._me)
         self.vote_for(self._me)
         self.votes = 1 << self._me
 
@@ -168,7 +188,7 @@ class Raft(Consensus):
         if term < self.current_term:
             return False
         if term > self.current_term or not self.knows_leader:
-            self.observe_view(term, leader)
+            self.observe_term(term, leader)
             self.convert_to_follower()  # Also a candidate of this term.
             self.leader, self.knows_leader = leader, True
         self.leader_heard_at = now
@@ -181,11 +201,15 @@ class Raft(Consensus):
 
         The no-op commits the entries of earlier terms, which counting never does (section 8).
         """
-        self.is_leader, self.knows_leader, self.votes = True, True, 0
+        self.is_leader = self.knows_leader = True
+        self.votes = 0
         self.views_won += 1
         for peer in self._peers:
-            peer.next_index, peer.match_index = self._log.end, -1
-            peer.is_probing, peer.awaited_index, peer.stalled = False, -1, None
+            peer.next_index = self._log.end
+            peer.match_index = -1
+            peer.is_probing = False
+            peer.awaited_index = -1
+            peer.stalled = None
         for burst in self._repairs.values():
             burst.reset()
         self._propose(self._log.end, NO_OP, now)
@@ -220,7 +244,8 @@ class Raft(Consensus):
         """Send entries starting at nextIndex, or offer a snapshot if they were dropped."""
         peer, address = self._peers[follower], NodeId("replica", follower)
         if peer.next_index < self._log.first_retained:
-            peer.is_probing, peer.awaited_index = True, peer.next_index
+            peer.is_probing = True
+            peer.awaited_index = peer.next_index
             self._out.send(address, LogTruncated(self._log.first_retained - 1, self.current_term))
             return
         entries = self._log.entries(peer.next_index, bytes_max)
@@ -235,7 +260,8 @@ class Raft(Consensus):
         """
         peer = self._peers[follower]
         if self.is_leader and peer.next_index < self._log.first_retained <= next_index:
-            peer.is_probing, peer.next_index = False, next_index
+            peer.is_probing = False
+            peer.next_index = next_index
             self._repairs[follower].reset()
             self._send_entries(follower, self._config.response_bytes_max)
             peer.awaited_index = peer.next_index - 1
@@ -254,7 +280,8 @@ class Raft(Consensus):
             self._advance_commit_index(follower, index, now)
         peer.match_index = max(peer.match_index, match_index)
         if peer.next_index < end and match_index >= peer.awaited_index:
-            peer.is_probing, peer.next_index = False, max(peer.next_index, match_index + 1)
+            peer.is_probing = False
+            peer.next_index = max(peer.next_index, match_index + 1)
             if peer.next_index < end:
                 self._send_burst(follower, now)
         if follower == self.successor and match_index == end - 1:
@@ -272,21 +299,28 @@ class Raft(Consensus):
         peer.awaited_index = max(peer.awaited_index, peer.next_index - 1)
 
     def on_append_rejected(self, sender: ReplicaId, message: AppendRejected, now: float) -> None:
-        """If AppendEntries fails because of log inconsistency: decrement nextIndex and retry."""
+        """If AppendEntries fails because of log inconsistency: decrement nextIndex and retry.
+
+        In figure 2, matchIndex never falls. But a late rejection looks like a new one, and may move
+        nextIndex back to entries that the follower has acknowledged since. Then matchIndex falls,
+        too, to stay below it, until the next answer raises both. That is safe: the leader only
+        assumes less than it knew, and the votes that it has counted stay.
+        """
         peer = self._peers[sender]
         # The entries that were in flight behind a rejected one are rejected, too.
         is_stale = peer.is_probing and message.prev_log_index != peer.next_index - 1
         if self._leads_in(message.term, sender) and not is_stale:
             peer.next_index = min(message.conflict_index, self._log.end - 1)
             peer.match_index = min(peer.match_index, peer.next_index - 1)
-            peer.is_probing, peer.awaited_index = True, peer.next_index - 1
+            peer.is_probing = True
+            peer.awaited_index = peer.next_index - 1
             self._repairs[sender].reset()
             self._repairs[sender].begin(now)
             self._send_entries(sender, self._config.response_bytes_max)
 
     def _leads_in(self, term: Term, sender: ReplicaId) -> bool:
         """Return whether an answer of `term` is for this leader. A higher term deposes it."""
-        self.observe_view(term, sender)
+        self.observe_term(term, sender)
         return self.is_leader and term == self.current_term
 
     def _advance_commit_index(self, replica: ReplicaId, index: Instance, now: float) -> None:
@@ -296,9 +330,8 @@ class Raft(Consensus):
         """
         entry = self._log.entry(index)
         entry.votes.add(self.current_term, replica)
-        if entry.accepted_view == self.current_term and self._quorums.can_decide(
-            entry.votes.voters
-        ):
+        entry_term = entry.accepted_view
+        if entry_term == self.current_term and self._quorums.can_decide(entry.votes.voters):
             self.retransmitter.complete(index, now)
             self._log.commit(index)
 
@@ -320,7 +353,8 @@ class Raft(Consensus):
 
     def on_follower_heartbeat(self, follower: ReplicaId, message: Alive, now: float) -> None:
         """Send an empty AppendEntries to a follower that is stuck, or does not know this leader."""
-        peer, commit_index = self._peers[follower], message.undecided - 1
+        peer = self._peers[follower]
+        commit_index = message.undecided - 1
         if commit_index > peer.match_index:  # Committed entries match. Relays may drop its answers.
             self._record_match(follower, commit_index, now)
         if self._is_stuck(peer, commit_index, now) or not message.has_leader:

@@ -108,35 +108,38 @@ class Fetcher:
                 self._fetch(origin, self._known[origin], now)
 
     def _fetch(self, origin: int, last: int, now: float, first: ReplicaId = -1) -> None:
-        """Request as many batches as fit a burst. Their coordinator's host is asked last."""
-        start, held, replicas = (
-            self._held[origin] + 1,
-            self._stability.holders(origin),
-            len(self._peers),
-        )
+        """Request as many batches up to the sequence `last` as fit a burst.
+
+        The replica `first` is asked first, and the host of their coordinator last.
+        """
+        start = self._held[origin] + 1
+        held = self._stability.holders(origin)
+        replicas = len(self._peers)
         ring = [(origin + step) % replicas for step in range(1, replicas + 1)]
         others = sorted((r for r in ring if r != self._peers.me), key=lambda each: each != first)
         holders = [each for each in others if held[each] >= start] or others
         receiver = self._queries.choose_receiver(origin, holders, now)
-        fitting = min(self._response_bytes_max // self._payloads.last_bytes, FETCH_BATCHES_MAX)
+        fitting = self._response_bytes_max // self._payloads.last_bytes
+        per_query = max(1, min(fitting, FETCH_BATCHES_MAX))
         available = min(last, held[receiver.number]) if held[receiver.number] >= start else last
-        fitting = max(1, fitting)
         burst = self._bursts[origin]
-        end = min(available, start + burst.responses * fitting - 1)
+        end = min(available, start + burst.responses * per_query - 1)
         sequences = [each for each in range(start, end + 1) if not self._payloads.has(origin, each)]
         assert sequences[0] == start, (origin, start, sequences)
         self._gaps[origin] = Gap(sequences[-1], last)
         self.fetched += len(sequences)
         burst.begin(now)
-        for at in range(0, len(sequences), fitting):
-            self._out.send(receiver, BatchQuery(origin, sequences[at : at + fitting]))
+        for at in range(0, len(sequences), per_query):
+            self._out.send(receiver, BatchQuery(origin, sequences[at : at + per_query]))
 
     def on_query(self, sender: ReplicaId, message: BatchQuery) -> bool:
         """Send the requested payloads that this replica stores, up to the size of a frame.
 
         Return whether one of them is executed and dropped, so that the sender needs a snapshot.
         """
-        origin, is_dropped, room_bytes = message.origin, False, self._frame_bytes_max
+        origin = message.origin
+        is_dropped = False
+        room_bytes = self._frame_bytes_max
         if origin < 0:
             raise RemoteProtocolError(f"invalid origin {origin}")
         self._stability.ensure_origin(origin)

@@ -63,10 +63,10 @@ NO_KEYS = "the workload has no keys"
 """Why the verdict on a service such as `null` is undecided."""
 
 READ_BACK_KEYS_MAX = 20_000
-"""Of more keys, an even sample is read back. It takes a real system a few seconds."""
+"""The most keys that are read back, as an even sample. That takes a real system a few seconds."""
 
 KEPT_OPERATIONS_MAX = 20_000
-"""Of a longer history with a violation, only the operations on its key are kept."""
+"""The longest history that is kept whole. Otherwise only the violation's key is kept."""
 
 _ROW = struct.Struct(f"=IIddh{REPLY_PREFIX_BYTES}s")
 """A row of `ANSWER`."""

@@ -34,7 +34,7 @@ class Operations(NamedTuple):
     keys: Numbers
     written: Numbers
     read: Numbers
-    """Of an unknown operation: the value without which it has no effect, or `NOTHING`."""
+    """The value that was found, or `NOTHING`. An unknown operation needs it to take effect."""
     excluded: Numbers
     """A value that the key did not have, as a failed compare-and-set shows, or `NOTHING`."""
     sent_s: Times
