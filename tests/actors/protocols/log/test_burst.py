@@ -23,3 +23,11 @@ def test_a_burst_takes_four_times_as_long_as_one_response(
 
 def test_a_burst_fits_half_of_the_send_queue() -> None:
     assert settled(0.1, 0, queue_bytes_max=2 << 20).responses == 4
+
+
+def test_a_single_response_corrects_a_round_trip_that_seemed_too_short() -> None:
+    burst = settled(0.001, 0)
+    burst.reset()
+    burst.begin(0.0)
+    burst.end(0.1)
+    assert burst.responses == 4

@@ -91,6 +91,15 @@ def test_an_answered_probe_shows_the_loss_whatever_the_backoff() -> None:
     assert [each.receiver for each in nodes.on_wire(Propose)] == [R1]
 
 
+def test_a_probe_may_overtake_a_routed_message() -> None:
+    nodes = lost_proposal()
+    proposals = nodes.replicas[0].ordering.proposals
+    proposals.record_routed(0, nodes.now)
+    nodes.now += 0.01
+    nodes.give(R1, R0, ProbeReply(nodes.now))
+    assert proposals.due(nodes.now) == []
+
+
 def test_the_reply_to_a_probe_of_another_clock_shows_nothing() -> None:
     nodes = lost_proposal()
     nodes.give(R1, R0, ProbeReply(1e9))

@@ -4,7 +4,7 @@ from functools import partial
 
 from actors.protocols.log.consensus import NO_OP
 from actors.protocols.log.durable_state import AcceptRecord, decode
-from actors.protocols.messages import AppendEntries, Decide, RequestVote, VoteWithEntries
+from actors.protocols.messages import Alive, AppendEntries, Decide, RequestVote, VoteWithEntries
 from actors.protocols.raft.entries import encode_entry
 from tests.actors.protocols.raft.test_raft import R1, R2, R3, R4, cluster, without
 
@@ -73,3 +73,10 @@ def test_a_replica_votes_for_no_candidate_of_an_earlier_term() -> None:
     nodes.lose(VoteWithEntries)
     nodes.give(R1, R3, RequestVote(1, -1, 0))
     assert nodes.on_wire(VoteWithEntries) == []
+
+
+def test_an_election_without_a_lost_leader_sends_no_further_heartbeats() -> None:
+    nodes = helped()
+    nodes.lose()
+    nodes.promote(1)
+    assert nodes.on_wire(Alive) == []

@@ -57,6 +57,28 @@ def without(*cut_off: NodeId) -> Loss:
     return lambda envelope: envelope.sender in cut_off or envelope.receiver in cut_off
 
 
+def test_a_replica_is_a_follower_then_a_candidate_and_then_the_leader() -> None:
+    nodes = cluster()
+    log = nodes.replicas[1].ordering
+    assert log._consensus.role == "follower"
+    nodes.promote(1)
+    assert (log._consensus.role, log.leader_of(1)) == ("candidate", None)
+    nodes.settle()
+    assert (log._consensus.role, log.leader_of(1)) == ("leader", 1)
+
+
+def test_a_heartbeat_of_the_leader_commits_the_last_entry() -> None:
+    nodes = cluster()
+    nodes.propose(0, b"a")
+    nodes.deliver(AppendEntries)
+    nodes.deliver(AppendOk)
+    nodes.lose()
+    assert nodes.ordered(1) == []
+    nodes.expire(R0, HEARTBEAT)
+    nodes.deliver(Alive)
+    assert nodes.ordered(1) == [b"a"]
+
+
 # --- Entries --------------------------------------------------------------------------------------
 
 

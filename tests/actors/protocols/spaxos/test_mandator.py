@@ -103,6 +103,11 @@ def test_an_invalid_batch_status_is_rejected(message: BatchStatus) -> None:
         node.on_message(R1, message, 0.0)
 
 
+def test_a_negative_origin_is_rejected_from_every_host() -> None:
+    with pytest.raises(RemoteProtocolError):
+        cluster().replicas[0].on_message(R2, BatchStatus(-1, [1, 1, 1]), 0.0)
+
+
 def test_the_leader_announces_decisions_immediately() -> None:
     nodes = cluster(accept_to="leader")
     nodes.ask(0, (1, 1))
