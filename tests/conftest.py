@@ -4,6 +4,7 @@ import gc
 import os
 import signal
 from collections.abc import Callable, Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -92,15 +93,22 @@ def pytest_runtest_call(item: pytest.Item) -> Iterator[None]:
         raise
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> Iterator[None]:
-    """End the browser after the last of the files that share it."""
-    try:
-        return (yield)
-    finally:
-        is_same_file = nextitem and nextitem.path == item.path
-        if not (is_same_file or (nextitem and file_scheduling.shares_browser(nextitem.path))):
-            shared_browser.stop()
+_LAST_FILE = pytest.StashKey[Path]()
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    """End the browser before a file that does not share it. A test that runs again keeps it."""
+    is_same_file = item.config.stash.get(_LAST_FILE, None) == item.path
+    item.config.stash[_LAST_FILE] = item.path
+    if not (is_same_file or file_scheduling.shares_browser(item.path)):
+        shared_browser.stop()
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_sessionfinish() -> None:
+    """End the browser after the last test."""
+    shared_browser.stop()
 
 
 @pytest.fixture(scope="session")

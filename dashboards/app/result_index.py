@@ -27,8 +27,9 @@ from experiments.analysis.result_checks import (
     check_comparable,
     check_results,
 )
-from experiments.results import progress_file, statistics, store
+from experiments.results import progress_file, store
 from experiments.results.atomic_files import link_out
+from experiments.results.points import POINT, aggregate_repeats
 from experiments.results.progress_file import PROGRESS_FILE, Progress
 from experiments.results.reproduction_files import SCORECARD
 from experiments.results.store import RUNS_FILE, ResultsError
@@ -67,7 +68,7 @@ class _CachedFolder:
 
     @cached_property
     def points(self) -> pd.DataFrame:
-        points = statistics.aggregate_repeats(self.runs).assign(folder=self._name)
+        points = aggregate_repeats(self.runs).assign(folder=self._name)
         ids = pd.Index(_point_ids(self._name, points), dtype=object)
         # Python's strings are faster to filter than those of Arrow.
         as_python_strings: Any = dict.fromkeys(points.select_dtypes("str"), object)
@@ -290,7 +291,7 @@ def _point_ids(folder: str, table: pd.DataFrame) -> list[str]:
     first release work, too: newer settings count only if they differ from their former value.
     """
     defaults = {key: getattr(RunConfig(), key) for key in NEW_SETTINGS}
-    old_keys = [key for key in statistics.POINT if key not in NEW_SETTINGS]
+    old_keys = [key for key in POINT if key not in NEW_SETTINGS]
     keys = [*old_keys, *NEW_SETTINGS]
     ids = []
     for row in rows_of(table, keys):

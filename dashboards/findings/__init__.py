@@ -4,10 +4,10 @@ from dashboards.findings.comparison import LOADS, VARIED, Comparison, compare, c
 from dashboards.findings.delays import read_regions
 from dashboards.findings.facts import fastest
 from dashboards.findings.last_suite import accepted_p99_ms
+from dashboards.findings.measured_conditions import conditions
 from dashboards.findings.study import Fact, Findings
 from dashboards.findings.summary import find
 from dashboards.findings.usage import HostLoad, compared_runs, host_load
-from dashboards.findings.words import conditions
 from dashboards.style.markup import listed
 
 __all__ = [

@@ -1,21 +1,23 @@
 """Explains what limited the throughput of a run.
 
-`experiments.results.limits` finds the limit.
+`experiments.results.limit_detection` finds the limit.
 """
 
 import math
 from collections.abc import Iterator, Mapping
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import pandas as pd
 
 from dashboards.findings.comparison import limits_of
 from dashboards.style import theme
 from dashboards.style.markup import listed
-from experiments.results import limits
-from experiments.results.statistics import in_window, measured_window, usage_by_host
-
-RESOURCES, capacities = limits.RESOURCE_OF_USAGE, limits.own_capacities
+from experiments.results.host_resources import RESOURCE_OF_USAGE
+from experiments.results.host_usage import usage_by_host
+from experiments.results.limit_words import limit_in_words
+from experiments.results.limits import Cause, cause_of, is_peak
+from experiments.results.measurement_window import in_window, measured_window
+from experiments.results.rows import Run
 
 
 class BottleneckSummary(NamedTuple):
@@ -25,35 +27,39 @@ class BottleneckSummary(NamedTuple):
     sentences: list[str]
 
 
-def explain(run: Mapping[Any, Any], counters: pd.DataFrame) -> BottleneckSummary:
+def explain(run: Run, counters: pd.DataFrame) -> BottleneckSummary:
     """Explain what limited a valid run.
 
     `run` is a row of the table of runs, and `counters` are the counters of that run.
     """
-    used = usage_by_host(counters, *measured_window(run))
-    has = limits_of(run)
-    if has:
-        # The measured throughput can slightly exceed the computed capacity. An unknown one is nan.
-        reached = min(run["throughput_rps"] / run["capacity_rps"], 1.0)
-        computed = [] if run.get("link_mbit_s", math.nan) > 0 else [_computed(run, reached)]
-        sentences = [*computed, *_shares(used, has)]
+    usage = usage_by_host(counters, *measured_window(run))
+    capacities = limits_of(run)
+    sentences: list[str] = []
+    if not capacities:
+        sentences += _on_this_machine(run, counters, usage)
     else:
-        sentences = [*_on_this_machine(run, counters, used)]
-    if not run["limited_by"]:
+        has_real_links = run.get("link_mbit_s", math.nan) > 0
+        if not has_real_links:
+            sentences.append(_computed_capacity(run))
+        sentences += _utilizations(usage, capacities)
+    if cause_of(run) is Cause.UNKNOWN:
         reason = "faults were injected" if run["faults"] else "no request was answered"
         return BottleneckSummary(f"The bottleneck is unknown, because {reason}", sentences)
-    limit = limits.limit_in_words(run)
-    if limits.is_peak(run):
+    limit = limit_in_words(run)
+    if is_peak(run):
         return BottleneckSummary(f"The run reached its peak: it saturated {limit}", sentences)
-    advice = ["To find the peak, run the suite with --peak."] if has and not run["tuned"] else []
-    return BottleneckSummary(
-        f"The run stayed below its peak: it was limited by {limit}", [*sentences, *advice]
-    )
+    if capacities and not run["tuned"]:
+        sentences.append("To find the peak, run the suite with --peak.")
+    headline = f"The run stayed below its peak: it was limited by {limit}"
+    return BottleneckSummary(headline, sentences)
 
 
-def _computed(run: Mapping[Any, Any], reached: float) -> str:
+def _computed_capacity(run: Run) -> str:
+    """Compare the throughput of a run with the capacity that is computed for its hosts."""
     if not math.isfinite(run["capacity_rps"]):
         return "The capacity of these hosts is not known for this protocol."
+    # The measured throughput can slightly exceed the computed capacity.
+    reached = min(run["throughput_rps"] / run["capacity_rps"], 1.0)
     return (
         f"The computed capacity is {theme.format_si(run['capacity_rps'], 'requests/s')}. "
         f"This run reached {_share(reached)} of that."
@@ -64,23 +70,31 @@ def _share(part: float) -> str:
     return f"{part:.0%}" if part >= 0.01 else "less than 1%"
 
 
-def _shares(used: pd.DataFrame, has: Mapping[str, float]) -> Iterator[str]:
-    """Compare the utilisation of the leader's host with that of the other hosts."""
+def _utilizations(usage: pd.DataFrame, capacities: Mapping[str, float]) -> Iterator[str]:
+    """Compare the utilization of the leader's host with that of the other hosts."""
     # Modelled usage includes work that has only begun, so it can slightly exceed the capacity.
-    shares = (used[[*has]] / pd.Series(has)).clip(upper=1.0)
-    leader, others = shares[used["leads"]], shares[~used["leads"]]
+    shares = (usage[list(capacities)] / pd.Series(capacities)).clip(upper=1.0)
+    leader = shares[usage["leads"]]
+    others = shares[~usage["leads"]]
     if len(leader) and len(others):
-        own = listed(f"{leader[key].mean():.0%} of its {RESOURCES[key].name}" for key in has)
-        average = listed(f"{others[key].mean():.0%}" for key in has)
-        yield f"The leader's host used {own}. The other hosts used {average} on average."
+        average = listed(f"{others[column].mean():.0%}" for column in capacities)
+        yield (
+            f"The leader's host used {_mean_shares(leader)}. "
+            f"The other hosts used {average} on average."
+        )
     elif len(others):
-        average = listed(f"{others[key].mean():.0%} of its {RESOURCES[key].name}" for key in has)
-        yield f"On average, a host used {average}."
+        yield f"On average, a host used {_mean_shares(others)}."
 
 
-def _on_this_machine(
-    run: Mapping[Any, Any], counters: pd.DataFrame, used: pd.DataFrame
-) -> Iterator[str]:
+def _mean_shares(shares: pd.DataFrame) -> str:
+    """Return a text such as "90% of its CPU and 12% of its uplink"."""
+    return listed(
+        f"{shares[column].mean():.0%} of its {RESOURCE_OF_USAGE[column].name}"
+        for column in shares.columns
+    )
+
+
+def _on_this_machine(run: Run, counters: pd.DataFrame, used: pd.DataFrame) -> Iterator[str]:
     """Describe the CPU usage of the machine or the Ray nodes that ran the hosts and clients."""
     if run["backend"] == "simulation":
         yield "CPU cost is not modelled, so only the network takes time."

@@ -10,9 +10,17 @@ import pandas as pd
 
 from dashboards.plots.curves import Curve, split_into_curves
 from experiments.results.estimate import Contrast, contrast
-from experiments.results.limits import Row, is_peak, own_capacities
+from experiments.results.gains import Gain, Peak, compare_peaks
+from experiments.results.host_resources import own_capacities
+from experiments.results.limits import Limit, is_peak
 from experiments.results.measures import THROUGHPUT
 from experiments.results.peaks import AT, as_asked, has_peaks
+from experiments.results.rows import (
+    Point,
+    RunOrPoint,
+    cell,
+    points_in,
+)
 
 LOADS = {"clients": "clients", "arrival_rate_rps": "requests/s offered"}
 """Settings that define the load, with their units."""
@@ -21,9 +29,9 @@ VARIED = {**LOADS, "replicas": "hosts", "request_bytes": "bytes of payload"}
 """Settings that can be on the horizontal axis, with their units."""
 
 
-def limits_of(point: Row) -> dict[str, float]:
+def limits_of(row: RunOrPoint) -> dict[str, float]:
     """Return those `own_capacities` of each host that are limited. There may be none."""
-    return {usage: most for usage, most in own_capacities(point).items() if math.isfinite(most)}
+    return {usage: most for usage, most in own_capacities(row).items() if math.isfinite(most)}
 
 
 class Comparison(NamedTuple):
@@ -33,15 +41,23 @@ class Comparison(NamedTuple):
     """The varied setting: a key of `VARIED`."""
     curves: tuple[Curve, ...]
     """The curves of all protocols, the slowest first."""
-    slower: Row
-    faster: Row
+    slower: Point
+    faster: Point
     last: float = math.inf
     """The last value on the axis that several protocols have, if others have more; else inf."""
 
     @property
     def contrast(self) -> Contrast:
-        """The throughputs of both protocols."""
+        """The measured throughputs of both protocols, whether they are peaks or not."""
         return contrast(self.faster, self.slower, THROUGHPUT)
+
+    @property
+    def gain(self) -> Gain:
+        """The peak of the faster protocol relative to that of the slower one."""
+        shows_slower, shows_faster = self.limits
+        faster = Peak.of(self.faster)._replace(limit=Limit.of(shows_faster))
+        slower = Peak.of(self.slower)._replace(limit=Limit.of(shows_slower))
+        return compare_peaks(faster, slower)
 
     @property
     def ratio(self) -> float:
@@ -60,7 +76,7 @@ class Comparison(NamedTuple):
 
     @property
     def may_be_chance(self) -> bool:
-        """Whether they differ, but the interval of their ratio includes 1."""
+        """Whether the throughputs differ, but the interval of their ratio includes 1."""
         return self.contrast.verdict == "unclear"
 
     @property
@@ -69,15 +85,13 @@ class Comparison(NamedTuple):
         return bool(limits_of(self.slower))
 
     @property
-    def limits(self) -> tuple[Row, Row]:
+    def limits(self) -> tuple[Point, Point]:
         """The points that show what limits the slower and the faster protocol.
 
         If a compared point is no peak, this is the point with the highest load.
         """
-        slower, faster = (
-            point if is_peak(point) else curve.records[-1]
-            for point, curve in ((self.slower, self.curves[0]), (self.faster, self.curves[-1]))
-        )
+        slower = self.slower if is_peak(self.slower) else self.curves[0].records[-1]
+        faster = self.faster if is_peak(self.faster) else self.curves[-1].records[-1]
         return slower, faster
 
 
@@ -90,18 +104,28 @@ def compare(points: pd.DataFrame, *ignored: str) -> Iterator[Comparison]:
         by_settings[curve.rank].append(curve)
     for curves in by_settings.values():
         if along == "clients" and has_peaks(curves[0].rows):  # Each has its own loads.
-            yield from filter(None, [compare_curves(curves, along)])
-            continue
-        # Curves can lack points, because runs have failed or are missing.
-        number = Counter(value for curve in curves for value in curve.rows[along])
-        common = [value for value, of_curves in number.items() if of_curves > 1]
-        if not common:
-            continue
-        last = max(common)
-        parts = [part_of(curve, along, last) for curve in curves if last in {*curve.rows[along]}]
-        compared = compare_curves(parts, along)
+            compared = compare_curves(curves, along)
+        else:
+            compared = _compare_at_last_common_value(curves, along)
         if compared:
-            yield compared._replace(last=last) if max(number) > last else compared
+            yield compared
+
+
+def _compare_at_last_common_value(curves: Sequence[Curve], along: str) -> Comparison | None:
+    """Compare curves up to the last value of the setting `along` that at least two of them have.
+
+    Curves can lack points, because runs have failed or are missing.
+    """
+    curves_by_value = Counter(value for curve in curves for value in curve.rows[along])
+    common = [value for value, count in curves_by_value.items() if count > 1]
+    if not common:
+        return None
+    last = max(common)
+    parts = [part_of(curve, along, last) for curve in curves if last in set(curve.rows[along])]
+    compared = compare_curves(parts, along)
+    if compared and max(curves_by_value) > last:
+        return compared._replace(last=last)
+    return compared
 
 
 def compare_best_settings(points: pd.DataFrame, p99_ms_max: float) -> Iterator[Comparison]:
@@ -114,7 +138,7 @@ def compare_best_settings(points: pd.DataFrame, p99_ms_max: float) -> Iterator[C
     )
     for _, of_case in best.sort_values("clients").groupby("case"):
         curves = [
-            Curve(str(protocol), found, 0, rows, rows.to_dict("records"))
+            Curve(str(protocol), found, 0, rows, points_in(rows))
             for protocol, rows in of_case.groupby("protocol")
         ]
         if compared := compare_curves(curves, "clients"):
@@ -123,17 +147,19 @@ def compare_best_settings(points: pd.DataFrame, p99_ms_max: float) -> Iterator[C
 
 def compare_curves(curves: Iterable[Curve], along: str) -> Comparison | None:
     """Compare the slowest and the fastest curve at their `compared_point`, if it has replies."""
-    points = [(compared_point(curve, along), curve) for curve in curves]
-    points = sorted((e for e in points if throughput_of(e[0])), key=lambda e: throughput_of(e[0]))
-    if len(points) < 2:
+    answering = [curve for curve in curves if throughput_of(compared_point(curve, along))]
+    if len(answering) < 2:
         return None
-    ordered = tuple(curve for _, curve in points)
-    return Comparison(along, ordered, points[0][0], points[-1][0])
+    ordered = sorted(answering, key=lambda curve: throughput_of(compared_point(curve, along)))
+    slower = compared_point(ordered[0], along)
+    faster = compared_point(ordered[-1], along)
+    return Comparison(along, tuple(ordered), slower, faster)
 
 
 def compare_by_value(main: Comparison) -> Iterator[Comparison]:
     """Compare the slowest and the fastest protocol up to each value that both have."""
-    pair, along = (main.curves[0], main.curves[-1]), main.along
+    along = main.along
+    pair = main.curves[0], main.curves[-1]
     for value in common_values(pair, along):
         if compared := compare_curves([part_of(curve, along, value) for curve in pair], along):
             yield compared
@@ -141,24 +167,27 @@ def compare_by_value(main: Comparison) -> Iterator[Comparison]:
 
 def common_values(curves: Sequence[Curve], along: str) -> list[Any]:
     """Return the values of the setting `along` that all curves have, in order."""
-    values = [{*curve.rows[along]} for curve in curves]
+    values = [set(curve.rows[along]) for curve in curves]
     return sorted(set.intersection(*values)) if values else []
 
 
 def part_of(curve: Curve, along: str, last: float, first: float = -math.inf) -> Curve:
     """Return the points of a curve whose setting `along` is from `first` to `last`."""
-    records = [each for each in curve.records if first <= each[along] <= last]
+    records = [point for point in curve.records if first <= cell(point, along) <= last]
     return replace(curve, rows=curve.rows[curve.rows[along].between(first, last)], records=records)
 
 
-def compared_point(curve: Curve, along: str) -> Row:
+def compared_point(curve: Curve, along: str) -> Point:
     """Return the point with the highest throughput, or the last one if `along` is not a load."""
     last = curve.records[-1]
-    is_found = along == "clients" and last["peak_role"] == AT  # Others may be higher by noise.
-    return max(curve.records, key=throughput_of) if along in LOADS and not is_found else last
+    if along not in LOADS:
+        return last
+    if along == "clients" and last["peak_role"] == AT:  # Others may be higher by noise.
+        return last
+    return max(curve.records, key=throughput_of)
 
 
-def throughput_of(point: Row) -> float:
+def throughput_of(point: Point) -> float:
     """Return the median throughput of a point, in requests/s."""
     return float(point["throughput_rps"])
 

@@ -14,7 +14,10 @@ from dashboards.style.setting_labels import defaults
 from experiments.results import store
 from experiments.results.limits import DELAYS
 from experiments.results.peaks import CHOSEN, as_asked
-from experiments.results.statistics import POINT
+from experiments.results.points import POINT
+from experiments.results.rows import (
+    runs_in,
+)
 from experiments.suite import AUTO, Suite
 from experiments.suite.revisions import BALANCED_SINCE, options_today
 from experiments.suite.run_config import NAMES, config_of, has_peak
@@ -29,16 +32,14 @@ def is_of_last_suite(table: pd.DataFrame, folder: Path) -> "pd.Series[bool]":
     with suppress(ValueError):
         suite = msgspec.convert(store.read_suite(folder), Suite)
         asked = as_asked(table).assign(tuned=table["tuned"] != "")
-        if suite.peak:  # It runs these as they are.
-            asked["tuned"] |= np.array(
-                [not has_peak(config_of(r)) for r in table.to_dict("records")]
-            )
+        if suite.peak:  # A search for peaks runs the points that have none as they are.
+            has_no_peak = [not has_peak(config_of(run)) for run in runs_in(table)]
+            asked["tuned"] |= np.array(has_no_peak)
         varying = [key for key in varying_settings(asked, POINT) if key != "suite"]
-        for names, rows in asked.groupby([*NAMES]):
-            values = _values(suite, *map(str, names))
-            found[rows.index] = np.logical_and.reduce(
-                [rows[key].isin(values.get(key, ())) for key in varying]
-            )
+        for names, runs in asked.groupby(list(NAMES)):
+            values = _possible_values(suite, *map(str, names))
+            matches = [runs[key].isin(values.get(key, ())) for key in varying]
+            found[runs.index] = np.logical_and.reduce(matches)
     return found
 
 
@@ -50,20 +51,26 @@ def accepted_p99_ms(folder: Path | None) -> float:
     return math.inf
 
 
-def _values(suite: Suite, case: str, *names: str) -> Mapping[str, Sequence[object]]:
-    """Return the values of each setting in runs of a suite with these names. It may have none."""
+def _possible_values(suite: Suite, case: str, *names: str) -> Mapping[str, Sequence[object]]:
+    """Return the values that each setting can have in the runs of one case of a suite.
+
+    `names` are the values of the other `NAMES`, on which the defaults depend. The result is empty
+    if the suite has no such case.
+    """
     cases = suite.cases or {"": {}}
     if case not in cases:
         return {}
-    given = {**suite.base, "case": case, "tuned": suite.peak} | cases[case]
-    chosen = [CHOSEN, AUTO] if suite.peak else []
-    several = {key: values for key, values in suite.axes.items() if key not in cases[case]}
-    unset = {key: [value, *chosen] for key, value in defaults(*names).items()}
-    unset["group_leaders"] += ["sticky"] * (suite.revision < BALANCED_SINCE)
-    values = unset | {key: [value] for key, value in given.items()} | several
-    values |= {
-        key: [*values[key], *chosen] for key in DELAYS if 0 in values[key]
-    }  # See `as_asked`.
+    chosen_by_search = [CHOSEN, AUTO] if suite.peak else []
+    values = {key: [value, *chosen_by_search] for key, value in defaults(*names).items()}
+    if suite.revision < BALANCED_SINCE:
+        values["group_leaders"].append("sticky")  # That was the default then.
+    given = {**suite.base, "case": case, "tuned": suite.peak, **cases[case]}
+    values |= {key: [value] for key, value in given.items()}
+    values |= {key: list(axis) for key, axis in suite.axes.items() if key not in cases[case]}
+    for delay in DELAYS:
+        if 0 in values[delay]:  # `as_asked` takes a delay of 0 for one that a search has chosen.
+            values[delay] += chosen_by_search
     written = values.get("protocol_options", [])
-    meant = [options_today("raft", str(each), suite.revision) for each in written]
-    return values | {"protocol_options": [*written, *meant]}
+    meant = [options_today("raft", str(options), suite.revision) for options in written]
+    values["protocol_options"] = written + meant
+    return values

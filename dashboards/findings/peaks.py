@@ -10,59 +10,70 @@ import msgspec
 from dashboards.findings.comparison import limits_of
 from dashboards.findings.words import name_of
 from dashboards.style.markup import listed
-from experiments.results import limits, store
-from experiments.results.limits import Row
+from experiments.results import store
+from experiments.results.host_resources import is_real
+from experiments.results.limit_words import limit_in_words
+from experiments.results.limits import Cause, Place, busiest_resource, cause_of, is_peak
+from experiments.results.rows import Point
 from experiments.suite import AUTO, Suite
 from experiments.suite.run_config import THROTTLES
 
 
-def what_limited(points: Sequence[Row]) -> str:
+def what_limited(points: Sequence[Point]) -> str:
     """Return a sentence for the points that are no peaks."""
     by_limit: dict[str, list[str]] = {}
     for point in points:
-        if not limits.is_peak(point) and point["limited_by"]:
-            by_limit.setdefault(limits.limit_in_words(point), []).append(name_of(point))
+        if not is_peak(point) and cause_of(point) is not Cause.UNKNOWN:
+            by_limit.setdefault(limit_in_words(point), []).append(name_of(point))
     return " ".join(
         f"{listed(whom)} {'was' if len(whom) == 1 else 'were'} limited by {limit}."
         for limit, whom in by_limit.items()
     )
 
 
-def saturation(point: Row) -> str:
+def saturation(point: Point) -> str:
     """Return which resource a point at its peak saturates, to follow the name of its protocol."""
-    resource, host = limits.busiest(point)
-    if host == limits.LEADER:
-        return f"whose leader saturates its {resource}"
-    return f"which saturates the {resource} of {host}"
+    limit = busiest_resource(point)
+    if limit.place is Place.LEADER:
+        return f"whose leader saturates its {limit.cause}"
+    return f"which saturates the {limit.name}"
 
 
-def how_to_reach_peaks(points: Sequence[Row], folder: Path | None) -> str:
+def how_to_reach_peaks(points: Sequence[Point], folder: Path | None) -> str:
     """Return what to do about those of the points that are no peaks."""
-    missed = [each for each in points if not limits.is_peak(each)]
-    if all(each["limited_by"] == limits.MACHINE for each in missed):
-        if any(map(limits.is_real, points)):
-            return (
-                "To compare peaks, give each host resources of its own: use a cluster, or a test "
-                "bed with paxoscope testbed run --rate-mbit-s 10."
-            )
-        if all(map(limits_of, missed)):
-            return (
-                "To compare peaks, run it again on an idle machine, or in virtual time with "
-                "--set backend=simulation."
-            )
-        return (
-            "To compare peaks, give each host resources of its own: use a cluster, or model them "
-            "with --set profile=srds12 --set backend=simulation --peak."
-        )
-    given = _given_settings(folder, {each["case"] for each in missed})
-    freed = [word for key in THROTTLES if key in given for word in ("--set", f"{key}={AUTO}")]
-    if all(each["tuned"] for each in missed):
-        advice = f" To let it choose more, add: {shlex.join(freed)}" if freed else ""
+    missed = [point for point in points if not is_peak(point)]
+    if all(cause_of(point) is Cause.MACHINE for point in missed):
+        return _how_to_relieve_the_machine(points, missed)
+    given = _given_settings(folder, {point["case"] for point in missed})
+    options = []  # They leave the given settings that may hold a run back to the search.
+    for key in THROTTLES:
+        if key in given:
+            options += ["--set", f"{key}={AUTO}"]
+    if all(point["tuned"] for point in missed):
+        advice = f" To let it choose more, add: {shlex.join(options)}" if options else ""
         return f"The search for the peak ended before a resource was saturated.{advice}"
     if missed[0]["backend"] == "simulation" and not missed[0]["busiest_resource"]:
-        freed += ["--set", "profile=srds12"]  # Without limits, there is no peak.
+        options += ["--set", "profile=srds12"]  # Without limits, there is no peak.
     suite = _shown(folder / store.SUITE_FILE) if folder else "SUITE"
-    return f"To compare peaks, run: {shlex.join(['paxoscope', 'run', suite, '--peak', *freed])}"
+    return f"To compare peaks, run: {shlex.join(['paxoscope', 'run', suite, '--peak', *options])}"
+
+
+def _how_to_relieve_the_machine(points: Sequence[Point], missed: Sequence[Point]) -> str:
+    """Return what to do if the cores of one shared machine kept points below their peaks."""
+    if any(map(is_real, points)):
+        return (
+            "To compare peaks, give each host resources of its own: use a cluster, or a test "
+            "bed with paxoscope testbed run --rate-mbit-s 10."
+        )
+    if all(map(limits_of, missed)):
+        return (
+            "To compare peaks, run it again on an idle machine, or in virtual time with "
+            "--set backend=simulation."
+        )
+    return (
+        "To compare peaks, give each host resources of its own: use a cluster, or model them "
+        "with --set profile=srds12 --set backend=simulation --peak."
+    )
 
 
 def _given_settings(folder: Path | None, cases: Collection[str]) -> set[str]:
@@ -76,6 +87,7 @@ def _given_settings(folder: Path | None, cases: Collection[str]) -> set[str]:
 
 
 def _shown(path: Path) -> str:
+    """Return a path relative to the current folder, if it is inside."""
     with suppress(ValueError, OSError):
         return str(path.relative_to(Path.cwd()))
     return str(path)

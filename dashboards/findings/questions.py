@@ -36,9 +36,9 @@ class Question(NamedTuple):
     answer: Callable[[Study], Findings | None] = lambda _: None
     """Returns None if the study does not allow an answer after all."""
     figures: Plots = ()
-    """Those that suit replace the `GENERAL` figures."""
+    """The figures that, if they suit the points, replace the `GENERAL` figures."""
     asides: Plots = ()
-    """Those that suit are shown in addition."""
+    """The figures that, if they suit the points, are shown in addition."""
 
 
 QUESTIONS = (
@@ -76,22 +76,26 @@ def answer(study: Study) -> Findings:
 
 def of_report(points: pd.DataFrame, p99_ms_max: float) -> Iterator[theme.Plot[...]]:
     """Yield the figures of a report on these points. `p99_ms_max` is finite after tuning."""
-    if points.empty or designs.suits(points):  # That figure shows their faults and regions, too.
-        yield from [designs] * (not points.empty)
+    if points.empty:
         return
-    main = _suiting(points, [plot for each in QUESTIONS for plot in each.figures])
-    asides = _suiting(points, [plot for each in QUESTIONS for plot in each.asides])
-    yield from sorted([*main, *asides], key=lambda plot: plot is runs_with_faults)  # It is long.
-    has_many = tuning.best_settings.suits(points)
-    is_arranged = relief in main or throughput.throughput_by_workload in main
-    if is_tuned := math.isfinite(p99_ms_max) or (has_many and not is_arranged):
+    if designs.suits(points):  # That figure shows their faults and regions, too.
+        yield designs
+        return
+    main = _suiting(points, [plot for question in QUESTIONS for plot in question.figures])
+    asides = _suiting(points, [plot for question in QUESTIONS for plot in question.asides])
+    # The figure of the runs with faults is long, so it comes last.
+    yield from sorted(main + asides, key=lambda plot: plot is runs_with_faults)
+    has_many_settings = tuning.best_settings.suits(points)
+    shows_all_settings = relief in main or throughput.throughput_by_workload in main
+    is_tuned = math.isfinite(p99_ms_max) or (has_many_settings and not shows_all_settings)
+    if is_tuned:
         yield tuning.best_settings
     # Figures of faults do not show the runs without any.
     fault_free = points[points["faults"] == ""]
     is_left_out = 0 < len(fault_free) < len(points) and has_curves_by_clients(fault_free)
     if is_left_out or not (is_tuned or main):
         yield from GENERAL
-    elif (points["peak_role"] == BELOW).any() and not has_many:
+    elif (points["peak_role"] == BELOW).any() and not has_many_settings:
         yield latency.latency_by_throughput
 
 
@@ -101,7 +105,7 @@ def of_paper(points: pd.DataFrame, p99_ms_max: float) -> list[theme.Plot[...]]:
     A paper has no headline, which in a report shows the throughput along other settings. With the
     general figures, it also gets the distribution of the latency.
     """
-    plots = [*of_report(points, p99_ms_max)]
+    plots = list(of_report(points, p99_ms_max))
     if GENERAL[0] not in plots:
         return plots
     plots += _suiting(points, [latency_cdf])

@@ -1,18 +1,18 @@
 """Reports how much offloading the leader gains, for which requests, and what it costs."""
 
 from collections.abc import Iterator
+from itertools import takewhile
 from typing import NamedTuple
 
 import pandas as pd
 
 from dashboards.findings.facts import NO_PEAK
+from dashboards.findings.measured_conditions import conditions_of
 from dashboards.findings.peaks import how_to_reach_peaks, what_limited
 from dashboards.findings.study import Fact, Findings, Study
-from dashboards.findings.words import conditions_of, each_of
+from dashboards.findings.words import sentences, values_of
 from dashboards.plots.relief import (
     GAIN,
-    HELPS,
-    OF_PEAK,
     gains,
     in_order,
     network_name,
@@ -23,13 +23,18 @@ from dashboards.plots.relief import (
 from dashboards.style import theme
 from dashboards.style.markup import listed
 from dashboards.style.setting_labels import sized_item
-from experiments.results.estimate import format_ratio
-from experiments.results.guarantees import given_up
-from experiments.results.limits import CPU, LEADER, RESOURCES, busiest, is_peak
+from experiments.results.estimate import Estimate, format_ratio
+from experiments.results.gains import Gain
+from experiments.results.limits import Cause, Limit, Place, busiest_resource, is_peak
 from experiments.results.peaks import has_peaks, with_most_clients
+from experiments.results.rows import (
+    points_in,
+)
 
 USUAL_HOSTS = 5
 """The number of hosts in the main sentence, if it was measured."""
+
+_LATENCY = "latency_ms_p50"
 
 _SO_FAR = " so far"
 """Qualifies the lack of a gain if the protocol with offloading did not reach its peak."""
@@ -37,31 +42,41 @@ _SO_FAR = " so far"
 
 def gain_from_offloading(study: Study) -> Findings:
     """Report the gain of the first way to offload the leader, and those of the others as facts."""
-    points, folder = study.points, study.folder
+    points = study.points
     found = gains(points)
     main, *others = in_order(found["protocol"])
-    counts = sorted(found["replicas"].unique())
     hosts = usual_hosts(found)
-    plain = theme.protocol_name(unrelieved(points))
+    other_hosts = sorted(set(found["replicas"]) - {hosts})
     facts = [
-        *_cost(points, main, hosts),
-        *(_fact(found, main, each, f"With {each} hosts") for each in counts if each != hosts),
-        *(_fact(found, each, hosts, f"With {way(each)}") for each in others),
+        *_latency_cost(points, main, hosts),
+        *(_fact(found, main, count, f"With {count} hosts") for count in other_hosts),
+        *(_fact(found, protocol, hosts, f"With {way(protocol)}") for protocol in others),
     ]
-    gain = _gain_in_words(cells := _at(found, main, hosts))
-    point = cells.to_dict("records")[0]
-    lost = given_up(point, {**point, "protocol": unrelieved(points)})
-    sentence = (
-        f"With {way(main)}, {plain} on {hosts} hosts reaches {gain}{lost and f', and {lost}'}."
-    )
-    reason, busy = _reason(points, found), with_most_clients(points).to_dict("records")
-    if missed := [each for each in busy if not is_peak(each)]:
-        if not cells[OF_PEAK].all():
-            sentence = f"{plain} did not reach its peak, so the gain from {way(main)} is not known."
-        example = what_limited(missed[:1])
-        counted = f"Of {len(busy)} points, {len(missed)} did not reach a peak. At one, {example}"
-        reason = f"{reason} {counted} {how_to_reach_peaks(missed, folder)}".strip()
+    sentence = _main_sentence(_cells(found, main, hosts), unrelieved(points), main, hosts)
+    reason = sentences(_reason(points, found), _missed_peaks(study))
     return Findings(sentence, reason, facts, conditions=_conditions(points))
+
+
+def _main_sentence(cells: pd.DataFrame, baseline: str, protocol: str, hosts: int) -> str:
+    plain = theme.protocol_name(baseline)
+    if not _are_over_peaks(cells):
+        return f"{plain} did not reach its peak, so the gain from {way(protocol)} is not known."
+    sentence = f"With {way(protocol)}, {plain} on {hosts} hosts reaches {_gain_in_words(cells)}"
+    if loss := cells[GAIN].iloc[0].loss:
+        return f"{sentence}, and {loss.in_words}."
+    return f"{sentence}."
+
+
+def _missed_peaks(study: Study) -> str:
+    """Return how many points at the highest load are below their peaks, and what to do; or ""."""
+    busy = points_in(with_most_clients(study.points))
+    missed = [point for point in busy if not is_peak(point)]
+    if not missed:
+        return ""
+    return (
+        f"Of {len(busy)} points, {len(missed)} did not reach a peak. "
+        f"At one, {what_limited(missed[:1])} {how_to_reach_peaks(missed, study.folder)}"
+    )
 
 
 def usual_hosts(points: pd.DataFrame) -> int:
@@ -70,99 +85,123 @@ def usual_hosts(points: pd.DataFrame) -> int:
     return USUAL_HOSTS if USUAL_HOSTS in counts else int(counts[len(counts) // 2])
 
 
-def _at(found: pd.DataFrame, protocol: str, hosts: int) -> pd.DataFrame:
+def _cells(found: pd.DataFrame, protocol: str, hosts: int) -> pd.DataFrame:
+    """Return the `gains` of a protocol on so many hosts, for all networks and request sizes."""
     return found[(found["protocol"] == protocol) & (found["replicas"] == hosts)]
 
 
-class _Gain(NamedTuple):
+def _are_over_peaks(cells: pd.DataFrame) -> bool:
+    return all(gain.is_over_a_peak for gain in cells[GAIN])
+
+
+class _NetworkGain(NamedTuple):
     """The gain from offloading in one network."""
 
     network: str
     times: float
-    """The highest ratio of throughputs; 0 if it never helps."""
-    is_bound: bool
+    """The highest ratio of throughputs; 0 if offloading never helps."""
+    may_be_higher: bool
     """Whether a ratio may be higher, because a peak was not reached."""
-    sizes: str
-    """The requests for which it helps."""
+    requests: str
+    """The requests for which offloading helps, such as "for requests of any size"."""
 
 
-def _by_network(cells: pd.DataFrame) -> Iterator[_Gain]:
-    for network, rows in cells.groupby("egress_mbit_s"):
+def _by_network(cells: pd.DataFrame) -> Iterator[_NetworkGain]:
+    for network, points in cells.groupby("egress_mbit_s"):
+        by_size: list[Gain] = list(points[GAIN])
         # Larger requests gain more. So those above the last size without a gain count.
-        helped = rows[rows[HELPS][::-1].cummin()[::-1]]
-        times = float(helped[GAIN].max()) if len(helped) else 0.0
-        sizes = f"{helped['request_bytes'].min():,} bytes or more" if len(helped) else ""
-        sizes = "any size" if len(helped) == len(rows) else sizes
-        is_bound = not rows["limited_by"].isin(RESOURCES).all()
-        requests = f"for {sized_item(rows['service'])}s of {sizes}" if sizes else ""
-        yield _Gain(network_name(float(str(network))), times, is_bound, requests)
+        helped = list(takewhile(lambda gain: gain.is_ahead, reversed(by_size)))
+        requests = ""
+        if helped:
+            least_bytes = points["request_bytes"].iloc[-len(helped)]
+            sizes = "any size" if len(helped) == len(by_size) else f"{least_bytes:,} bytes or more"
+            requests = f"for {sized_item(points['service'])}s of {sizes}"
+        yield _NetworkGain(
+            network=network_name(float(str(network))),
+            times=max((gain.times.value for gain in helped), default=0.0),
+            may_be_higher=any(gain.ratio.may_be_higher for gain in by_size),
+            requests=requests,
+        )
 
 
 def _gain_in_words(cells: pd.DataFrame) -> str:
     """Return the ratio of peak throughputs in each network, and from which size of requests on."""
-    networks = [*_by_network(cells)]
-    helped = [each for each in networks if each.times]
-    others = [each for each in networks if not each.times]
-    so_far = _SO_FAR if any(each.is_bound for each in others) else ""
+    networks = list(_by_network(cells))
+    helped = [gain for gain in networks if gain.times]
+    useless = [gain for gain in networks if not gain.times]
+    so_far = _SO_FAR if any(gain.may_be_higher for gain in useless) else ""
     if not helped:
         return f"no higher throughput{so_far}"
-    has_one_size = len({each.sizes for each in helped}) == 1
-    text = listed(
-        f"{'at least' if each.is_bound else 'up to'} {format_ratio(each.times)} times"
-        f"{' the peak throughput' if each is helped[0] else ''} at {each.network}"
-        f"{'' if has_one_size and each is not helped[-1] else f' {each.sizes}'}"
-        for each in helped
-    )
-    useless = " or ".join(each.network for each in others)
-    return f"{text}, but gains nothing at {useless}{so_far}" if others else text
+    are_requests_alike = len({gain.requests for gain in helped}) == 1
+    parts = []
+    for gain in helped:
+        words = ["at least" if gain.may_be_higher else "up to", f"{format_ratio(gain.times)} times"]
+        if gain is helped[0]:
+            words.append("the peak throughput")
+        words.append(f"at {gain.network}")
+        if gain is helped[-1] or not are_requests_alike:
+            words.append(gain.requests)
+        parts.append(" ".join(words))
+    if not useless:
+        return listed(parts)
+    where = " or ".join(gain.network for gain in useless)
+    return f"{listed(parts)}, but gains nothing at {where}{so_far}"
 
 
 def _fact(found: pd.DataFrame, protocol: str, hosts: int, title: str) -> Fact:
-    cells = _at(found, protocol, hosts)
-    gains_there = [*_by_network(cells)]
-    most = max(each.times for each in gains_there)
-    is_bound = any(each.is_bound for each in gains_there)
-    times = f"{'At least' if is_bound else 'Up to'} {format_ratio(most)} times the throughput"
-    value = times if most else "No gain" + _SO_FAR * is_bound
-    if not cells[OF_PEAK].all():
+    """Return the gains of a protocol on so many hosts, with a sentence for each network."""
+    cells = _cells(found, protocol, hosts)
+    networks = list(_by_network(cells))
+    highest = max(gain.times for gain in networks)
+    may_be_higher = any(gain.may_be_higher for gain in networks)
+    if not _are_over_peaks(cells):
         value = NO_PEAK
-    parts = [
-        f"At {each.network}, the throughput grows {format_ratio(each.times)}-fold {each.sizes}."
-        if each.times
-        else f"At {each.network}, there is no gain."
-        for each in gains_there
-    ]
-    point = cells.to_dict("records")[0]
-    if most and (lost := given_up(point, {**point, "protocol": ""})):
-        parts.append(f"{theme.protocol_name(protocol)} {lost}.")
+    elif highest:
+        value = f"{'At least' if may_be_higher else 'Up to'} {format_ratio(highest)} times"
+        value += " the throughput"
+    else:
+        value = f"No gain{_SO_FAR}" if may_be_higher else "No gain"
+    parts = [_sentence_for(gain) for gain in networks]
+    if highest and (loss := cells[GAIN].iloc[0].loss):
+        parts.append(f"{theme.protocol_name(protocol)} {loss.in_words}.")
     return Fact(title, value, " ".join(parts), {"replicas": hosts})
 
 
-def _cost(points: pd.DataFrame, protocol: str, hosts: int) -> Iterator[Fact]:
-    """Compare the latencies of all protocols while the load is low."""
+def _sentence_for(gain: _NetworkGain) -> str:
+    if not gain.times:
+        return f"At {gain.network}, there is no gain."
+    times = format_ratio(gain.times)
+    return f"At {gain.network}, the throughput grows {times}-fold {gain.requests}."
+
+
+def _latency_cost(points: pd.DataFrame, protocol: str, hosts: int) -> Iterator[Fact]:
+    """Compare the latencies with and without offloading while the load is low."""
     idle = unloaded(points)
-    rows = {row["protocol"]: row for row in idle[idle["replicas"] == hosts].to_dict("records")}
-    plain = unrelieved(points)
-    if {plain, protocol} <= rows.keys():
-        more = rows[protocol]["latency_ms_p50"] / rows[plain]["latency_ms_p50"] - 1
-        text = f"The median latency is {each_of([rows[plain], rows[protocol]], 'latency_ms_p50')}."
-        settings = {"clients": int(idle["clients"].iloc[0])}
-        yield Fact("Latency under low load", f"{more:+.0%} with {way(protocol)}", text, settings)
+    on_these_hosts = points_in(idle[idle["replicas"] == hosts])
+    by_protocol = {point["protocol"]: point for point in on_these_hosts}
+    plain = by_protocol.get(unrelieved(points))
+    offloaded = by_protocol.get(protocol)
+    if plain is None or offloaded is None:
+        return
+    times = Estimate.of(offloaded, _LATENCY).bounded.over(Estimate.of(plain, _LATENCY).bounded)
+    value = f"{times.qualify(f'{times.value - 1:+.0%}')} with {way(protocol)}"
+    text = f"The median latency is {values_of([plain, offloaded], _LATENCY)}."
+    yield Fact("Latency under low load", value, text, {"clients": int(idle["clients"].iloc[0])})
 
 
 def _reason(points: pd.DataFrame, found: pd.DataFrame) -> str:
     """Name the work that stays with the leader, if it is the bottleneck where nothing is gained."""
     busy = with_most_clients(points[points["protocol"] == unrelieved(points)])
-    useless = found[~found[HELPS]]
+    useless = found[[not gain.is_ahead for gain in found[GAIN]]]
     keys = ["egress_mbit_s", "request_bytes", "replicas"]
-    limits = {*map(busiest, busy.merge(useless[keys], on=keys).to_dict("records"))}
-    if limits == {(CPU, LEADER)}:
+    baselines = points_in(busy.merge(useless[keys], on=keys))
+    if {busiest_resource(point) for point in baselines} == {Limit(Cause.CPU, Place.LEADER)}:
         return "Where offloading does not help, serving the clients saturates the leader's CPU."
     return ""
 
 
 def _conditions(points: pd.DataFrame) -> str:
-    rows = with_most_clients(points).to_dict("records")
+    rows = points_in(with_most_clients(points))
     busy = "at the peak" if has_peaks(points) else f"with {rows[0]['clients']:,} clients"
     loads = f": throughput {busy}, and latency with {points['clients'].min():,} clients"
     return conditions_of(rows, loads)

@@ -15,10 +15,10 @@ class Study(NamedTuple):
 
     runs: pd.DataFrame
     points: pd.DataFrame
-    """At least one. After `paxoscope tune`, only those within its latency bound."""
+    """The points of the runs, at least one. After `paxoscope tune`, those within its bound."""
     folder: Path | None
     comparisons: Sequence[Comparison]
-    """Those of protocols with equal settings, the most important first."""
+    """The comparisons of protocols with equal settings, the most important first."""
 
 
 class Fact(NamedTuple):

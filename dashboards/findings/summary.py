@@ -12,16 +12,22 @@ import pandas as pd
 
 from dashboards.findings.comparison import Comparison, compare, compare_best_settings
 from dashboards.findings.last_suite import accepted_p99_ms, is_of_last_suite
+from dashboards.findings.measured_conditions import conditions_of, hosts_of
 from dashboards.findings.questions import answer
 from dashboards.findings.study import Findings, Study
-from dashboards.findings.words import conditions_of, hosts_of, name_of, settings_of, with_names
+from dashboards.findings.words import name_of, sentences, settings_of, with_names
 from dashboards.plots.curves import matching, split_into_curves
 from dashboards.plots.designs import designs
 from dashboards.plots.tuning import has_many_settings, within_bound
+from dashboards.style import theme
 from dashboards.style.phrases import checked_replies
 from experiments.advice.answer import Advice
 from experiments.results.health import trouble
-from experiments.results.statistics import is_valid
+from experiments.results.points import is_valid
+from experiments.results.rows import (
+    Run,
+    runs_in,
+)
 from experiments.results.store import ResultsError
 from experiments.results.tables import OK
 from experiments.results.variants import with_variants
@@ -58,41 +64,56 @@ def _find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None) -> Find
     if points.empty:
         return Findings(f"No settings have a 99th percentile of at most {p99_ms_max:g} ms.")
     variants = with_variants(points)
-    comparisons = [*compare(variants)] or [*compare(variants, "case")]  # Cases may name protocols.
+    comparisons = list(compare(variants))
+    if not comparisons:  # The cases may stand for the protocols.
+        comparisons = list(compare(variants, "case"))
     if math.isfinite(p99_ms_max) or (not comparisons and has_many_settings(points)):
-        comparisons = [*compare_best_settings(variants, p99_ms_max)]
+        comparisons = list(compare_best_settings(variants, p99_ms_max))
     comparisons.sort(key=_importance, reverse=True)
-    found, main = answer(Study(runs, points, folder, comparisons)), next(iter(comparisons), None)
-    where = found.conditions or (_conditions(main, points, found.sentence) if main else "")
-    if down := [each for each in with_names(points) if each["outage"]]:
-        others = f" So were runs of {len(down) - 1} more points." if down[2:] else ""
-        told = [
-            f"{each['name']} was down in a run: {each['outage']}."
-            for each in down[: 1 if others else 2]
-        ]
-        found = found._replace(reason=f"{' '.join(told)}{others} {found.reason}".strip())
+    found = answer(Study(runs, points, folder, comparisons))
+    main = comparisons[0] if comparisons else None
+    conditions = found.conditions
+    if main and not conditions:
+        conditions = _conditions(main, points, found.sentence)
     return found._replace(
-        conditions=(where + _invalid(runs) + _checked(runs)).strip(), comparison=main
+        reason=sentences(_outages(points), found.reason),
+        conditions=sentences(conditions, _invalid(runs), _checked(runs)),
+        comparison=main,
     )
+
+
+def _outages(points: pd.DataFrame) -> str:
+    """Return which points were down in a run; "" if none. Of many, only the first is named."""
+    down = [point for point in with_names(points) if point["outage"]]
+    told = [f"{name_of(point)} was down in a run: {point['outage']}." for point in down]
+    if len(down) > 2:
+        return f"{told[0]} So were runs of {len(down) - 1} more points."
+    return " ".join(told)
 
 
 def _of_broken(runs: pd.DataFrame) -> Findings:
-    """Say what went wrong in runs none of which has a working service: first in an unsafe one."""
+    """Say what went wrong if the service worked in no run. An unsafe run is named first."""
     nothing = "No run is valid, so there is nothing to compare."
     if runs.empty:
         return Findings(nothing)
-    run = max(
-        runs.to_dict("records"), key=lambda e: (e["safety"] not in ("", OK), bool(e["outage"]))
-    )
-    name, told = name_of({"protocol": run["protocol"]}), trouble(run)
+    run = max(runs_in(runs), key=_severity)
+    name = theme.protocol_name(run["protocol"])
+    why_down = trouble(run)
     others = f"The service worked in none of the {len(runs)} runs." if len(runs) > 1 else ""
     if run["outcome"] == OK and run["safety"] != OK:
+        # The stored column has the violation in its first sentence, and then the proof.
         violation, _, proof = run["safety"].removeprefix("not linearizable: ").partition(". ")
-        reason = f"{told[:1].upper()}{told[1:]}. " * bool(told) + proof
-        return Findings(f"{name} was unsafe: {violation}.", reason.strip(), conditions=others)
-    if told:
-        return Findings(f"{name} was down: {told}.", conditions=others)
+        outage = f"{why_down[0].upper()}{why_down[1:]}." if why_down else ""
+        reason = sentences(outage, proof)
+        return Findings(f"{name} was unsafe: {violation}.", reason, conditions=others)
+    if why_down:
+        return Findings(f"{name} was down: {why_down}.", conditions=others)
     return Findings(nothing, f"{name}: {run['outcome']}.")
+
+
+def _severity(run: Run) -> tuple[bool, bool]:
+    """Return a key by which unsafe runs are the highest, and then those that were down."""
+    return run["safety"] not in ("", OK), bool(run["outage"])
 
 
 def _conditions(main: Comparison, points: pd.DataFrame, sentence: str) -> str:
@@ -108,6 +129,7 @@ def _conditions(main: Comparison, points: pd.DataFrame, sentence: str) -> str:
 
 
 def _importance(comparison: Comparison) -> tuple[bool, bool, bool, int, int]:
+    """Return a key by which the comparison for the headline is the highest."""
     points = min(len(curve.rows) for curve in comparison.curves)
     has_faults = bool(comparison.slower["faults"])
     is_ordered = comparison.slower["reads_from"] == "log"
@@ -118,7 +140,7 @@ def _importance(comparison: Comparison) -> tuple[bool, bool, bool, int, int]:
 def _invalid(runs: pd.DataFrame) -> str:
     """Return how many runs are left out, if any. After faults, these may be the worst ones."""
     invalid = int((~is_valid(runs)).sum())
-    return f" Invalid runs do not count: {invalid} of {len(runs)}." if invalid else ""
+    return f"Invalid runs do not count: {invalid} of {len(runs)}." if invalid else ""
 
 
 def _checked(runs: pd.DataFrame) -> str:
@@ -126,4 +148,4 @@ def _checked(runs: pd.DataFrame) -> str:
     valid = runs[is_valid(runs)]
     checked = (valid["linearizability_checked"] * valid["completed"]).sum()
     share = checked / valid["completed"].sum() if checked > 0 else 0
-    return f" The linearizability check covered {checked_replies(share)}." if share else ""
+    return f"The linearizability check covered {checked_replies(share)}." if share else ""

@@ -10,8 +10,12 @@ import pandas as pd
 from dashboards.findings.comparison import Comparison, limits_of
 from dashboards.plots.curves import matching
 from experiments.results import store
-from experiments.results.limits import RESOURCE_OF_USAGE
-from experiments.results.statistics import is_valid, medians, usage_by_run
+from experiments.results.host_resources import RESOURCE_OF_USAGE
+from experiments.results.host_usage import usage_by_run
+from experiments.results.points import is_valid, medians
+from experiments.results.rows import (
+    as_run,
+)
 from experiments.results.variants import with_variants
 
 
@@ -28,7 +32,8 @@ class HostLoad(NamedTuple):
 
 def compared_runs(runs: pd.DataFrame, comparison: Comparison) -> pd.DataFrame:
     """Return the valid runs of the two compared points."""
-    valid, points = with_variants(runs[is_valid(runs)]), (comparison.slower, comparison.faster)
+    valid = with_variants(runs[is_valid(runs)])
+    points = comparison.slower, comparison.faster
     return pd.concat(matching(valid, pd.DataFrame([point])) for point in points)
 
 
@@ -44,7 +49,7 @@ def host_load(runs: pd.DataFrame, counters: pd.DataFrame) -> HostLoad:
     This is the resource with the highest utilisation, or the CPU without limits. `runs` are
     `compared_runs`, and `counters` are their counters.
     """
-    limited = limits_of(runs.iloc[0].to_dict())
+    limited = limits_of(as_run(runs.iloc[0]))
     hosts = usage_by_run(runs, counters).merge(runs[["run_id", "protocol"]], on="run_id")
     shares = hosts[["cpu_cores"]]
     if limited:
@@ -55,7 +60,7 @@ def host_load(runs: pd.DataFrame, counters: pd.DataFrame) -> HostLoad:
     hosts = hosts.assign(
         # Modelled usage includes work that has only begun, so it can slightly exceed the capacity.
         used=used.clip(max=100.0 if limited else math.inf),
-        resource=[RESOURCE_OF_USAGE[str(each)].name for each in measures],
+        resource=[RESOURCE_OF_USAGE[str(column)].name.value for column in measures],
     )
     keys = ["protocol", "resource", "leads"]
     means = hosts.groupby([*keys, "run_id"])["used"].mean().reset_index()

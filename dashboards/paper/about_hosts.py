@@ -12,8 +12,11 @@ from dashboards.style.phrases import count, either, percent, span, values
 from dashboards.style.setting_labels import defaults
 from experiments.analysis.fault_words import describe_faults
 from experiments.analysis.placement import placement
-from experiments.results.limits import is_real
-from experiments.results.statistics import has_single_leader
+from experiments.results.host_resources import are_real
+from experiments.results.host_usage import has_single_leader
+from experiments.results.rows import (
+    runs_in,
+)
 from experiments.suite.run_config import DECLARED, Trait, settings_with
 
 _CPU_COSTS = settings_with(Trait.CPU_COST)
@@ -166,7 +169,7 @@ def storage(runs: pd.DataFrame) -> Iterator[str]:
 
 
 def _storage(runs: pd.DataFrame) -> str:
-    if is_real(runs).any():  # What it stores is its own choice.
+    if are_real(runs).any():  # What it stores is its own choice.
         is_synced = runs["crash_model"].iloc[0] == "full"
         return f"replicas {'synced' if is_synced else 'did not sync'} their logs to a disk"
     match runs["crash_model"].iloc[0]:
@@ -206,7 +209,7 @@ def in_place_of_the_leader(runs: pd.DataFrame) -> Iterator[str]:
 
 def are_led(runs: pd.DataFrame) -> "pd.Series[bool]":
     """Return whether each run had a single leader."""
-    return pd.Series(map(has_single_leader, runs.to_dict("records")), runs.index, bool)
+    return pd.Series(map(has_single_leader, runs_in(runs)), runs.index, bool)
 
 
 def timeouts(runs: pd.DataFrame) -> Iterator[str]:

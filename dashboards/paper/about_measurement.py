@@ -9,15 +9,21 @@ from dashboards.paper.references import cite
 from dashboards.paper.wording import for_each, protocol_names
 from dashboards.style.phrases import checked_replies, kind_of_intervals, values
 from experiments.analysis.comparison import group_by_point
-from experiments.results.limits import RESOURCES, SATURATED_SHARE, is_real
+from experiments.results.host_resources import are_real
+from experiments.results.limit_detection import SATURATED_SHARE
+from experiments.results.limits import RESOURCES
+from experiments.results.measurement_window import measured_window
 from experiments.results.peaks import AT
-from experiments.results.precision import MEASURES, WIDENING, is_given, why_repeats_cannot_tell
-from experiments.results.statistics import (
-    POINT,
+from experiments.results.points import POINT, aggregate_repeats, is_valid
+from experiments.results.precision import (
+    MEASURES,
     REPEATS_FOR_CONFIDENCE,
-    aggregate_repeats,
-    is_valid,
-    measured_window,
+    WIDENING,
+    is_given,
+    why_repeats_cannot_tell,
+)
+from experiments.results.rows import (
+    runs_in,
 )
 from experiments.suite.run_config import WINDOW_ERROR_MAX
 
@@ -60,7 +66,7 @@ def durations(runs: pd.DataFrame) -> Iterator[str]:
             often += ", with different seeds"
         elif not points["precision"].any():
             often += ", in random order"
-    warmups, lengths = zip(*map(measured_window, runs.to_dict("records")), strict=True)
+    warmups, lengths = zip(*map(measured_window, runs_in(runs)), strict=True)
     warmup = f"after a warm-up of {values(warmups)} s" if any(warmups) else "without a warm-up"
     yield f"We measured each point {often}, for {values(lengths)} s {warmup}."
 
@@ -142,10 +148,10 @@ def _is_wider(points: pd.DataFrame) -> "pd.Series[bool]":
 
 def checks(runs: pd.DataFrame) -> Iterator[str]:
     """Describe what was checked after a run."""
-    if ((runs["backend"] != "null_actor") & ~is_real(runs)).any():
+    if ((runs["backend"] != "null_actor") & ~are_real(runs)).any():
         replicas = "surviving replicas" if runs["faults"].str.contains("kill").any() else "replicas"
-        if is_real(runs).any():
-            replicas += f" of {protocol_names(runs[~is_real(runs)])}"
+        if are_real(runs).any():
+            replicas += f" of {protocol_names(runs[~are_real(runs)])}"
         ordered = "request" if (runs["reads_from"] == "log").all() else "write"
         yield (
             f"After each run, we checked that the {replicas} had executed the same requests in the "

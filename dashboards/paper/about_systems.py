@@ -9,14 +9,14 @@ from dashboards.paper.references import cite
 from dashboards.paper.wording import for_each, protocol_names
 from dashboards.style import theme
 from dashboards.style.phrases import count, values
-from experiments.results.limits import is_real
+from experiments.results.host_resources import are_real
 
 
 def versions(runs: pd.DataFrame) -> str:
     """Return the real systems of some runs, each with its versions."""
     return listed(
         f"{theme.protocol_name(str(name))}{cite(str(name))} (version {values(of_one)})"
-        for name, of_one in runs[is_real(runs)].groupby("protocol")["system_version"]
+        for name, of_one in runs[are_real(runs)].groupby("protocol")["system_version"]
     )
 
 
@@ -35,7 +35,7 @@ def hosts(runs: pd.DataFrame) -> Iterator[str]:
 
 def clients(runs: pd.DataFrame) -> Iterator[str]:
     """Describe how a real system and its clients differ from a protocol."""
-    real = runs[is_real(runs)]
+    real = runs[are_real(runs)]
     if real["faults"].any() or (real["unknown"] > 0).any():
         yield (
             f"Clients of {protocol_names(real)} never repeated an operation whose outcome was "

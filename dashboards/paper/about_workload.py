@@ -12,7 +12,10 @@ from dashboards.paper.wording import for_each, protocol_names
 from dashboards.style.phrases import READS, count, either, percent, span, values
 from dashboards.style.setting_labels import defaults
 from experiments.results import presentations
-from experiments.results.limits import is_real
+from experiments.results.host_resources import are_real
+from experiments.results.rows import (
+    runs_in,
+)
 from experiments.results.trace_mix import trace_mix
 from experiments.suite.run_config import config_of
 
@@ -64,7 +67,7 @@ def load(runs: pd.DataFrame) -> Iterator[str]:
 
 def independence(runs: pd.DataFrame) -> Iterator[str]:
     """Describe how independently clients passed hosts with limits."""
-    is_limited = pd.Series([config_of(e).is_limited for e in runs.to_dict("records")], runs.index)
+    is_limited = pd.Series([config_of(e).is_limited for e in runs_in(runs)], runs.index)
     # Results without this column are older than `client_groups`, and only show its default.
     is_limited &= runs["unanswered"].notna()
 
@@ -202,8 +205,8 @@ def reads(runs: pd.DataFrame) -> Iterator[str]:
     """Describe how reads were served, if there were any."""
     alone = [name for name, each in presentations.shipped().items() if not each.is_replicated]
     runs = runs[~runs["protocol"].isin(alone)]  # They have neither a log nor a leader.
-    whose = f" of {protocol_names(runs[~is_real(runs)])}" if is_real(runs).nunique() > 1 else ""
-    runs = runs[~is_real(runs) | (runs["reads_from"] != "log")]  # They serve reads in their way.
+    whose = f" of {protocol_names(runs[~are_real(runs)])}" if are_real(runs).nunique() > 1 else ""
+    runs = runs[~are_real(runs) | (runs["reads_from"] != "log")]  # They serve reads in their way.
     drawn = _with_drawn_requests(runs)
     has_reads = runs["read_ms_p50"].notna() | (runs["reads_from"] != "log")
     used = {*runs.loc[has_reads, "reads_from"], *drawn.loc[drawn[_MIX[0]] > 0, "reads_from"]}

@@ -12,7 +12,7 @@ from pathlib import PurePath
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.findings.words import hosts_of
+from dashboards.findings.measured_conditions import hosts_of
 from dashboards.paper.about_hosts import are_led, in_place_of_the_leader
 from dashboards.paper.about_workload import served, workload_name
 from dashboards.paper.wording import protocol_names, sentence
@@ -30,7 +30,11 @@ from experiments.analysis.result_checks import KEPT_UP_SHARE
 from experiments.results.estimate import Estimate
 from experiments.results.measures import in_tables
 from experiments.results.peaks import has_peaks
-from experiments.results.statistics import aggregate_repeats, is_valid
+from experiments.results.points import aggregate_repeats, is_valid
+from experiments.results.rows import (
+    points_in,
+    runs_in,
+)
 
 
 def of_table(runs: pd.DataFrame) -> str:
@@ -42,7 +46,7 @@ def of_table(runs: pd.DataFrame) -> str:
     text = f"Throughput and latency of {protocol_names(valid)}. {_conditions(valid)}"
     if kind := kind_of_intervals(points := aggregate_repeats(valid)):
         text += f" Each number is the median of the repeats, with {kind} in parentheses."
-    rows = points.to_dict("records")
+    rows = points_in(points)
     cells = [Estimate.of(point, each.column) for point in rows for each in in_tables(valid)]
     if any(each.is_lower_bound for each in cells):
         text += " A value is only a lower bound if requests were still waiting when the load ended."
@@ -144,7 +148,7 @@ def _marks(figure: go.Figure, runs: pd.DataFrame) -> Iterator[str]:
 
 def _conditions(runs: pd.DataFrame) -> str:
     """Return a sentence with the hosts, the load and the workload of valid runs."""
-    parts = hosts_of(*runs.to_dict("records")), _round_trips(runs), _load(runs), _workload(runs)
+    parts = hosts_of(*runs_in(runs)), _round_trips(runs), _load(runs), _workload(runs)
     return f"Setup: {'; '.join(filter(None, parts))}."
 
 

@@ -15,9 +15,10 @@ from dashboards.paper.tables import result_table, to_latex, to_markdown
 from dashboards.report import figures
 from dashboards.style.markup import latex_text, markdown_text
 from experiments.errors import InputError
-from experiments.results import statistics, store
+from experiments.results import store
 from experiments.results.atomic_files import make_folder, replace_files
 from experiments.results.bundle import PAPER
+from experiments.results.points import aggregate_repeats
 from experiments.results.table_files import digest
 
 LATEX_FILE, MARKDOWN_FILE, REFERENCES_FILE = "results.tex", "results.md", "references.bib"
@@ -48,7 +49,7 @@ def write(folder: Path, out: Path, width_cm: float) -> None:
     Raises InputError if there is no valid run, or no browser to draw with.
     """
     runs = store.runs(folder)
-    points = statistics.aggregate_repeats(runs)
+    points = aggregate_repeats(runs)
     plots = of_paper(points, accepted_p99_ms(folder))
     if not plots:
         raise InputError(f"{folder}: no run is valid, so there is nothing to write")

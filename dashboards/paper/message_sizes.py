@@ -3,12 +3,15 @@
 import math
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
 
 import pandas as pd
 
 from experiments.results import store
-from experiments.results.statistics import in_window, measured_window
+from experiments.results.measurement_window import in_window, measured_window
+from experiments.results.rows import (
+    Run,
+    as_run,
+)
 
 SIZES = ["sent_request_bytes", "received_reply_bytes"]
 
@@ -28,11 +31,13 @@ def with_message_sizes(runs: pd.DataFrame, folder: Path | None) -> pd.DataFrame:
     if folder is not None:
         with suppress(store.ResultsError):  # Figures need the same tables, and report it.
             counters = store.counters(folder, fastest["run_id"])
-            sizes = {at: _sizes(run, counters) for at, run in fastest.to_dict("index").items()}
+            sizes = {
+                at: _sizes(as_run(run), counters) for at, run in fastest.to_dict("index").items()
+            }
     return runs.join(pd.DataFrame.from_dict(sizes, "index", float, SIZES))
 
 
-def _sizes(run: dict[Any, Any], counters: pd.DataFrame) -> tuple[float, float]:
+def _sizes(run: Run, counters: pd.DataFrame) -> tuple[float, float]:
     rows = counters[(counters["run_id"] == run["run_id"]) & (counters["role"] == "client_actor")]
     counted = ["completed", "retried", "outstanding", *_SENT, _RECEIVED]
     rows = rows.reindex(columns=["actor", "time_s", *counted]).sort_values("time_s")

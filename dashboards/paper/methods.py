@@ -25,8 +25,8 @@ from dashboards.paper.wording import for_each, protocol_names
 from dashboards.style import theme
 from dashboards.style.phrases import count, values
 from dashboards.style.setting_labels import defaults
-from experiments.results.limits import is_real
-from experiments.results.statistics import is_valid
+from experiments.results.host_resources import are_real
+from experiments.results.points import is_valid
 from experiments.results.variants import has_groups
 from experiments.suite.revisions import RAFT_PROTOCOLS
 
@@ -64,7 +64,7 @@ def _paragraph(runs: pd.DataFrame, folder: Path | None) -> str:
 
 
 def _systems(runs: pd.DataFrame) -> Iterator[str]:
-    names = sorted(runs.loc[~is_real(runs), "protocol"].unique())
+    names = sorted(runs.loc[~are_real(runs), "protocol"].unique())
     protocols = names and listed(f"{theme.protocol_name(name)}{cite(name)}" for name in names)
     # The first digits, and the suffix that marks uncommitted changes.
     commits = [f"{commit[:12]}{commit[40:]}" for commit in runs["commit"].unique() if commit]
@@ -100,7 +100,7 @@ def _other_settings(runs: pd.DataFrame) -> Iterator[str]:
     runs = runs.assign(seed=runs["seed"] - runs["repeat"])  # Each repeat takes the next seed.
     # Readers do not know what the name of a profile or a workload implies.
     changed = {key for key, default in defaults().items() if (runs[key] != default).any()}
-    first = [key for key in _KEY_SETTINGS if key in changed or not is_real(runs).all()]
+    first = [key for key in _KEY_SETTINGS if key in changed or not are_real(runs).all()]
     keys = [*first, *sorted(changed - _DESCRIBED)]
     if not keys:
         return

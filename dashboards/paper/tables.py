@@ -12,8 +12,12 @@ from dashboards.plots.curves import SETTINGS, distinguishing_settings, size_name
 from dashboards.style import setting_labels, theme
 from dashboards.style.markup import latex_text, markdown_text
 from experiments.results.estimate import AT_LEAST, MISSING_VALUE, Estimate
-from experiments.results.measures import MEASURES, THROUGHPUT, in_tables
-from experiments.results.statistics import Interval, has_own_latencies, is_valid, medians
+from experiments.results.intervals import Interval
+from experiments.results.measures import MEASURES, THROUGHPUT, has_own_latencies, in_tables
+from experiments.results.points import is_valid, medians
+from experiments.results.rows import (
+    points_in,
+)
 from experiments.results.variants import with_variants
 
 _LEFT_OUT = ("cpu_us_per_request", "read_ms_p99", "write_ms_p99")
@@ -48,7 +52,7 @@ def result_table(runs: pd.DataFrame) -> pd.DataFrame:
 
 def intervals(points: pd.DataFrame, measure: str) -> "pd.Series[Any]":
     """Return a measure of each point of `statistics.medians` as an `Estimate`."""
-    found = [Estimate.of(point, measure) for point in points.to_dict("records")]
+    found = [Estimate.of(point, measure) for point in points_in(points)]
     return pd.Series(found, points.index, dtype=object)
 
 

@@ -7,7 +7,7 @@ Most take `points`, the result of `experiments.results.statistics.aggregate_repe
     from experiments.results import statistics, store
 
     runs = store.runs(Path("results/demo"))
-    throughput_by_clients(statistics.aggregate_repeats(runs)).show()
+    throughput_by_clients(aggregate_repeats(runs)).show()
 
 Each function is a `dashboards.style.theme.Plot`. Its `description` explains how to read the figure.
 `catalogue` lists those that can be drawn from a result folder by their name.

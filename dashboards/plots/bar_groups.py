@@ -15,8 +15,12 @@ from dashboards.style import theme
 from dashboards.style.markup import figure_text, shorten
 from experiments.results import variants
 from experiments.results.estimate import Estimate
-from experiments.results.limits import Row
 from experiments.results.measures import THROUGHPUT
+from experiments.results.rows import (
+    Point,
+    cell,
+    points_in,
+)
 
 _ROOM_FOR_LABELS = 1.15
 """The axis is this many times as high as the highest error bar."""
@@ -46,8 +50,8 @@ def grouped_bars(bars: pd.DataFrame, measure: str) -> Iterator[go.Bar | go.Scatt
     for protocol, rows in variants.with_variants(bars).groupby("protocol"):
         name = theme.label(str(protocol))
         hovers = [
-            hover_text(f"{name}, {row['group'].replace('<br>', ', ')}", row)
-            for row in rows.to_dict("records")
+            hover_text(f"{name}, {cell(row, 'group').replace('<br>', ', ')}", row)
+            for row in points_in(rows)
         ]
         of_protocol = {"name": name, "legendgroup": name, "offsetgroup": name}
         colour = theme.colour(str(protocol))
@@ -73,7 +77,7 @@ def bar_labels(bars: pd.DataFrame, measure: str) -> go.Scatter:
         x=bars["group"],
         y=bars[f"{measure}_high"].fillna(0.0),
         mode="text",
-        text=[row.get("number") or bar_number(row, measure) for row in bars.to_dict("records")],
+        text=[row.get("number") or bar_number(row, measure) for row in points_in(bars)],
         textposition="top center",
         textfont={"size": 12},
         showlegend=False,
@@ -81,7 +85,7 @@ def bar_labels(bars: pd.DataFrame, measure: str) -> go.Scatter:
     )
 
 
-def bar_number(point: Row, measure: str) -> str:
+def bar_number(point: Point, measure: str) -> str:
     """Return the label of a bar: its median, with the mark of a lower bound."""
     estimate = Estimate.of(point, measure)
     return theme.format_si(estimate.value) if measure == THROUGHPUT else estimate.number

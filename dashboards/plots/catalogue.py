@@ -30,7 +30,7 @@ from dashboards.plots.transport_cost import cost_per_curve, transport_costs
 from dashboards.style import theme
 from experiments.reproduction.figures import FIGURES as OF_REPRODUCTION
 from experiments.results import store
-from experiments.results.statistics import aggregate_repeats, is_valid
+from experiments.results.points import aggregate_repeats, is_valid
 
 Read = Callable[[Path, pd.DataFrame], Sequence[Any]]
 """Reads the arguments of a figure from a result folder, for some of its runs."""

@@ -15,10 +15,13 @@ import pandas as pd
 from dashboards.plots.guides import halo
 from dashboards.style import setting_labels, theme
 from experiments.results import variants
-from experiments.results.limits import Row
 from experiments.results.peaks import as_asked, has_peaks, without_lower_loads
-from experiments.results.statistics import POINT, aggregate_repeats, medians
-from experiments.results.statistics import varying_settings as varying_settings  # noqa: PLC0414
+from experiments.results.points import POINT, aggregate_repeats, medians
+from experiments.results.points import varying_settings as varying_settings  # noqa: PLC0414
+from experiments.results.rows import (
+    Point,
+    points_in,
+)
 from experiments.results.store import CONFIGURATION_COLUMNS
 from experiments.suite import SHOWN_CHOICES
 from experiments.suite.revisions import former_leaders
@@ -57,7 +60,7 @@ class Curve:
     rank: int
     """Number of the combination of settings, the same for all protocols."""
     rows: pd.DataFrame
-    records: Sequence[Row]
+    records: Sequence[Point]
     """The same rows as dicts. To save time, `split_into_curves` converts all curves at once."""
     label: str = ""
     """A name for the legend that replaces the protocol and the settings, as HTML."""
@@ -65,7 +68,7 @@ class Curve:
     @classmethod
     def of(cls, protocol: str, rows: pd.DataFrame, label: str = "", rank: int = 0) -> Self:
         """Return the curve of rows that the caller has chosen and ordered."""
-        return cls(protocol, "", rank, rows, rows.to_dict("records"), label)
+        return cls(protocol, "", rank, rows, points_in(rows), label)
 
     @property
     def name(self) -> str:

@@ -24,9 +24,13 @@ from dashboards.style import theme
 from dashboards.style.markup import figure_text, shorten
 from experiments.analysis.fault_words import name_faults
 from experiments.results import presentations
-from experiments.results.limits import Row, is_peak
+from experiments.results.limits import is_peak
 from experiments.results.measures import MEAN_LATENCY, THROUGHPUT, WAIT
 from experiments.results.peaks import without_lower_loads
+from experiments.results.rows import (
+    Point,
+    points_in,
+)
 from experiments.results.variants import Variant, has_groups, variant_of
 
 _COLUMNS = 3
@@ -68,7 +72,7 @@ class Panel(NamedTuple):
         return self.condition != Condition.REQUEST_SIZE
 
 
-def panel_of(point: Row) -> Panel:
+def panel_of(point: Point) -> Panel:
     """Return the panel that shows a point."""
     if point["faults"]:
         measure = felt_after(point["faults"])
@@ -86,7 +90,7 @@ def panel_of(point: Row) -> Panel:
     return Panel(Condition.REQUEST_SIZE, size, f"Requests of {size:,} bytes", THROUGHPUT)
 
 
-def design_name(point: Row) -> str:
+def design_name(point: Point) -> str:
     """Return the protocol of a point and its way of offloading, as plain text."""
     variant = Variant.named(variant_of(point))
     way = variant.groups_in_words or presentations.find(variant.protocol).offloading
@@ -96,7 +100,7 @@ def design_name(point: Row) -> str:
 def classified(points: pd.DataFrame) -> pd.DataFrame:
     """Return the points with the columns `design` and `panel`, in the order of the designs."""
     points = without_lower_loads(points)
-    rows = points.to_dict("records")
+    rows = points_in(points)
     protocols = in_order(points["protocol"])
     # Designs with one leader come first, then those that offload it, then those with groups.
     sort_keys = [
@@ -206,7 +210,7 @@ def _arrange(line_panels: list[Panel], bar_panels: list[Panel]) -> tuple[list[Pa
 def _add_lines(figure: go.Figure, panel: Panel, points: pd.DataFrame, place: Place) -> None:
     """Add a line for each design against the number of hosts. Only peaks have filled markers."""
     for rank, (design, of_design) in enumerate(points.groupby("design", sort=False)):
-        rows = of_design.to_dict("records")
+        rows = points_in(of_design)
         # Several designs reach the same ceiling, so their lines must differ in more than colour.
         curve = Curve.of(variant_of(rows[0]), of_design, figure_text(str(design)), rank)
         line = measured_line(curve, "replicas", panel.measure)
@@ -223,7 +227,7 @@ def _add_bars(
     figure: go.Figure, panel: Panel, points: pd.DataFrame, all_designs: list[str], place: Place
 ) -> None:
     """Add a horizontal bar for each point. The axis lists `all_designs` from the top."""
-    rows = points.to_dict("records")
+    rows = points_in(points)
     names = [figure_text(design) for design in points["design"]]
     named = points.assign(group=names)
 

@@ -1,6 +1,5 @@
 """Plots the distribution of the latency: of several protocols, or of one run."""
 
-from collections.abc import Mapping
 from typing import Any
 
 import numpy as np
@@ -10,16 +9,19 @@ import plotly.graph_objects as go
 from dashboards.plots.curves import Curve, busiest, has_few_settings, split_into_curves
 from dashboards.plots.traces import step_line
 from dashboards.style import theme
-from experiments.results.statistics import distribution, in_window, measured_window
+from experiments.results.latency_tables import distribution
+from experiments.results.measurement_window import in_window, measured_window
+from experiments.results.rows import (
+    Run,
+    as_run,
+)
 from experiments.results.window_latency import waiting_at
 
 FEW_REQUESTS = 10
 """Minimum number of requests above a percentile for it to be meaningful."""
 
 
-def _in_window(
-    run: Mapping[Any, Any], timeline: pd.DataFrame, latency: pd.DataFrame
-) -> pd.DataFrame:
+def _in_window(run: Run, timeline: pd.DataFrame, latency: pd.DataFrame) -> pd.DataFrame:
     """Return the histograms of the measurement window, with the requests that wait at its end.
 
     The tables contain only that run.
@@ -85,7 +87,7 @@ def latency_cdf(runs: pd.DataFrame, timeline: pd.DataFrame, latency: pd.DataFram
 def _pool_repeats(curve: Curve, timeline: pd.DataFrame, latency: pd.DataFrame) -> pd.DataFrame:
     """Return the histograms of the measurement windows of all runs of a curve."""
     histograms = []
-    for run in curve.records:
+    for run in map(as_run, curve.records):
         own_timeline = timeline[timeline["run_id"] == run["run_id"]]
         own_latency = latency[latency["run_id"] == run["run_id"]]
         histograms.append(_in_window(run, own_timeline, own_latency))
@@ -129,7 +131,7 @@ def latency_distribution(
     run: "pd.Series[Any]", latency: pd.DataFrame, timeline: pd.DataFrame
 ) -> go.Figure:
     """Plot the latencies of one run. The tables contain only that run."""
-    buckets = distribution(_in_window(run.to_dict(), timeline, latency))
+    buckets = distribution(_in_window(as_run(run), timeline, latency))
     figure = theme.panels(latency_distribution.title, cols=2, horizontal_spacing=0.1)
     line = theme.line(run["protocol"])
     figure.add_traces(_percentile_curve(buckets, line), rows=1, cols=1)

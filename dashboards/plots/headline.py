@@ -11,8 +11,11 @@ from numpy.typing import NDArray
 from dashboards.findings import LOADS, VARIED, Comparison, HostLoad, compared_point
 from dashboards.plots.traces import measured_line
 from dashboards.style import theme
+from experiments.results.intervals import interval
 from experiments.results.measures import MEASURES, THROUGHPUT
-from experiments.results.statistics import interval
+from experiments.results.rows import (
+    as_point,
+)
 
 _HEIGHT_PIXELS = 330
 _FRAME_PIXELS = 120
@@ -114,7 +117,7 @@ def host_usage(load: HostLoad) -> go.Figure:
     names = [_bar_name(row, with_leader) for row in rows]
     if load.unit:
         unit = load.unit
-        texts = [theme.measured_in_lines(row, "used", unit) for row in rows]
+        texts = [theme.measured_in_lines(as_point(row), "used", unit) for row in rows]
         longest_bar = max(0.0, hosts["used"].max())
     else:
         unit = "% of capacity"
@@ -148,7 +151,7 @@ def host_usage(load: HostLoad) -> go.Figure:
 
 def _format_percent(row: Mapping[Any, Any]) -> str:
     """Return how much of a host is used, in whole percent, with its interval over repeats."""
-    value, low, high = (f"{percent:.0f}" for percent in interval(row, "used"))
+    value, low, high = (f"{percent:.0f}" for percent in interval(as_point(row), "used"))
     return f"{value}%" if low == value == high else f"{value}%<br>({low}\N{EN DASH}{high})"
 
 

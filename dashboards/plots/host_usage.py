@@ -11,8 +11,13 @@ from dashboards.plots.bar_groups import measured_bars
 from dashboards.plots.curves import has_few_settings, split_into_curves, varies
 from dashboards.plots.guides import legend_entry
 from dashboards.style import setting_labels, theme
-from experiments.results.limits import own_capacities
-from experiments.results.statistics import medians, usage_by_run
+from experiments.results.host_resources import own_capacities
+from experiments.results.host_usage import usage_by_run
+from experiments.results.points import medians
+from experiments.results.rows import (
+    as_point,
+    runs_in,
+)
 
 PANELS = {
     "cpu_cores": "CPU (cores)",
@@ -76,7 +81,7 @@ def _usage_by_role(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
 def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame) -> go.Figure:
     """Plot `usage_under_most_clients`, with a panel for each resource that was measured."""
     rows = usage_under_most_clients(runs, counters)
-    by_name = runs.to_dict("index")
+    by_name = dict(zip(runs.index, runs_in(runs), strict=True))
     settings = {name: setting_labels.hover_lines(run) for name, run in by_name.items()}
     rows["hover"] = [
         _usage_hover_text(row, settings[row["run"]]) for row in rows.to_dict("records")
@@ -143,5 +148,5 @@ def _host_label(row: dict[Hashable, Any]) -> str:
 
 def _usage_hover_text(row: dict[Hashable, Any], settings: Mapping[str, str]) -> str:
     facts = {"Clients": f"{row['clients']:,}", "Role": row["role"]}
-    facts |= {title: theme.measured(row, measure) for measure, title in PANELS.items()}
+    facts |= {title: theme.measured(as_point(row), measure) for measure, title in PANELS.items()}
     return theme.hover(_host_label(row), {**facts, **settings})

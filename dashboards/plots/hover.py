@@ -8,7 +8,11 @@ import pandas as pd
 
 from dashboards.plots.curves import PERCENTILES
 from dashboards.style import setting_labels, theme
-from experiments.results.limits import Row, limit_name
+from experiments.results.limit_words import limit_name
+from experiments.results.rows import (
+    Point,
+    RunOrPoint,
+)
 
 _MBIT_PER_BYTE = 8e-6
 
@@ -22,7 +26,7 @@ def marker_attributes(points: pd.DataFrame, texts: Sequence[str]) -> dict[str, A
     return {"hovertext": texts, "hoverinfo": "text", "customdata": points.index.tolist()}
 
 
-def hover_text(name: str, row: Row, further: Mapping[str, str] = {}) -> str:
+def hover_text(name: str, row: Point, further: Mapping[str, str] = {}) -> str:
     """Return the hover label of a point of `experiments.results.statistics.aggregate_repeats`.
 
     It lists the results, then the lines in `further`, then the settings that are not default.
@@ -45,14 +49,14 @@ def hover_text(name: str, row: Row, further: Mapping[str, str] = {}) -> str:
     return theme.hover(name, {**facts, **further, **setting_labels.hover_lines(row)})
 
 
-def cpu_per_request(row: Row) -> str:
+def cpu_per_request(row: RunOrPoint) -> str:
     """Return the CPU time per request on all hosts, given the row of a run or point."""
     if row["throughput_rps"] > 0 and math.isnan(row["cpu_us_per_request"]):
         return theme.NOT_MODELLED
     return theme.measured(row, "cpu_us_per_request", "µs/request")
 
 
-def _size_facts(row: Row) -> dict[str, str]:
+def _size_facts(row: Point) -> dict[str, str]:
     """Return the size of a point's requests and their goodput, or the size of its records."""
     size = f"{row['request_bytes']:,.0f} bytes"
     if row["service"] == "kv":

@@ -28,9 +28,14 @@ from dashboards.plots.traces import measured_line, step_line
 from dashboards.style import theme
 from experiments.analysis.fault_words import only_slows
 from experiments.results.estimate import SAME_SHARE, leading
+from experiments.results.latency_tables import region_names
 from experiments.results.limits import measures_latency
 from experiments.results.measures import MEAN_LATENCY, MEASURES, THROUGHPUT, WAIT
-from experiments.results.statistics import is_valid, region_names
+from experiments.results.points import is_valid
+from experiments.results.rows import (
+    cell,
+    points_in,
+)
 from experiments.results.variants import with_variants
 
 # --- Against clients ----------------------------------------------------------------------------
@@ -199,7 +204,7 @@ def felt_after(faults: str) -> str:
 
 def is_about_latency(points: pd.DataFrame) -> bool:
     """Return whether the load of all points is meant to stay below their peaks."""
-    return all(map(measures_latency, points.to_dict("records")))
+    return all(map(measures_latency, points_in(points)))
 
 
 def _has_few_delays(points: pd.DataFrame) -> bool:
@@ -328,8 +333,7 @@ def _region_trace(protocol: str, rows: pd.DataFrame, percentile: str) -> dict[st
     name = theme.label(protocol)
     measure = PERCENTILES[percentile]
     hovers = [
-        f"{name}, {percentile}: {theme.measured(row, measure, 'ms')}"
-        for row in rows.to_dict("records")
+        f"{name}, {percentile}: {theme.measured(row, measure, 'ms')}" for row in points_in(rows)
     ]
     trace = measured_bars(rows, measure, hovers)
     trace.update(name=name, legendgroup=name, offsetgroup=name, marker_color=theme.colour(protocol))
@@ -358,7 +362,7 @@ def latency_map(regions: pd.DataFrame) -> go.Figure:
     colours = []
     winners = []
     for region, rows in with_most_hosts(regions).groupby("region"):
-        first, *others = leading(rows.to_dict("records"), "latency_ms_p50")
+        first, *others = leading(points_in(rows), "latency_ms_p50")
         protocols = sorted(point["protocol"] for point in (first, *others))
         names = ", ".join(theme.label(protocol) for protocol in protocols)
         if others:
@@ -373,10 +377,10 @@ def latency_map(regions: pd.DataFrame) -> go.Figure:
         marker={
             "color": colours,
             "size": 12,
-            "symbol": ["circle" if point["has_host"] else "circle-open" for point in winners],
+            "symbol": ["circle" if cell(point, "has_host") else "circle-open" for point in winners],
             "line": {"color": colours, "width": 2},
         },
         hovertext=[world_map.place_name(region) for region in labels],
         hoverinfo="text",
-        customdata=[point["run"] for point in winners],
+        customdata=[cell(point, "run") for point in winners],
     )

@@ -15,10 +15,13 @@ from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from experiments.errors import InputError
 from experiments.results.estimate import Estimate
-from experiments.results.limits import Row
+from experiments.results.measurement_window import measured_window
 from experiments.results.measures import THROUGHPUT
 from experiments.results.peaks import as_asked
-from experiments.results.statistics import measured_window
+from experiments.results.rows import (
+    Point,
+    runs_in,
+)
 from experiments.results.window_latency import (
     is_lower_bound,
     percentiles_ms,
@@ -80,7 +83,7 @@ def percentile_of_runs(runs: pd.DataFrame, latency: pd.DataFrame, percent: float
     """Return a percentile of the latency of each run, in ms; nan if it has no histograms."""
     histograms = dict(list(latency.groupby("run_id")))
     found_ms = []
-    for run in runs.to_dict("records"):
+    for run in runs_in(runs):
         own = histograms.get(run["run_id"], latency.head(0))
         start_s, length_s = measured_window(run)
         answered = own[own["bin"].isin(window_bins(start_s, length_s))]
@@ -89,7 +92,7 @@ def percentile_of_runs(runs: pd.DataFrame, latency: pd.DataFrame, percent: float
     return found_ms
 
 
-def _hover_text(name: str, point: Row) -> str:
+def _hover_text(name: str, point: Point) -> str:
     # Runs record only whether the next higher percentile is a lower bound.
     may_be_higher = is_lower_bound(point, "latency_ms_p95")
     p90 = Estimate.of(point, _P90)._replace(is_lower_bound=may_be_higher)

@@ -4,15 +4,22 @@ import plotly.graph_objects as go
 from msgspec.structs import replace
 
 from dashboards.style import theme
-from experiments.advice.answer import Design
+from experiments.advice.design import Design
 from experiments.advice.question import Question
+from experiments.results.limits import Cause
 
 ALONG = {"request_bytes": "Request size (bytes)", "replicas": "Hosts (count)"}
 """The settings against which it can plot, with the titles of their axes."""
 
 _VALUES = {"request_bytes": [1 << bits for bits in range(5, 17)], "replicas": [3, 5, 7, 9, 11]}
 """The values at which the peaks are computed. The question's own value is added to them."""
-_SYMBOLS = {"CPU": "circle", "link": "triangle-up", "disk": "square"}
+
+_SYMBOLS = {
+    Cause.CPU: "circle",
+    Cause.UPLINK: "triangle-up",
+    Cause.DOWNLINK: "triangle-up",
+    Cause.DISK: "square",
+}
 
 
 def limit_curves(question: Question, along: str) -> go.Figure:
@@ -25,16 +32,15 @@ def limit_curves(question: Question, along: str) -> go.Figure:
     figure = theme.figure("Where the limit moves (computed)", height=420)
     for rank, config in enumerate(configs):
         points = [Design.computed(replace(config, **{along: value})) for value in values]
-        rates += [each.computed_rps for each in points]
-        kinds = [next(kind for kind in _SYMBOLS if kind in each.limit) for each in points]
+        rates += [point.computed_rps for point in points]
         figure.add_scatter(
             x=values,
-            y=[each.computed_rps for each in points],
+            y=[point.computed_rps for point in points],
             name=config.case,
             mode="lines+markers",
             line=theme.line(points[0].variant, theme.dash(rank)),
-            marker={"symbol": [_SYMBOLS[kind] for kind in kinds], "size": 8},
-            text=[each.limit for each in points],
+            marker={"symbol": [_SYMBOLS[point.peak_limit.cause] for point in points], "size": 8},
+            text=[point.limit for point in points],
             hovertemplate="%{y:,.3r} requests/s, limited by %{text}",
         )
     figure.add_vline(asked, line={"color": theme.MUTED, "width": 6}, opacity=0.3)

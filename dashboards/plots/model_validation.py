@@ -16,6 +16,9 @@ from dashboards.plots.hover import hover_text
 from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from experiments.results.measures import THROUGHPUT
+from experiments.results.rows import (
+    as_point,
+)
 from experiments.results.variants import with_variants
 
 # --- Computed capacity, virtual time and Ray ----------------------------------------------------
@@ -116,7 +119,7 @@ def _bar_hover_text(row: dict[Hashable, Any]) -> str:
     facts = {}
     if not math.isnan(row["capacity_rps"]):
         facts["Of the limit"] = f"{row['throughput_rps'] / row['capacity_rps']:.1%}"
-    return hover_text(f"{row['group']}: {BAR_LABELS[row['bar']]}", row, facts)
+    return hover_text(f"{row['group']}: {BAR_LABELS[row['bar']]}", as_point(row), facts)
 
 
 # --- Calibration --------------------------------------------------------------------------------

@@ -1,6 +1,5 @@
 """Compares the latency of protocols at the same offered load."""
 
-from collections.abc import Hashable, Mapping
 from typing import Any
 
 import pandas as pd
@@ -13,6 +12,10 @@ from dashboards.plots.hover import hover_text
 from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from experiments.results.offered_load import sustained_load
+from experiments.results.rows import (
+    Point,
+    cell,
+)
 from experiments.results.variants import with_variants
 
 
@@ -80,7 +83,7 @@ def _load_line(curve: Curve, x: str, y: str) -> dict[str, Any]:
     return measured_line(curve, x, y) | {"marker": marker, "hovertext": hovers}
 
 
-def _load_hover_text(row: Mapping[Hashable, Any]) -> str:
+def _load_hover_text(row: Point) -> str:
     # By chance, more requests can arrive than on average.
     share = min(1.0, row["throughput_rps"] / row["arrival_rate_rps"])
     facts = {
@@ -89,5 +92,5 @@ def _load_hover_text(row: Mapping[Hashable, Any]) -> str:
         "Service time p99": f"{theme.format_significant(row['service_ms_p99'])} ms",
         "In flight": f"{row['in_flight']:,.0f} requests",
     }
-    state = "" if row["kept_up"] else ", overloaded"
+    state = "" if cell(row, "kept_up") else ", overloaded"
     return hover_text(f"{theme.label(row['protocol'])}{state}", row, facts)

@@ -1,8 +1,7 @@
 """Plots the throughput that offloading the leader gains, and the latency that it costs."""
 
 import math
-from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from collections.abc import Iterable, Sequence
 
 import numpy as np
 import pandas as pd
@@ -14,9 +13,13 @@ from dashboards.plots.hover import hover_text
 from dashboards.plots.traces import CELLS_AXIS, heat_map
 from dashboards.style import theme
 from experiments.results import presentations
-from experiments.results.estimate import format_ratio, is_ahead
-from experiments.results.limits import RESOURCES, is_peak
+from experiments.results.estimate import format_ratio, marked
+from experiments.results.gains import Gain, gain_over
 from experiments.results.peaks import with_most_clients
+from experiments.results.rows import (
+    Point,
+    points_in,
+)
 from experiments.results.variants import has_groups
 
 _SHIPPED = presentations.shipped()
@@ -29,7 +32,8 @@ UNRELIEVED = tuple(
 _WAYS = {"relays": 0, "proxies": 1, "shared dissemination": 2, "rotating owners": 3}
 """The order of the values of `offloading`: by how much of the leader's work they move."""
 
-GAIN, HELPS, OF_PEAK = "gain", "helps", "is_gain_over_peak"
+GAIN = "gain"
+"""The column that `gains` adds. Its cells are values of the class `Gain`."""
 
 _NETWORK = "egress_mbit_s"
 _KEYS = [_NETWORK, "request_bytes", "replicas"]
@@ -57,22 +61,23 @@ def unrelieved(points: pd.DataFrame) -> str:
 def gains(points: pd.DataFrame) -> pd.DataFrame:
     """Return the points with offloading and the most clients, in order.
 
-    The column `GAIN` is their throughput divided by that of the protocol without, `HELPS` says
-    whether they are clearly ahead of it, and `OF_PEAK` whether it was at its peak.
+    The column `GAIN` compares each with the protocol without offloading, on the same hosts.
     """
     busy = with_most_clients(points).drop_duplicates(["protocol", *_KEYS]).sort_values(_KEYS)
+    busy = busy.dropna(subset="throughput_rps")
     is_plain = busy["protocol"] == unrelieved(points)
-    plain = busy[is_plain].set_index(_KEYS)
-    relieved = busy[~is_plain]
-    same = plain.reindex(pd.MultiIndex.from_frame(relieved[_KEYS]))
-    pairs = zip(relieved.to_dict("records"), same.to_dict("records"), strict=True)
-    columns = {
-        HELPS: np.array([is_ahead(*each, "throughput_rps") for each in pairs], bool),
-        GAIN: relieved["throughput_rps"] / same["throughput_rps"].to_numpy(),
-        OF_PEAK: same["limited_by"].isin(RESOURCES).to_numpy(),
-    }
-    found: pd.DataFrame = relieved.assign(**columns).dropna(subset=GAIN)
-    return found
+    baselines = {_cell_of(point): point for point in points_in(busy[is_plain])}
+    found = []
+    for point in points_in(busy[~is_plain]):
+        baseline = baselines.get(_cell_of(point))
+        if baseline and baseline["throughput_rps"] > 0:
+            found.append({**point, GAIN: gain_over(point, baseline)})
+    return pd.DataFrame(found, columns=[*busy.columns, GAIN])
+
+
+def _cell_of(point: Point) -> tuple[float, int, int]:
+    """Return the settings that a point shares with its baseline."""
+    return point["egress_mbit_s"], point["request_bytes"], point["replicas"]
 
 
 def unloaded(points: pd.DataFrame) -> pd.DataFrame:
@@ -98,20 +103,29 @@ def way(protocol: str) -> str:
 
 
 def in_order(protocols: Iterable[str]) -> list[str]:
-    """Return different protocols by their `offloading`, their baseline and their rank."""
-    names = {*protocols}
-    known = [each for base in UNRELIEVED for each in _SHIPPED.values() if each.baseline == base]
-    known.sort(key=lambda each: _WAYS.get(each.offloading, len(_WAYS)))
-    first = [each.name for each in known if each.name in names]
-    return [*first, *sorted(names - {*first})]
+    """Return each of the protocols once, by how much of the leader's work it offloads.
+
+    Protocols that offload alike are in the order of their baselines. Users' own come last.
+    """
+    names = set(protocols)
+    shipped = [
+        presentation
+        for baseline in UNRELIEVED
+        for presentation in _SHIPPED.values()
+        if presentation.baseline == baseline and presentation.name in names
+    ]
+    shipped.sort(key=lambda presentation: _WAYS.get(presentation.offloading, len(_WAYS)))
+    first = [presentation.name for presentation in shipped]
+    return first + sorted(names.difference(first))
 
 
 @theme.plot(
     "Throughput gain from offloading the leader",
     "Each cell divides the peak throughput with offloading by that of a leader that sends every "
     "request to all followers, on equal hosts. A bold number means that offloading helps. A "
-    "number is a lower bound (\u2265) if the first peak was not reached, and is in parentheses if "
-    "the second was not. The bars show the cost: the latency at low load.",
+    "number is a lower bound (\u2265) if the first peak was not reached, an upper bound (\u2264) "
+    "if the second was not, and in parentheses if neither was. The bars show the cost: the latency "
+    "at low load.",
     caption="Throughput relative to {baseline} {high_load} (cells), and median latency with "
     "{low_load} (bars).",
     suits=has_relief,
@@ -119,7 +133,8 @@ def in_order(protocols: Iterable[str]) -> list[str]:
 def relief(points: pd.DataFrame) -> go.Figure:
     """Plot the gains as heat maps by protocol and network, and the latency without load."""
     found = gains(points)
-    protocols, networks = in_order(found["protocol"]), sorted(found[_NETWORK].unique())
+    protocols = in_order(found["protocol"])
+    networks = sorted(found[_NETWORK].unique())
     bottom = len(protocols) + 1
     figure = theme.panels(
         relief.title,
@@ -173,20 +188,25 @@ def _add_latencies(
 
 
 def _gain_map(protocol: str, cells: pd.DataFrame) -> go.Heatmap:
-    name, rows = theme.label(protocol), cells.to_dict("records")
+    name = theme.label(protocol)
+    hovers = [
+        hover_text(name, point, {"Gain from offloading": _marked_ratio(gain)})
+        for point, gain in zip(points_in(cells), cells[GAIN], strict=True)
+    ]
     labelled = cells.assign(
-        text=[*map(_gain_text, rows)],
-        hover=[hover_text(name, e, {"Gain from offloading": format_ratio(e[GAIN])}) for e in rows],
-        shade=np.log2(cells[GAIN]),
+        text=[_gain_text(gain) for gain in cells[GAIN]],
+        hover=hovers,
+        shade=np.log2([gain.times.value for gain in cells[GAIN]]),
     )
     most = math.log2(_GAIN_MAX)
     return heat_map(protocol, labelled, "replicas", "request_bytes", zmax=most, showscale=False)
 
 
-def _gain_text(cell: Mapping[Any, Any]) -> str:
-    text = f"{format_ratio(cell[GAIN])}\N{MULTIPLICATION SIGN}"
-    if not cell[OF_PEAK]:
-        return f"({text})"
-    if not is_peak(cell):
-        text = f"\N{GREATER-THAN OR EQUAL TO}{text}"
-    return f"<b>{text}</b>" if cell[HELPS] else text
+def _marked_ratio(gain: Gain, unit: str = "") -> str:
+    return marked(f"{format_ratio(gain.times.value)}{unit}", gain.bound)
+
+
+def _gain_text(gain: Gain) -> str:
+    """Return the text of a cell. It is bold if offloading is known to help."""
+    text = _marked_ratio(gain, "\N{MULTIPLICATION SIGN}")
+    return f"<b>{text}</b>" if gain.is_ahead and gain.is_over_a_peak else text

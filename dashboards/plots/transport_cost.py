@@ -12,9 +12,14 @@ from dashboards.plots.curves import Curve, points_with
 from dashboards.plots.hover import hover_text
 from dashboards.plots.traces import measured_line
 from dashboards.style import theme
-from experiments.results.limits import Row
+from experiments.results.host_usage import host_us_per_message
+from experiments.results.intervals import ratio
 from experiments.results.measures import MEASURES
-from experiments.results.statistics import host_us_per_message, ratio
+from experiments.results.rows import (
+    Point,
+    cell,
+    points_in,
+)
 from experiments.results.store import CONFIGURATION_COLUMNS
 
 _PER_MESSAGE = "host_us_per_message"
@@ -68,10 +73,10 @@ def cost_per_curve(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
     per_message = host_us_per_message(runs, counters).rename(_PER_MESSAGE)
     measured = runs[runs["backend"] != "simulation"].join(per_message, on="run_id")
     points = points_with(measured, _PER_MESSAGE)
-    return points.assign(curve=[*map(_curve_name, points.to_dict("records"))])
+    return points.assign(curve=[*map(_curve_name, points_in(points))])
 
 
-def _curve_name(point: Row) -> str:
+def _curve_name(point: Point) -> str:
     style = _STYLES[point["backend"], point["transport"]]
     if point["backend"] == "null_actor":  # It runs no protocol.
         return style.name
@@ -95,7 +100,7 @@ def summary_sentences(table: pd.DataFrame) -> Iterator[str]:
                 f"{times['latency_ms_p50']}, and the CPU of a message "
                 f"{times['host_us_per_message']}."
             )
-    null_points = table[table["backend"] == "null_actor"].sort_values("clients").to_dict("records")
+    null_points = points_in(table[table["backend"] == "null_actor"].sort_values("clients"))
     if null_points:
         fewest_clients = null_points[0]
         busiest = max(null_points, key=lambda point: float(point["throughput_rps"]))
@@ -147,11 +152,13 @@ def _line(curve: Curve, x: str, y: str) -> dict[str, Any]:
     first = curve.records[0]
     style = _STYLES[first["backend"], first["transport"]]
     hovers = [
-        hover_text(row["curve"], row, {PANELS[_PER_MESSAGE]: theme.measured(row, _PER_MESSAGE)})
+        hover_text(
+            cell(row, "curve"), row, {PANELS[_PER_MESSAGE]: theme.measured(row, _PER_MESSAGE)}
+        )
         for row in curve.records
     ]
     return {
-        **measured_line(replace(curve, label=first["curve"]), x, y),
+        **measured_line(replace(curve, label=cell(first, "curve")), x, y),
         "line": theme.line(curve.protocol, style.dash),
         "marker": theme.marker(curve.protocol, style.marker_rank),
         "hovertext": hovers,

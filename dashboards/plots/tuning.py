@@ -14,10 +14,15 @@ from dashboards.plots.traces import CELLS_AXIS, heat_map, measured_line
 from dashboards.style import theme
 from dashboards.style.phrases import READS
 from experiments.results.estimate import is_at_most
+from experiments.results.intervals import ENDS
 from experiments.results.measures import MEASURES, THROUGHPUT, has_own_latencies
 from experiments.results.peaks import with_most_clients
-from experiments.results.statistics import ENDS, PERCENTILES
+from experiments.results.rows import (
+    cell,
+    points_in,
+)
 from experiments.results.variants import with_variants
+from experiments.results.window_latency import PERCENTILES
 
 # --- Many settings ------------------------------------------------------------------------------
 
@@ -34,7 +39,7 @@ def within_bound(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
     """Return the points whose p99 latency is known to be at most `p99_ms_max`."""
     if p99_ms_max == math.inf:
         return points
-    return points[[is_at_most(each, _LATENCY, p99_ms_max) for each in points.to_dict("records")]]
+    return points[[is_at_most(each, _LATENCY, p99_ms_max) for each in points_in(points)]]
 
 
 @theme.plot(
@@ -144,8 +149,8 @@ def _heat_map(protocol: str, rows: pd.DataFrame, right: float) -> go.Heatmap:
     name = theme.label(protocol)
     axes = _HEAT_MAPS[protocol]
     hovers = [
-        hover_text(name, row, {title: f"{row[key]:,}" for key, title in axes.items()})
-        for row in rows.to_dict("records")
+        hover_text(name, row, {title: f"{cell(row, key):,}" for key, title in axes.items()})
+        for row in points_in(rows)
     ]
     rates = rows[THROUGHPUT]
     cells = rows.assign(hover=hovers, shade=rates, text=rates.map(theme.format_si))

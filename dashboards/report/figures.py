@@ -15,7 +15,8 @@ from dashboards.plots.catalogue import CATALOGUE, current_name, entry_of, read_b
 from dashboards.report.failures import Failure, attempt
 from dashboards.style import theme
 from experiments.errors import InputError
-from experiments.results import statistics, store
+from experiments.results import store
+from experiments.results.points import aggregate_repeats
 from experiments.suite.run_config import one_of
 
 BY_NAME_ONLY = ("custom", "latency_under_load", "run_over_time", "latency_distribution")
@@ -62,7 +63,7 @@ def _suitable(
     folder: Path, runs: pd.DataFrame
 ) -> Mapping[str, tuple[theme.Plot[...], pd.DataFrame]]:
     """Return the figures by name, each with the runs to draw."""
-    points = statistics.aggregate_repeats(runs)
+    points = aggregate_repeats(runs)
     if points.empty:
         return {}
     found = find(runs, points, folder)

@@ -1,16 +1,17 @@
 """Describes how a reproduction was made: fitted costs, excluded runs, durations, commands."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import pandas as pd
 
 from dashboards.style import theme
 from dashboards.style.setting_labels import point_name, repeat_name, title
 from experiments.reproduction.figures import Figure
-from experiments.results import statistics
+from experiments.results.points import is_valid
 from experiments.results.reproduction_files import COMMANDS
+from experiments.results.rows import Run, runs_in
 from experiments.results.tables import failure_reason
 from experiments.runner.time_estimate import format_duration
 from experiments.suite.run_config import Trait, settings_with
@@ -94,11 +95,11 @@ def excluded_runs(runs: pd.DataFrame, figures: Sequence[Figure]) -> list[Exclude
             _run_name(run),
             failure_reason(run),
         )
-        for run in runs[~statistics.is_valid(runs)].to_dict("records")
+        for run in runs_in(runs[~is_valid(runs)])
     ]
 
 
-def _run_name(run: Mapping[Any, Any]) -> str:
+def _run_name(run: Run) -> str:
     case = f", case {run['case']}" if run["case"] else ""
     return f"{point_name(run)}{case}, {BACKENDS[run['backend']]}, {repeat_name(run['repeat'])}"
 

@@ -30,7 +30,8 @@ from experiments.analysis.result_checks import at_percentile, check_results, gro
 from experiments.reproduction.claims import in_groups
 from experiments.reproduction.figures import DEFAULT, EVALUATIONS, FIGURES, Evaluation, Figure
 from experiments.reproduction.groups import PAPER, RELATED, tested
-from experiments.results import statistics, store
+from experiments.results import points, store
+from experiments.results.points import aggregate_repeats
 from experiments.results.reproduction_files import (
     MESSAGES,
     OPTIONS_FILE,
@@ -100,7 +101,7 @@ def render(folder: Path, figures: Sequence[Figure]) -> str:
     evaluation = evaluation_of(folder)
     fastest = ""
     if "family" in suites:  # That suite compares all protocols.
-        fastest = findings.fastest(statistics.aggregate_repeats(store.runs(folder / "family")))
+        fastest = findings.fastest(aggregate_repeats(store.runs(folder / "family")))
     scores = read_scores(folder)
     main_finding = _main_finding(folder / suites[0]) if suites else {"found": None}
     return html.render(
@@ -125,7 +126,7 @@ def render(folder: Path, figures: Sequence[Figure]) -> str:
 def _main_finding(folder: Path) -> Mapping[str, Any]:
     """Return the values with which the template shows the main finding of a suite's folder."""
     runs = runs_of_suite(folder)
-    return suite_report.summary(folder, runs, statistics.aggregate_repeats(runs))
+    return suite_report.summary(folder, runs, aggregate_repeats(runs))
 
 
 def _runs(folder: Path, suites: Sequence[str]) -> pd.DataFrame:
@@ -153,7 +154,7 @@ def _warnings(runs: pd.DataFrame) -> pd.DataFrame:
 
     Each suite is checked separately. Another section lists the runs that do not count.
     """
-    valid = runs[statistics.is_valid(runs)]
+    valid = runs[points.is_valid(runs)]
     parts = [
         at_percentile(check_results(rows)).assign(suite=suite)
         for suite, rows in valid.groupby("suite", sort=False)
@@ -201,7 +202,7 @@ def draw(folder: Path, figure: Figure) -> go.Figure | None:
     `figure` must have suites. Raises ResultsError.
     """
     runs = _runs(folder, figure.suites)
-    if not statistics.is_valid(runs).any():
+    if not points.is_valid(runs).any():
         return None
     # Only figures of points are drawn from several suites. They need no other tables.
     return CATALOGUE[figure.plot].draw(folder / figure.suites[0], runs)
@@ -212,7 +213,7 @@ def _figure_section(folder: Path, figure: Figure) -> Mapping[str, Any]:
     if not figure.suites:
         return _messages_section(folder, figure)
     runs = _runs(folder, figure.suites)
-    is_valid = statistics.is_valid(runs)
+    is_valid = points.is_valid(runs)
     drawn: go.Figure | Failure | None = None
     description = ""
     if is_valid.any():

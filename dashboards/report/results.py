@@ -23,7 +23,8 @@ from experiments.analysis.result_checks import (
     group_by_rule,
 )
 from experiments.errors import InputError
-from experiments.results import statistics
+from experiments.results.intervals import ENDS
+from experiments.results.points import POINT, aggregate_repeats, is_valid
 from experiments.terminal import Terminal
 
 _SETTINGS = ("protocol", "replicas", "clients")
@@ -65,7 +66,7 @@ class Results:
     @property
     def failures(self) -> pd.DataFrame:
         """The runs that failed or violated safety. `outcome` and `safety` give the reasons."""
-        return self.runs[~statistics.is_valid(self.runs)]
+        return self.runs[~is_valid(self.runs)]
 
     @cached_property
     def points(self) -> pd.DataFrame:
@@ -76,9 +77,9 @@ class Results:
         confidence interval with six or more repeats or with a precision, and otherwise the range.
         The settings that differ between points and the main measures come first.
         """
-        points = statistics.aggregate_repeats(self.runs)
-        varying = varying_settings(points, statistics.POINT) if len(points) else []
-        measured = [f"{measure}{end}" for measure in _MEASURES for end in statistics.ENDS]
+        points = aggregate_repeats(self.runs)
+        varying = varying_settings(points, POINT) if len(points) else []
+        measured = [f"{measure}{end}" for measure in _MEASURES for end in ENDS]
         settings = list(dict.fromkeys([*_SETTINGS, *varying]))
         first_columns = [*settings, "repeats", *measured, "limited_by"]
         other_columns = points.columns.difference(first_columns, sort=False)

@@ -8,10 +8,15 @@ import pandas as pd
 from dashboards.plots.curves import SETTINGS, distinguishing_settings
 from dashboards.style import setting_labels, theme
 from experiments.analysis.result_checks import at_percentile
-from experiments.results.limits import is_real, limit_name
+from experiments.results.host_resources import are_real
+from experiments.results.limit_words import limit_name
 from experiments.results.measures import in_tables
 from experiments.results.peaks import AT
-from experiments.results.statistics import is_valid, medians
+from experiments.results.points import is_valid, medians
+from experiments.results.rows import (
+    cell,
+    points_in,
+)
 from experiments.results.store import MACHINE_COLUMNS
 from experiments.results.variants import with_variants
 from experiments.suite import SHOWN_CHOICES
@@ -48,9 +53,9 @@ def run_table(runs: pd.DataFrame, warnings: pd.DataFrame, shown: Sequence[str] =
     settings = ["protocol", *(key for key in varied if key not in shown), *shown]
     headings = {measure.column: measure.heading for measure in in_tables(runs)}
     points = _summarise_points(runs, warnings, settings, list(headings))
-    rows = points.to_dict("records")
+    rows = points_in(points)
 
-    columns = {key: [_format_cell(key, row[key]) for row in rows] for key in settings}
+    columns = {key: [_format_cell(key, cell(row, key)) for row in rows] for key in settings}
     for measure, heading in headings.items():
         columns[heading] = [theme.measured(row, measure) for row in rows]
     columns["repeats"] = [f"{row['repeats']:.0f}" for row in rows]
@@ -94,7 +99,7 @@ def peak_table(runs: pd.DataFrame, warnings: pd.DataFrame) -> RunTable | None:
 def constant_settings(runs: pd.DataFrame) -> list[tuple[str, str]]:
     """Return the settings that are equal in all runs, with their values."""
     constant = [key for key in _SETTINGS if runs[key].nunique() == 1]
-    if is_real(runs).all():  # The defaults of protocols and of the model mean nothing.
+    if are_real(runs).all():  # The defaults of protocols and of the model mean nothing.
         of_our_protocols = set(SYSTEM_SETTINGS) - _SETTINGS_OF_REAL_SYSTEMS
         unused = {key for key in of_our_protocols if _is_default(runs, key)}
         constant = [key for key in constant if key not in unused]
@@ -111,7 +116,7 @@ def environment(runs: pd.DataFrame) -> list[tuple[str, str]]:
     versions = [key for key in runs.columns if key.endswith("_version") and key != _SYSTEM_VERSION]
     keys = [*MACHINE_COLUMNS, "commit", *versions]
     facts = [(key, _distinct_values(key, runs[key])) for key in keys]
-    for system, of_system in runs[is_real(runs)].groupby("protocol"):
+    for system, of_system in runs[are_real(runs)].groupby("protocol"):
         version = _distinct_values(_SYSTEM_VERSION, of_system[_SYSTEM_VERSION])
         facts.append((f"{system}_version", version))
     return facts

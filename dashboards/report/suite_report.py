@@ -28,7 +28,8 @@ from dashboards.style.markup import shorten
 from experiments.advice.answer import Advice
 from experiments.analysis.placement import placement
 from experiments.analysis.result_checks import at_percentile, check_results, group_by_rule
-from experiments.results import statistics, store
+from experiments.results import store
+from experiments.results.points import aggregate_repeats
 from experiments.results.store import ResultsError
 from experiments.suite.definition import split_description
 from experiments.suite.profile_file import Profile, is_own
@@ -41,7 +42,7 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
     files, and names the figures that cannot be drawn.
     """
     runs = store.runs(folder)
-    points = statistics.aggregate_repeats(runs)
+    points = aggregate_repeats(runs)
     main_finding = summary(folder, runs, points)
     found: Findings = main_finding["found"]
     advice = None

@@ -8,7 +8,7 @@ from typing import Any
 import pandas as pd
 
 from dashboards.style.markup import listed
-from experiments.results.statistics import REPEATS_FOR_CONFIDENCE
+from experiments.results.precision import REPEATS_FOR_CONFIDENCE
 from experiments.suite.run_config import format_value
 
 READS = {

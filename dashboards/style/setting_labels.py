@@ -1,6 +1,6 @@
 """Formats settings for legends, panel titles and hover labels."""
 
-from collections.abc import Hashable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from functools import cache
 from typing import Any
 
@@ -10,6 +10,7 @@ from dashboards.style import theme
 from dashboards.style.markup import figure_text, shorten
 from dashboards.style.phrases import count
 from experiments.results.peaks import CHOSEN
+from experiments.results.rows import RunOrPoint, cell
 from experiments.results.store import CONFIGURATION_COLUMNS
 from experiments.results.variants import variant_of
 from experiments.suite import AUTO, Suite
@@ -74,7 +75,7 @@ def repeat_name(number: int) -> str:
     return f"repeat {number + 1}"
 
 
-def point_name(run: Mapping[Hashable, Any]) -> str:
+def point_name(run: RunOrPoint) -> str:
     """Return the protocol, the number of replicas and the load of a run, as plain text."""
     if run["arrival_rate_rps"]:
         load = label("arrival_rate_rps", run["arrival_rate_rps"])
@@ -83,14 +84,14 @@ def point_name(run: Mapping[Hashable, Any]) -> str:
     return f"{theme.protocol_name(variant_of(run))}, n = {run['replicas']}, {load}"
 
 
-def non_default_settings(row: Mapping[Hashable, Any]) -> dict[str, str]:
+def non_default_settings(row: RunOrPoint) -> dict[str, str]:
     """Return the settings of a point that differ from their defaults, by name."""
-    default = defaults(*(str(row[key]) for key in IMPLIED))
+    default = defaults(*(str(cell(row, key)) for key in IMPLIED))
     keys = (key for key in CONFIGURATION_COLUMNS if key not in ("tuned", "peak_role"))
-    return {key: format_value(row[key]) for key in keys if row[key] != default[key]}
+    return {key: format_value(cell(row, key)) for key in keys if cell(row, key) != default[key]}
 
 
-def hover_lines(row: Mapping[Hashable, Any]) -> dict[str, str]:
+def hover_lines(row: RunOrPoint) -> dict[str, str]:
     """Return `non_default_settings` as facts for `theme.hover`, with two settings per line.
 
     For example, {"window": "4, seed: 7"} becomes the line "window: 4, seed: 7".

@@ -20,7 +20,10 @@ from plotly.subplots import make_subplots
 from dashboards.style.markup import figure_text, shorten
 from experiments.results import estimate, presentations
 from experiments.results.estimate import Estimate
-from experiments.results.statistics import Interval
+from experiments.results.intervals import Interval
+from experiments.results.rows import (
+    RunOrPoint,
+)
 from experiments.results.variants import Variant
 
 P = ParamSpec("P")
@@ -206,7 +209,7 @@ def format_si(value: float, unit: str = "") -> str:
     return Estimate(value, value, value).text(unit, has_prefix=True)
 
 
-def measured_in_lines(point: Mapping[Any, Any], measure: str, unit: str = "") -> str:
+def measured_in_lines(point: RunOrPoint, measure: str, unit: str = "") -> str:
     """Return `measured` for a narrow place in a figure, with the interval in a line of its own."""
     return measured(point, measure, unit).replace(" (", "<br>(")
 

@@ -7,11 +7,15 @@ import msgspec
 from msgspec.structs import replace
 
 from experiments.advice.answer import ADVICE_FILE, Advice
+from experiments.advice.design import Design
 from experiments.advice.question import PRICES, Question, price_case
-from experiments.results import limits
 from experiments.results.atomic_files import replace_file
-from experiments.results.measures import MEAN_LATENCY
-from experiments.results.store import Row
+from experiments.results.estimate import Estimate
+from experiments.results.limits import Limit, is_peak
+from experiments.results.measures import MEAN_LATENCY, WAIT
+from experiments.results.rows import (
+    Run,
+)
 from experiments.results.tables import failure_reason, is_valid
 from experiments.runner.observer import SweepObserver
 from experiments.runner.ray_address import LOCAL
@@ -51,8 +55,8 @@ class _Collector(SweepObserver):
         self.advice = advice
         self._on_change = on_change
 
-    def finished(self, run: RunSpec, row: Row) -> None:
-        if is_valid(row) and (run.config.arrival_rate_rps or limits.is_peak(row)):
+    def finished(self, run: RunSpec, row: Run) -> None:
+        if is_valid(row) and (run.config.arrival_rate_rps or is_peak(row)):
             self.add(row)
             self.publish()
 
@@ -60,23 +64,35 @@ class _Collector(SweepObserver):
         replace_file(Path(self.advice.folder) / ADVICE_FILE, msgspec.json.encode(self.advice))
         self._on_change(self.advice)
 
-    def add(self, row: Row) -> None:
+    def add(self, row: Run) -> None:
         if not is_valid(row):
             self.advice.notes.append(f"{row['case']}: {failure_reason(row)}")
             return
-        for at, design in enumerate(self.advice.designs):
-            found = {
-                price: _longest_s(row) if row["faults"] else row[MEAN_LATENCY]
-                for price in PRICES
-                if row["case"] == price_case(design.name, price)
-            }
-            if row["case"] == design.name:
-                found["simulated_rps"] = row["throughput_rps"]
-                found["simulated_limit"] = limits.limit_name(row)
-                found["is_lower_bound"] = not limits.is_peak(row)
-            self.advice.designs[at] = replace(design, **found)
+        self.advice.designs[:] = [_with_result(design, row) for design in self.advice.designs]
 
 
-def _longest_s(row: Row) -> float:
-    """Return the longest latency of a short run. Its gaps would also count pauses of the load."""
-    return float(row["latency_ms_p999"]) / 1e3
+def _with_result(design: Design, run: Run) -> Design:
+    """Return a design with the peak or the price that a run has measured, if it is one of its."""
+    if run["case"] == design.name:
+        limit = Limit.of(run)
+        return replace(
+            design,
+            simulated_rps=run["throughput_rps"],
+            simulated_limit=limit.name,
+            is_lower_bound=not limit.is_peak,
+        )
+    for price in PRICES:
+        if run["case"] == price_case(design.name, price):
+            return _with_price(design, price, run)
+    return design
+
+
+def _with_price(design: Design, price: str, run: Run) -> Design:
+    if not run["faults"]:
+        return replace(design, **{price: run[MEAN_LATENCY]})
+    # In a short run this is the longest latency. Its gaps would also count pauses of the load.
+    wait_s = float(run["latency_ms_p999"]) / 1e3
+    cut_short = set(design.cut_short) - {price}
+    if Estimate.of(run, WAIT).is_lower_bound:
+        cut_short.add(price)
+    return replace(design, **{price: wait_s}, cut_short=tuple(sorted(cut_short)))

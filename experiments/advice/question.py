@@ -26,6 +26,7 @@ from experiments.suite import Suite, parse, shipped_suites
 from experiments.suite.profile_file import Profile
 from experiments.suite.run_config import (
     RunConfig,
+    SettingError,
     Value,
     check_setting,
     first_conflict,
@@ -33,17 +34,25 @@ from experiments.suite.run_config import (
     window_max,
 )
 
-ONE_LEADER, RELAYS, ROTATING_OWNERS = "one leader", "relays", "rotating owners"
+ONE_LEADER = "one leader"
+RELAYS = "relays"
+ROTATING_OWNERS = "rotating owners"
 
 PRICES = {
     "latency_ms": "low load",
     "leader_wait_s": "crash of host 0",
     "follower_wait_s": "crash of host 4",
 }
-"""The case of `design_prices` that measures each price."""
+"""The prices of a design, each with the case of the suite `design_prices` that measures it."""
 
-LOW_LOAD_RPS, LOW_LOAD_SHARE = 200.0, 0.1
-"""The load for the prices, and the share of a single leader's capacity that it has at most."""
+LOW_LOAD_RPS = 200.0
+"""The load at which the prices are measured."""
+
+LOW_LOAD_SHARE = 0.1
+"""On slow hosts, the low load is this share of a single leader's capacity."""
+
+PRICE_REQUESTS = 50
+"""How many requests measure the latency at low load."""
 
 WAIT_REQUEST_BYTES = 100
 """Waits depend on timeouts. With small requests, even slow links carry enough to measure them."""
@@ -54,9 +63,10 @@ TIMES_S = {"leader": (0.1, 0.4), "leaders": (0.1, 0.1), "dissemination": (0.3, 0
 One leader replies in bursts, and several reply in turn. With dissemination, requests queue twice.
 """
 
-DISK_NAMES, REGION_NAMES = [*DISKS], [NONE, *regions.TABLES]
+DISK_NAMES = list(DISKS)
+REGION_NAMES = [NONE, *regions.TABLES]
 
-_SETTING_OF = {
+_SETTING_OF: Mapping[str, str] = {
     "replicas": "replicas",
     "link_mbit_s": "egress_mbit_s",
     "request_bytes": "request_bytes",
@@ -66,10 +76,15 @@ _SETTING_OF = {
     "workload": "workload",
     "profile": "profile",
 }
-_CHECKED_AS = _SETTING_OF | {"crashes": "groups", "load_rps": "arrival_rate_rps"}
+"""The setting that each field about the hosts and the requests stands for."""
+
+_CHECKED_AS = {**_SETTING_OF, "crashes": "groups", "load_rps": "arrival_rate_rps"}
+"""For each field, a setting whose values have the same type and range."""
+
 _OF_DESIGNS = ("protocol", "protocol_options", "groups", "group_replicas")
 _OF_PRICES = ("backend", "case", "faults", "arrival_rate_rps")
-_YES_NO = {"True": "yes", "False": "no"}
+"""These and `_OF_DESIGNS` are chosen for each run, so a question cannot set them."""
+
 _LEAST = {"replicas": 3, "link_mbit_s": 0.1}
 
 
@@ -94,11 +109,14 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
     @classmethod
     def of(cls, given: Mapping[str, Any], settings: Mapping[str, Any]) -> Self:
         """Return a question, given its fields as users write them. Raise InputError."""
-        named = {key: settings[name] for key, name in _SETTING_OF.items() if name in settings}
-        named.pop("link_mbit_s", None)  # The setting is only the uplink.
-        settings = {k: v for k, v in settings.items() if k not in map(_SETTING_OF.get, named)}
-        fields = {
-            k: _checked(k, value) for k, value in {**given, **named}.items() if value is not None
+        fields = dict(given)
+        settings = dict(settings)
+        for field, setting in _SETTING_OF.items():
+            # The field of the link also sets the downlink, so its setting stays one.
+            if setting in settings and field != "link_mbit_s":
+                fields[field] = settings.pop(setting)
+        checked = {
+            field: _checked(field, value) for field, value in fields.items() if value is not None
         }
         for key, value in settings.items():
             if key in (*_OF_DESIGNS, *_OF_PRICES):
@@ -106,20 +124,25 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
             if isinstance(value, list):
                 raise InputError(f"{key} = {value}: must be one value")
         further = {key: check_setting(key, value) for key, value in settings.items()}
-        question = cls(**fields, settings=further)
+        question = cls(**checked, settings=further)
         question.designs()  # It finds settings that conflict.
         return question
 
     @property
+    def knows_cpu(self) -> bool:
+        """Whether the user has said what a request costs a CPU, directly or with a profile."""
+        return self.cpu_us is not None or self.profile is not None
+
+    @property
     def folder_name(self) -> str:
-        """The name of its results. Needs do not change them."""
+        """The name of the folder with the results. It does not depend on the needs."""
         settings = msgspec.json.encode([self._hosts, sorted(self.settings)])
         digest = hashlib.blake2b(settings, digest_size=3)
         return f"advise-{self.replicas}-hosts-{digest.hexdigest()}"
 
     @property
     def arguments(self) -> list[str]:
-        """The options of `paxoscope advise` that ask it."""
+        """The options of `paxoscope advise` that ask this question."""
         found = []
         for key, value in self._given.items():
             if isinstance(value, dict):
@@ -132,18 +155,20 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
 
     @property
     def query(self) -> str:
-        """The query of the page Design that asks it; "" if the form lacks some of its fields."""
+        """The query with which the page Design asks this; "" if its form lacks some field."""
         if self.workload or self.profile or self.settings or " " in self._given.get("regions", ""):
             return ""
-        texts = {key: format_number(value) for key, value in self._given.items()}
-        return f"?{urlencode({key: _YES_NO.get(text, text) for key, text in texts.items()})}"
+        texts = {field: _as_in_form(value) for field, value in self._given.items()}
+        return f"?{urlencode(texts)}"
 
     @property
     def _given(self) -> dict[str, Any]:
         """The fields that are given. Regions have the name of their table, if they have one."""
         given: dict[str, Any] = {"replicas": self.replicas} | msgspec.to_builtins(self)
         names = {regions.normal_form(name): name for name in regions.TABLES}
-        return given | ({"regions": names.get(self.regions, self.regions)} if self.regions else {})
+        if self.regions:
+            given["regions"] = names.get(self.regions, self.regions)
+        return given
 
     @property
     def _hosts(self) -> RunConfig:
@@ -195,17 +220,28 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
         return self._suite(timed | prices)
 
     def _cases(self) -> dict[str, dict[str, Value]]:
-        hosts, cases = self._hosts, {}
+        """Return the settings of each design that fits these hosts, less those that are given."""
+        hosts = self._hosts
+        largest_window = max(1, window_max(hosts))
+        cases = {}
         for name, case in _shipped("designs")["cases"].items():
-            window = min(case.get("window", hosts.window), max(1, window_max(hosts)))
-            own = {k: v for k, v in (case | {"window": window}).items() if k not in self.settings}
-            if case.get("group_replicas", 0) < self.replicas:  # Or else they are on all hosts.
-                cases[name.replace("turns", ROTATING_OWNERS)] = own
+            if case.get("group_replicas", 0) >= self.replicas:
+                continue  # Its groups would be on all hosts, as those of another design are.
+            settings = case | {"window": min(case.get("window", hosts.window), largest_window)}
+            own = {key: value for key, value in settings.items() if key not in self.settings}
+            cases[ROTATING_OWNERS if name == "turns" else name] = own
         return cases
 
     def _suite(self, cases: Mapping[str, Mapping[str, Value]]) -> Suite:
         parts = {"name": "advise", "peak": True, "loads_below_peak": 0}
         return parse({**parts, "base": self._base, "cases": cases})
+
+
+def _as_in_form(value: Value) -> str:
+    """Return the value of a field as the form of the page Design writes it."""
+    if isinstance(value, bool):
+        return "yes" if value else "no"
+    return value if isinstance(value, str) else format_number(value)
 
 
 def option_of(field: str) -> str:
@@ -222,20 +258,22 @@ def price_case(design: str, price: str) -> str:
 
 def describe(config: RunConfig) -> str:
     """Return the hosts and the requests of a design in words."""
-    mbit_s = config.egress_mbit_s
-    link = f"{mbit_s / 1000:,g} Gbit/s" if mbit_s >= 1000 else f"{mbit_s:,g} Mbit/s"
-    request_us = f"{format_rounded(config.cpu_us_per_client_request)} µs a request"
-    cores = f"{counted(config.modelled_cores, 'core')} ({request_us})"
-    names = regions.parse(config.regions).names
-    parts = [
-        link * bool(mbit_s),
-        cores * config.models_cpu,
-        f"syncs of {config.disk_sync_ms:g} ms" if config.models_disk else "no disk",
-    ]
-    where = f"; clients in {len(names)} regions, host 0 in {names[0]}" if config.regions else ""
+    parts = []
+    if config.egress_mbit_s >= 1000:
+        parts.append(f"{config.egress_mbit_s / 1000:,g} Gbit/s")
+    elif config.egress_mbit_s:
+        parts.append(f"{config.egress_mbit_s:,g} Mbit/s")
+    if config.models_cpu:
+        request_us = format_rounded(config.cpu_us_per_client_request)
+        parts.append(f"{counted(config.modelled_cores, 'core')} ({request_us} µs a request)")
+    parts.append(f"syncs of {config.disk_sync_ms:g} ms" if config.models_disk else "no disk")
+    hosts = f"{config.replicas} modelled hosts with {', '.join(parts)}"
     kind = "records" if config.service == "kv" else "requests"
-    hosts = f"{config.replicas} modelled hosts with {', '.join(filter(None, parts))}"
-    return f"{hosts}; {kind} of {config.request_bytes:,} bytes{where}"
+    text = f"{hosts}; {kind} of {config.request_bytes:,} bytes"
+    if config.regions:
+        names = regions.parse(config.regions).names
+        text += f"; clients in {len(names)} regions, host 0 in {names[0]}"
+    return text
 
 
 def _checked(key: str, value: Any) -> Any:
@@ -246,8 +284,8 @@ def _checked(key: str, value: Any) -> Any:
         return value
     try:
         found = check_setting(_CHECKED_AS[key], value)
-    except InputError as error:
-        raise ArgumentError(key, value, str(error).partition(f"{value!r}: ")[2]) from error
+    except SettingError as error:
+        raise ArgumentError(key, value, error.reason) from error
     if key in _LEAST and float(found) < _LEAST[key]:
         raise ArgumentError(key, value, f"must be at least {_LEAST[key]}")
     return found
@@ -262,9 +300,12 @@ def _times(config: RunConfig, settings: Mapping[str, Value]) -> dict[str, Value]
         return {}
     factor = max(1.0, slowdown, config.network_delay_ms, config.disk_sync_ms)
     names = batch_settings(config)
-    kind = "dissemination" if names.disseminates else "leaders" if names.hosts > 1 else "leader"
-    times_s = dict(zip(("warmup_s", "duration_s"), TIMES_S[kind], strict=True))
-    return {key: round(factor * each, 1) for key, each in times_s.items() if key not in settings}
+    if names.disseminates:
+        warmup_s, duration_s = TIMES_S["dissemination"]
+    else:
+        warmup_s, duration_s = TIMES_S["leaders" if names.hosts > 1 else "leader"]
+    times_s = {"warmup_s": round(factor * warmup_s, 1), "duration_s": round(factor * duration_s, 1)}
+    return {key: time_s for key, time_s in times_s.items() if key not in settings}
 
 
 def _conditions(
@@ -281,10 +322,11 @@ def _conditions(
         most_rps = capacity(replace(leader, request_bytes=size)).throughput_rps
         rate = float(f"{min(LOW_LOAD_RPS, LOW_LOAD_SHARE * most_rps):.2g}")
         condition |= {"request_bytes": size, "arrival_rate_rps": rate}
-        condition |= {"warmup_s": 0.1, "duration_s": round(50 / rate, 1)}
+        condition |= {"warmup_s": 0.1, "duration_s": round(PRICE_REQUESTS / rate, 1)}
         if faults:
-            action = faults.partition(" ")[2].replace("host 4", f"host {leader.replicas - 1}")
-            condition["faults"] = f"0.1 {action}"
+            _, _, action = faults.partition(" ")  # The suite has a later time, and five hosts.
+            last_host = f"host {leader.replicas - 1}"
+            condition["faults"] = f"0.1 {action.replace('host 4', last_host)}"
             condition["duration_s"] = round(0.1 + 1.3 * timeout_s, 1)
         if leader.regions:  # A round trip takes longer than these times.
             condition |= {"warmup_s": 1.0, "duration_s": 2 * condition["duration_s"]}

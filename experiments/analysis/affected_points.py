@@ -6,7 +6,7 @@ import pandas as pd
 
 from experiments.analysis.wording import Facts
 from experiments.results.peaks import CHOSEN, as_asked
-from experiments.results.statistics import POINT, varying_settings
+from experiments.results.points import POINT, varying_settings
 from experiments.suite import AUTO
 from experiments.suite.run_config import NAMES, format_value
 

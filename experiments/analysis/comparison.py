@@ -23,11 +23,18 @@ from actors.plugins.spelling import counted
 from actors.protocols.clients.latency_histogram import BUCKET_WIDTH
 from experiments.errors import ArgumentError, InputError
 from experiments.results.estimate import Estimate, judge
+from experiments.results.intervals import Interval
 from experiments.results.offered_load import sustained_load
 from experiments.results.peaks import as_asked, without_lower_loads
+from experiments.results.points import POINT, summarise
 from experiments.results.precision import WIDENING, student_t_975
-from experiments.results.statistics import POINT, Interval, summarise
-from experiments.results.store import CONFIGURATION_COLUMNS, Row
+from experiments.results.rows import (
+    Point,
+    Run,
+    cell,
+    runs_in,
+)
+from experiments.results.store import CONFIGURATION_COLUMNS
 from experiments.results.tables import failure_reason, is_valid
 from experiments.suite import DEFAULT_POINT_KEYS
 from experiments.suite.run_config import NAMES, format_value
@@ -64,8 +71,11 @@ _VALUES_SHOWN = 4
 
 _SETTINGS = (*DEFAULT_POINT_KEYS, *CONFIGURATION_COLUMNS)
 
-_Point = tuple[Any, ...]
-_Run = dict[Any, Any]
+_PointKey = tuple[Any, ...]
+"""The values of the settings that distinguish points."""
+
+_Row = dict[str, Any]
+"""A row of the table that `compare` returns."""
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -229,11 +239,11 @@ def _some(values: set[Any]) -> str:
     return ", ".join([*first, *(["..."] if len(values) > _VALUES_SHOWN else [])]) or "none"
 
 
-def group_by_point(runs: pd.DataFrame, keys: Sequence[str]) -> dict[_Point, list[_Run]]:
+def group_by_point(runs: pd.DataFrame, keys: Sequence[str]) -> dict[_PointKey, list[Run]]:
     """Return the runs of each point, by the values of its `keys`."""
-    points: dict[_Point, list[_Run]] = {}
-    for row in runs.to_dict("records"):
-        points.setdefault(tuple(row[key] for key in keys), []).append(row)
+    points: dict[_PointKey, list[Run]] = {}
+    for row in runs_in(runs):
+        points.setdefault(tuple(cell(row, key) for key in keys), []).append(row)
     return points
 
 
@@ -243,24 +253,24 @@ def group_by_point(runs: pd.DataFrame, keys: Sequence[str]) -> dict[_Point, list
 class _Side(NamedTuple):
     """What A or B has of a point: its runs, those that are valid, and their medians."""
 
-    runs: Sequence[_Run]
-    valid: Sequence[_Run]
-    point: _Run
+    runs: Sequence[Run]
+    valid: Sequence[Run]
+    point: Point
 
 
-def _sides(of_points: Sequence[Sequence[_Run]]) -> list[_Side]:
+def _sides(of_points: Sequence[Sequence[Run]]) -> list[_Side]:
     valid = [[*filter(is_valid, runs)] for runs in of_points]
     return [*map(_Side, of_points, valid, summarise(valid))]
 
 
-def _compared(keys: Sequence[str], a: _Side, b: _Side, threshold: float) -> Row:
+def _compared(keys: Sequence[str], a: _Side, b: _Side, threshold: float) -> _Row:
     """Return the row of a point; one side may have no runs."""
     first = (a.runs or b.runs)[0]
-    settings = (f"{key}={format_value(first[key])}" for key in keys or DEFAULT_POINT_KEYS)
+    settings = (f"{key}={format_value(cell(first, key))}" for key in keys or DEFAULT_POINT_KEYS)
     failures = [failure_reason(run) for run in b.runs if not is_valid(run)]
-    row: Row = {
+    row: _Row = {
         "point": " ".join(settings),
-        **{key: first[key] for key in keys},
+        **{key: cell(first, key) for key in keys},
         "runs_a": len(a.runs),
         "runs_b": len(b.runs),
         "repeats_a": len(a.valid),
@@ -273,12 +283,12 @@ def _compared(keys: Sequence[str], a: _Side, b: _Side, threshold: float) -> Row:
     return row | verdicts | {"verdict": _overall(row, list(verdicts.values()))}
 
 
-def _change(measure: str, a: _Side, b: _Side) -> Row:
+def _change(measure: str, a: _Side, b: _Side) -> _Row:
     before, after = (Estimate.of(side.point, measure) for side in (a, b))
     change = relative_change(before.value, after.value)
     resolution = BUCKET_WIDTH if measure.startswith("latency_ms_p") else 0.0
     has_precision = any(run.get("precision") for run in (*a.valid, *b.valid))
-    of_a, of_b = (np.array([run[measure] for run in side.valid], float) for side in (a, b))
+    of_a, of_b = (np.array([cell(run, measure) for run in side.valid], float) for side in (a, b))
     low, high = interval(of_a, of_b, resolution, WIDENING if has_precision else 1.0)
     # The interval is that of the means, and may leave out the change of the medians.
     return {
@@ -324,7 +334,7 @@ def interval(
     return math.expm1(shift - half), math.expm1(shift + half)
 
 
-def _judged(measure: str, row: Row, a: _Side, b: _Side, threshold: float) -> Verdict:
+def _judged(measure: str, row: _Row, a: _Side, b: _Side, threshold: float) -> Verdict:
     before, after = (Estimate.of(side.point, measure) for side in (a, b))
     if a.valid and b.valid and (before.is_overloaded or after.is_overloaded):
         if before.is_overloaded == after.is_overloaded:  # Only the throughput can decide.
@@ -342,7 +352,7 @@ def _judged(measure: str, row: Row, a: _Side, b: _Side, threshold: float) -> Ver
     return "worse" if is_worse else "better"
 
 
-def _overall(row: Row, verdicts: Sequence[Verdict]) -> Verdict:
+def _overall(row: _Row, verdicts: Sequence[Verdict]) -> Verdict:
     if not row["runs_b"]:
         return "only in A"
     if not row["runs_a"]:
@@ -352,7 +362,7 @@ def _overall(row: Row, verdicts: Sequence[Verdict]) -> Verdict:
     return min(verdicts, key=VERDICTS.index)
 
 
-def _sort_key(row: Row) -> tuple[int, float]:
+def _sort_key(row: _Row) -> tuple[int, float]:
     """Return the sort key of a row: the verdict, then the largest change for the worse."""
     harms = [row[f"{measure}_change"] * sign for measure, sign in DECIDING_METRICS.items()]
     worst = max((harm for harm in harms if not math.isnan(harm)), default=0.0)

@@ -16,7 +16,7 @@ from experiments.analysis.rule import Rule, Severity
 from experiments.analysis.rules import MIXED_FRAMES, RULES, TOO_SHORT
 from experiments.analysis.run_facts import ROUNDING, facts_by_scope, frame_limits
 from experiments.results.offered_load import KEPT_UP_SHARE, NOISE_SIGMAS, sustained_load
-from experiments.results.statistics import is_valid
+from experiments.results.points import is_valid
 
 # Programs for earlier releases also import from here what other modules define.
 __all__ = [

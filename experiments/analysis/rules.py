@@ -10,6 +10,8 @@ from actors.services.kv_filling import FILLING_SHARE_MAX
 from experiments.analysis.rule import AdvisedSetting, Rule
 from experiments.analysis.run_facts import SAMPLES_MIN
 from experiments.results import limits, offered_load
+from experiments.results.limit_detection import REAL_SATURATED_SHARE, WINDOW_FULL_SHARE_MAX
+from experiments.results.limits import Cause
 from experiments.results.peaks import AT
 
 TOO_SHORT = "too-short"
@@ -106,7 +108,7 @@ _ABOUT_THE_MEASUREMENT = {
     "lagging-follower": Rule(
         condition="A follower fell ever further behind, so the column `limited_by` is `lagging "
         "follower`.",
-        finds=lambda runs: runs["limited_by"] == limits.LAGGING,
+        finds=lambda runs: runs["limited_by"] == Cause.LAGGING_FOLLOWER,
         words="A follower received {follower_lag_share:.0%} less data than it needed, so it fell "
         "ever further behind. This throughput cannot be sustained, so it does not count as a peak",
         remedy="Use fewer clients.",
@@ -173,7 +175,7 @@ _ABOUT_THE_MEASUREMENT = {
         condition="A client actor, which is a process that runs clients, used at least 85% of a "
         "core.",
         # It also inflates the latency of a run that something else limits.
-        finds=lambda runs: runs["cpu_cores_busiest_client_actor"] >= limits.REAL_SATURATED_SHARE,
+        finds=lambda runs: runs["cpu_cores_busiest_client_actor"] >= REAL_SATURATED_SHARE,
         words="A process that runs clients used {cpu_cores_busiest_client_actor:.0%} of a core, so "
         "the results may show the limit of the clients, and not that of the protocol",
         remedy="Spread the clients over more cores with --set client_actors=NUMBER, or use fewer "
@@ -349,7 +351,7 @@ _ABOUT_LIMITS = {
         "their clients, the rule examines the one with the most.",
         finds=lambda runs: (
             runs["is_highest_set_load"]
-            & runs["limited_by"].isin([*limits.WINDOWS, limits.BACKPRESSURE])
+            & runs["limited_by"].isin([*limits.WINDOWS, Cause.BACKPRESSURE])
         ),
         words="Requests queued because of {limiting_setting}, so this setting limited the "
         "throughput, and not the protocol. The busiest link, CPU or disk was only "
@@ -362,8 +364,8 @@ _ABOUT_LIMITS = {
         "thirds of the time, although it did not limit the throughput.",
         finds=lambda runs: (
             (runs["regions"] != "")
-            & (runs["window_full_share"] > limits.WINDOW_FULL_SHARE_MAX)
-            & runs["limited_by"].isin([limits.CLIENTS, limits.OFFERED_RATE])
+            & (runs["window_full_share"] > WINDOW_FULL_SHARE_MAX)
+            & runs["limited_by"].isin([Cause.CLIENTS, Cause.OFFERED_RATE])
         ),
         words="The leader's window of open instances was full for {window_full_share:.0%} of the "
         "time, so requests waited for up to a round trip between regions. The latency depends on "
@@ -381,7 +383,7 @@ _ABOUT_LIMITS = {
         "only in their clients, the rule examines the one with the most.",
         finds=lambda runs: (
             runs["is_highest_set_load"]
-            & runs["limited_by"].isin([limits.BATCH_SIZE, *limits.DELAYS])
+            & runs["limited_by"].isin([Cause.BATCH_SIZE, *limits.DELAYS])
         ),
         words="The {busiest_resource} was saturated, but small batches wasted "
         "{batch_loss_share:.0%} of its capacity, so the throughput is below the peak",
@@ -396,7 +398,7 @@ _ABOUT_LIMITS = {
         "per host, are exempt because they measure latency.",
         finds=lambda runs: (
             runs["is_highest_set_load"]
-            & (runs["limited_by"] == limits.CLIENTS)
+            & (runs["limited_by"] == Cause.CLIENTS)
             & ~runs["is_on_plateau"]
             & ~runs["measures_latency"]
         ),

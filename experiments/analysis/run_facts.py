@@ -12,9 +12,18 @@ from actors.protocols.verdict.history_verdict import NO_KEYS
 from experiments.analysis.rule import Scope
 from experiments.results import limits, offered_load
 from experiments.results.capacity import open_batches
+from experiments.results.host_resources import is_real
+from experiments.results.limit_words import limit_in_words
+from experiments.results.measurement_window import measured_window
 from experiments.results.peaks import as_asked
+from experiments.results.points import POINT, is_valid, varying
 from experiments.results.precision import is_random
-from experiments.results.statistics import PERCENTILES, POINT, is_valid, measured_window, varying
+from experiments.results.rows import (
+    Run,
+    runs_in,
+)
+from experiments.results.tables import is_undecided
+from experiments.results.window_latency import PERCENTILES
 from experiments.suite.run_config import BIN_S, config_of
 
 ROUNDING = 1e-6
@@ -81,7 +90,7 @@ def _facts_of_each_run(runs: pd.DataFrame) -> Columns:
 
     `warmup_s` and `duration_s` become those of the window that was really measured.
     """
-    rows = runs.to_dict("records")
+    rows = runs_in(runs)
     configs = [config_of(row) for row in rows]
     windows = np.array([measured_window(row) for row in rows]).reshape(-1, 2)
     warmup_s, duration_s = windows.T
@@ -96,7 +105,7 @@ def _facts_of_each_run(runs: pd.DataFrame) -> Columns:
         "rejected_per_s": runs["rejected"] / (duration_s * runs["dilation"]),
         "batch_share": answered_together / runs["completed"].replace(0, np.nan),
         "timeout_conflict": [timeout_conflict(config) for config in configs],
-        "limiting_setting": [limits.limit_in_words(row) for row in rows],
+        "limiting_setting": [limit_in_words(row) for row in rows],
         "weakness_of_verdict": [_weakness_of_verdict(row) for row in rows],
         # An empty list would not make a column of bools.
         "is_random": np.array(depends_on_seed, bool),
@@ -106,15 +115,15 @@ def _facts_of_each_run(runs: pd.DataFrame) -> Columns:
     }
 
 
-def _weakness_of_verdict(run: limits.Row) -> str:
+def _weakness_of_verdict(run: Run) -> str:
     """Return why the check of linearizability may have missed a violation, or "" if it has not."""
-    if limits.is_undecided(run):
+    if is_undecided(run):
         if run["undecided"]:
             return str(run["undecided"])
         # Older results do not store the reason.
         return NO_KEYS if run["service"] == "null" else "no reply had a unique value to check"
     # Results without the waits of writes are from releases whose check was incomplete.
-    had_incomplete_check = limits.is_real(run) and math.isnan(run["write_unavailability_s"])
+    had_incomplete_check = is_real(run) and math.isnan(run["write_unavailability_s"])
     if had_incomplete_check and run["kv_writes"] == "mixed" and run["unknown"] > 0:
         return "values repeat, so a write with an unknown outcome could explain a stale read"
     return ""

@@ -30,6 +30,7 @@ from experiments.results.calibration_file import (
     UsageRow,
 )
 from experiments.results.capacity import capacity
+from experiments.results.limit_words import limit_in_words
 from experiments.results.model_errors import FITTED, HELD_OUT, PREDICTED
 from experiments.results.variants import SETTINGS as VARIANT_SETTINGS
 from experiments.suite.overrides import Overrides, as_list
@@ -251,7 +252,7 @@ def _with_measurement(point: CalibratedPoint, real: Measured, fit: Fit) -> Calib
         point,
         role=FITTED if is_fitted else HELD_OUT,
         measured_rps=float(real.row["throughput_rps"]),
-        measured_limit=limits.limit_in_words(real.row),
+        measured_limit=limit_in_words(real.row),
         is_peak=is_peak,
         error_if_left_out=error_if_left_out,
     )

@@ -14,8 +14,12 @@ from experiments.calibration.measured import SHAPE
 from experiments.calibration.prediction import Settings, config_with
 from experiments.results.calibration_file import Cost
 from experiments.results.capacity import request_bytes_in_batch
-from experiments.results.limits import DISK
-from experiments.results.statistics import run_metrics
+from experiments.results.limits import Cause
+from experiments.results.rows import (
+    cell,
+    points_in,
+)
+from experiments.results.run_metrics import run_metrics
 from experiments.runner.simulated_backend import simulate
 from experiments.suite.run_config import RunConfig
 
@@ -35,8 +39,8 @@ def fit_disk(points: pd.DataFrame, model: Settings) -> dict[str, Cost]:
 def _fit_bandwidth(points: pd.DataFrame, model: Settings) -> float:
     """Return the highest MB/s that a saturated disk has reached, or 0 if none was saturated."""
     rates_mb_s = []
-    for row in points[points["limited_by"] == DISK].to_dict("records"):
-        config = config_with({**model, **{key: row[key] for key in SHAPE}})
+    for row in points_in(points[points["limited_by"] == Cause.DISK]):
+        config = config_with({**model, **{key: cell(row, key) for key in SHAPE}})
         request_bytes = request_bytes_in_batch(config)
         rate_rps = row["throughput_rps"] / row["busiest_share"]
         rates_mb_s.append(rate_rps * request_bytes * (1 + 1 / WRITES_PER_SYNC) / 1e6)
@@ -46,11 +50,13 @@ def _fit_bandwidth(points: pd.DataFrame, model: Settings) -> float:
 def _fit_sync(points: pd.DataFrame, model: Settings, disk_mb_s: float) -> Cost | None:
     """Return the time of a sync that a lone client with the smallest requests shows, if any."""
     alone = points[(points["clients"] == 1) & (points["arrival_rate_rps"] == 0)]
-    smallest = alone.nsmallest(1, "request_bytes").to_dict("records")
+    smallest = points_in(alone.nsmallest(1, "request_bytes"))
     if not smallest:
         return None
     row = smallest[0]
-    config = config_with({**model, **{key: row[key] for key in SHAPE}, "disk_mb_s": disk_mb_s})
+    config = config_with(
+        {**model, **{key: cell(row, key) for key in SHAPE}, "disk_mb_s": disk_mb_s}
+    )
     sync_ms, error_ms = _sync_ms(config, row["latency_ms_mean"])
     if sync_ms > 0:
         # Without the bandwidth, any part of it may be the time to write.

@@ -13,8 +13,16 @@ from actors.protocols.config import HostLimits, WorkloadConfig
 from actors.protocols.traits import Trait
 from experiments.calibration.fit import Usage
 from experiments.errors import ArgumentError, InputError
-from experiments.results import limits, statistics
-from experiments.results.limits import Row
+from experiments.results import host_resources
+from experiments.results.limits import Cause
+from experiments.results.points import is_valid, varying_settings
+from experiments.results.rows import (
+    Point,
+    Run,
+    cell,
+    points_in,
+    runs_in,
+)
 from experiments.suite.run_config import (
     THROTTLES,
     RunConfig,
@@ -56,11 +64,11 @@ class Hosts(NamedTuple):
 
         A real host also works for the operating system and for Ray.
         """
-        saturated = [point.row for point in points if point.row["limited_by"] == limits.CPU]
+        saturated = [point.row for point in points if point.row["limited_by"] == Cause.CPU]
         if not (self.is_real and saturated):
             return self.cores
         columns = "cpu_cores_leader_host", "cpu_cores_other_hosts"
-        used = fmean(np.nanmax([row[key] for key in columns]) for row in saturated)
+        used = fmean(np.nanmax([cell(row, key) for key in columns]) for row in saturated)
         return min(self.cores, float(f"{used:.3g}"))
 
 
@@ -68,7 +76,7 @@ class Measured(NamedTuple):
     """The point with the highest throughput, among those with the same `SHAPE`."""
 
     shape: Mapping[str, Value]
-    row: Row
+    row: Point
     """Its results, as `experiments.results.statistics.aggregate_repeats` returns them."""
 
     @property
@@ -84,7 +92,7 @@ class Measured(NamedTuple):
         """Return a rate per request: of the leader if known, and then of a follower if known."""
         per_request = []
         for hosts in ("leader_host", "other_hosts"):
-            rate = self.row[f"{column}_{hosts}"]
+            rate = cell(self.row, f"{column}_{hosts}")
             is_known = rate > 0  # An unknown rate is 0 or NaN.
             if not is_known:
                 break
@@ -98,12 +106,12 @@ def runs_of_system(runs: pd.DataFrame, protocol: str | None) -> pd.DataFrame:
     By default it is the only protocol, or the only real system.
     """
     usable = runs[(runs["faults"] == "") & (runs["regions"] == "") & (runs["throughput_rps"] > 0)]
-    usable = usable[statistics.is_valid(usable)]
+    usable = usable[is_valid(usable)]
     names = list(usable["protocol"].unique())
     if not names:
         raise InputError("has no valid run without faults and regions, so there is nothing to fit")
     if protocol is None:
-        real_systems = {run["protocol"] for run in usable.to_dict("records") if limits.is_real(run)}
+        real_systems = {run["protocol"] for run in runs_in(usable) if host_resources.is_real(run)}
         candidates = sorted(real_systems) or names
         if len(candidates) > 1:
             raise InputError(f"has runs of {' and '.join(candidates)}; choose one with --system")
@@ -112,7 +120,7 @@ def runs_of_system(runs: pd.DataFrame, protocol: str | None) -> pd.DataFrame:
         raise ArgumentError("system", protocol, one_of(protocol, names))
     usable = usable[usable["protocol"] == protocol]
     # A run that has left a follower behind counts only if its shape has no other.
-    is_lagging = usable["limited_by"] == limits.LAGGING
+    is_lagging = usable["limited_by"] == Cause.LAGGING_FOLLOWER
     all_of_shape_lag = is_lagging.groupby([usable[key] for key in SHAPE]).transform("all")
     usable = usable[~is_lagging | all_of_shape_lag]
     must_be_equal = ["crash_model", "reads_from"]
@@ -128,35 +136,35 @@ def runs_of_system(runs: pd.DataFrame, protocol: str | None) -> pd.DataFrame:
 def highest(points: pd.DataFrame) -> list[Measured]:
     """Return the point with the highest throughput of each shape."""
     best = points.sort_values("throughput_rps").drop_duplicates(list(SHAPE), keep="last")
-    rows = best.sort_values(["replicas", "request_bytes"]).to_dict("records")
+    rows = points_in(best.sort_values(["replicas", "request_bytes"]))
     default = RunConfig()
     differing = [key for key in SHAPE if (best[key] != getattr(default, key)).any()]
     keys = dict.fromkeys(["replicas", "request_bytes", *differing])
-    return [Measured({key: row[key] for key in keys}, row) for row in rows]
+    return [Measured({key: cell(row, key) for key in keys}, row) for row in rows]
 
 
 def hosts_of(runs: pd.DataFrame) -> Hosts:
     """Return the hosts on which all runs were measured. Raise InputError if they differ."""
-    first, *others = map(_hosts_of_run, runs.to_dict("records"))
+    first, *others = map(_hosts_of_run, runs_in(runs))
     limit_keys = set(HostLimits.__struct_fields__) - {"profile", "disk", "dilation"}
-    if any(hosts != first for hosts in others) or statistics.varying_settings(runs, limit_keys):
+    if any(hosts != first for hosts in others) or varying_settings(runs, limit_keys):
         raise InputError("has runs on hosts with different limits; calibrate each kind by itself")
     return first
 
 
-def _hosts_of_run(row: Row) -> Hosts:
-    capacities = limits.capacities(row)
+def _hosts_of_run(row: Run) -> Hosts:
+    capacities = host_resources.capacities(row)
     network = {
         "egress_mbit_s": capacities["network_mbit_s_out"],
         "ingress_mbit_s": capacities["network_mbit_s_in"],
         "network_delay_ms": row["network_delay_ms"] or _DELAY_MS,
         "packet_header_bytes": row["packet_header_bytes"],
     }
-    if limits.is_real(row):
+    if host_resources.is_real(row):
         network["packet_header_bytes"] = TCP_HEADER_BYTES
     limited = {key: float(value) for key, value in network.items() if math.isfinite(value)}
     cores = float(capacities["cpu_cores"]) if math.isfinite(capacities["cpu_cores"]) else 1.0
-    return Hosts(limited, cores, limits.is_real(row))
+    return Hosts(limited, cores, host_resources.is_real(row))
 
 
 def describe(settings: Mapping[str, Value]) -> str:

@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from experiments.errors import InputError, RunFailed
-from experiments.results.limits import limit_name
+from experiments.results.limit_words import limit_name
 from experiments.results.tables import failure_reason, is_valid
 from experiments.runner.suite_run import run_suite
 from experiments.suite import parse

@@ -22,9 +22,12 @@ from experiments.calibration.fit import (
 from experiments.calibration.measured import SHAPE, Hosts, Measured
 from experiments.calibration.prediction import Settings, config_with
 from experiments.errors import ArgumentError, InputError
-from experiments.results import limits, statistics
+from experiments.results import limits
 from experiments.results.calibration_file import Cost
 from experiments.results.capacity import batch_settings, request_bytes_in_batch
+from experiments.results.limits import Cause
+from experiments.results.points import aggregate_repeats
+from experiments.results.rows import cell
 from experiments.suite import SHOWN_CHOICES
 from experiments.suite.overrides import Overrides, as_list
 from experiments.suite.run_config import check_setting, one_of
@@ -45,7 +48,7 @@ class Model(NamedTuple):
         if point.row["protocol"] != self.protocol or math.isnan(batch_bytes):
             return Observation(config_with(settings), point.usage)
         # A protocol of ours stands in for itself, with the routes and the batches that it had.
-        config = config_with(settings | {key: point.row[key] for key in SHOWN_CHOICES})
+        config = config_with(settings | {key: cell(point.row, key) for key in SHOWN_CHOICES})
         # Batches hold whole requests. Half a request more rounds their size to the nearest.
         batch_bytes_max = math.ceil(batch_bytes + request_bytes_in_batch(config) / 2)
         as_measured = replace(config, **{batch_settings(config).size: batch_bytes_max})
@@ -81,11 +84,11 @@ def fit_runs(runs: pd.DataFrame, system: str | None, like: str | None, hold_out:
     not fitted.
     """
     runs = measured.runs_of_system(runs, system)
-    points = statistics.aggregate_repeats(runs)
+    points = aggregate_repeats(runs)
     model = Model(_stand_in(str(points["protocol"].iloc[0]), like), measured.hosts_of(runs))
 
     highest = measured.highest(points)
-    not_lagging = [point for point in highest if point.row["limited_by"] != limits.LAGGING]
+    not_lagging = [point for point in highest if point.row["limited_by"] != Cause.LAGGING_FOLLOWER]
     if not not_lagging:
         raise InputError("a follower fell behind at every point; measure with fewer clients")
     peaks = [point for point in highest if limits.is_peak(point.row)] or not_lagging
@@ -110,7 +113,7 @@ def fit_runs(runs: pd.DataFrame, system: str | None, like: str | None, hold_out:
 def _without_shapes_of(held_out: pd.DataFrame, points: Sequence[Measured]) -> list[Measured]:
     """Return the points that differ from all that are held out in a setting of `SHAPE`."""
     shapes = set(held_out[list(SHAPE)].itertuples(index=False, name=None))
-    return [point for point in points if tuple(point.row[key] for key in SHAPE) not in shapes]
+    return [point for point in points if tuple(cell(point.row, key) for key in SHAPE) not in shapes]
 
 
 def _stand_in(system: str, like: str | None) -> str:
@@ -182,7 +185,7 @@ def _notes_on_cpu(cores: float, fitted: Sequence[Measured]) -> Iterator[str]:
             "All fitted points have the same request_bytes, so the CPU time of a byte is not "
             "modelled. Measure a second size before you predict others."
         )
-    if all(point.row["limited_by"] != limits.CPU for point in fitted):
+    if all(point.row["limited_by"] != Cause.CPU for point in fitted):
         yield (
             "The CPU limited no fitted point. Systems batch more under load, so the CPU time of a "
             "request is probably lower where it does limit."

@@ -29,7 +29,7 @@ from actors.simulation.trace import Event
 from experiments.checking.case_options import check_protocols, check_replicas
 from experiments.errors import RunFailed
 from experiments.results.atomic_files import replace_file
-from experiments.results.statistics import in_window
+from experiments.results.measurement_window import in_window
 from experiments.results.store import arrow, encode
 from experiments.results.tables import RunResult
 from experiments.runner.simulated_backend import run_parallel

@@ -16,7 +16,12 @@ from rich.table import Table
 from actors.plugins.spelling import counted
 from experiments.errors import EXIT_FAILED, InputError
 from experiments.results import store
-from experiments.results.store import ResultsWriter, Row
+from experiments.results.rows import (
+    Run,
+    as_run,
+    cell,
+)
+from experiments.results.store import ResultsWriter
 from experiments.results.tables import is_valid
 from experiments.runner.points_table import points_table
 from experiments.runner.progress_display import ProgressDisplay
@@ -47,7 +52,10 @@ def run(overrides: Overrides, *, address: str | None, json_file: Path | None) ->
             with backend, ProgressDisplay(console, suite, runs) as display:
                 run_all(suite, runs, backend=backend, results=results, observers=[display])
         finally:  # Also after an interruption.
-            rows = [row | _memory_columns(row, results.folder) for row in results.rows().values()]
+            rows = [
+                as_run({**row, **_memory_columns(row, results.folder)})
+                for row in results.rows().values()
+            ]
             if json_file is not None and rows:
                 _write_json(json_file, rows)
     console.print(points_table(suite, {row["run_id"]: row for row in rows}, console.width))
@@ -63,13 +71,13 @@ def _prepare_to_write(file: Path) -> None:
         raise InputError(f"{file}: cannot be written")
 
 
-def _write_json(file: Path, rows: Sequence[Row]) -> None:
+def _write_json(file: Path, rows: Sequence[Run]) -> None:
     """Write rows as JSON. The numbers of numpy become plain ones, and NaN becomes null."""
     content = msgspec.json.encode(rows, enc_hook=np.generic.item)
     file.write_bytes(msgspec.json.format(content, indent=1) + b"\n")
 
 
-def _memory_columns(row: Row, folder: Path) -> dict[str, float]:
+def _memory_columns(row: Run, folder: Path) -> dict[str, float]:
     """Return further columns for a run, with the memory of the largest actor of each role.
 
     `rss_mb_<role>_settled` is measured at the time `settled_s`, and `rss_mb_<role>` at the end.
@@ -90,19 +98,21 @@ def _memory_columns(row: Row, folder: Path) -> dict[str, float]:
     return columns
 
 
-def _memory_table(rows: Sequence[Row]) -> Table:
+def _memory_table(rows: Sequence[Run]) -> Table:
     title = "Memory of the largest actor, MB: after warm-up -> at the end"
     table = titled_table(title, "protocol", *numbers("clients", "warm-up s", *ROLES))
     for row in rows:
         growths = [_describe_growth(row, role) for role in ROLES]
-        table.add_row(row["protocol"], f"{row['clients']:,}", f"{row['settled_s']:g}", *growths)
+        table.add_row(
+            row["protocol"], f"{row['clients']:,}", f"{cell(row, 'settled_s'):g}", *growths
+        )
     return table
 
 
-def _describe_growth(row: Row, role: str) -> str:
+def _describe_growth(row: Run, role: str) -> str:
     """Return the memory of a role in MB, such as "80 -> 95", or "-" if no actor has this role."""
-    settled_mb = row[f"rss_mb_{role}_settled"]
-    final_mb = row[f"rss_mb_{role}"]
+    settled_mb = cell(row, f"rss_mb_{role}_settled")
+    final_mb = cell(row, f"rss_mb_{role}")
     if math.isnan(final_mb):
         return "-"
     return f"{settled_mb:,.0f} -> {final_mb:,.0f}"

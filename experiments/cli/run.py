@@ -9,7 +9,8 @@ from rich.text import Text
 
 from experiments.analysis.result_checks import Severity, at_percentile, check_results, group_by_rule
 from experiments.errors import EXIT_FAILED
-from experiments.results import statistics, store
+from experiments.results import store
+from experiments.results.points import aggregate_repeats
 from experiments.runner.points_table import points_table
 from experiments.runner.progress_display import peak_settings
 from experiments.runner.suite_run import load_runnable, run_suite
@@ -61,7 +62,7 @@ def run(
         # Plotly is slow to import, and not needed until here.
         from dashboards.findings import find  # noqa: PLC0415
 
-        found = find(of_folder, statistics.aggregate_repeats(of_folder), ended.folder)
+        found = find(of_folder, aggregate_repeats(of_folder), ended.folder)
         conclude(console, found.sentence, [found.reason, found.conditions])
         write_report(ended.folder, warnings)
     return 0 if ended.has_succeeded else EXIT_FAILED

@@ -1,13 +1,17 @@
 """Downloads the finished runs of one suite from the result folder of a job."""
 
 import tempfile
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from experiments.errors import InputError
 from experiments.results import store
 from experiments.results.journal import JOURNAL_FILE
+from experiments.results.rows import (
+    Run,
+    runs_in,
+)
 from experiments.results.tables import OK
 from experiments.runner.sweep import finished_runs
 from experiments.suite import Suite
@@ -48,18 +52,18 @@ def download_runs(read: ReadFile, suite: Suite, folder: Path) -> Download | None
         missing = remote_runs[~remote_runs["run_id"].isin(already_here)]
         count = 0
         size_bytes = len(table)
-        for row in missing.to_dict("records"):
+        for row in runs_in(missing):
             files = {name: read(f"{name}/{row['run_id']}.parquet") or b"" for name in store.TABLES}
             # The files do not match the row if the run has started again meanwhile.
             if all(files.values()) and row["checksums"] in {"", store.checksums(files)}:
                 results.save_evidence(row["run_id"], _read_evidence(read, row))
-                results.copy_run({str(key): value for key, value in row.items()}, files)
+                results.copy_run(row, files)
                 count += 1
                 size_bytes += sum(map(len, files.values()))
         return Download(count, size_bytes, is_reportable=bool(results.outcomes()))
 
 
-def _read_evidence(read: ReadFile, run: Mapping[Any, Any]) -> dict[str, bytes]:
+def _read_evidence(read: ReadFile, run: Run) -> dict[str, bytes]:
     """Return the files that an unsafe run has kept."""
     if run["safety"] in ("", OK):
         return {}

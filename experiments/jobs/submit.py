@@ -84,7 +84,7 @@ def submit(
         rows = rows_of(expand(at_peaks(suite, results)), results).values()
     if not missing:
         print(visible(f"{suite.name}: all runs are finished"))
-        warn_of_other_version(Terminal(), pd.DataFrame(rows))
+        warn_of_other_version(Terminal(), pd.DataFrame(list(rows)))
         return 0
     options = f" --parallel {parallel}" if parallel else ""
     work = Work(

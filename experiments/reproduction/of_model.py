@@ -17,6 +17,7 @@ from experiments.reproduction.readings import (
     Points,
     measured,
     peak_of,
+    ratio_of_peaks,
     why_bounded,
 )
 from experiments.results.bounds import Bounded
@@ -27,9 +28,9 @@ _ON_RAY = "srds12_on_ray"
 
 def ratio_with_backend(points: Points, backend: str) -> Bounded:
     """Return the ratio of the peaks in `srds12_on_ray` on one backend. Raises NotMeasuredError."""
-    spaxos = peak_of(measured(points, _ON_RAY, "spaxos", backend=backend))
-    jpaxos = peak_of(measured(points, _ON_RAY, "jpaxos", backend=backend))
-    return spaxos.over(jpaxos)
+    spaxos = measured(points, _ON_RAY, "spaxos", backend=backend)
+    jpaxos = measured(points, _ON_RAY, "jpaxos", backend=backend)
+    return ratio_of_peaks(spaxos, jpaxos)
 
 
 def _ray_ratio(points: Points) -> Finding:

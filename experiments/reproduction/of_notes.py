@@ -23,10 +23,15 @@ from experiments.reproduction.readings import (
     fastest,
     measured,
     peak_of,
+    ratio_of_peaks,
     why_bounded,
 )
 from experiments.results.bounds import Bounded
 from experiments.results.claim_evidence import Evidence, Mark, Series
+from experiments.results.rows import (
+    cell,
+    points_in,
+)
 
 EQUAL_LATENCY_MS = 10.0
 """The latency at which the throughputs are compared. Both protocols queue requests by then."""
@@ -44,11 +49,11 @@ def _equal_latency(points: Points) -> Finding:
         protocol: measured(points, "srds12_replicas", protocol, replicas=hosts)
         for protocol in COMPARED
     }
-    at_median, at_tail = (
-        _throughput_within(curves["spaxos"], key).over(_throughput_within(curves["jpaxos"], key))
-        for key in (_MEDIAN, _TAIL)
-    )
-    of_peaks = peak_of(at_peaks["spaxos"]).over(peak_of(at_peaks["jpaxos"]))
+    spaxos_at_median = _throughput_within(curves["spaxos"], _MEDIAN)
+    spaxos_at_tail = _throughput_within(curves["spaxos"], _TAIL)
+    at_median = spaxos_at_median.over(_throughput_within(curves["jpaxos"], _MEDIAN))
+    at_tail = spaxos_at_tail.over(_throughput_within(curves["jpaxos"], _TAIL))
+    of_peaks = ratio_of_peaks(at_peaks["spaxos"], at_peaks["jpaxos"])
     remaining = at_median.over(of_peaks)
     verdict = grade(reproduced=remaining.value <= 0.8, trend=remaining.value <= 0.95)
     peak = fastest(at_peaks["spaxos"])
@@ -58,9 +63,9 @@ def _equal_latency(points: Points) -> Finding:
     )
     reason = (
         f"With {hosts} hosts, the ratio of the peaks is {format_ratio(of_peaks)}. There, S-Paxos "
-        f"has {peak['clients']:,} clients and a median latency of {peak[_MEDIAN]:,.0f} ms."
+        f"has {peak['clients']:,} clients and a median latency of {cell(peak, _MEDIAN):,.0f} ms."
     )
-    against_peak = _throughput_within(curves["spaxos"], _MEDIAN).over(peak_of(at_peaks["jpaxos"]))
+    against_peak = spaxos_at_median.over(peak_of(at_peaks["jpaxos"]))
     untuned = (
         "Both curves have the same fixed window and batches, which are not tuned for this latency. "
         "If JPaxos reached its peak at that median, the ratio would be "
@@ -68,9 +73,9 @@ def _equal_latency(points: Points) -> Finding:
     )
     series = []
     for protocol, label in COMPARED.items():
-        rows = curves[protocol].to_dict("records")
-        medians = {row["throughput_rps"]: row[_MEDIAN] for row in rows}
-        tails = {row["throughput_rps"]: row[_TAIL] for row in rows}
+        rows = points_in(curves[protocol])
+        medians = {row["throughput_rps"]: cell(row, _MEDIAN) for row in rows}
+        tails = {row["throughput_rps"]: cell(row, _TAIL) for row in rows}
         series.append(Series.of(f"{label}, p50", protocol, medians))
         series.append(Series.of(f"{label}, p99", protocol, tails, is_secondary=True))
     evidence = Evidence(

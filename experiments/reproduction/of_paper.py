@@ -29,9 +29,10 @@ from experiments.reproduction.readings import (
     ratios_by,
     why_bounded,
 )
-from experiments.results import limits
 from experiments.results.bounds import Bounded
 from experiments.results.claim_evidence import Evidence, Mark, Series
+from experiments.results.limit_words import limit_in_words
+from experiments.results.limits import Cause, cause_of
 from experiments.results.reproduction_files import Verdict
 
 CLAIMED_TO_GROW_UP_TO = 11
@@ -162,9 +163,9 @@ def _leader_network(points: Points) -> Finding:
     of_jpaxos = fastest(jpaxos[jpaxos["request_bytes"] == size])
     # The paper names no number. With three hosts, the links allow a ratio of 2 at most.
     verdict = grade_minimum(ratios[size], reproduced_from=1.5, trend_from=1.1)
-    if of_jpaxos["limited_by"] != limits.UPLINK:
+    if cause_of(of_jpaxos) is not Cause.UPLINK:
         verdict = "undecided"
-    limit = limits.limit_in_words(of_jpaxos)
+    limit = limit_in_words(of_jpaxos)
     evidence = Evidence(
         x_title="Request size (bytes)",
         y_title=_RATIO,

@@ -9,8 +9,16 @@ from typing import Any
 
 import pandas as pd
 
-from experiments.results import limits, presentations, statistics
+from experiments.results import presentations
 from experiments.results.bounds import Bounded
+from experiments.results.gains import Peak, gain_over
+from experiments.results.limit_words import limit_in_words
+from experiments.results.limits import is_peak
+from experiments.results.points import POINT, aggregate_repeats
+from experiments.results.rows import (
+    Point,
+    points_in,
+)
 
 Points = Mapping[str, pd.DataFrame]
 """The result of `points_of` for each suite that was run, by its name."""
@@ -25,8 +33,8 @@ class NotMeasuredError(Exception):
 
 def points_of(runs: pd.DataFrame) -> pd.DataFrame:
     """Return `statistics.aggregate_repeats`, with nan for points without a valid run."""
-    every = runs[[*statistics.POINT]].drop_duplicates()
-    return every.merge(statistics.aggregate_repeats(runs), how="left", on=[*statistics.POINT])
+    every = runs[[*POINT]].drop_duplicates()
+    return every.merge(aggregate_repeats(runs), how="left", on=[*POINT])
 
 
 def select(table: pd.DataFrame, settings: Mapping[str, object]) -> pd.DataFrame:
@@ -50,15 +58,19 @@ def measured(points: Points, suite: str, protocol: str, **settings: object) -> p
     return rows
 
 
-def fastest(rows: pd.DataFrame) -> limits.Row:
+def fastest(rows: pd.DataFrame) -> Point:
     """Return the point with the highest throughput."""
-    return max(rows.to_dict("records"), key=lambda row: row["throughput_rps"])
+    return max(points_in(rows), key=lambda row: row["throughput_rps"])
 
 
 def peak_of(rows: pd.DataFrame) -> Bounded:
     """Return the highest throughput of some points, as a lower bound unless it is a peak."""
-    best = fastest(rows)
-    return Bounded(best["throughput_rps"], "exact" if limits.is_peak(best) else "at least")
+    return Peak.of(fastest(rows)).bounded_rps
+
+
+def ratio_of_peaks(rows: pd.DataFrame, baseline: pd.DataFrame) -> Bounded:
+    """Return the highest throughput of some points divided by that of a baseline."""
+    return gain_over(fastest(rows), fastest(baseline)).ratio
 
 
 def peaks_by(key: str, rows: pd.DataFrame) -> dict[Any, Bounded]:
@@ -71,11 +83,11 @@ def ratios_by(key: str, rows: pd.DataFrame, baseline: pd.DataFrame) -> dict[Any,
 
     Raises NotMeasuredError unless both have the same values.
     """
-    peaks = peaks_by(key, rows)
-    of_baseline = peaks_by(key, baseline)
-    if peaks.keys() != of_baseline.keys():
+    parts = dict(list(rows.groupby(key)))
+    of_baseline = dict(list(baseline.groupby(key)))
+    if parts.keys() != of_baseline.keys():
         raise NotMeasuredError(f"The protocols were measured with different values of {key}.")
-    return {value: peak.over(of_baseline[value]) for value, peak in peaks.items()}
+    return {value: ratio_of_peaks(part, of_baseline[value]) for value, part in parts.items()}
 
 
 def why_bounded(key: str, *tables: pd.DataFrame) -> str:
@@ -83,9 +95,9 @@ def why_bounded(key: str, *tables: pd.DataFrame) -> str:
     for table in tables:
         for value, rows in table.groupby(key):
             best = fastest(rows)
-            if not limits.is_peak(best):
+            if not is_peak(best):
                 name = presentations.find(best["protocol"]).label
-                limit = limits.limit_in_words(best) or "something other than its hosts"
+                limit = limit_in_words(best) or "something other than its hosts"
                 return (
                     f"With {key} = {value}, {name} was limited by {limit}, so its throughput is "
                     "only a lower bound of its peak."

@@ -1,5 +1,6 @@
 """A number that may be only a bound, such as the throughput of a run that is not at its peak."""
 
+import math
 from typing import Literal, NamedTuple
 
 Bound = Literal["exact", "at least", "at most", "unknown"]
@@ -31,7 +32,7 @@ class Bounded(NamedTuple):
 
     def over(self, divisor: "Bounded") -> "Bounded":
         """Return the ratio of two positive values. That of two lower bounds is no bound at all."""
-        ratio = self.value / divisor.value
+        ratio = self.value / divisor.value if divisor.value else math.nan
         inverse = _INVERSE[divisor.bound]
         if inverse in ("exact", self.bound):
             return Bounded(ratio, self.bound)

@@ -28,10 +28,10 @@ MANIFEST = "MANIFEST.sha256"
 _TOP_LEVEL_FILES = ("report.html", SCORECARD, COMMANDS, OPTIONS_FILE)
 _RECORDED = ("commit", "os", "cpu_model", "cores", "memory_bytes", "backend", "profile")
 
-_README, _RESULTS_README, _REPEAT = (
-    Path(__file__).with_name(name)
-    for name in ("bundle_readme.txt", "results_readme.txt", "repeat.sh")
-)
+_README = Path(__file__).with_name("bundle_readme.txt")
+_RESULTS_README = Path(__file__).with_name("results_readme.txt")
+_REPEAT = Path(__file__).with_name("repeat.sh")
+
 PAPER = "paper"
 """The folder with the files for a paper, beside the results."""
 _RUNNING = "a sweep is running or was killed; repeat"
@@ -44,8 +44,7 @@ def write(folder: Path, out: Path | None = None) -> Path:
     has not ended.
     """
     folder = Path(os.path.abspath(folder))  # "." has no name.
-    contents = _results if (folder / RUNS_FILE).is_file() else _reproduction
-    files = contents(folder)
+    files = _results(folder) if (folder / RUNS_FILE).is_file() else _reproduction(folder)
     path = out or folder.with_name(f"{folder.name}.tar.gz")
     if not path.name or path.is_dir():
         raise InputError(f"--out {path}: must name a file, such as {path / folder.name}.tar.gz")
@@ -82,8 +81,8 @@ def _reproduction(folder: Path) -> Files:
         if not (folder / name).is_file():
             right = "bundle a result folder, or what `paxoscope reproduce` made"
             raise InputError(f"{folder}: no {name} here; {right}")
-    for path in folder.glob(f"*/{JOURNAL_FILE}"):
-        raise InputError(f"{path.parent}: {_RUNNING} `paxoscope reproduce` first")
+    if journal := next(folder.glob(f"*/{JOURNAL_FILE}"), None):
+        raise InputError(f"{journal.parent}: {_RUNNING} `paxoscope reproduce` first")
     suites = {path.parent.name: store.runs(path.parent) for path in folder.glob(f"*/{RUNS_FILE}")}
     files = {name: (folder / name).read_bytes() for name in _TOP_LEVEL_FILES}
     for path in folder.glob(f"{MESSAGES}/*.parquet"):
@@ -101,7 +100,7 @@ def _suite(folder: Path, command: str) -> Files:
         raise InputError(f"{folder}: {_RUNNING} `paxoscope {command}` first")
     store.read_suite(folder)  # Raises an error if it is damaged.
     tables = store.read_measurement_files(folder)
-    presentations.load(folder)  # As above.
+    presentations.load(folder)  # Raises an error if they are damaged.
     labels = folder.glob(presentations.FILE)
     return {
         SUITE_FILE: (folder / SUITE_FILE).read_bytes(),
@@ -122,6 +121,7 @@ def _source() -> Files:
 
 
 def _about(readme: str, versions: Mapping[str, object]) -> Files:
+    """Return the files that describe an archive and the software that made it."""
     packages = {f"{each.name.lower()}=={each.version}\n" for each in metadata.distributions()}
     return {
         "README.txt": readme.encode(),

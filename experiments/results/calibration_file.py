@@ -39,7 +39,7 @@ class CalibratedPoint(Point, frozen=True, kw_only=True):
     """The `name` without the number of hosts."""
     measured_limit: str = ""
     is_peak: bool = False
-    """Whether it was measured with a saturated host, so that it has an `error`."""
+    """Whether the point was measured with a saturated host, so that it has an `error`."""
     error_if_left_out: float | None = None
     """The error of the computed capacity if only the other points are fitted."""
 
@@ -96,22 +96,27 @@ class Calibration(msgspec.Struct, frozen=True):
     def sentence(self) -> str:
         """The measured peak, its limit, and the peak with the first way to offload the leader."""
         real, *variants = self._at_main
-        name, measured = self.name_of(real), f"{real.measured_rps:,.0f} requests/s"
+        name = self.name_of(real)
+        measured = f"{real.measured_rps:,.0f} requests/s"
         if real.is_peak:
             text = f"Your {name} peaks at {measured}, limited by {real.measured_limit}."
-            variant = f" With {{}} it would reach {{}}, within {self.error_percent}%."
-            if self._is_limited_by_cpu:  # The error with relays is known to be larger then.
-                variant = " With {} it would reach up to {}."
         else:
             text = (
                 f"Your {name} reached {measured}, limited by {real.measured_limit} and not by a "
                 "host. On saturated hosts of its own, it would reach about "
                 f"{format_rounded(real.model_rps)}."
             )
-            variant = " With {} it would reach about {} there."
-        return text + "".join(
-            variant.format(_offloading(e), format_rounded(e.model_rps)) for e in variants[:1]
-        )
+        return f"{text} {self._prediction(real, variants[0])}" if variants else text
+
+    def _prediction(self, real: CalibratedPoint, variant: CalibratedPoint) -> str:
+        """Return a sentence on the peak of a variant of the measured system."""
+        opening = f"With {_offloading(variant)} it would reach"
+        rate = format_rounded(variant.model_rps)
+        if not real.is_peak:
+            return f"{opening} about {rate} there."
+        if self._is_limited_by_cpu:  # The error with relays is known to be larger then.
+            return f"{opening} up to {rate}."
+        return f"{opening} {rate}, within {self.error_percent}%."
 
     @property
     def details(self) -> list[str]:
@@ -162,7 +167,7 @@ class Calibration(msgspec.Struct, frozen=True):
 
     @property
     def _is_limited_by_cpu(self) -> bool:
-        return any(each.limit.startswith("CPU") for each in self._at_main)
+        return any(each.is_limited_by_cpu for each in self._at_main)
 
     @property
     def _at_main(self) -> list[CalibratedPoint]:

@@ -5,8 +5,8 @@ busiest resource of the busiest host is the limit. Nothing is measured or run. `
 protocol sends the messages, see `actors.protocols.registry`.
 """
 
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager
 from functools import cache
 from typing import NamedTuple
 
@@ -31,12 +31,13 @@ from actors.protocols.request_batch import (
     ByteStringArray,
     RequestBatch,
 )
-from actors.protocols.types import ReplicaId
+from actors.protocols.types import ReplicaId, describe_error
 from actors.services.kv_filling import filling_requests
 from actors.services.registry import SERVICES
 from actors.systems.registry import SYSTEMS, find_protocol
 from actors.transport.codec import encode
 from actors.transport.framing import FRAME_BYTES_MIN
+from experiments.results.limits import Cause, Limit, Place
 from experiments.suite.run_config import RunConfig
 
 BALANCE_TOLERANCE = 1.15
@@ -66,10 +67,42 @@ class Capacity(NamedTuple):
 
     throughput_rps: float
     """inf if nothing is limited, or if the cost of the protocol is not known."""
-    host: str
-    """"the leader", "the follower", "the busiest host", or "every host" if they are alike."""
-    resource: str
-    """"egress", "ingress", "CPU" or "disk"."""
+    limit: Limit
+
+    @property
+    def bottleneck(self) -> str:
+        """The limit as the column `bottleneck` stores it, which names links by their settings."""
+        resource = _STORED_RESOURCES.get(self.limit.cause, self.limit.cause)
+        host = "the follower" if self.limit.place is Place.FOLLOWER else self.limit.place
+        return f"{resource} of {host}"
+
+
+_STORED_RESOURCES = {Cause.UPLINK: "egress", Cause.DOWNLINK: "ingress"}
+
+
+class UserCodeError(Exception):
+    """A user's own protocol or service cannot be found, or has failed when asked for its cost."""
+
+
+@contextmanager
+def _calling(*, is_shipped: bool) -> Iterator[None]:
+    """Turn any error of a user's code into a UserCodeError. One of shipped code is our bug."""
+    try:
+        yield
+    except Exception as error:
+        if is_shipped:
+            raise
+        raise UserCodeError(describe_error(error)) from error
+
+
+def _calling_protocol(config: WorkloadConfig) -> AbstractContextManager[None]:
+    name = config.protocol
+    return _calling(is_shipped=name in PROTOCOLS.shipped() or name in SYSTEMS.shipped())
+
+
+def _calling_service(config: WorkloadConfig) -> AbstractContextManager[None]:
+    # A trace is a file of the user's, which may be gone.
+    return _calling(is_shipped=config.service in SERVICES.shipped() and not config.kv_trace)
 
 
 class UsagePerRequest(NamedTuple):
@@ -82,41 +115,61 @@ class UsagePerRequest(NamedTuple):
 
 
 def capacity(config: WorkloadConfig) -> Capacity:
-    """Return the capacity of a configuration."""
-    limits = [
-        Capacity(rate / use if use else np.inf, host, resource)
-        for host, used in usage_per_host(config).items()
-        for resource, rate, use in (
-            ("egress", _bytes_per_s(config.egress_mbit_s), used.bytes_out),
-            ("ingress", _bytes_per_s(config.ingress_mbit_s), used.bytes_in),
-            ("CPU", config.modelled_cores, used.cpu_s),
-            ("disk", 1.0, used.disk_s),
-        )
+    """Return the capacity of a configuration. Raise UserCodeError."""
+    hosts = usage_per_host(config)
+    if not hosts:
+        return Capacity(np.inf, Limit())
+    capacities = [
+        Capacity(rate_rps, Limit(resource, place))
+        for place, usage in hosts.items()
+        for resource, rate_rps in _rates_rps(config, usage).items()
     ]
-    if not limits:
-        return Capacity(np.inf, "", "")
-    least = min(limits, key=lambda each: each.throughput_rps)
-    most = max(each.throughput_rps for each in limits if each.resource == least.resource)
-    is_even = config.replicas > 1 and most <= BALANCE_TOLERANCE * least.throughput_rps
-    return least._replace(host="every host") if is_even else least
+    least = min(capacities, key=lambda found: found.throughput_rps)
+    resource = least.limit.cause
+    most_rps = max(found.throughput_rps for found in capacities if found.limit.cause is resource)
+    if config.replicas > 1 and most_rps <= BALANCE_TOLERANCE * least.throughput_rps:
+        return Capacity(least.throughput_rps, Limit(resource, Place.EVERY_HOST))
+    return least
 
 
-def usage_per_host(config: WorkloadConfig) -> dict[str, UsagePerRequest]:
-    """Return the cost of a request at the leader's host and at a follower's, if they are known."""
-    send_round = find_protocol(config.protocol).cost
+def _rates_rps(config: WorkloadConfig, usage: UsagePerRequest) -> dict[Cause, float]:
+    """Return the throughput that each resource of a host allows."""
+    supply_and_demand = {
+        Cause.UPLINK: (_bytes_per_s(config.egress_mbit_s), usage.bytes_out),
+        Cause.DOWNLINK: (_bytes_per_s(config.ingress_mbit_s), usage.bytes_in),
+        Cause.CPU: (config.modelled_cores, usage.cpu_s),
+        Cause.DISK: (1.0, usage.disk_s),
+    }
+    return {
+        resource: per_second / per_request if per_request else np.inf
+        for resource, (per_second, per_request) in supply_and_demand.items()
+    }
+
+
+def usage_per_host(config: WorkloadConfig) -> dict[Place, UsagePerRequest]:
+    """Return the cost of a request at the leader's host and at a follower's, if they are known.
+
+    With groups, these are the most that any host uses, and the least, which `EVERY_HOST` uses.
+    Raise UserCodeError.
+    """
+    with _calling_protocol(config):
+        send_round = find_protocol(config.protocol).cost
     if send_round is None or config.reads_from != "log":
         return {}
     if config.group_count > 1:
         return _usage_with_groups(config, send_round)
     usage = ResourceUsage(config)
-    send_round(usage, config)
-    followers = {"the follower": usage.use(1)} if config.replicas > 1 else {}
-    return {"the leader": usage.use(LEADER), **followers}
+    with _calling_protocol(config):
+        send_round(usage, config)
+        by_place = {Place.LEADER: usage.use(LEADER)}  # It fails if the round served no request.
+    if config.replicas > 1:
+        by_place[Place.FOLLOWER] = usage.use(1)
+    return by_place
 
 
 def _usage_with_groups(
     config: WorkloadConfig, send_round: Callable[[Round, WorkloadConfig], None]
-) -> dict[str, UsagePerRequest]:
+) -> dict[Place, UsagePerRequest]:
     """Return the most and the least that a host uses. Each group has its share of the requests."""
     groups = groups_of(config)
     member = groups[0].member_config()
@@ -127,14 +180,17 @@ def _usage_with_groups(
             overhead_bytes_per_message=member.overhead_bytes_per_message + GROUP_BYTES,
         )
     )
-    send_round(usage, member)
-    of_members = np.array([usage.use(each) for each in range(member.replicas)])
+    with _calling_protocol(config):
+        send_round(usage, member)
+        of_members = np.array([usage.use(host) for host in range(member.replicas)])
+    with _calling_service(config):
+        shares = _shares(_workload_of(config), len(groups))
     used = np.zeros((config.replicas, len(UsagePerRequest._fields)))
-    for group, share in zip(groups, _shares(_workload_of(config), len(groups)), strict=True):
-        used[[*group.hosts]] += share * of_members
+    for group, share in zip(groups, shares, strict=True):
+        used[list(group.hosts)] += share * of_members
     return {
-        "the busiest host": UsagePerRequest(*used.max(axis=0).tolist()),
-        "the idlest host": UsagePerRequest(*used.min(axis=0).tolist()),
+        Place.BUSIEST_HOST: UsagePerRequest(*used.max(axis=0).tolist()),
+        Place.EVERY_HOST: UsagePerRequest(*used.min(axis=0).tolist()),
     }
 
 
@@ -164,10 +220,13 @@ class ResourceUsage:
         self._used = np.zeros((len(UsagePerRequest._fields), config.replicas))
         self._bytes_out, self._bytes_in, self._cpu_s, self._disk_s = self._used
         self._requests = 0
-        # At best, all open batches share a sync. A host without replication stores nothing.
-        names, stores = batch_settings(config), find_protocol(config.protocol).is_replicated
-        self._batches_per_sync: float = getattr(config, names.window) * names.hosts * stores
-        self._request_bytes, self._reply_bytes = _mean_bytes(_workload_of(config))
+        self._batches_per_sync: float = 0  # A host without replication stores nothing.
+        if find_protocol(config.protocol).is_replicated:
+            names = batch_settings(config)
+            # At best, all open batches share a sync.
+            self._batches_per_sync = getattr(config, names.window) * names.hosts
+        with _calling_service(config):
+            self._request_bytes, self._reply_bytes = _mean_bytes(_workload_of(config))
 
     def use(self, host: ReplicaId) -> UsagePerRequest:
         """Return the cost of each request at a host."""
@@ -247,7 +306,9 @@ def _mean_bytes(config: WorkloadConfig) -> tuple[int, int]:
 
 
 def _mean_size(cells: ByteStringArray) -> float:
-    return float(np.mean(cells.lengths)) + SIZE_BYTES * (cells.sizes is not None)
+    """Return the mean size of requests or replies in a batch."""
+    mean_bytes = float(np.mean(cells.lengths))
+    return mean_bytes if cells.sizes is None else mean_bytes + SIZE_BYTES
 
 
 def _columns(rows: int, cell_bytes: int) -> bytes:
@@ -287,9 +348,12 @@ def batch_settings(config: WorkloadConfig) -> BatchSettings:
 
 def request_bytes_in_batch(config: WorkloadConfig) -> int:
     """Return how many bytes of a batch a request takes on average."""
-    with suppress(Exception):  # A user's service may fail. Its runs report that.
-        return REQUEST_HEADER_BYTES + _mean_bytes(_workload_of(config))[0]
-    return REQUEST_HEADER_BYTES + config.request_bytes
+    try:
+        with _calling_service(config):
+            request_bytes, _ = _mean_bytes(_workload_of(config))
+    except UserCodeError:  # The runs of that service report it.
+        request_bytes = config.request_bytes
+    return REQUEST_HEADER_BYTES + request_bytes
 
 
 def open_batches(config: RunConfig) -> tuple[int, int]:

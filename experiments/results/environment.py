@@ -44,7 +44,8 @@ def describe() -> dict[str, str | int]:
 def is_other_version(runs: pd.DataFrame) -> bool:
     """Return whether all of these runs used other code than this, by the table of runs."""
     now = {"paxoscope_version": __version__, "commit": commit()}
-    return bool((runs[[*now]] != [*now.values()]).any(axis=1).all())
+    differs = (runs[list(now)] != list(now.values())).any(axis=1)
+    return bool(differs.all())
 
 
 def copy_code(folder: Path) -> None:

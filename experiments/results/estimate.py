@@ -6,20 +6,27 @@ reports, papers and findings cannot disagree about a number, its marks, or a tie
 
 import math
 from collections.abc import Iterable
-from typing import Literal, NamedTuple, Self
+from typing import Literal, NamedTuple, Self, TypeVar, assert_never
 
-from experiments.results.limits import Row
+from experiments.results.bounds import Bound, Bounded
+from experiments.results.intervals import Interval, interval, ratio
 from experiments.results.measures import MEASURES, THROUGHPUT
 from experiments.results.offered_load import has_no_steady_value
-from experiments.results.statistics import Interval, interval, ratio
+from experiments.results.rows import RunOrPoint
 from experiments.results.window_latency import is_lower_bound
 
 SAME_SHARE = 0.1
 """Two values are called equal if they differ by less than this share."""
 
-MISSING_VALUE, AT_LEAST = "\N{EN DASH}", "\N{GREATER-THAN OR EQUAL TO}"
+MISSING_VALUE = "\N{EN DASH}"
+AT_LEAST = "\N{GREATER-THAN OR EQUAL TO}"
+AT_MOST = "\N{LESS-THAN OR EQUAL TO}"
+
+Row = TypeVar("Row", bound=RunOrPoint)
 
 _PLAIN_MIN, _PLAIN_END = 1e-9, 1e15
+"""Numbers between these two are written without an exponent."""
+
 _PREFIXES = ((1e9, "G"), (1e6, "M"), (1e3, "k"))
 
 
@@ -60,7 +67,7 @@ class Estimate(NamedTuple):
     """Whether it is a latency that grows for as long as a run lasts. Then all numbers are nan."""
 
     @classmethod
-    def of(cls, point: Row, measure: str) -> Self:
+    def of(cls, point: RunOrPoint, measure: str) -> Self:
         """Return a measure of a run, or of a point of `statistics.medians`."""
         if has_no_steady_value(point, measure):
             return cls(math.nan, math.nan, math.nan, is_overloaded=True)
@@ -68,46 +75,106 @@ class Estimate(NamedTuple):
         return cls(*found, is_lower_bound(point, measure) and not math.isnan(found.value))
 
     def per(self, scale: float) -> Self:
-        """Return it in a larger unit."""
+        """Return the estimate in a unit that is `scale` times as large."""
         return self._replace(value=self.value / scale, low=self.low / scale, high=self.high / scale)
+
+    @property
+    def bounded(self) -> Bounded:
+        """The median, and whether it is only a lower bound."""
+        return Bounded(self.value, "at least" if self.is_lower_bound else "exact")
 
     @property
     def number(self) -> str:
         """The median alone, with the mark of a lower bound."""
-        return AT_LEAST * self.is_lower_bound + format_significant(self.value)
+        return marked(format_significant(self.value), self.bounded.bound)
 
     @property
     def ends(self) -> str:
         """The interval in parentheses; empty if it is not visible, and for a lower bound."""
-        value, low, high = map(format_significant, self[:3])
-        if self.is_lower_bound or {low, high} == {value}:
+        ends = _visible_ends(Interval(self.value, self.low, self.high))
+        if self.is_lower_bound or not ends:
             return ""
-        high = high.replace(MISSING_VALUE, "\N{INFINITY}")
-        return f"({low}\N{EN DASH}{high})"
+        return f"({ends[0]}\N{EN DASH}{ends[1]})"
 
     def text(self, unit: str = "", *, has_prefix: bool = False) -> str:
         """Return the number, its unit and its interval, if asked with a prefix such as k."""
-        prefixes = (each for each in _PREFIXES if has_prefix and abs(self.value) >= each[0])
-        scale, prefix = next(prefixes, (1.0, ""))
+        scale, prefix = _prefix_for(self.value) if has_prefix else (1.0, "")
         scaled = self.per(scale)
-        number = scaled.number.replace(AT_LEAST, f"{AT_LEAST} ")
-        return " ".join(
-            filter(None, [number, prefix, unit * (not self.is_overloaded), scaled.ends])
-        )
+        parts = [
+            AT_LEAST if self.is_lower_bound else "",
+            format_significant(scaled.value),
+            prefix,
+            "" if self.is_overloaded else unit,
+            scaled.ends,
+        ]
+        return " ".join(part for part in parts if part)
 
 
-def measured(point: Row, measure: str, unit: str = "") -> str:
+def _prefix_for(value: float) -> tuple[float, str]:
+    """Return the largest scale that a value reaches, with its prefix, such as 1,000 and "k"."""
+    for scale, prefix in _PREFIXES:
+        if abs(value) >= scale:
+            return scale, prefix
+    return 1.0, ""
+
+
+def _visible_ends(found: Interval) -> tuple[str, str] | None:
+    """Return the ends of an interval as texts, or None if both look like its median."""
+    value, low, high = map(format_significant, found)
+    if low == value == high:
+        return None
+    return low, high.replace(MISSING_VALUE, "\N{INFINITY}")
+
+
+def marked(number: str, bound: Bound) -> str:
+    """Return the text of a number for a table, with the mark of its bound.
+
+    A ratio of two lower bounds says nothing about the true one, and stands in parentheses.
+    """
+    match bound:
+        case "exact":
+            return number
+        case "at least":
+            return AT_LEAST + number
+        case "at most":
+            return AT_MOST + number
+        case "unknown":
+            return f"({number})"
+        case _:
+            assert_never(bound)
+
+
+def times_in_words(times: Interval, bound: Bound) -> str:
+    """Return a ratio, such as "2.5 times", "2.51 times (2.44 to 2.58)" or "at least 2.4 times".
+
+    A bound is the end of the interval on its safe side, rounded to that side.
+    """
+    is_finite = math.isfinite(times.low) and math.isfinite(times.high)
+    if bound == "at least" and math.isfinite(times.low):
+        steps = 10 if times.low >= 1 + SAME_SHARE else 100
+        return f"at least {math.floor(steps * times.low) / steps:g} times"
+    if bound == "at most" and is_finite:
+        steps = 10 if times.high >= 1 + SAME_SHARE else 100
+        return f"at most {math.ceil(steps * times.high) / steps:g} times"
+    if ends := _visible_ends(times):
+        text = f"{format_significant(times.value)} times ({ends[0]} to {ends[1]})"
+    else:
+        text = f"{format_ratio(times.value)} times"
+    return Bounded(times.value, bound).qualify(text)
+
+
+def measured(point: RunOrPoint, measure: str, unit: str = "") -> str:
     """Return a measure of a run or a point as text, with this unit."""
     return Estimate.of(point, measure).text(unit, has_prefix=measure == THROUGHPUT)
 
 
-def in_words(point: Row, measure: str) -> str:
+def in_words(point: RunOrPoint, measure: str) -> str:
     """Return one of `MEASURES` as text, with its own unit. An overload has no bound."""
     is_overloaded = Estimate.of(point, measure).is_overloaded
     return "unbounded" if is_overloaded else measured(point, measure, MEASURES[measure].unit)
 
 
-def is_at_most(point: Row, measure: str, bound: float) -> bool:
+def is_at_most(point: RunOrPoint, measure: str, bound: float) -> bool:
     """Return whether a measure of a point is known to stay within a bound."""
     found = Estimate.of(point, measure)
     return found.value <= bound and not found.is_lower_bound
@@ -126,40 +193,47 @@ def judge(times: Interval, same_share: float = SAME_SHARE) -> Verdict:
 class Contrast(NamedTuple):
     """Two points by one measure."""
 
-    better: Row
+    better: RunOrPoint
     """The one with the higher throughput, or with the lower value of any other measure."""
-    worse: Row
+    worse: RunOrPoint
     times: Interval
     """The higher value divided by the lower one."""
     verdict: Verdict
+    bound: Bound = "exact"
+    """How the true ratio relates to `times`, if the end of a run has cut a wait short."""
 
     @property
     def in_words(self) -> str:
         """The ratio, such as "2.5 times" or "2.51 times (2.44 to 2.58)"."""
-        ends = Estimate(*self.times).ends.replace("\N{EN DASH}", " to ")
-        value = (format_significant if ends else format_ratio)(self.times.value)
-        return f"{value} times {ends}".strip()
-
-    @property
-    def at_least(self) -> str:
-        """The lower end of the ratio, rounded down, such as "at least 2.4 times"."""
-        steps = 10 if self.times.low >= 1 + SAME_SHARE else 100
-        return f"at least {math.floor(steps * self.times.low) / steps:g} times"
+        return times_in_words(self.times, self.bound)
 
 
-def contrast(one: Row, other: Row, measure: str) -> Contrast:
-    """Return which of two points is better by a measure, by how much, and whether that is clear."""
+def contrast(one: RunOrPoint, other: RunOrPoint, measure: str) -> Contrast:
+    """Return which of two points is better by a measure, by how much, and whether that is clear.
+
+    This compares what was measured. For a ratio of peaks, use `gains.compare_peaks`.
+    """
     better, worse = ranked([one, other], measure)
-    times = ratio(*((better, worse) if measure == THROUGHPUT else (worse, better)), measure)
-    of_better, of_worse = Estimate.of(better, measure), Estimate.of(worse, measure)
-    is_unbounded = of_worse.is_overloaded or of_better.value > of_worse.value == 0
-    verdict = "ahead" if is_unbounded else judge(times)
-    is_hidden = of_better.is_overloaded or of_better.is_lower_bound
-    is_hidden |= of_worse.is_lower_bound and verdict == "equal"
-    return Contrast(better, worse, times, "unclear" if is_hidden else verdict)
+    higher, lower = (better, worse) if measure == THROUGHPUT else (worse, better)
+    times = ratio(higher, lower, measure)
+    bound = Estimate.of(higher, measure).bounded.over(Estimate.of(lower, measure).bounded).bound
+    verdict = _verdict(Estimate.of(better, measure), Estimate.of(worse, measure), times)
+    return Contrast(better, worse, times, verdict, bound)
 
 
-def is_ahead(one: Row, other: Row, measure: str) -> bool:
+def _verdict(better: Estimate, worse: Estimate, times: Interval) -> Verdict:
+    """Return whether the better of two estimates is clearly ahead, given their ratio."""
+    if better.is_overloaded or better.is_lower_bound:
+        return "unclear"
+    if worse.is_overloaded or better.value > worse.value == 0:
+        return "ahead"
+    verdict = judge(times)
+    if verdict == "equal" and worse.is_lower_bound:
+        return "unclear"
+    return verdict
+
+
+def is_ahead(one: RunOrPoint, other: RunOrPoint, measure: str) -> bool:
     """Return whether a point is clearly better than another."""
     found = contrast(one, other, measure)
     return found.better is one and found.verdict == "ahead"
@@ -170,7 +244,9 @@ def ranked(points: Iterable[Row], measure: str) -> list[Row]:
 
     def place(point: Row) -> float:
         value = Estimate.of(point, measure).value
-        return math.inf if math.isnan(value) else -value if measure == THROUGHPUT else value
+        if math.isnan(value):
+            return math.inf
+        return -value if measure == THROUGHPUT else value
 
     return sorted(points, key=place)
 
@@ -178,5 +254,5 @@ def ranked(points: Iterable[Row], measure: str) -> list[Row]:
 def leading(points: Iterable[Row], measure: str) -> list[Row]:
     """Return the best of some points, and then all that are not clearly behind it."""
     best, *others = ranked(points, measure)
-    known = (each for each in others if not math.isnan(Estimate.of(each, measure).value))
-    return [best, *(each for each in known if not is_ahead(best, each, measure))]
+    known = [point for point in others if not math.isnan(Estimate.of(point, measure).value)]
+    return [best, *(point for point in known if not is_ahead(best, point, measure))]

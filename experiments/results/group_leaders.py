@@ -1,14 +1,17 @@
 """Measures how many groups each host leads, and what it costs if they end up unevenly."""
 
 import math
-from collections.abc import Mapping
 from typing import Any
 
 import pandas as pd
 
+from experiments.results.failover import RECOVERED_SHARE
 from experiments.results.health import FAULTS, Tables
-from experiments.results.limits import SATURATED_SHARE, capacities
-from experiments.results.statistics import RECOVERED_SHARE, replies_by_bin, usage_by_host
+from experiments.results.host_resources import capacities
+from experiments.results.host_usage import usage_by_host
+from experiments.results.limit_detection import SATURATED_SHARE
+from experiments.results.measurement_window import replies_by_bin
+from experiments.results.rows import Run
 from experiments.suite.run_config import BIN_S, RunConfig
 
 
@@ -19,29 +22,45 @@ def groups_led(counters: pd.DataFrame) -> pd.DataFrame:
     return leads.ffill(limit=2).fillna(0.0)
 
 
-def imbalance(config: RunConfig, tables: Tables, run: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the columns `uneven_leaders` and `imbalance_loss_share` of a run.
+def imbalance(config: RunConfig, tables: Tables, run: Run) -> dict[str, Any]:
+    """Return the columns `uneven_leaders` and `imbalance_loss_share` of a run."""
+    balanced = {"uneven_leaders": "", "imbalance_loss_share": math.nan}
+    if config.group_count == 1 or not run["leader_changes"] > 0:
+        return balanced
+    last_bin = round((config.warmup_s + config.duration_s) / BIN_S)
+    led = groups_led(tables["counters"]).loc[:last_bin]
+    at_end = led.iloc[-1]
+    if at_end.sum() != config.group_count or at_end.max() - at_end.min() < 2:
+        return balanced
+    *others, last = (f"{groups:.0f}" for groups in at_end)
+    return {
+        "uneven_leaders": f"{', '.join(others)} and {last}",
+        "imbalance_loss_share": _loss_share(config, tables, run, led),
+    }
+
+
+def _loss_share(config: RunConfig, tables: Tables, run: Run, led: pd.DataFrame) -> float:
+    """Return how much lower the throughput is with the final leaders than before the first fault.
 
     A loss counts only if the host with most groups was saturated since the leaders last changed.
+    Otherwise, or if either stretch is shorter than a second, the result is nan.
     """
-    found = {"uneven_leaders": "", "imbalance_loss_share": math.nan}
-    if config.group_count == 1 or not run["leader_changes"] > 0:
-        return found
-    counters, events = tables["counters"], tables["events"]
-    end_s = config.warmup_s + config.duration_s
-    led = groups_led(counters).loc[: round(end_s / BIN_S)]
-    last = led.iloc[-1]
-    if last.sum() != config.group_count or last.max() - last.min() < 2:
-        return found
-    since_s = max(config.warmup_s, BIN_S * led.index[led.diff().ne(0).any(axis=1)][-1])
-    fault_s = min([*events.loc[events["event"].isin(FAULTS), "time_s"], since_s])
-    if min(fault_s - config.warmup_s, end_s - since_s) >= 1:
-        spans = (config.warmup_s, fault_s - config.warmup_s), (since_s, end_s - since_s)
-        before, after = (replies_by_bin(tables["timeline"], *span).mean() for span in spans)
-        hosts = usage_by_host(counters, *spans[1])
-        used = hosts[hosts["host"] == last.idxmax()].iloc[0]
-        is_saturated = any(used[key] >= SATURATED_SHARE * at for key, at in capacities(run).items())
-        if is_saturated and after < RECOVERED_SHARE * before:
-            found["imbalance_loss_share"] = 1 - after / before
-    *others, final = (f"{groups:.0f}" for groups in last)
-    return found | {"uneven_leaders": f"{', '.join(others)} and {final}"}
+    last_change_bin = led.index[led.diff().ne(0).any(axis=1)][-1]
+    settled_s = max(config.warmup_s, BIN_S * last_change_bin)
+    events = tables["events"]
+    fault_s = min([*events.loc[events["event"].isin(FAULTS), "time_s"], settled_s])
+    before_s = fault_s - config.warmup_s
+    after_s = config.warmup_s + config.duration_s - settled_s
+    if min(before_s, after_s) < 1:
+        return math.nan
+    before = replies_by_bin(tables["timeline"], config.warmup_s, before_s).mean()
+    after = replies_by_bin(tables["timeline"], settled_s, after_s).mean()
+    hosts = usage_by_host(tables["counters"], settled_s, after_s)
+    usage = hosts[hosts["host"] == led.iloc[-1].idxmax()].iloc[0]
+    is_saturated = any(
+        usage[column] >= SATURATED_SHARE * available
+        for column, available in capacities(run).items()
+    )
+    if is_saturated and after < RECOVERED_SHARE * before:
+        return float(1 - after / before)
+    return math.nan

@@ -5,7 +5,7 @@ from typing import NamedTuple
 from actors.plugins.spelling import counted
 from actors.protocols.config import Config
 from actors.protocols.registry import PROTOCOLS, quorums_of
-from experiments.results.limits import Row
+from experiments.results.rows import RunOrPoint
 from experiments.results.variants import Variant, variant_of
 
 
@@ -17,17 +17,45 @@ class Guarantees(NamedTuple):
     total_order: bool
     """Whether all requests are in one log."""
 
+    @classmethod
+    def of(cls, variant: Variant, replicas: int) -> "Guarantees":
+        """Return what a protocol with its groups guarantees on so many hosts."""
+        PROTOCOLS.shipped()  # This imports the protocols, which `quorums_of` does not.
+        config = Config(**variant._asdict(), replicas=replicas)
+        return cls(quorums_of(config).crashes_tolerated, config.group_count == 1)
 
-def guarantees(point: Row) -> Guarantees:
+
+def guarantees(row: RunOrPoint) -> Guarantees:
     """Return the guarantees of a run or a point."""
-    PROTOCOLS.shipped()  # `quorums_of` imports nothing.
-    config = Config(**Variant.named(variant_of(point))._asdict(), replicas=int(point["replicas"]))
-    return Guarantees(quorums_of(config).crashes_tolerated, config.group_count == 1)
+    return Guarantees.of(Variant.named(variant_of(row)), int(row["replicas"]))
 
 
-def given_up(point: Row, other: Row) -> str:
-    """Return what a point lacks of the guarantees of another, to follow its name; "" if nothing."""
-    (crashes, has_order), (more, had_order) = guarantees(point), guarantees(other)
-    fewer = f"tolerates {counted(crashes, 'crash', 'crashes')} instead of {more}"
-    lost = [fewer * (crashes < more), "keeps no total order" * (had_order and not has_order)]
-    return " and ".join(filter(None, lost))
+class Loss(NamedTuple):
+    """The guarantees that a design gives up against a baseline. It is false if there are none."""
+
+    design: Guarantees
+    baseline: Guarantees
+
+    @property
+    def tolerates_fewer_crashes(self) -> bool:
+        """Whether the design tolerates fewer crashes than the baseline."""
+        return self.design.crashes_tolerated < self.baseline.crashes_tolerated
+
+    @property
+    def loses_total_order(self) -> bool:
+        """Whether only the baseline has all requests in one log."""
+        return self.baseline.total_order and not self.design.total_order
+
+    def __bool__(self) -> bool:
+        return self.tolerates_fewer_crashes or self.loses_total_order
+
+    @property
+    def in_words(self) -> str:
+        """The lost guarantees, to follow the name of the design; empty if there are none."""
+        parts = []
+        if self.tolerates_fewer_crashes:
+            crashes = counted(self.design.crashes_tolerated, "crash", "crashes")
+            parts.append(f"tolerates {crashes} instead of {self.baseline.crashes_tolerated}")
+        if self.loses_total_order:
+            parts.append("keeps no total order")
+        return " and ".join(parts)

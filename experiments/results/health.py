@@ -9,7 +9,7 @@ or if long gaps filled most of it.
 import math
 from collections.abc import Iterator, Mapping
 from itertools import chain
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 import pandas as pd
@@ -17,6 +17,10 @@ from numpy.typing import NDArray
 
 from actors.host_limits.timeouts import timeout_conflict
 from actors.protocols.clients.latency_histogram import bucket_value_s, percentile_s
+from experiments.results.rows import (
+    Run,
+    cell,
+)
 from experiments.results.window_latency import histogram, window_bins
 from experiments.suite.run_config import BIN_S, RunConfig
 
@@ -144,10 +148,10 @@ def _bins(config: RunConfig) -> range:
     return window_bins(config.warmup_s, config.duration_s)
 
 
-def trouble(run: Mapping[Any, Any]) -> str:
+def trouble(run: Run) -> str:
     """Return why the service of a run was down, or else for how long its operations failed."""
     if run.get("outage") or not run.get("frequent_error"):
         return str(run.get("outage", ""))
-    waits_s = {kind: run[f"{kind}_unavailability_s"] for kind in _KINDS}
+    waits_s = {kind: cell(run, f"{kind}_unavailability_s") for kind in _KINDS}
     waits = [f"{kind}s for {each:.1f} s" for kind, each in waits_s.items() if each >= BIN_S]
     return f"the service was unavailable to {' and to '.join(waits)}" if waits else ""

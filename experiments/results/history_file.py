@@ -49,6 +49,7 @@ def to_edn(operations: Operations) -> str:
         process = operation.client if is_of_client and has_ended else spare + row
         invocation, completion = _fields(operation)
         completed_s = operation.replied_s if is_answered else operation.sent_s
+        # Lines are sorted by time. At the same time, invocations come before replies.
         for time_s, is_end in ((operation.sent_s, False), (completed_s, True)):
             # What another clock has timed lasts from the first line to the last.
             time_ns = round(1e9 * (min(max(time_s, first_s), last_s) - first_s))

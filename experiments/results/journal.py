@@ -36,7 +36,9 @@ def rows(journal: bytes, table: bytes) -> list[Row]:
 
     Read the journal before the table: its rows may be merged meanwhile.
     """
-    found, at, base = [], 0, zlib.crc32(table)
+    found = []
+    base = zlib.crc32(table)
+    at = 0
     while at + _HEAD.size <= len(journal):
         size, checksum = _HEAD.unpack_from(journal, at)
         at += _HEAD.size + size
@@ -76,7 +78,7 @@ class Journal:
 
     @property
     def is_empty(self) -> bool:
-        """Whether no sweep was killed here and left rows."""
+        """Whether the journal has no rows. A sweep that was killed may have left some."""
         return os.fstat(self._descriptor).st_size == 0
 
     def _is_there(self) -> bool:
@@ -101,7 +103,8 @@ class Journal:
         """Remove all rows. Those that are appended from now on follow this table of runs."""
         with errors_name(self._path):
             os.ftruncate(self._descriptor, 0)
-        self._size, self._base = 0, zlib.crc32(table)
+        self._size = 0
+        self._base = zlib.crc32(table)
 
     def append(self, row: Row) -> None:
         """Append a row and sync it to disk."""

@@ -5,7 +5,7 @@ a `Measure` has a median over repeats and can be on an axis. columns.toml descri
 """
 
 from collections.abc import Mapping
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import pandas as pd
 
@@ -114,7 +114,9 @@ _ALL = (
 MEASURES: Mapping[str, Measure] = {each.column: each for each in _ALL}
 """The columns that a point has the median and the interval of."""
 
-THROUGHPUT, MEAN_LATENCY, WAIT = "throughput_rps", "latency_ms_mean", "unavailability_s"
+THROUGHPUT: Final = "throughput_rps"
+MEAN_LATENCY: Final = "latency_ms_mean"
+WAIT: Final = "unavailability_s"
 
 USUAL = (THROUGHPUT, "latency_ms_p50", "latency_ms_p99")
 """The measures that every summary has."""

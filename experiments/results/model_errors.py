@@ -7,13 +7,24 @@ from typing import TypeVar
 
 import msgspec
 
+from experiments.results.limits import Cause, Limit
 from experiments.results.table_files import reading
 
 VALIDATION_FILE = "validation.json"
 
-ROLES = "fitted", "held out", "nothing fitted", "predicted"
-FITTED, HELD_OUT, NOT_FITTED, PREDICTED = ROLES
-"""The model was fitted to a point, to other points or to none; or the point was not measured."""
+FITTED = "fitted"
+"""The role of a point that the model was fitted to."""
+
+HELD_OUT = "held out"
+"""The role of a point if the model was fitted to other points of its source."""
+
+NOT_FITTED = "nothing fitted"
+"""The role of a point if the model was fitted to no point of its source."""
+
+PREDICTED = "predicted"
+"""The role of a point that was not measured."""
+
+ROLES = FITTED, HELD_OUT, NOT_FITTED, PREDICTED
 
 POST_HOC = "post hoc"
 """The role of a point that was held out only after a miss had been seen."""
@@ -42,6 +53,11 @@ class Point(msgspec.Struct, frozen=True):
         """By which share of the measured peak the model is too high."""
         assert self.measured_rps, f"{self.name} was not measured"
         return self.model_rps / self.measured_rps - 1
+
+    @property
+    def is_limited_by_cpu(self) -> bool:
+        """Whether a CPU limits the model's peak."""
+        return Limit.named(self.limit).cause is Cause.CPU
 
     @property
     def is_miss(self) -> bool:
@@ -76,7 +92,7 @@ class Validation(msgspec.Struct, frozen=True):
     @property
     def details(self) -> list[str]:
         """The errors by the resource that limits the model. Only predictions count."""
-        of_cpu = [each for each in self._tests if each.limit.startswith("CPU")]
+        of_cpu = [each for each in self._tests if each.is_limited_by_cpu]
         others = [each for each in self._tests if each not in of_cpu]
         limits = {"a link": others, "a CPU": of_cpu}
         return [

@@ -8,13 +8,15 @@ the computed capacity counts as evidence, too.
 import math
 from collections.abc import Mapping
 from contextlib import suppress
-from typing import Any
 
 import numpy as np
 import pandas as pd
 from numpy.typing import ArrayLike, NDArray
 
-from experiments.results.capacity import capacity
+from experiments.results.capacity import UserCodeError, capacity
+from experiments.results.rows import (
+    RunOrPoint,
+)
 from experiments.suite.run_config import RunConfig
 
 KEPT_UP_SHARE = 0.97
@@ -34,25 +36,29 @@ ABOVE_CAPACITY = "above-capacity"
 
 def overload_sign(table: pd.DataFrame) -> "pd.Series[str]":
     """Return the clearest sign of overload of each run or point; "" if it keeps up."""
-    rate, throughput, capacity_rps, first, last, duration_s, own_window_s = (
-        table.reindex(columns=_COLUMNS).to_numpy(float).T
-    )
-    window_s = np.where(np.isnan(own_window_s), duration_s, own_window_s)
+
+    def column(name: str) -> NDArray[np.float64]:
+        """Return a column, or nan if the table lacks it."""
+        if name not in table:
+            return np.full(len(table), math.nan)
+        return table[name].to_numpy(np.float64)
+
+    rate = column("arrival_rate_rps")
+    throughput = column("throughput_rps")
+    capacity_rps = column("capacity_rps")
+    at_first = column("in_flight_first_third")
+    growth = column("in_flight_last_third") - at_first
+    window_s = np.where(np.isnan(column("window_s")), column("duration_s"), column("window_s"))
     noise = NOISE_SIGMAS * np.sqrt(rate * window_s)
     signs = {
         RATE_MISSED: ~answers_offered_rate(throughput, rate, window_s),
-        GROWING_QUEUE: last - first > np.maximum(noise, GROWTH_SHARE * first),
+        GROWING_QUEUE: growth > np.maximum(noise, GROWTH_SHARE * at_first),
         # A throughput well above the computed capacity refutes that capacity.
         ABOVE_CAPACITY: (rate > capacity_rps) & (KEPT_UP_SHARE * throughput <= capacity_rps),
     }
-    found = np.select([is_seen & (rate > 0) for is_seen in signs.values()], [*signs], "")
+    is_open_loop = rate > 0
+    found = np.select([is_seen & is_open_loop for is_seen in signs.values()], list(signs), "")
     return pd.Series(found, table.index, dtype=str)
-
-
-_COLUMNS = (
-    "arrival_rate_rps", "throughput_rps", "capacity_rps", "in_flight_first_third",
-    "in_flight_last_third", "duration_s", "window_s",
-)  # fmt: skip
 
 
 def answers_offered_rate(
@@ -80,11 +86,11 @@ def overloaded(config: RunConfig, metrics: Mapping[str, float]) -> float:
     if config.faults:
         return math.nan
     run = {"arrival_rate_rps": config.arrival_rate_rps, "duration_s": config.duration_s, **metrics}
-    with suppress(Exception):  # A user's protocol or service may fail. The sweep reports that.
+    with suppress(UserCodeError):  # The sweep reports it.
         run["capacity_rps"] = capacity(config.workload_config()).throughput_rps
     return float(overload_sign(pd.DataFrame([run])).item() != "")
 
 
-def has_no_steady_value(row: Mapping[Any, Any], measure: str) -> bool:
+def has_no_steady_value(row: RunOrPoint, measure: str) -> bool:
     """Return whether a measure of a run or of a point is a latency that grows with its queue."""
     return measure.startswith("latency_ms") and bool(row.get("overloaded", 0) > 0)

@@ -10,11 +10,13 @@ import pandas as pd
 from pandas.api.types import is_numeric_dtype
 
 from experiments.results.limits import DELAYS
-from experiments.results.statistics import POINT, is_valid, varying
+from experiments.results.points import POINT, is_valid, varying
 from experiments.suite import AUTO
 
-TRIAL, BELOW, AT = "trial", "below", "at"
-"""The values of `peak_role`."""
+TRIAL = "trial"
+BELOW = "below"
+AT = "at"
+"""The values of `peak_role`: a step of a search, a lower load, and the peak that was found."""
 
 CHOSEN = -1
 """What `as_asked` has in place of a number that a search has chosen. For a text it has `AUTO`."""
@@ -24,27 +26,32 @@ def as_asked(table: pd.DataFrame) -> pd.DataFrame:
     """Return runs or points in which all that a search has chosen is `CHOSEN`."""
     if "tuned" not in table or not table["tuned"].any():
         return table
-    names = {text: text.split() for text in table["tuned"].unique()}
-    # Release 0.2.0 listed them in another order, and left the delays of batches at 0.
-    alike = {
-        text: " ".join(sorted(sorted({*keys} - {*DELAYS}), key=clients_first))
-        for text, keys in names.items()
-    }
+    tuned = table["tuned"]
+    settings_by_text = {text: text.split() for text in tuned.unique()}
     chosen = {}
-    for key in {*chain(*names.values()), *DELAYS} & {*table}:
-        is_chosen = table["tuned"].isin([text for text, keys in names.items() if key in keys])
-        is_chosen |= (table["tuned"] != "") & (table[key] == 0) & (key in DELAYS)
-        chosen[key] = table[key].mask(is_chosen, CHOSEN if is_numeric_dtype(table[key]) else AUTO)
-    return table.assign(**chosen, peak_role="", tuned=table["tuned"].map(alike))
+    for key in set(chain(DELAYS, *settings_by_text.values())).intersection(table.columns):
+        is_chosen = tuned.isin([text for text, keys in settings_by_text.items() if key in keys])
+        if key in DELAYS:  # The searches of release 0.2.0 left the delays of batches at 0.
+            is_chosen |= (tuned != "") & (table[key] == 0)
+        mark = CHOSEN if is_numeric_dtype(table[key]) else AUTO
+        chosen[str(key)] = table[key].mask(is_chosen, mark)
+    alike = {text: _in_every_release(keys) for text, keys in settings_by_text.items()}
+    return table.assign(**chosen, peak_role="", tuned=tuned.map(alike))
+
+
+def _in_every_release(tuned: list[str]) -> str:
+    """Return a text for some tuned settings that is the same whichever release has listed them."""
+    alphabetical = sorted(key for key in tuned if key not in DELAYS)
+    return " ".join(sorted(alphabetical, key=clients_first))
 
 
 def clients_first(key: str) -> bool:
-    """Return the place of a setting in the column `tuned`, which begins with the clients."""
+    """Return a sort key for the settings in the column `tuned`, which begins with the clients."""
     return key != "clients"
 
 
 def found_by_searches(runs: pd.DataFrame) -> pd.DataFrame:
-    """Return runs without valid trials, unless there is nothing else, and without earlier finds.
+    """Return the runs that searches have found last. Valid trials stay only if there is no other.
 
     A precision gives a peak longer runs. These replace the shorter ones of an earlier sweep.
     """
@@ -55,7 +62,8 @@ def found_by_searches(runs: pd.DataFrame) -> pd.DataFrame:
     # All valid runs at the peak of a search have one place, and so have those of each lower load.
     places = as_asked(runs).assign(peak_role=runs["peak_role"])
     places["clients"] = runs["clients"].mask(runs["peak_role"] == AT, places["clients"])
-    place, point = (each.groupby(varying(each, POINT)).ngroup() for each in (places, runs))
+    place = places.groupby(varying(places, POINT)).ngroup()
+    point = runs.groupby(varying(runs, POINT)).ngroup()
     is_latest = point == point.groupby(place).transform("last")
     return runs[is_latest | (runs["peak_role"] == TRIAL)].reset_index(drop=True)
 

@@ -30,6 +30,10 @@ from actors.protocols.registry import PROTOCOLS
 from actors.protocols.traits import Trait
 from actors.services.kv_filling import FILLING_SHARE_MAX
 from experiments.results import offered_load
+from experiments.results.rows import (
+    Run,
+    cell,
+)
 from experiments.results.window_latency import is_lower_bound
 from experiments.suite.run_config import RunConfig, settings_with
 
@@ -90,7 +94,8 @@ def interval_reach(values: Floats) -> Floats:
     count = len(values)
     reach: Floats = values.std(axis=0, ddof=1) * intervals_per_deviation(count)
     if count >= REPEATS_FOR_CONFIDENCE:
-        rank, median = int(outside(count)), np.median(values, axis=0)
+        rank = int(outside(count))
+        median = np.median(values, axis=0)
         low, high = np.sort(values, axis=0)[[rank, -1 - rank]]
         reach = np.maximum(reach, np.maximum(median - low, high - median))
     return reach
@@ -117,7 +122,7 @@ is_given = offered_load.answers_offered_rate
 """Whether the throughput is that of the arriving requests, so that only their number varies."""
 
 
-def rounding(run: Mapping[Any, Any] | pd.DataFrame, measure: str) -> Any:
+def rounding(run: Run | pd.DataFrame, measure: str) -> Any:
     """Return the share by which a measure of a run, or of each run, may be rounded.
 
     It is half a bucket for a percentile. Clients may get their replies together, and a window
@@ -151,12 +156,12 @@ class Exactness(NamedTuple):
     share: float
     """How far its interval reaches from the median, as a share of the median; inf if unknown."""
     measure: str
-    """Its name."""
+    """The name of the measure."""
     repeats_needed: int = 1
     """How many valid repeats are expected to be enough."""
     median: float = math.nan
     reason: str = ""
-    """Why it is not more exact; empty if it is given, or if no run is valid."""
+    """Why the measure is not more exact; empty if the load dictates it, or if no run is valid."""
 
     @property
     def percent(self) -> str:
@@ -170,10 +175,11 @@ class Exactness(NamedTuple):
         return f"{self.measure} within {self.percent}%"
 
 
-def why_repeats_cannot_tell(rows: Sequence[Mapping[str, Any]], measure: str) -> str:
+def why_repeats_cannot_tell(rows: Sequence[Run], measure: str) -> str:
     """Return why no number of repeats like these determines a measure, or "" if some number may."""
 
     def is_usual(holds: Iterable[bool]) -> bool:
+        """Return whether something holds for at least half of the repeats."""
         return 2 * sum(holds) >= max(1, len(rows))
 
     if is_usual(offered_load.has_no_steady_value(row, measure) for row in rows):
@@ -185,27 +191,28 @@ def why_repeats_cannot_tell(rows: Sequence[Mapping[str, Any]], measure: str) -> 
     return ""
 
 
-def exactness_without_chance(row: Mapping[str, Any], measure: str) -> Exactness:
+def exactness_without_chance(row: Run, measure: str) -> Exactness:
     """Return how exactly a single run determines a measure if nothing in it is random.
 
     Then only another length of its window can change it, which faults do not allow.
     """
-    name, median = MEASURES[measure], float(row[measure])
+    name = MEASURES[measure]
+    median = float(cell(row, measure))
     if reason := why_repeats_cannot_tell([row], measure):
         return Exactness(math.inf, name, median=median, reason=reason)
     if row["run_length"] != "fixed" and math.isnan(row["window_s"]):
         reason = "the run ended before it was steady; set a longer duration_s"
         return Exactness(math.inf, name, median=median, reason=reason)
-    error = 0.0 if row["faults"] else row[f"{name}_error_share"]
-    share = math.inf if math.isnan(error) else max(error, rounding(row, measure))
-    reason = "it depends on the length of the run; set a longer duration_s"
+    error = 0.0 if row["faults"] else cell(row, f"{name}_error_share")
     if math.isnan(error):
         reason = "its error is unknown; measure again with another --out and a longer duration_s"
-    return Exactness(share, name, median=median, reason=reason)
+        return Exactness(math.inf, name, median=median, reason=reason)
+    reason = "it depends on the length of the run; set a longer duration_s"
+    return Exactness(max(error, rounding(row, measure)), name, median=median, reason=reason)
 
 
 def exactness(
-    rows: Sequence[Mapping[str, Any]], measure: str, asked_share: float, least: int, most: int
+    rows: Sequence[Run], measure: str, asked_share: float, least: int, most: int
 ) -> Exactness:
     """Return how exactly the valid repeats in `rows` determine a measure.
 
@@ -216,7 +223,7 @@ def exactness(
         return Exactness(math.inf, MEASURES[measure], repeats_needed=least, reason=reason)
     if reason := why_repeats_cannot_tell(rows, measure):
         return Exactness(math.inf, MEASURES[measure], len(rows), reason=reason)
-    values = np.array([row[measure] for row in rows], float)
+    values = np.array([cell(row, measure) for row in rows], float)
     median = float(np.median(values))
     if not median > 0:  # More repeats would not answer requests.
         reason = "requests were not answered"
@@ -225,6 +232,7 @@ def exactness(
     if is_open_loop and offered_load.sustained_load(pd.DataFrame(rows)).mean() > 0.5:
         return Exactness(0.0, MEASURES[measure], median=median)
     deviation = float(values.std(ddof=1)) / median
+    # `shares` has the expected reach of the interval for each number of repeats in `counts`.
     counts = np.arange(len(rows), max(most, len(rows)) + 1)
     rounded = float(np.median([rounding(row, measure) for row in rows]))
     narrowing = intervals_per_deviation(counts)

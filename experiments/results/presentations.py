@@ -4,6 +4,7 @@ A result folder keeps those of the user's own protocols in protocols.json. Readi
 them known to this process.
 """
 
+from collections import Counter
 from collections.abc import Iterable
 from functools import cache
 from pathlib import Path
@@ -27,7 +28,7 @@ _loaded: dict[str, Presentation] = {}
 @cache
 def shipped() -> dict[str, Protocol]:
     """Return the shipped protocols by name, in the order of their `rank`."""
-    return dict(sorted(PROTOCOLS.shipped().items(), key=lambda each: each[1].rank))
+    return dict(sorted(PROTOCOLS.shipped().items(), key=lambda item: item[1].rank))
 
 
 def find(name: str) -> Presentation:
@@ -45,34 +46,37 @@ def own() -> dict[str, Presentation]:
 
     Protocols that share a label go by their names, so that readers can tell them apart.
     """
-    imported = _imported()
-    given = _loaded | {name: presentation_of(each) for name, each in imported.items()}
-    found = {name: _without_inherited(each) for name, each in given.items()}
-    labels = [each.label for each in found.values()]
-    return {
-        name: each if labels.count(each.label) == 1 else msgspec.structs.replace(each, label="")
-        for name, each in found.items()
-    }
+    imported = {name: presentation_of(protocol) for name, protocol in _imported().items()}
+    found = {name: _without_inherited(given) for name, given in (_loaded | imported).items()}
+    uses = Counter(presentation.label for presentation in found.values())
+    for name, presentation in found.items():
+        if uses[presentation.label] > 1:
+            found[name] = msgspec.structs.replace(presentation, label="")
+    return found
 
 
 def comparisons() -> list[str]:
     """Return the `comparisons` of all shipped protocols: by baseline, and the smallest first."""
 
     def place(names: tuple[str, ...]) -> tuple[float, ...]:
-        first, *_ = members = [shipped()[name] for name in names]
-        baseline = shipped().get(first.baseline, first)
-        return baseline.rank, len(names), *(each.rank for each in members)
+        members = [shipped()[name] for name in names]
+        baseline = shipped().get(members[0].baseline, members[0])
+        return baseline.rank, len(names), *(member.rank for member in members)
 
-    given = dict.fromkeys(names for each in shipped().values() for names in each.comparisons)
+    given = dict.fromkeys(
+        names for protocol in shipped().values() for names in protocol.comparisons
+    )
     return [",".join(names) for names in sorted(given, key=place)]
 
 
 def save(folder: Path, names: Iterable[str]) -> None:
     """Store the presentations of those of these protocols that are a user's own and imported."""
-    before, known = _read(folder), _imported()
-    imported = sorted({*names} & known.keys())
-    given = before | {name: _without_inherited(presentation_of(known[name])) for name in imported}
-    after = {name: each for name, each in given.items() if each != _NONE}
+    before = _read(folder)
+    imported = _imported()
+    given = dict(before)
+    for name in sorted(imported.keys() & set(names)):
+        given[name] = _without_inherited(presentation_of(imported[name]))
+    after = {name: presentation for name, presentation in given.items() if presentation != _NONE}
     if after != before:
         replace_file(folder / FILE, msgspec.json.format(msgspec.json.encode(after)) + b"\n")
 
@@ -96,22 +100,24 @@ def _read(folder: Path) -> dict[str, Presentation]:
 
 @cache
 def _of_shipped() -> dict[str, Presentation]:
-    systems = {name: as_protocol(each) for name, each in SYSTEMS.shipped().items()}
-    return {name: presentation_of(each) for name, each in (shipped() | systems).items()}
+    """Return the presentations of the shipped protocols and real systems, by name."""
+    systems = {name: as_protocol(system) for name, system in SYSTEMS.shipped().items()}
+    return {name: presentation_of(protocol) for name, protocol in (shipped() | systems).items()}
 
 
 def _imported() -> dict[str, Protocol]:
     """Return the protocols and systems of a user's own that this process has imported."""
-    known = PROTOCOLS.known() | {name: as_protocol(each) for name, each in SYSTEMS.known().items()}
-    return {name: each for name, each in known.items() if name not in _of_shipped()}
+    systems = {name: as_protocol(system) for name, system in SYSTEMS.known().items()}
+    known = PROTOCOLS.known() | systems
+    return {name: protocol for name, protocol in known.items() if name not in _of_shipped()}
 
 
 def _without_inherited(given: Presentation) -> Presentation:
-    """Return a presentation without what `_replace` has copied from a shipped protocol."""
+    """Return a presentation without what a user's protocol has copied from a shipped one."""
     fields = msgspec.structs.asdict(given)
-    for each in _of_shipped().values():
-        if each.label and each.label == given.label:
-            fields = {key: value for key, value in fields.items() if value != getattr(each, key)}
-        elif each.colour == given.colour:
+    for model in _of_shipped().values():
+        if model.label and model.label == given.label:
+            fields = {key: value for key, value in fields.items() if value != getattr(model, key)}
+        elif model.colour == given.colour:
             fields.pop("colour", None)
     return Presentation(**fields)

@@ -38,12 +38,12 @@ class ProgressSample(Struct, frozen=True, kw_only=True):
     """Recent metrics of the clients and hosts of a run. Latencies are None without replies."""
 
     time_s: float
-    """Since the clients began."""
+    """The time since the clients began."""
     throughput_rps: float
     latency_ms_p50: float | None
     latency_ms_p99: float | None
     hosts: dict[int, HostUsage]
-    """By number; without those that sent no metrics."""
+    """The usage of each host that has sent metrics, by its number."""
 
 
 class CurrentRun(Struct, frozen=True, kw_only=True):
@@ -51,16 +51,16 @@ class CurrentRun(Struct, frozen=True, kw_only=True):
 
     run_id: str
     name: str
-    """Distinguishes it from the other runs of its suite."""
+    """The text that distinguishes this run from the others of its suite."""
     config: RunConfig
     moments: tuple[ProgressSample, ...] = ()
-    """The latest ones, in order."""
+    """The latest samples, in order."""
     events: tuple[EventRow, ...] = ()
     """The latest faults and their consequences, in order, as in the table of events."""
 
     @property
     def is_live(self) -> bool:
-        """Whether it has `moments`. Runs in virtual time have none."""
+        """Whether the run has `moments`. Runs in virtual time have none."""
         return self.config.backend == "ray"
 
 
@@ -78,7 +78,7 @@ class Progress(Struct, frozen=True, kw_only=True):
     failed: int
     """The number of ended runs that are not valid."""
     updated_at_s: float
-    """Since the epoch, by the clock of the machine that runs the sweep."""
+    """The time of this record since the epoch, by the clock of the machine that runs the sweep."""
     remaining_s: float
     run: CurrentRun | None = None
     """The run in progress that started first."""

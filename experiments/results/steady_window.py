@@ -52,7 +52,7 @@ BINS_MAX = 10_000
 
 _BINS_MIN = 6
 _BINS_MIN_ON_RAY = 20
-"""Fewest bins in a window. To start a run on Ray takes seconds, so longer ones are cheaper."""
+"""Fewest bins in a window. On Ray, a longer window is cheaper than starting another run."""
 
 
 class Window(NamedTuple):
@@ -119,6 +119,7 @@ def steady_window(
     latest_s = percentile_s(histograms[len(histograms) // 2 :].sum(axis=0), 99)
     if math.isnan(latest_s):
         return None
+    # Merge the bins into `count` steps, each about as long as the slowest requests take.
     bins = max(1, math.ceil(latest_s / BIN_S))
     count = len(histograms) // bins
     steps = histograms[: count * bins].reshape(count, bins, BUCKETS).sum(axis=1)
@@ -128,6 +129,7 @@ def steady_window(
         return None
     started = math.ceil(ROUND_TRIPS_MIN * latest_s / (bins * BIN_S))
     first = max(first, started, math.ceil(WARMUP_BINS_MIN / bins))
+    # The window is the last steps, as many as make equal parts.
     length = (count - first) // PARTS
     window = steps[count - length * PARTS :]
     answered = window.sum(axis=0)
@@ -139,7 +141,8 @@ def steady_window(
     changes = changes_without_a_part(window.reshape(PARTS, length, BUCKETS).sum(axis=1))
     if not max(changes) <= WINDOW_ERROR_MAX:
         return None
-    start_s, length_s = ((count - len(window)) * bins * BIN_S, len(window) * bins * BIN_S)
+    start_s = (count - len(window)) * bins * BIN_S
+    length_s = len(window) * bins * BIN_S
     return Window(round(start_s, 1), round(length_s, 1))
 
 
@@ -151,7 +154,8 @@ def changes_without_a_part(parts: NDArray[np.int64]) -> tuple[float, float]:
     """
     answered = parts.sum(axis=0)
     others = answered - parts
-    replies, p99_s = others.sum(axis=1), np.array([percentile_s(each, 99) for each in others])
+    replies = others.sum(axis=1)
+    p99_s = np.array([percentile_s(histogram, 99) for histogram in others])
     if not replies.all():
         return math.nan, math.nan
     change = np.abs(replies / replies.mean() - 1).max()
@@ -161,7 +165,8 @@ def changes_without_a_part(parts: NDArray[np.int64]) -> tuple[float, float]:
 
 def steady_from(observations: NDArray[np.float64]) -> int | None:
     """Return how many observations to leave out, by MSER; None if there are too few."""
-    count, half = len(observations), len(observations) // 2
+    count = len(observations)
+    half = count // 2
     if not half:
         return None
     errors = [observations[first:].var() / (count - first) for first in range(half + 1)]

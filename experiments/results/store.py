@@ -26,7 +26,7 @@ from contextlib import ExitStack
 from functools import partial
 from itertools import chain, zip_longest
 from pathlib import Path
-from typing import Any, Self, cast
+from typing import Any, Self
 
 import pandas as pd
 import pyarrow as pa
@@ -35,11 +35,13 @@ from actors.protocols.clients.regions import normal_form
 from experiments.results import journal, presentations, table_files
 from experiments.results.atomic_files import make_folder, replace_file, replace_files
 from experiments.results.journal import JOURNAL_FILE, Journal
-from experiments.results.limits import with_limits
+from experiments.results.limit_detection import with_limits
 from experiments.results.measures import DIAGNOSTICS, MEASURES
 from experiments.results.peaks import found_by_searches
-from experiments.results.statistics import PERCENTILES, is_valid, varying
+from experiments.results.points import is_valid, varying
+from experiments.results.rows import Run, runs_in
 from experiments.results.table_files import digest, parse, read_file, reading, to_pandas
+from experiments.results.window_latency import PERCENTILES
 from experiments.suite import Suite
 from experiments.suite.revisions import (
     BALANCED_SINCE,
@@ -54,12 +56,16 @@ from experiments.suite.run_config import ADDED_SETTINGS, RunConfig
 
 ResultsError = table_files.ResultsError
 Row = journal.Row
-arrow, encode, read_table = table_files.arrow, table_files.encode, table_files.read_table
+arrow = table_files.arrow
+encode = table_files.encode
+read_table = table_files.read_table
 
 RUNS_FILE = "runs.parquet"
 SUITE_FILE = "suite.toml"
 REPORT_FILE = "report.html"
-EVIDENCE_FOLDER, HISTORY_FILE, LOG_FILE = "unsafe", "history.edn", "host-{}.log"
+EVIDENCE_FOLDER = "unsafe"
+HISTORY_FILE = "history.edn"
+LOG_FILE = "host-{}.log"
 
 RESULTS_FORMAT = 2
 """Changes with the names of settings and columns. Other formats are refused."""
@@ -165,16 +171,19 @@ def distinct(table: pd.DataFrame) -> pd.DataFrame:
     if table["tuned"].any():
         table = found_by_searches(table)
     lengths = ["run_length", "dilation"]
-    if len(table[lengths].assign(seed=table["seed"] - table["repeat"]).drop_duplicates()) == 1:
-        return table  # Saves much time.
-    is_simulated, is_fixed = table["backend"] == "simulation", table["run_length"] == "fixed"
+    first_seed = table["seed"] - table["repeat"]
+    if len(table[lengths].assign(seed=first_seed).drop_duplicates()) == 1:
+        return table  # No run can repeat another. This saves much time.
+    is_simulated = table["backend"] == "simulation"
+    is_fixed = table["run_length"] == "fixed"
     settings = [key for key in RunConfig.__struct_fields__ if key not in lengths]
     asked = table.assign(repeat=table["repeat"].mask(is_simulated, 0))
-    same = asked.groupby(varying(asked, [*settings, "repeat"])).ngroup()
-    is_shorter = ~is_fixed & same.isin(same[is_fixed & is_valid(table)])
-    equal = same[is_simulated & is_valid(table) & ~is_shorter]
-    is_copy = table.index.isin(equal.index[equal.duplicated(keep="last")])
-    return table[~(is_shorter | is_copy)].reset_index(drop=True)
+    # Runs get the same number if they differ at most in their length.
+    number = asked.groupby(varying(asked, [*settings, "repeat"])).ngroup()
+    is_superseded = ~is_fixed & number.isin(number[is_fixed & is_valid(table)])
+    simulated = number[is_simulated & is_valid(table) & ~is_superseded]
+    is_copy = table.index.isin(simulated.index[simulated.duplicated(keep="last")])
+    return table[~(is_superseded | is_copy)].reset_index(drop=True)
 
 
 def all_runs(folder: str | Path) -> pd.DataFrame:
@@ -187,13 +196,13 @@ def all_runs(folder: str | Path) -> pd.DataFrame:
     if "run_id" in table and set(table.get("results_format", [1])) != {RESULTS_FORMAT}:
         reason = "results of another version of Paxoscope; run the suite into a new folder"
         raise ResultsError(f"{folder}: {reason}")
-    table = table.assign(**{key: ADDED_COLUMNS[key] for key in ADDED_COLUMNS.keys() - {*table}})
+    table = table.assign(**{key: ADDED_COLUMNS[key] for key in ADDED_COLUMNS if key not in table})
     # An earlier version may have added rows to a later table.
     table = table.fillna({key: value for key, value in ADDED_COLUMNS.items() if pd.notna(value)})
     _check_columns(table, RUNS_COLUMNS, path)
     if not table["run_id"].str.fullmatch("[A-Za-z0-9_-]+").all():  # It becomes a file's name.
         raise ResultsError(f"{path}: invalid run_id")
-    former = [*map(former_leaders, table["groups"], table["faults"])]
+    former = list(map(former_leaders, table["groups"], table["faults"]))
     table["group_leaders"] = table["group_leaders"].mask(table["revision"] < BALANCED_SINCE, former)
     presentations.load(folder)
     return with_limits(_in_normal_form(table))
@@ -213,7 +222,7 @@ def _in_normal_form(table: pd.DataFrame) -> pd.DataFrame:
     table["kv_trace"] = first.where(table["own_digests"] != "", table["kv_trace"])
     by_age = table.sort_values("started_at", kind="stable")
     digests = by_age.groupby(["protocol", "service", "kv_trace"])["own_digests"]
-    number = digests.transform(lambda each: pd.factorize(each)[0] + 1)
+    number = digests.transform(lambda column: pd.factorize(column)[0] + 1)
     latest = digests.transform("nunique")
     names = "version " + number.astype(str) + " of " + latest.astype(str)
     return table.assign(own_files=names.where(number < latest, ""))
@@ -242,7 +251,8 @@ def _normal_regions(text: str) -> str:
 
 def _read_runs(folder: Path, columns: Sequence[str] | None = None) -> pa.Table:
     """Return the table of runs, or some of its columns, with the rows of the journal."""
-    path, latest = folder / RUNS_FILE, folder / JOURNAL_FILE
+    path = folder / RUNS_FILE
+    latest = folder / JOURNAL_FILE
     entries = latest.read_bytes() if os.path.isfile(latest) else b""
     if not os.path.isfile(path):
         raise ResultsError(f"{folder}: no results here (no {RUNS_FILE})")
@@ -271,7 +281,7 @@ def measurements(
 ) -> pd.DataFrame:
     """Return a table of `TABLES`, of all runs or of those with `run_ids`; raises ResultsError."""
     folder = result_folder(folder)
-    run_ids = [*(runs(folder)["run_id"] if run_ids is None else run_ids)]
+    run_ids = list(runs(folder)["run_id"] if run_ids is None else run_ids)
     if not run_ids:
         return pd.DataFrame(columns=["run_id", *TABLES[name]])
     known = _known_checksums(_read_runs(folder, _KNOWN_BY))
@@ -294,7 +304,7 @@ timeline = partial(measurements, "timeline")
 latency = partial(measurements, "latency")
 """Latency histograms, in `latency_histogram`'s buckets."""
 service = partial(measurements, "service")
-"""The same for open-loop clients, from when each request was sent."""
+"""Histograms of the service times of open-loop clients, from when each request was sent."""
 counters = partial(measurements, "counters")
 """The counters of actors over time; nan if an actor does not have a counter."""
 events = partial(measurements, "events")
@@ -402,17 +412,22 @@ class ResultsWriter:
             self._merged = arrow(table.assign(precision=self._suite.precision))
             if self._journal.is_empty and not has_changed:
                 self._journal.follow(path.read_bytes())
-            else:  # Or a sweep was killed.
+            else:  # The precision has changed, or a killed sweep has left rows in the journal.
                 self._merge(())
-        stated = f"revision = {REVISION}\n" * (self._suite.revision == REVISION)  # The default.
-        suite = (stated + self._suite.to_toml()).encode()
-        replace_file(
-            self.folder / SUITE_FILE, suite + _SUITE_DIGEST + f"{digest(suite)}\n".encode()
-        )
+        self._write_suite()
         presentations.save(self.folder, _protocols(self._suite))
         self._has_tables = any((self.folder / name).is_dir() for name in TABLES)
         for name in TABLES:
             make_folder(self.folder / name)
+
+    def _write_suite(self) -> None:
+        """Write the suite, followed by its digest."""
+        text = self._suite.to_toml()
+        if self._suite.revision == REVISION:  # `to_toml` leaves out the default.
+            text = f"revision = {REVISION}\n{text}"
+        suite = text.encode()
+        last_line = _SUITE_DIGEST + f"{digest(suite)}\n".encode()
+        replace_file(self.folder / SUITE_FILE, suite + last_line)
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
         with self._opened:
@@ -428,10 +443,9 @@ class ResultsWriter:
         table = to_pandas(_with_rows(self._merged, self._recent.values()))
         return table if table.empty else _in_normal_form(table)
 
-    def rows(self) -> dict[str, Row]:
+    def rows(self) -> dict[str, Run]:
         """Return the row of each run that has one, by run_id."""
-        rows = cast(list[Row], self.table().to_dict("records"))
-        return {row["run_id"]: row for row in rows}
+        return {run["run_id"]: run for run in runs_in(self.table())}
 
     def outcomes(self) -> dict[str, str]:
         """Return the outcome of each run that has one, by run_id."""
@@ -459,7 +473,7 @@ class ResultsWriter:
                     found[run_id] = path
         return found
 
-    def save_run(self, row: Row, tables: Mapping[str, pd.DataFrame]) -> None:
+    def save_run(self, row: Run, tables: Mapping[str, pd.DataFrame]) -> None:
         """Write a run's `TABLES` under its run_id, then its row, which replaces an earlier one."""
         files = {}
         for name, columns in TABLES.items():
@@ -473,14 +487,15 @@ class ResultsWriter:
     def save_evidence(self, run_id: str, files: Mapping[str, bytes]) -> None:
         """Write the files that an unsafe run keeps."""
         for name, content in files.items():
-            make_folder(folder := self.folder / EVIDENCE_FOLDER / run_id)
+            folder = self.folder / EVIDENCE_FOLDER / run_id
+            make_folder(folder)
             replace_file(folder / name, content)
 
-    def copy_run(self, row: Row, files: Mapping[str, bytes]) -> None:
+    def copy_run(self, run: Run, files: Mapping[str, bytes]) -> None:
         """Write the file of each of a run's `TABLES`, then its row, as `save_run` does."""
-        paths = {self.folder / name / f"{row['run_id']}.parquet": files[name] for name in TABLES}
+        paths = {self.folder / name / f"{run['run_id']}.parquet": files[name] for name in TABLES}
         replace_files(paths, self.folder)
-        row = row | {"checksums": checksums(files)}
+        row: Row = {**run, "checksums": checksums(files)}
         # The journal grows with the table. So the cost of a run does not.
         if len(self._recent) < (self._merged.num_rows - SMALL) / 8:
             self._journal.append(row)
@@ -500,11 +515,12 @@ class ResultsWriter:
 def _protocols(suite: Suite) -> set[str]:
     """Return the protocols that a suite names, without expanding it."""
     tables = [suite.base, *suite.cases.values()]
-    named = [each["protocol"] for each in tables if "protocol" in each]
-    return {*map(str, [*named, *suite.axes.get("protocol", ())])}
+    named = [settings["protocol"] for settings in tables if "protocol" in settings]
+    return {str(name) for name in chain(named, suite.axes.get("protocol", ()))}
 
 
 def _first_file(folder: Path) -> str:
     """Return the name of something in a folder that a user has put there, or ""."""
     names = sorted(path.name for path in folder.iterdir())
-    return next((n for n in names if n[0] != "." and n.lower() not in _IGNORED), "")
+    visible = (name for name in names if not name.startswith("."))
+    return next((name for name in visible if name.lower() not in _IGNORED), "")

@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 import pandas as pd
@@ -12,11 +12,17 @@ from actors.protocols.clients.latency_histogram import LatencyTable
 from actors.protocols.clients.operation_latency import OperationLatencies
 from actors.protocols.execution.service import OUTCOMES
 from actors.protocols.types import NodeId
+from actors.protocols.verdict.history_verdict import NO_KEYS
 from actors.runtime.metrics import BIN_S, RunMetrics
 from experiments.results import store
 from experiments.results.health import trouble
 from experiments.results.history_file import to_edn
-from experiments.results.statistics import measured_window
+from experiments.results.host_resources import is_real
+from experiments.results.measurement_window import measured_window
+from experiments.results.rows import (
+    Run,
+    as_run,
+)
 from experiments.results.steady_window import SteadyWindow
 from experiments.results.store import COUNTERS_COLUMNS, EVENTS_COLUMNS, LATENCY_COLUMNS, TABLES
 from experiments.suite.run_config import RunConfig
@@ -24,16 +30,26 @@ from experiments.suite.run_config import RunConfig
 OK = "ok"
 
 
-def failure_reason(run: Mapping[Any, Any]) -> str:
+def failure_reason(run: Run) -> str:
     """Return why a run is not valid, by its row: how it failed, or what was not safe."""
     if run["outcome"] != OK:
         return f"failed: {run['outcome']}"
     return "unsafe: " + "; ".join(filter(None, (trouble(run), run["safety"])))
 
 
-def is_valid(run: Mapping[Any, Any] | None) -> bool:
+def is_valid(run: Run | None) -> bool:
     """Return whether a run finished and was safe, by its row."""
     return run is not None and run["outcome"] == OK and run["safety"] == OK
+
+
+def is_undecided(run: Run) -> bool:
+    """Return whether the check of linearizability has left the safety of a valid run open.
+
+    For a protocol and a service without keys, it is enough that the replicas agree.
+    """
+    if is_real(run):
+        return bool(run.get("undecided")) or not run["linearizability_checked"] > 0
+    return run.get("undecided", "") not in ("", NO_KEYS)
 
 
 class RunResult(NamedTuple):
@@ -44,7 +60,7 @@ class RunResult(NamedTuple):
     safety: str
     """"ok", or the guarantee that was broken."""
     tables: Mapping[str, pd.DataFrame]
-    """One for each of `TABLES`, and `operations`, which is not stored."""
+    """A table for each of `TABLES`, and `operations`, which is not stored."""
     linearizability_checked: float = 0.0
     """The share of the requests whose replies were checked."""
     nodes: int = 0
@@ -52,15 +68,15 @@ class RunResult(NamedTuple):
     background_cpu_share: float = math.nan
     """The share of a machine's cores that was busy with other work; nan where not measured."""
     started_at: str = ""
-    """UTC, ISO 8601."""
+    """When the run began, in UTC and ISO 8601."""
     wall_s: float = 0.0
-    """How long it took in all."""
+    """How long the run took in all, in real time."""
     window_start_s: float = math.nan
     """When the measurement window began, in seconds under load; nan for `warmup_s`."""
     window_s: float = math.nan
     """How long the measurement window was; nan for `duration_s`."""
     limited_by: str = ""
-    """Its limit, if experiments have decided it. Otherwise that follows from the tables."""
+    """The limit of the run, if experiments have decided it. Otherwise the tables show it."""
     undecided: str = ""
     """Why the check of linearizability could not decide."""
     frequent_error: str = ""
@@ -71,7 +87,7 @@ class RunResult(NamedTuple):
     def measured_config(self, config: RunConfig) -> RunConfig:
         """Return the configuration of the run, with the times of its measurement window."""
         planned = {"warmup_s": config.warmup_s, "duration_s": config.duration_s}
-        warmup_s, duration_s = measured_window(planned | self._asdict())
+        warmup_s, duration_s = measured_window(as_run(planned | self._asdict()))
         return replace(config, warmup_s=warmup_s, duration_s=duration_s)
 
     @classmethod
@@ -151,13 +167,11 @@ def _latency(latencies: Sequence[tuple[NodeId, LatencyTable]]) -> pd.DataFrame:
 
 def _operations(latencies: Sequence[OperationLatencies]) -> pd.DataFrame:
     """Return rows with a number of requests, by bin, operation and bucket of their latency."""
-    columns = {"bin": "bins", "operation": "operations", "bucket": "buckets", "count": "counts"}
-    table = pd.DataFrame(
-        {
-            column: np.concatenate([np.empty(0, np.int64), *(getattr(e, name) for e in latencies)])
-            for column, name in columns.items()
-        }
-    )
+    fields = {"bin": "bins", "operation": "operations", "bucket": "buckets", "count": "counts"}
+    table = pd.DataFrame()
+    for column, field in fields.items():
+        parts = [getattr(of_actor, field) for of_actor in latencies]
+        table[column] = np.concatenate([np.empty(0, np.int64), *parts])
     return table.assign(operation=np.array(OUTCOMES)[table["operation"]])
 
 

@@ -5,10 +5,11 @@ is another protocol, and not Raft with another setting.
 """
 
 import re
-from collections.abc import Mapping
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import pandas as pd
+
+from experiments.results.rows import RunOrPoint
 
 SETTINGS = ("groups", "group_replicas")
 """The settings that the name of a variant contains."""
@@ -31,20 +32,20 @@ class Variant(NamedTuple):
 
     @property
     def name(self) -> str:
-        """What stands for it in the column `protocol`."""
+        """The text that stands for this variant in the column `protocol`."""
         groups = f" in {self.groups}x{self.group_replicas}" if self.groups != 1 else ""
         return self.protocol + groups
 
     @property
     def groups_in_words(self) -> str:
-        """Its groups for readers, such as "5 groups of 3"; empty for a single one."""
+        """The groups in words, such as "5 groups of 3"; empty for a single one."""
         size = f" of {self.group_replicas}" if self.group_replicas else ""
         if self.groups == 1:
             return ""
         return f"{self.groups} groups{size}" if self.groups else f"a group{size} per host"
 
 
-def variant_of(row: Mapping[Any, Any]) -> str:
+def variant_of(row: RunOrPoint) -> str:
     """Return the name of the variant of a run or a point."""
     return _name(row["protocol"], row.get("groups", 1), row.get("group_replicas", 0))
 
@@ -58,7 +59,8 @@ def with_variants(table: pd.DataFrame) -> pd.DataFrame:
     """Return runs or points whose column `protocol` has the names of their variants."""
     if not has_groups(table):
         return table
-    return table.assign(protocol=[*map(_name, *(table[key] for key in ("protocol", *SETTINGS)))])
+    names = map(_name, table["protocol"], table["groups"], table["group_replicas"])
+    return table.assign(protocol=list(names))
 
 
 def _name(protocol: str, groups: int, group_replicas: int) -> str:

@@ -12,7 +12,6 @@ Tables of latencies have the columns `bin`, `bucket` and `count`.
 
 import math
 from collections.abc import Mapping
-from typing import Any
 
 import numpy as np
 import pandas as pd
@@ -20,6 +19,9 @@ import pandas as pd
 from actors.faults.schedule import LOAD_HAS_ENDED
 from actors.protocols.clients.latency_histogram import Counts, bucket_value_s, merge, percentile_s
 from experiments.results.measures import WAIT
+from experiments.results.rows import (
+    RunOrPoint,
+)
 from experiments.suite.run_config import BIN_S, WINDOW_ERROR_MAX, RunConfig
 
 PERCENTILES = {
@@ -62,7 +64,8 @@ def percentiles_ms(
 
 def lower_bounds(config: RunConfig, tables: Mapping[str, pd.DataFrame]) -> dict[str, float]:
     """Return the columns `unanswered` and `lower_bound_percentile` of a run."""
-    latency, end_s = tables["latency"], config.warmup_s + config.duration_s
+    latency = tables["latency"]
+    end_s = config.warmup_s + config.duration_s
     waiting = waiting_at(latency, end_s)
     has_unsent = latency["count"].sum() > tables["timeline"]["completed"].sum()
     was_repaired = (tables["events"]["detail"] == LOAD_HAS_ENDED).any()
@@ -70,6 +73,7 @@ def lower_bounds(config: RunConfig, tables: Mapping[str, pd.DataFrame]) -> dict[
     cut_short = histogram(waiting[after_load & bool(has_unsent or was_repaired)])
     is_inside = latency["bin"].isin(window_bins(config.warmup_s, config.duration_s))
     known = histogram(latency[is_inside]) + histogram(waiting)
+    # A percentile is uncertain if it would rise, had the waits that were cut short been endless.
     longest = known - cut_short
     longest[-1] += cut_short.sum()
     uncertain = (
@@ -83,7 +87,7 @@ def lower_bounds(config: RunConfig, tables: Mapping[str, pd.DataFrame]) -> dict[
     }
 
 
-def is_lower_bound(row: Mapping[Any, Any], measure: str) -> bool:
+def is_lower_bound(row: RunOrPoint, measure: str) -> bool:
     """Return whether a measure of a run or of a point is only a lower bound."""
     if measure == WAIT:
         return bool(row.get("unanswered", 0) > 0 or row.get("unrecovered", 0) > 0)

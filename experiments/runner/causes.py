@@ -8,9 +8,10 @@ throughput most is the limit.
 from msgspec.structs import replace
 
 from actors.simulation.run import SimulationError, simulate_run
-from experiments.results import limits
+from experiments.results import limit_detection
 from experiments.results.capacity import batch_settings
-from experiments.results.limits import Row
+from experiments.results.limits import WINDOWS, Cause, cause_of
+from experiments.results.rows import Run
 from experiments.suite.run_config import BIN_S, RunConfig, conflicts, in_range
 
 GAIN_MIN = 1.1
@@ -29,15 +30,15 @@ _KEYS_MAX = 256
 """A larger store would take longer to load than the experiment takes."""
 
 
-def cause(config: RunConfig, run: Row) -> str:
+def cause(config: RunConfig, run: Run) -> Cause:
     """Return what limited a simulated run, given its row with the verdict of its counters."""
-    suspects = limits.suspects(run)
+    suspects = limit_detection.suspects(run)
     if len(suspects) < 2:
-        return str(run["limited_by"])
+        return cause_of(run)
     in_flight = min(config.clients, run["in_flight"] or config.clients)
     latency_s = in_flight / run["throughput_rps"]
 
-    def gain(*relaxed: str) -> float:
+    def gain(*relaxed: Cause) -> float:
         """Return the factor by which the throughput grows if all these limits are relaxed."""
         changed = replace(config, kv_keys=min(config.kv_keys, _KEYS_MAX))
         for limit in relaxed:
@@ -57,23 +58,23 @@ def cause(config: RunConfig, run: Row) -> str:
         return best
     if gain(*settings) >= GAIN_MIN:  # Larger windows and batches need the clients that fill them.
         return settings[-1]
-    if run["busiest_share"] < limits.SATURATED_SHARE:  # It is no peak, whatever helps.
-        return str(run["limited_by"])
+    if run["busiest_share"] < limit_detection.SATURATED_SHARE:  # No peak, whatever helps.
+        return cause_of(run)
     # Batches may fill only with many more clients, so these are doubled twice more.
-    if gain(*settings, limits.CLIENTS, limits.CLIENTS) >= GAIN_MIN:
-        return limits.CLIENTS
+    if gain(*settings, Cause.CLIENTS, Cause.CLIENTS) >= GAIN_MIN:
+        return Cause.CLIENTS
     return resource
 
 
-def relax(config: RunConfig, limit: str, latency_s: float) -> RunConfig:
+def relax(config: RunConfig, limit: Cause, latency_s: float) -> RunConfig:
     """Return the configuration with the setting behind `limit` doubled.
 
     A window grows eightfold instead, because its batches shrink meanwhile. A batch delay becomes at
     least a quarter of the mean latency, for which requests wait anyway.
     """
     names = batch_settings(config)
-    key = names.size if limit == limits.BATCH_SIZE else limit
-    factor = 8 if key in limits.WINDOWS else 2
+    key = names.size if limit == Cause.BATCH_SIZE else str(limit)
+    factor = 8 if limit in WINDOWS else 2
     least = 1e3 * latency_s / 4 if key == names.delay else 0
     relaxed = max(least, factor * getattr(config, key))
     return replace(config, **{key: in_range(key, relaxed)})

@@ -4,9 +4,10 @@ Modelled hosts run on real cores. If those are too slow or pause, messages and t
 the run measures the machine instead of the model.
 """
 
-from contextlib import suppress
-
-from experiments.results import limits, statistics
+from experiments.results import limits
+from experiments.results.lateness import lateness_ms, standstill_s
+from experiments.results.limit_detection import REAL_SATURATED_SHARE
+from experiments.results.limits import Cause, Kind, cause_of
 from experiments.results.tables import OK, RunResult
 from experiments.runner.sweep import limit_of
 from experiments.suite.run_config import RunConfig
@@ -41,7 +42,7 @@ BUSY_SHARE = 0.6
 Far below the peak, messages are small and frequent, and real cores stay busy at any dilation.
 """
 
-BACKGROUND_SHARE_MAX = limits.REAL_SATURATED_SHARE / 2
+BACKGROUND_SHARE_MAX = REAL_SATURATED_SHARE / 2
 """Above this share, other programs are the main load of a machine. Dilation does not slow them."""
 
 
@@ -50,7 +51,7 @@ def invalidate_if_late(config: RunConfig, found: RunResult) -> RunResult:
     if has_stood_still(config, found):
         still_s = _standstill_s(config, found)
         return found._replace(outcome=f"the machine stood still for {still_s:.1f} s of the window")
-    lags_ms = statistics.lateness_ms(config, found.tables["counters"], found.tables["events"])
+    lags_ms = lateness_ms(config, found.tables["counters"], found.tables["events"])
     if not config.is_limited or not lags_ms:
         return found
     slowest = max(lags_ms, key=lags_ms.__getitem__)
@@ -76,18 +77,16 @@ def has_missed_peak(config: RunConfig, measured: RunResult) -> bool:
         return False
     if measured.background_cpu_share > BACKGROUND_SHARE_MAX:
         return False
-    # No error is lost: the sweep computes the same when it stores the result, and reports it then.
-    with suppress(Exception):
-        limit = limit_of(config, measured)
-        # Busy cores delay each message, so closed-loop clients seem too few before cores saturate.
-        is_delayed = limit["limited_by"] == limits.CLIENTS and limit["machine_share"] >= BUSY_SHARE
-        is_held_back = is_delayed or limit["limited_by"] in limits.HARNESS
-        return is_held_back and limit["busiest_share"] >= BUSY_SHARE
-    return False
+    row = limit_of(config, measured)
+    cause = cause_of(row)
+    # Busy cores delay each message, so closed-loop clients seem too few before cores saturate.
+    is_delayed = cause is Cause.CLIENTS and row["machine_share"] >= BUSY_SHARE
+    is_held_back = is_delayed or cause.kind is Kind.HARNESS
+    return is_held_back and row["busiest_share"] >= BUSY_SHARE
 
 
 def _standstill_s(config: RunConfig, found: RunResult) -> float:
-    return statistics.standstill_s(config, found.tables["counters"], found.tables["events"])
+    return standstill_s(config, found.tables["counters"], found.tables["events"])
 
 
 def _harmless_lag_ms(config: RunConfig, found: RunResult) -> float:
@@ -96,6 +95,6 @@ def _harmless_lag_ms(config: RunConfig, found: RunResult) -> float:
     if limits.is_peak(row) and not config.arrival_rate_rps:
         # The saturated resource sets the throughput of closed-loop clients, and so their latency.
         return float(QUEUED_LAG_SHARE_MAX * row["latency_ms_p50"])
-    if row["limited_by"] in (limits.CLIENTS, limits.OFFERED_RATE):
+    if cause_of(row) in (Cause.CLIENTS, Cause.OFFERED_RATE):
         return float(LAG_ERROR_SHARE_MAX * row["latency_ms_p50"] / LATE_MESSAGES)
     return 0.0  # Requests queue for something that the lag slows down, such as a window.

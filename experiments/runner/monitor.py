@@ -29,7 +29,9 @@ from actors.protocols.clients.latency_histogram import (
     percentile_s,
 )
 from experiments.results import progress_file
-from experiments.results.store import Row
+from experiments.results.rows import (
+    Run,
+)
 from experiments.results.tables import is_valid
 from experiments.runner.time_estimate import Sweep, SweepProgress
 from experiments.suite import RunSpec, Suite, describe_run
@@ -140,7 +142,7 @@ class ProgressWriter(SweepProgress):
             self._latencies = np.zeros(BUCKETS, np.int64)
             super().started(run)
 
-    def finished(self, run: RunSpec, row: Row) -> None:
+    def finished(self, run: RunSpec, row: Run) -> None:
         """Count `run` among those that ended."""
         if not is_valid(row):
             self._failed += 1

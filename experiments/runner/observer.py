@@ -1,7 +1,6 @@
 """What a sweep reports about its runs, to those who show its progress or plan its next runs."""
 
-from typing import Any
-
+from experiments.results.rows import Run
 from experiments.suite import RunSpec
 
 
@@ -17,5 +16,5 @@ class SweepObserver:
     def repeated(self, run: RunSpec, reason: str) -> None:
         """Take into account that `run` starts again."""
 
-    def finished(self, run: RunSpec, row: dict[str, Any]) -> None:
+    def finished(self, run: RunSpec, row: Run) -> None:
         """Take into account that `run` has ended, with this row of the results."""

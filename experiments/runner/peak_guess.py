@@ -10,13 +10,14 @@ import math
 from actors.host_limits.actor_limits import CLIENT_CPU_REQUESTS
 from actors.simulation.host_simulator import DISK_SYNC_MAX_S
 from actors.systems.registry import is_system
-from experiments.results import limits
 from experiments.results.capacity import (
     LARGE_BATCH_BYTES,
     capacity,
     request_bytes_in_batch,
     usage_per_host,
 )
+from experiments.results.limit_detection import BATCH_LOSS_SHARE_MAX
+from experiments.results.limits import Cause
 from experiments.runner.peak_sizing import (
     GAIN,
     Sizing,
@@ -124,7 +125,8 @@ def _expected_rate_and_clients(sizing: Sizing, config: RunConfig) -> tuple[float
     window_rps = in_batches / trip_s if trip_s else math.inf
     rate_rps = min(sizing.capacity_rps(config), window_rps)
 
-    if capacity(with_ordered_reads(config)).resource == "CPU":  # No request waits for a full batch.
+    if capacity(with_ordered_reads(config)).limit.cause is Cause.CPU:
+        # No request waits for a full batch.
         in_open_batches = rate_rps * _batch_open_s(config)
         in_batches = min(in_batches, in_open_batches + 8 * names.hosts * efficient_batch)
     elif names.disseminates:  # Batches that have left the window are still to be ordered.
@@ -147,7 +149,7 @@ def _needs_batch_delay(sizing: Sizing, config: RunConfig) -> bool:
     if config.group_count == 1 or not config.models_cpu:
         return False
     small_batch_bytes = CLIENT_CPU_REQUESTS * request_bytes_in_batch(config)
-    acceptable_rps = (1 - limits.BATCH_LOSS_SHARE_MAX) * sizing.capacity_rps(config)
+    acceptable_rps = (1 - BATCH_LOSS_SHARE_MAX) * sizing.capacity_rps(config)
     return sizing.capacity_rps(config, small_batch_bytes) < acceptable_rps
 
 

@@ -13,7 +13,10 @@ from msgspec.structs import asdict, replace
 
 from experiments.results import store
 from experiments.results.peaks import AT, TRIAL
-from experiments.results.store import ResultsError, ResultsWriter, Row
+from experiments.results.rows import (
+    Run,
+)
+from experiments.results.store import ResultsError, ResultsWriter
 from experiments.results.tables import OK, is_valid
 from experiments.runner.observer import SweepObserver
 from experiments.runner.peak_settings import PeakSettings, Trial
@@ -38,7 +41,7 @@ class Search:
         """The trial that runs next or is under way; None when the search has ended."""
         self._plan()
 
-    def add(self, row: Row) -> None:
+    def add(self, row: Run) -> None:
         """Take the result of the `next` trial into account."""
         assert self.next is not None
         self.trials.append((self.next.config, row))
@@ -91,7 +94,7 @@ class PeakPlan(SweepObserver):
     next.
     """
 
-    def __init__(self, suite: Suite, rows: Mapping[str, Row]) -> None:
+    def __init__(self, suite: Suite, rows: Mapping[str, Run]) -> None:
         self._suite = suite
         self.searches = list(_searches(suite))
         for search in self.searches:
@@ -143,7 +146,7 @@ class PeakPlan(SweepObserver):
             self._under_way[longest.run_id] = waiting[longest]
             yield longest
 
-    def finished(self, run: RunSpec, row: Row) -> None:
+    def finished(self, run: RunSpec, row: Run) -> None:
         """Expect the next trial of the search that `run` belongs to, or the runs at its peak."""
         search = self._under_way.pop(run.run_id)
         search.add(row)

@@ -6,17 +6,21 @@ so far, so a search resumes by repeating it.
 """
 
 import math
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import cached_property
+from typing import assert_never
 
 import numpy as np
 from msgspec.structs import replace
 
 from actors.protocols.traits import Trait
 from actors.systems.registry import is_system
-from experiments.results import limits
+from experiments.results.limits import Cause, cause_of, is_peak
+from experiments.results.measurement_window import measured_window
 from experiments.results.peaks import AT, BELOW, TRIAL, clients_first
-from experiments.results.store import Row
+from experiments.results.rows import (
+    Run,
+)
 from experiments.results.tables import OK, is_valid
 from experiments.runner.peak_guess import first_guess
 from experiments.runner.peak_sizing import GAIN, Sizing, is_affordable, round_up
@@ -37,7 +41,7 @@ STALLS_MAX = 3
 
 TRIALS_MAX = 12
 
-Trial = tuple[RunConfig, Row]
+Trial = tuple[RunConfig, Run]
 """The settings of a run, and its results."""
 
 Step = Callable[[RunConfig, float], Iterator[RunConfig]]
@@ -66,16 +70,19 @@ class PeakSettings:
         """Return the settings to try after these trials, or None if the search has ended."""
         if not trials:
             return self._first_trial
-        _, last_row = trials[-1]
+        last_config, last_row = trials[-1]
         if not is_valid(last_row) or len(trials) == TRIALS_MAX:
             return None
+        tried = {_choices(tried_config) for tried_config, _ in trials}
+        without_burst = _with_whole_rounds(last_config, last_row)
+        if without_burst is not None and _choices(without_burst) not in tried:
+            return without_burst
         number = _most_promising(trials)
         config, row = trials[number]
         is_reached = row["throughput_rps"] >= REACHED_SHARE * row["capacity_rps"]
         has_stalled = len(trials) - number > STALLS_MAX
-        if (limits.is_peak(row) and is_reached) or has_stalled:
+        if (is_peak(row) and is_reached) or has_stalled:
             return None
-        tried = {_choices(tried_config) for tried_config, _ in trials}
         for candidate in self._candidates_after(config, row):
             is_new = _choices(candidate) not in tried
             if is_new and is_affordable(candidate) and not any(conflicts(candidate)):
@@ -133,7 +140,7 @@ class PeakSettings:
 
     # --- Steps ---
 
-    def _candidates_after(self, config: RunConfig, row: Row) -> Iterator[RunConfig]:
+    def _candidates_after(self, config: RunConfig, row: Run) -> Iterator[RunConfig]:
         """Yield settings that may remove the limit of a trial, the most likely first."""
         headroom = 1.25 / row["busiest_share"] if row["busiest_share"] > 0 else 4.0
         factor = min(max(headroom, 2.0), 16.0)
@@ -144,27 +151,40 @@ class PeakSettings:
             for changed in step(config, factor):
                 yield self._sizing.fit_to_load(changed, expected_rps)
 
-    def _steps(self, row: Row) -> Sequence[Step]:
+    def _steps(self, row: Run) -> Sequence[Step]:
         """Return the steps that may remove the limit of a run, the most likely first."""
         load = self._more_clients
         batches = self._larger_batches
         options = self._other_options
         delay = self._longer_delay
-        if limits.is_peak(row):  # Fuller batches waste less of the saturated resource.
-            return (delay, load, options) if row["batch_loss_share"] > 0 else (load, options)
-        steps: Mapping[str, Sequence[Step]] = {
-            # The next entry replaces this one, unless the protocol has two windows.
-            "window": (self._wider_leader_window, load),
-            self._names.window: (self._wider_window, batches, options),
-            limits.CLIENTS: (load, self._wider_window),
-            self._names.delay: (delay, load, self._narrower_window, options),
-            limits.BATCH_SIZE: (load, batches, self._narrower_window, options),
-            limits.CLIENT_ACTOR: (self._more_client_actors, load),
-            limits.MACHINE: (load, options),
-            limits.LAGGING: (self._fewer_clients,),
-            "": (self._same_settings,),
-        }
-        return steps.get(row["limited_by"], ())
+        steps: Sequence[Step]
+        match cause := cause_of(row):
+            case Cause.UPLINK | Cause.DOWNLINK | Cause.CPU | Cause.DISK:
+                # Fuller batches waste less of the saturated resource.
+                steps = (delay, load, options) if row["batch_loss_share"] > 0 else (load, options)
+            case Cause.WINDOW if self._names.window != "window":  # The protocol has two windows.
+                steps = (self._wider_leader_window, load)
+            case Cause.WINDOW | Cause.DISSEMINATION_WINDOW:
+                steps = (self._wider_window, batches, options)
+            case Cause.CLIENTS:
+                steps = (load, self._wider_window)
+            case Cause.BATCH_DELAY | Cause.DISSEMINATION_BATCH_DELAY:
+                steps = (delay, load, self._narrower_window, options)
+            case Cause.BATCH_SIZE:
+                steps = (load, batches, self._narrower_window, options)
+            case Cause.CLIENT_ACTOR:
+                steps = (self._more_client_actors, load)
+            case Cause.MACHINE:
+                steps = (load, options)
+            case Cause.LAGGING_FOLLOWER:
+                steps = (self._fewer_clients,)
+            case Cause.UNKNOWN:
+                steps = (self._same_settings,)
+            case Cause.BACKPRESSURE | Cause.OFFERED_RATE:  # The user has set these.
+                steps = ()
+            case _:
+                assert_never(cause)
+        return steps
 
     def _same_settings(self, config: RunConfig, _: float) -> Iterator[RunConfig]:
         """Change nothing after a run without replies: `fit_to_load` makes the next one longer."""
@@ -220,28 +240,50 @@ def _most_promising(trials: Sequence[Trial]) -> int:
 
     That is the last one that raised the throughput, or that kept it and met a new limit.
     """
-    rows = [row for _, row in trials]
     best = 0
-    seen_limits = {rows[0]["limited_by"]}
-    for number, row in enumerate(rows):
-        rate_rps = _lasting_rps(row)
-        best_rps = _lasting_rps(rows[best])
+    seen_limits = {cause_of(trials[0][1])}
+    for number, (config, row) in enumerate(trials):
+        rate_rps = _lasting_rps(config, row)
+        best_rps = _lasting_rps(*trials[best])
         is_faster = rate_rps >= GAIN * best_rps
         is_as_fast = GAIN * rate_rps >= best_rps
-        if is_faster or (is_as_fast and row["limited_by"] not in seen_limits):
+        if is_faster or (is_as_fast and cause_of(row) not in seen_limits):
             best = number
-            seen_limits.add(row["limited_by"])
+            seen_limits.add(cause_of(row))
     return best
 
 
 def _best(trials: Sequence[Trial]) -> Trial:
     """Return the first trial with about the highest throughput, preferring one that saturates."""
-    most_rps = max(_lasting_rps(row) for _, row in trials)
-    fastest = [(config, row) for config, row in trials if GAIN * _lasting_rps(row) >= most_rps]
-    saturating = [(config, row) for config, row in fastest if limits.is_peak(row)]
+    most_rps = max(_lasting_rps(*trial) for trial in trials)
+    fastest = [trial for trial in trials if GAIN * _lasting_rps(*trial) >= most_rps]
+    saturating = [(config, row) for config, row in fastest if is_peak(row)]
     return saturating[0] if saturating else fastest[0]
 
 
-def _lasting_rps(row: Row) -> float:
-    """Return the throughput of a run, or 0 if it has left a follower behind."""
-    return 0.0 if row["limited_by"] == limits.LAGGING else float(row["throughput_rps"])
+def _lasting_rps(config: RunConfig, row: Run) -> float:
+    """Return the throughput of a trial, or 0 if a longer run could not keep it up."""
+    has_counted_a_burst = _with_whole_rounds(config, row) is not None
+    if has_counted_a_burst or cause_of(row) is Cause.LAGGING_FOLLOWER:
+        return 0.0
+    return float(row["throughput_rps"])
+
+
+def _with_whole_rounds(config: RunConfig, row: Run) -> RunConfig | None:
+    """Return settings with fewer clients if a trial beat the capacity only by a burst of replies.
+
+    In a round, each closed-loop client gets one reply, and often all get it at once. A window that
+    lasts 4.2 rounds may then count five bursts. If it lasts five rounds, it counts no more.
+    """
+    if "clients" not in config.tuned.split() or config.arrival_rate_rps:
+        return None
+    if not row["throughput_rps"] > GAIN * row["capacity_rps"]:  # The capacity may be nan.
+        return None
+    _, window_s = measured_window(row)
+    possible_replies = row["capacity_rps"] * window_s
+    rounds = math.ceil(possible_replies / config.clients)
+    is_explained = row["completed"] <= rounds * config.clients
+    clients = math.ceil(possible_replies / rounds)
+    if is_explained and config.client_actors <= clients < config.clients:
+        return replace(config, clients=clients, dilation=row["dilation"])
+    return None

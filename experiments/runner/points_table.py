@@ -8,10 +8,12 @@ from rich.segment import Segment
 from rich.table import Column, Table
 from rich.text import Text
 
-from experiments.results.limits import BACKPRESSURE, DELAYS, WINDOWS
+from experiments.results.limits import DELAYS, WINDOWS, Cause, cause_of
 from experiments.results.measures import MEASURES, USUAL, WAIT_PARTS
-from experiments.results.statistics import summarise
-from experiments.results.store import Row
+from experiments.results.points import summarise
+from experiments.results.rows import (
+    Run,
+)
 from experiments.results.tables import OK, failure_reason, is_valid
 from experiments.results.variants import Variant
 from experiments.runner.precision_plan import PrecisionPlan
@@ -26,11 +28,11 @@ _MEASURES_WITH_FAULTS = (*USUAL, "unavailability_s", *WAIT_PARTS, "recovery_s", 
 _OPTIONAL = ("cpu_us_per_request", "limited_by", "latency_ms_p50", "catch_up_s")
 """The columns that a narrow terminal does not show, the least important first."""
 
-_SHORT_LIMITS = {
+_SHORT_LIMITS: dict[Cause, str] = {
     **dict.fromkeys(WINDOWS, "window"),
     **dict.fromkeys(DELAYS, "batch delay"),
-    BACKPRESSURE: "pending requests",
-    "": "-",
+    Cause.BACKPRESSURE: "pending requests",
+    Cause.UNKNOWN: "-",
 }
 """What the table shows for some values of `limited_by`."""
 
@@ -41,7 +43,7 @@ _VALUE_MAX = 16
 """The longest value of the only swept setting that stays on one line, such as a case's name."""
 
 
-def points_table(suite: Suite, rows: Mapping[str, Row], width: int = 80) -> Table:
+def points_table(suite: Suite, rows: Mapping[str, Run], width: int = 80) -> Table:
     """Return a table of the points: medians over the valid runs in `rows`, which are by run_id.
 
     As many of the `_OPTIONAL` columns are omitted as are needed to fit into `width` characters.
@@ -72,7 +74,7 @@ def _printed_width(table: Table, terminal_width: int) -> int:
     return Segment.get_line_length(next(iter(lines)))
 
 
-def _table_without(omitted: Sequence[str], suite: Suite, rows: Mapping[str, Row]) -> Table:
+def _table_without(omitted: Sequence[str], suite: Suite, rows: Mapping[str, Run]) -> Table:
     points = list(suite.points())
     swept = _swept_settings(suite, points)
     has_faults = any(point.faults for point in points)
@@ -97,7 +99,8 @@ def _table_without(omitted: Sequence[str], suite: Suite, rows: Mapping[str, Row]
             if point_plan.shortfall:
                 shortfalls.append(f"{describe_point(suite, point)}: {point_plan.shortfall}")
         if has_limit:
-            cells.append(_SHORT_LIMITS.get(summary["limited_by"], summary["limited_by"]))
+            cause = cause_of(summary)
+            cells.append(_SHORT_LIMITS.get(cause, cause.value))
         table.add_row(*cells, verdict)
 
     invalid = [row for ran in runs_by_point for row in ran if row and not is_valid(row)]
@@ -167,7 +170,7 @@ def _least_width(key: str, values: Sequence[object], *, is_alone: bool) -> int:
     return word_width
 
 
-def _runs_of(suite: Suite, point: RunConfig, rows: Mapping[str, Row]) -> list[Row | None]:
+def _runs_of(suite: Suite, point: RunConfig, rows: Mapping[str, Run]) -> list[Run | None]:
     """Return the row of each repeat of a point, and None for each that is missing."""
     ran = [rows.get(run.run_id) for run in repeats(suite, point)]
     if suite.precision and any(ran):  # It runs only as many repeats as it needs.
@@ -175,7 +178,7 @@ def _runs_of(suite: Suite, point: RunConfig, rows: Mapping[str, Row]) -> list[Ro
     return [None] if suite.precision else ran
 
 
-def _verdict(ran: Sequence[Row | None], asked_dilation: float) -> Text:
+def _verdict(ran: Sequence[Run | None], asked_dilation: float) -> Text:
     """Return the cell that says whether the runs of a point were ok."""
     problems = [problem for problem in map(_problem, ran) if problem]
     if not problems:
@@ -189,7 +192,7 @@ def _verdict(ran: Sequence[Row | None], asked_dilation: float) -> Text:
     return Text(words, style="bold red")
 
 
-def _problem(row: Row | None) -> str:
+def _problem(row: Run | None) -> str:
     """Return in a word what is wrong with a run, if anything. The reason does not fit a column."""
     if row is None:
         return "not run"

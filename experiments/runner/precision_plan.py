@@ -17,7 +17,9 @@ from msgspec.structs import replace
 from actors.plugins.spelling import counted
 from experiments.results import precision
 from experiments.results.peaks import AT
-from experiments.results.store import Row
+from experiments.results.rows import (
+    Run,
+)
 from experiments.results.tables import is_valid
 from experiments.runner.observer import SweepObserver
 from experiments.runner.time_estimate import SweepProgress, run_s
@@ -32,7 +34,7 @@ class PointPlan:
     """
 
     def __init__(
-        self, suite: Suite, point: RunConfig, rows: Mapping[str, Row], again: Collection[str]
+        self, suite: Suite, point: RunConfig, rows: Mapping[str, Run], again: Collection[str]
     ) -> None:
         runs = repeats(suite, point)
         self.config = point
@@ -143,7 +145,7 @@ class PointPlan:
         self._again = self._again[1:]
         return self._waiting.pop(0)
 
-    def end(self, row: Row) -> None:
+    def end(self, row: Run) -> None:
         """Take the result of a run that was under way into account."""
         self._under_way -= 1
         self._rows.append(row)
@@ -157,7 +159,7 @@ class PrecisionPlan(SweepObserver):
     tells the trackers in `progress` which runs to expect.
     """
 
-    def __init__(self, suite: Suite, rows: Mapping[str, Row], again: Collection[str] = ()) -> None:
+    def __init__(self, suite: Suite, rows: Mapping[str, Run], again: Collection[str] = ()) -> None:
         points = [PointPlan(suite, point, rows, again) for point in suite.points()]
         self._points = {run_id: point for point in points for run_id in point.run_ids}
         self._compared: dict[RunConfig, list[PointPlan]] = defaultdict(list)
@@ -193,7 +195,7 @@ class PrecisionPlan(SweepObserver):
         while candidates := [point for point in points if point.expected]:
             yield max(candidates, key=PointPlan.urgency).start()
 
-    def finished(self, run: RunSpec, row: Row) -> None:
+    def finished(self, run: RunSpec, row: Run) -> None:
         """Update the runs that are expected of this run's point, and of those compared with it."""
         ended = self.point_of(run)
         points = self._compared[_without_protocol(ended.config)]

@@ -10,11 +10,14 @@ from rich.text import Text
 
 from experiments.results import environment
 from experiments.results.estimate import MISSING_VALUE, Estimate
-from experiments.results.limits import is_undecided, limit_name
+from experiments.results.limit_words import limit_name
 from experiments.results.measures import WAIT, WAIT_PARTS, WAITS, has_own_waits
 from experiments.results.peaks import AT
-from experiments.results.store import Row
-from experiments.results.tables import failure_reason, is_valid
+from experiments.results.rows import (
+    Run,
+    RunOrPoint,
+)
+from experiments.results.tables import failure_reason, is_undecided, is_valid
 from experiments.runner.peak_search import PeakPlan
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.time_estimate import Sweep, SweepProgress, format_duration
@@ -101,7 +104,7 @@ class ProgressDisplay(SweepProgress):
         """Print why `run` starts again."""
         self._print(f"{describe_run(self._suite, run)}: {reason}", "yellow")
 
-    def finished(self, run: RunSpec, row: Row) -> None:
+    def finished(self, run: RunSpec, row: Run) -> None:
         """Print the result of `run`."""
         super().finished(run, row)
         self._update()
@@ -154,7 +157,7 @@ def peak_settings(suite: Suite) -> Iterator[str]:
             yield describe_point(suite, point, with_choices=True)
 
 
-def _describe_result(row: Row) -> str:
+def _describe_result(row: Run) -> str:
     """Return the line that says what a run has measured, or why it is not valid."""
     if not is_valid(row):
         return failure_reason(row)
@@ -171,13 +174,13 @@ def _describe_result(row: Row) -> str:
     return f"down: {row['outage']}. {line}" if row["outage"] else line
 
 
-def _describe_latency(row: Row) -> str:
+def _describe_latency(row: Run) -> str:
     if Estimate.of(row, "latency_ms_p99").is_overloaded:
         return "overloaded"
     return f"p50 {brief(row, 'latency_ms_p50')} ms, p99 {brief(row, 'latency_ms_p99')} ms"
 
 
-def _describe_wait(row: Row) -> str:
+def _describe_wait(row: Run) -> str:
     longest = f"longest wait {brief(row, WAIT)} s"
     if has_own_waits(row):
         reads, writes = (brief(row, measure) for measure in WAITS)
@@ -188,7 +191,7 @@ def _describe_wait(row: Row) -> str:
     return longest
 
 
-def _describe_cpu(row: Row) -> str:
+def _describe_cpu(row: Run) -> str:
     per_request = brief(row, "cpu_us_per_request")
     if not row["throughput_rps"]:
         return f"CPU {per_request}"
@@ -197,6 +200,6 @@ def _describe_cpu(row: Row) -> str:
     return f"CPU {per_request} µs/req"
 
 
-def brief(point: Row, measure: str) -> str:
+def brief(point: RunOrPoint, measure: str) -> str:
     """Return the median of a measure for the terminal: with its mark, and "-" if there is none."""
     return Estimate.of(point, measure).number.replace(MISSING_VALUE, "-")

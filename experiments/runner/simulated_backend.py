@@ -64,7 +64,7 @@ def simulate_with_cause(
     result = simulate(config, on_progress)
     if config.faults or not config.has_costs:
         return result
-    return result._replace(limited_by=cause(config, limit_of(config, result)))
+    return result._replace(limited_by=cause(config, limit_of(config, result)).value)
 
 
 def simulate(config: RunConfig, on_progress: Callable[[float], None] | None = None) -> RunResult:

@@ -21,7 +21,10 @@ from actors.plugins.spelling import counted
 from actors.runtime.cores import available_cores
 from experiments.results import progress_file, store
 from experiments.results.peaks import TRIAL
-from experiments.results.store import RUNS_FILE, ResultsWriter, Row
+from experiments.results.rows import (
+    Run,
+)
+from experiments.results.store import RUNS_FILE, ResultsWriter
 from experiments.results.tables import OK, is_valid
 from experiments.runner import backends
 from experiments.runner.monitor import ProgressWriter
@@ -49,7 +52,7 @@ class Finished(NamedTuple):
     folder: Path
     stored: pd.DataFrame
     """All rows of the folder, also those of other settings."""
-    rows: Mapping[str, Row]
+    rows: Mapping[str, Run]
     """The row of each run of the suite, by the run_id that this version gives the run."""
     is_complete: bool
     """False if runs are missing because the user's files changed during the sweep."""

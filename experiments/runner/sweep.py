@@ -7,28 +7,33 @@ continues.
 import logging
 import math
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
 from datetime import UTC, datetime
 from itertools import chain
-from typing import Protocol
+from typing import Any, Protocol
 
 import msgspec
 
-from actors.protocols.types import describe_error
 from actors.runtime.cores import available_cores
 from actors.systems.registry import known_version
 from experiments.errors import RunFailed
-from experiments.results import environment, health, limits, statistics, tables
-from experiments.results.capacity import capacity
+from experiments.results import environment, health, tables
+from experiments.results.capacity import UserCodeError, capacity
 from experiments.results.group_leaders import imbalance
+from experiments.results.limit_detection import limited_by
+from experiments.results.limit_evidence import evidence
 from experiments.results.redundancy import replicas_behind
+from experiments.results.rows import (
+    Run,
+    as_run,
+)
+from experiments.results.run_metrics import run_metrics
 from experiments.results.store import (
     CONFIGURATION_COLUMNS,
     FIRST_COLUMNS,
     RESULTS_FORMAT,
     ResultsWriter,
-    Row,
 )
 from experiments.results.tables import OK, RunResult
 from experiments.runner.observer import SweepObserver
@@ -91,7 +96,7 @@ class Backend(AbstractContextManager["Backend"], Protocol):
         """
 
 
-def is_finished(row: Row | None) -> bool:
+def is_finished(row: Run | None) -> bool:
     """Return whether a run with this row succeeded. Only programs for 0.1.0 call this."""
     return row is not None and row["outcome"] == OK
 
@@ -149,7 +154,7 @@ def stored_ids(runs: Sequence[RunSpec], results: ResultsWriter) -> dict[str, str
     return ids
 
 
-def rows_of(runs: Sequence[RunSpec], results: ResultsWriter) -> dict[str, Row]:
+def rows_of(runs: Sequence[RunSpec], results: ResultsWriter) -> dict[str, Run]:
     """Return the row of each run that has one, by the run_id of `runs`."""
     rows = results.rows()
     ids = stored_ids(runs, results)
@@ -201,8 +206,12 @@ def _fail_if_files_changed(run: RunSpec, measured: RunResult) -> RunResult:
 
 
 def _store(
-    suite: Suite, run: RunSpec, measured: RunResult, provenance: Row, results: ResultsWriter
-) -> Row:
+    suite: Suite,
+    run: RunSpec,
+    measured: RunResult,
+    provenance: Mapping[str, str | int],
+    results: ResultsWriter,
+) -> Run:
     """Store a result and return its row: one without numbers if its tables are invalid."""
     try:
         row = row_of(suite, run, measured, provenance)
@@ -217,7 +226,9 @@ def _store(
     return row
 
 
-def row_of(suite: Suite, run: RunSpec, measured: RunResult, provenance: Row) -> Row:
+def row_of(
+    suite: Suite, run: RunSpec, measured: RunResult, provenance: Mapping[str, str | int]
+) -> Run:
     """Return the row of a run. `provenance` describes the machine, with its `cores`."""
     facts = {
         **_measured_columns(run.config, measured),
@@ -231,20 +242,20 @@ def row_of(suite: Suite, run: RunSpec, measured: RunResult, provenance: Row) -> 
         "revision": REVISION,
         **provenance,
     }
-    facts |= _limit_columns(run.config, measured, facts)
+    facts |= _limit_columns(run.config, measured, as_run(facts))
     column_order = dict.fromkeys([*FIRST_COLUMNS, *CONFIGURATION_COLUMNS, *facts])
-    return {key: facts[key] for key in column_order}
+    return as_run({key: facts[key] for key in column_order})
 
 
-def limit_of(config: RunConfig, measured: RunResult) -> Row:
+def limit_of(config: RunConfig, measured: RunResult) -> Run:
     """Return the measured columns of a run on this machine, with `limited_by` and its evidence."""
     facts = _measured_columns(config, measured) | {"cores": available_cores()}
-    return facts | _limit_columns(config, measured, facts)
+    return as_run(facts | _limit_columns(config, measured, as_run(facts)))
 
 
-def _measured_columns(config: RunConfig, measured: RunResult) -> Row:
+def _measured_columns(config: RunConfig, measured: RunResult) -> dict[str, Any]:
     timed = measured.measured_config(config)
-    numbers = statistics.run_metrics(timed, measured.tables)
+    numbers = run_metrics(timed, measured.tables)
     outage = ""
     if measured.outcome == OK:
         outage = health.outage(timed, measured.tables, measured.frequent_error)
@@ -263,21 +274,22 @@ def _measured_columns(config: RunConfig, measured: RunResult) -> Row:
     }
 
 
-def _limit_columns(config: RunConfig, measured: RunResult, facts: Row) -> Row:
-    timed, tables = measured.measured_config(config), measured.tables
-    found = limits.evidence(timed, tables["counters"], facts) | imbalance(timed, tables, facts)
-    return found | {"limited_by": measured.limited_by or limits.limited_by(facts | found)}
+def _limit_columns(config: RunConfig, measured: RunResult, facts: Run) -> dict[str, Any]:
+    timed = measured.measured_config(config)
+    tables = measured.tables
+    found = evidence(timed, tables["counters"], facts) | imbalance(timed, tables, facts)
+    cause = measured.limited_by or limited_by(as_run({**facts, **found})).value
+    return found | {"limited_by": cause}
 
 
-def _capacity_columns(config: RunConfig) -> Row:
+def _capacity_columns(config: RunConfig) -> dict[str, Any]:
     """Return the capacity of hosts with limits, and the resource that bounds it."""
     if config.is_limited:
         try:
             bound = capacity(config)
-        except Exception as error:  # The protocol or the service may be the user's own.
-            _log.warning("no capacity is computed: %s", describe_error(error))
+        except UserCodeError as error:
+            _log.warning("no capacity is computed: %s", error)
         else:
             if math.isfinite(bound.throughput_rps):
-                by = f"{bound.resource} of {bound.host}"
-                return {"capacity_rps": bound.throughput_rps, "bottleneck": by}
+                return {"capacity_rps": bound.throughput_rps, "bottleneck": bound.bottleneck}
     return {"capacity_rps": math.nan, "bottleneck": ""}

@@ -10,9 +10,12 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from actors.runtime.cores import available_cores
+from experiments.results.rows import (
+    Run,
+)
 from experiments.runner import simulation_cost
 from experiments.runner.observer import SweepObserver
 from experiments.suite import RunSpec, Suite
@@ -227,7 +230,7 @@ class SweepProgress(SweepObserver):
             self._count(_PendingRun.of(run), 1)
         self._update_estimate()
 
-    def finished(self, run: RunSpec, row: dict[str, Any]) -> None:
+    def finished(self, run: RunSpec, row: Run) -> None:
         """Take into account that `run` has ended, with this row of the results."""
         del self.under_way[run.run_id]
         pending = self._pending.pop(run.run_id)

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import product
 from pathlib import Path
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 import optuna
 from msgspec.structs import replace
@@ -20,8 +20,11 @@ from actors.systems.registry import find_protocol
 from experiments.errors import InputError
 from experiments.results.estimate import is_at_most
 from experiments.results.measures import THROUGHPUT
-from experiments.results.statistics import summarise
-from experiments.results.store import ResultsWriter, Row
+from experiments.results.points import summarise
+from experiments.results.rows import (
+    Point,
+)
+from experiments.results.store import ResultsWriter
 from experiments.results.tables import is_valid
 from experiments.runner.backends import backends_for
 from experiments.runner.peak_search import with_points
@@ -37,7 +40,7 @@ SEED = 1
 ROUNDS_MIN = 10
 """Least number of times that the search learns from earlier trials."""
 
-_LATENCY = "latency_ms_p99"
+_LATENCY: Final = "latency_ms_p99"
 
 
 class Trial(NamedTuple):
@@ -46,12 +49,12 @@ class Trial(NamedTuple):
     settings: dict[str, Value]
     throughput_rps: float
     latency_ms_p99: float
-    point: Row = {}  # noqa: RUF012 # Nothing changes it.
+    point: Point
     """All its medians, with their marks."""
 
     def is_within(self, p99_ms: float) -> bool:
         """Return whether its 99th percentile is known to be at most this."""
-        return is_at_most(self._asdict() | self.point, _LATENCY, p99_ms)
+        return is_at_most(self.point, _LATENCY, p99_ms)
 
 
 class Search(NamedTuple):

@@ -270,6 +270,18 @@ def in_range(key: str, value: Value) -> Value:
     return math.ceil(inside) if isinstance(kind, IntType) else float(inside)
 
 
+class SettingError(InputError):
+    """The value of a setting is invalid. The attribute `reason` says what would be right."""
+
+    def __init__(self, key: str, value: object, reason: str) -> None:
+        super().__init__(key, value, reason)
+        self.reason = reason
+
+    def __str__(self) -> str:
+        key, value, reason = self.args
+        return f"{key} = {value!r}: {reason}"
+
+
 def check_setting(key: str, value: object) -> Value:
     """Return the normal form of a value of a setting, however it is written; raises InputError."""
     if key not in KINDS:
@@ -280,11 +292,11 @@ def check_setting(key: str, value: object) -> Value:
         return _normal_form(key, checked)
     except msgspec.ValidationError as error:
         expected = f"must be {describe_type(key)}{_how_to_sweep(key, value)}"
-        raise InputError(f"{key} = {value!r}: {expected}") from error
+        raise SettingError(key, value, expected) from error
     except (ValueError, LookupError) as error:
-        raise InputError(f"{key} = {value!r}: {error}{_how_to_sweep(key, value)}") from error
+        raise SettingError(key, value, f"{error}{_how_to_sweep(key, value)}") from error
     except TypeError as error:  # Two messages of a user's protocol have the same tag.
-        raise InputError(f"{key} = {value!r}: {str(error).partition(' - ')[0]}") from error
+        raise SettingError(key, value, str(error).partition(" - ")[0]) from error
 
 
 _VALUES_OF_LABELS: Mapping[str, Mapping[str, Value]] = {

@@ -34,7 +34,8 @@ from actors.protocols.clients.answer_log import ANSWER, AnswerLog, Answers
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.verdict.run_verdict import check_answers
 from actors.services import kv
-from experiments.results import statistics
+from experiments.results.points import medians
+from experiments.results.run_metrics import run_metrics
 from experiments.results.tables import to_tables
 from experiments.runner.monitor import ProgressWriter
 from experiments.runner.ray_backend import RayBackend
@@ -65,7 +66,7 @@ async def _measure(run: RunSpec, monitor: ProgressWriter | None) -> Cost:
         own_s = time.process_time() - began_s
         found = to_tables(await cluster.measurements())
     assert found.safety == "ok", found.safety
-    throughput_rps = float(statistics.run_metrics(config, found.tables)["throughput_rps"])
+    throughput_rps = float(run_metrics(config, found.tables)["throughput_rps"])
     # The first sample includes CPU time before the load.
     later = found.tables["counters"][found.tables["counters"]["time_s"] > 0.05]
     return Cost(throughput_rps, own_s + float(later["cpu_s"].sum()))
@@ -197,7 +198,7 @@ def main() -> None:
             )
     found = pd.DataFrame(ratios, columns=["throughput", "CPU time"]).assign(pairs="")
     for name in ("throughput", "CPU time"):
-        median, low, high = statistics.medians(found, ["pairs"], [name]).iloc[0, 2:]
+        median, low, high = medians(found, ["pairs"], [name]).iloc[0, 2:]
         print(
             f"{name}: median ratio {median:.3f}, mean {found[name].mean():.3f}, 95% "
             f"confidence interval {low:.3f} to {high:.3f}"

@@ -25,7 +25,10 @@ from actors.host_limits.profiles import PROFILES
 from actors.protocols.config import WINDOW_MAX
 from actors.protocols.registry import PROTOCOLS, replicated_protocols
 from experiments.results.capacity import LARGE_BATCH_BYTES, batch_settings, capacity
-from experiments.results.store import Row
+from experiments.results.rows import (
+    Run,
+    cell,
+)
 from experiments.runner.peak_search import PeakPlan
 from experiments.runner.simulated_backend import simulate
 from experiments.runner.sweep import carry_out, row_of
@@ -78,7 +81,7 @@ def best_capacity_rps(config: RunConfig) -> float:
     )
 
 
-def measure(suite: Suite, run: RunSpec) -> Row:
+def measure(suite: Suite, run: RunSpec) -> Run:
     """Simulate a run in this process, and return its row."""
     return row_of(suite, run, carry_out(partial(simulate, run.config)), {"cores": 1})
 
@@ -96,7 +99,7 @@ def search(task: tuple[int, str]) -> Found:
     row = next(row for config, row in found.trials if replace(config, peak_role="at") == peak)
     most_rps, names = best_capacity_rps(next(suite.points())), batch_settings(peak)
     trials = [
-        f"{each['clients']} clients, {each[names.window]} x {each[names.size]} bytes: "
+        f"{each['clients']} clients, {cell(each, names.window)} x {cell(each, names.size)} bytes: "
         f"{each['throughput_rps'] / most_rps:.0%}, {each['limited_by'] or each['outcome']}, "
         f"{each['wall_s']:.0f} s"
         for _, each in found.trials

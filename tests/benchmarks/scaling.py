@@ -31,8 +31,13 @@ from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import NodeId
 from actors.services.registry import SERVICES
 from experiments.analysis.result_checks import check_results
-from experiments.results import environment, statistics, store
-from experiments.results.store import ResultsWriter, Row
+from experiments.results import environment, store
+from experiments.results.points import aggregate_repeats
+from experiments.results.rows import (
+    Run,
+    as_run,
+)
+from experiments.results.store import ResultsWriter
 from experiments.results.tables import RunResult, to_tables
 from experiments.runner.monitor import ProgressWriter
 from experiments.runner.ray_connection import RayConnection
@@ -239,7 +244,7 @@ def results_of_many() -> None:
             countdown = SweepProgress(runs)
             for run in runs:
                 countdown.started(run)
-                countdown.finished(run, {"wall_s": 1.0})
+                countdown.finished(run, as_run({"wall_s": 1.0}))
         tables = fake_backend.measured(RunConfig(duration_s=5.0))
         first = row_of(suite, runs[0], tables, environment.describe())
         with tempfile.TemporaryDirectory() as name:
@@ -248,7 +253,7 @@ def results_of_many() -> None:
             with print_duration(f"the table of {count:,} runs, read"):
                 table = store.runs(folder)
             with print_duration("points and their medians"):
-                statistics.aggregate_repeats(table)
+                aggregate_repeats(table)
             with print_duration("warnings"):
                 check_results(table)
             size = (folder / store.RUNS_FILE).stat().st_size
@@ -258,7 +263,7 @@ def results_of_many() -> None:
                 _read_tables(folder, suite, runs[:20], tables)
 
 
-def _save_rows(folder: Path, suite: Suite, runs: Sequence[RunSpec], first: Row) -> None:
+def _save_rows(folder: Path, suite: Suite, runs: Sequence[RunSpec], first: Run) -> None:
     """Save the rows of a sweep as it does, and print what the last ones cost."""
     rows = [
         first | {"run_id": run.run_id, "seed": run.config.seed, "throughput_rps": index / 7}
@@ -268,7 +273,7 @@ def _save_rows(folder: Path, suite: Suite, runs: Sequence[RunSpec], first: Row) 
     last = len(rows) // 8
     files = dict.fromkeys(store.TABLES, b"")
     with ResultsWriter(folder, suite) as writer:
-        writer._merge(rows[:-last])
+        writer._merge([dict(row) for row in rows[:-last]])
         with (
             pytest.MonkeyPatch.context() as patch,
             print_duration(f"the row of a run, saved, after {len(rows) - last:,}", last),

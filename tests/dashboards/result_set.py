@@ -10,9 +10,9 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from actors.protocols.clients import latency_histogram
-from experiments.results import statistics
-from experiments.results.limits import with_limits
+from experiments.results.limit_detection import with_limits
 from experiments.results.measures import WAITS
+from experiments.results.run_metrics import OPERATIONS, run_metrics
 from experiments.results.store import (
     EVENTS_COLUMNS,
     LATENCY_COLUMNS,
@@ -178,7 +178,7 @@ def _run_with_faults(run: dict[Any, Any]) -> FaultResults:
         "counters": counters_of(pd.DataFrame([run])),
         "events": events,
     }
-    numbers = statistics.run_metrics(config, measurements)
+    numbers = run_metrics(config, measurements)
     measured = ("unavailability_s", "leaderless_s", "recovery_s", "throughput_rps")
     run |= {key: numbers[key] for key in measured}
     run["retried"] = 1_000.0 * len(scenario.outages)
@@ -279,7 +279,7 @@ def _run(protocol: str, replicas: int, clients: int, repeat: int, noise: float) 
         "latency_ms_p999": 5.0 * mean_ms,
         "service_ms_p50": np.nan,
         "service_ms_p99": np.nan,
-        **dict.fromkeys(statistics.OPERATIONS, np.nan),
+        **dict.fromkeys(OPERATIONS, np.nan),
         **dict.fromkeys(_IN_FLIGHT, float(clients)),
         **dict.fromkeys(("unanswered", "filling_share", "filling_requests"), 0.0),
         **dict.fromkeys(("lower_bound_percentile", "overloaded"), np.nan),

@@ -16,7 +16,7 @@ from dashboards.paper.methods import methods
 from dashboards.paper.references import PLAIN
 from experiments.analysis.result_checks import at_percentile, check_results, group_by_rule
 from experiments.results import store
-from experiments.results.statistics import aggregate_repeats
+from experiments.results.points import aggregate_repeats
 from tests.dashboards.result_set import at_peak, runs_of
 
 RELEASED = Path(__file__).parents[1] / "released"

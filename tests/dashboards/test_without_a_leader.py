@@ -16,8 +16,8 @@ from dashboards.plots.time_series.events import events_in_window
 from dashboards.plots.time_series.progress import fault_events
 from dashboards.plots.time_series.run import run_over_time
 from experiments.results import store
+from experiments.results.host_usage import has_single_leader, usage_by_host
 from experiments.results.progress_file import CurrentRun
-from experiments.results.statistics import has_single_leader, usage_by_host
 from experiments.suite.run_config import RunConfig
 
 pytestmark = pytest.mark.slow

@@ -13,7 +13,7 @@ from dashboards.report.results import Results
 from dashboards.report.run_table import run_table
 from experiments.analysis.comparison import compare
 from experiments.results.estimate import AT_LEAST, MISSING_VALUE, format_significant
-from experiments.results.statistics import summarise
+from experiments.results.points import summarise
 from experiments.runner.points_table import points_table
 from experiments.runner.tuning import Trial
 from experiments.suite import Suite

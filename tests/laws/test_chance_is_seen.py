@@ -3,7 +3,7 @@
 import pytest
 
 from experiments.results.precision import is_random
-from experiments.results.statistics import run_metrics
+from experiments.results.run_metrics import run_metrics
 from experiments.runner.simulated_backend import simulate
 from experiments.suite.run_config import KINDS
 from tests.laws.drawn import Draw, brief, other_value

@@ -5,6 +5,9 @@ import pytest
 from actors.protocols.config import CPU_COSTS
 from experiments.results import limits
 from experiments.results.capacity import batch_settings
+from experiments.results.limit_detection import SATURATED_SHARE
+from experiments.results.limit_words import limit_name
+from experiments.results.limits import Cause
 from tests.laws.drawn import Draw, Settings, loaded, rate, row, steady
 from tests.support.simulated import point
 
@@ -18,11 +21,11 @@ def relaxed(settings: Settings, latency_ms: float, *names: str) -> Settings:
     config = point(**settings)
     batches = batch_settings(config)
     doubled = {
-        limits.UPLINK: {"egress_mbit_s": 2},
-        limits.DOWNLINK: {"ingress_mbit_s": 2},
-        limits.CPU: dict.fromkeys(CPU_COSTS, 0.5),
-        limits.DISK: {"disk_mb_s": 2, "disk_sync_ms": 0.5},
-        limits.BATCH_SIZE: {batches.size: 2},
+        Cause.UPLINK: {"egress_mbit_s": 2},
+        Cause.DOWNLINK: {"ingress_mbit_s": 2},
+        Cause.CPU: dict.fromkeys(CPU_COSTS, 0.5),
+        Cause.DISK: {"disk_mb_s": 2, "disk_sync_ms": 0.5},
+        Cause.BATCH_SIZE: {batches.size: 2},
         **{window: {window: 8} for window in limits.WINDOWS},
     }
     factors = {key: by for name in names for key, by in doubled.get(name, {name: 2}).items()}
@@ -40,17 +43,17 @@ def test_the_named_limit_is_a_cause(draw: Draw) -> None:
         changed = relaxed(settings, run["latency_ms_mean"], *names)
         return rate(changed) / run["throughput_rps"] if changed != settings else 1.0
 
-    own, of_load = gain(limit), [limits.CLIENTS, batches.window, limits.BATCH_SIZE]
+    own, of_load = gain(limit), [Cause.CLIENTS, batches.window, Cause.BATCH_SIZE]
     # Below saturation, any faster resource shortens the round trip of closed-loop clients.
     rivals = [*limits.RESOURCES] * limits.is_peak(run) + of_load
-    same = {limit, limits.BATCH_SIZE} if limit in limits.WINDOWS else {limit}  # It holds batches.
+    same = {limit, Cause.BATCH_SIZE} if limit in limits.WINDOWS else {limit}  # It holds batches.
     rivals = [each for each in rivals if each not in same]
     tried = rivals if own < RISE else draw.sample(rivals, min(2, len(rivals)))
     assert {each: by for each in tried if (by := gain(each)) > NOISE * own} == {}, (limit, own)
-    nearly_saturated = [limits.busiest(run).resource] * (run["busiest_share"] > 0.8)
+    nearly_saturated = [limits.busiest_resource(run).cause] * (run["busiest_share"] > 0.8)
     tied = (gain(limit, *rivals, *more) for more in ([], [batches.delay], nearly_saturated))
     assert own >= RISE or max(tied) >= RISE, "not even with what ties with it"
-    assert run["busiest_share"] >= limits.SATURATED_SHARE or not limits.is_peak(run)
+    assert run["busiest_share"] >= SATURATED_SHARE or not limits.is_peak(run)
 
 
 def test_a_window_limits_if_larger_batches_take_longer() -> None:
@@ -65,7 +68,7 @@ def test_of_two_saturated_links_the_one_that_all_hosts_saturate_is_the_limit() -
     load = {"request_bytes": 4000, "clients": 1000, "warmup_s": 1.5, "duration_s": 4}
     found = row(point(**load, profile="tcp-100mbit", protocol="mencius", replicas=5, window=8))
     assert found["throughput_rps"] == pytest.approx(2980, rel=0.02)
-    assert limits.limit_name(found) == "downlink of every host"
+    assert limit_name(found) == "downlink of every host"
 
 
 @pytest.mark.parametrize("design", [{"clients": 4}, {"clients": 200, "groups": 0}])

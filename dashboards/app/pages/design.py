@@ -27,7 +27,8 @@ from dashboards.app.following import Change
 from dashboards.app.result_index import ResultIndex
 from dashboards.plots.limit_curves import ALONG, limit_curves
 from dashboards.style import theme
-from experiments.advice.answer import Advice, Design
+from experiments.advice.answer import Advice
+from experiments.advice.design import Design
 from experiments.advice.question import DISK_NAMES, REGION_NAMES, Question
 from experiments.errors import InputError
 from experiments.results.store import ResultsError

@@ -33,6 +33,7 @@ from dashboards.report import figures
 from dashboards.report.reproduction_report import published_claims
 from dashboards.style import theme
 from experiments.results.reproduction_files import read_scores
+from experiments.results.rows import cell
 from experiments.results.store import ResultsError
 
 _PLAIN_LINK = {"color": "inherit", "textDecoration": "none"}
@@ -213,8 +214,10 @@ def _compared_settings(points: pd.DataFrame, comparison: Comparison | None) -> d
     # A search chooses settings for each protocol. A filter by them would hide the other one.
     searched = {*slower["tuned"].split(), *faster["tuned"].split()}
     left_open = {PROTOCOL, comparison.along, *searched}
-    shared = [key for key in varied if key not in left_open and slower[key] == faster[key]]
-    return {key: slower[key] for key in shared}
+    shared = [
+        key for key in varied if key not in left_open and cell(slower, key) == cell(faster, key)
+    ]
+    return {key: cell(slower, key) for key in shared}
 
 
 def _runs_link(name: str, settings: Mapping[str, Any]) -> str:

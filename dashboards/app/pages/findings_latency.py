@@ -22,7 +22,7 @@ from dashboards.plots.latency_under_load import (
 )
 from dashboards.report.failures import Failure, attempt
 from dashboards.style import theme
-from experiments.results.statistics import is_valid
+from experiments.results.points import is_valid
 
 GRAPH = "latency"
 """The name of its graph. Each point has the id of its row on the page Runs."""

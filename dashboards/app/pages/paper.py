@@ -37,9 +37,10 @@ from experiments.analysis.result_checks import TOO_SHORT
 from experiments.reproduction.claims import Claim, find_claim, in_groups
 from experiments.reproduction.figures import FIGURES, Figure
 from experiments.reproduction.groups import TESTED, Group
+from experiments.results.points import is_valid
 from experiments.results.reproduction_files import VERDICT_COLOURS, Score, read_scores
-from experiments.results.statistics import PERCENTILES, is_valid
 from experiments.results.store import ResultsError
+from experiments.results.window_latency import PERCENTILES
 
 _FIGURE_PIXELS = HEIGHT_PIXELS + 22
 """The height of a figure with its frame."""

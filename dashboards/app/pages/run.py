@@ -35,11 +35,18 @@ from dashboards.report.provenance import BACKENDS
 from dashboards.style import theme
 from dashboards.style.setting_labels import point_name, repeat_name
 from experiments.analysis.result_checks import PERCENTILE, RULES, at_percentile, check_results
-from experiments.results import limits, statistics, store
+from experiments.results import store
 from experiments.results.estimate import in_words
-from experiments.results.limits import Row
+from experiments.results.host_usage import usage_by_run
 from experiments.results.measures import MEASURES, THROUGHPUT, WAIT, WAIT_PARTS
+from experiments.results.points import POINT, is_valid
+from experiments.results.rows import (
+    Run,
+    as_run,
+)
 from experiments.results.store import ResultsError
+from experiments.results.tables import is_undecided
+from experiments.results.window_latency import PERCENTILES
 from experiments.suite.run_config import DECLARED, RunConfig, format_value
 
 _TABLES = ("timeline", "latency", "counters", "events")
@@ -95,7 +102,7 @@ def _page(results: ResultIndex, folder: str, run_id: str) -> Iterator[Any]:
     warnings = results.cached(
         "run-warnings", [folder], lambda: check_results(results.runs([folder]))
     )
-    yield from _numbers(run.to_dict(), warnings[warnings["run_id"] == run_id])
+    yield from _numbers(as_run(run), warnings[warnings["run_id"] == run_id])
     if measured:
         yield from _figures(path, found, measured)
     yield _configuration(run)
@@ -108,7 +115,7 @@ def _head(run: "pd.Series[Any]", folder: str) -> Any:
     case = f"{run['case']}, " if run["case"] else ""
     where = BACKENDS.get(run["backend"], run["backend"])
     about = dmc.Text(f"{case}{repeat_name(run['repeat'])}, {where}, of {folder}", c="dimmed")
-    return dmc.Group([dmc.Title(point_name(run.to_dict()), order=2), about], align="baseline")
+    return dmc.Group([dmc.Title(point_name(as_run(run)), order=2), about], align="baseline")
 
 
 def _links(runs: pd.DataFrame, run: "pd.Series[Any]", folder: str) -> Any:
@@ -131,7 +138,7 @@ def _neighbouring_repeats(runs: pd.DataFrame, run: "pd.Series[Any]") -> Iterator
 
 def _other_protocols(runs: pd.DataFrame, run: "pd.Series[Any]") -> Iterator[tuple[str, str]]:
     """Yield the text of a link and the id of the nearest repeat, for each other protocol."""
-    other_settings = [key for key in statistics.POINT if key != "protocol"]
+    other_settings = [key for key in POINT if key != "protocol"]
     alike = matching(runs, run.to_frame().T, other_settings)
     distance = (alike["repeat"] - run["repeat"]).abs()
     nearest_first = alike.assign(distance=distance).sort_values("distance")
@@ -146,20 +153,20 @@ def _other_protocols(runs: pd.DataFrame, run: "pd.Series[Any]") -> Iterator[tupl
 def _verdict(found: pd.DataFrame, measured: Mapping[str, pd.DataFrame]) -> Iterator[Any]:
     """Yield the reason why a run is not valid or, if it is, what limited its throughput."""
     run = found.iloc[0]
-    if not statistics.is_valid(found).iloc[0]:
+    if not is_valid(found).iloc[0]:
         failed = run["outcome"] != "ok"
         lines = [run["outcome"] if failed else f"It violated a guarantee: {run['safety']}."]
         if not measured or measured["timeline"].empty:
             lines.append("Nothing was measured. Its settings and its machine are listed below.")
         yield error_alert("This run does not count", *lines)
     elif measured:
-        summary = bottleneck.explain(run.to_dict(), measured["counters"])
+        summary = bottleneck.explain(as_run(run), measured["counters"])
         reasons = help_button("what limited this run", *summary.sentences)
         line = dmc.Group([dmc.Text(summary.headline, fw=650), reasons], gap="xs", wrap="nowrap")
         yield dmc.Alert(line, color="blue", variant="light", py="xs")
 
 
-def _numbers(run: Row, warnings: pd.DataFrame) -> Iterator[Any]:
+def _numbers(run: Run, warnings: pd.DataFrame) -> Iterator[Any]:
     """Yield a tile for each main measure and one for safety, and then the warnings."""
     measures: list[str] = list(_TILES)
     if run["faults"]:
@@ -177,12 +184,12 @@ def _numbers(run: Row, warnings: pd.DataFrame) -> Iterator[Any]:
         yield alert
 
 
-def _safety_in_words(run: Row) -> str:
+def _safety_in_words(run: Run) -> str:
     if run["safety"] == "":
         return "not checked"
     if run["safety"] != "ok":
         return "broken"
-    return "undecided" if limits.is_undecided(run) else "passed"
+    return "undecided" if is_undecided(run) else "passed"
 
 
 def _badge(warnings: pd.DataFrame, column: str) -> Iterator[Any]:
@@ -190,7 +197,7 @@ def _badge(warnings: pd.DataFrame, column: str) -> Iterator[Any]:
     # Warnings about the whole run are left out, because they would mark every measure.
     specific_rules = [name for name, rule in RULES.items() if rule.is_specific]
     specific = warnings[warnings["rule"].isin(specific_rules)]
-    percentile = column if column in statistics.PERCENTILES else PERCENTILE
+    percentile = column if column in PERCENTILES else PERCENTILE
     return warning_badge(warnings_for_column(at_percentile(specific, percentile), column))
 
 
@@ -213,7 +220,7 @@ def _figures(path: Path, found: pd.DataFrame, tables: Mapping[str, pd.DataFrame]
         yield graph_of("over-time", run_over_time, run, timeline, latency, counters, events)
         if has_faults(found).any():
             yield _events_table(run, events)
-    if len(statistics.usage_by_run(found, counters)):
+    if len(usage_by_run(found, counters)):
         yield graph_of("hosts", usage_of_hosts, found, counters)
     if len(latency):
         yield graph_of("distribution", latency_distribution, run, latency, timeline)
@@ -221,7 +228,7 @@ def _figures(path: Path, found: pd.DataFrame, tables: Mapping[str, pd.DataFrame]
 
 def _events_table(run: "pd.Series[Any]", events: pd.DataFrame) -> Any:
     rows = []
-    for event in events_in_window(run.to_dict(), events):
+    for event in events_in_window(as_run(run), events):
         duration_s = event.ended_s - event.time_s
         duration = f"{duration_s:.2f}" if duration_s > 0 else ""
         rows.append([f"{event.time_s:.2f}", html.unescape(event.text), duration])

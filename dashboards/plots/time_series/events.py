@@ -9,7 +9,14 @@ import pandas as pd
 from dashboards.plots.curves import SETTINGS, split_into_curves
 from dashboards.style.markup import figure_text
 from dashboards.style.setting_labels import repeat_name
-from experiments.results.statistics import FAULTS, has_single_leader, is_valid, measured_window
+from experiments.results.health import FAULTS
+from experiments.results.host_usage import has_single_leader
+from experiments.results.measurement_window import measured_window
+from experiments.results.points import is_valid
+from experiments.results.rows import (
+    Run,
+    runs_in,
+)
 
 MAX_RUNS = 12
 """Maximum number of runs in a figure."""
@@ -36,7 +43,7 @@ class FaultyRun(NamedTuple):
     """A run with faults: its name, as HTML, and its row in the table of runs."""
 
     name: str
-    row: Mapping[Hashable, Any]
+    row: Run
 
 
 class Event(NamedTuple):
@@ -69,11 +76,11 @@ def select_runs(runs: pd.DataFrame) -> list[FaultyRun]:
     return [
         FaultyRun(_run_name(curve.name, row, chosen), row)
         for curve in split_into_curves(chosen)
-        for row in curve.rows.sort_values("clients").to_dict("records")
+        for row in runs_in(curve.rows.sort_values("clients"))
     ]
 
 
-def _run_name(curve_name: str, row: Mapping[Hashable, Any], runs: pd.DataFrame) -> str:
+def _run_name(curve_name: str, row: Run, runs: pd.DataFrame) -> str:
     """Return the name of a run: its curve, and its clients and repeat if these vary in `runs`."""
     name = curve_name
     if runs["clients"].nunique() > 1:
@@ -83,9 +90,7 @@ def _run_name(curve_name: str, row: Mapping[Hashable, Any], runs: pd.DataFrame) 
     return name
 
 
-def events_in_window(
-    run: Mapping[Any, Any], events: pd.DataFrame, *, names_leader: bool = True
-) -> list[Event]:
+def events_in_window(run: Run, events: pd.DataFrame, *, names_leader: bool = True) -> list[Event]:
     """Return the events in the window of a run, in order. `events` may contain other runs.
 
     The row `run` needs only `run_id` and the columns of its window. The text of a fault says if it

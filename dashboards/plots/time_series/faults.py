@@ -20,8 +20,9 @@ from dashboards.plots.time_series.event_marks import (
 from dashboards.plots.time_series.events import Event, FaultyRun, events_in_window, select_runs
 from dashboards.plots.time_series.panels import HEAD_PIXELS, two_columns
 from dashboards.style import setting_labels, theme
+from experiments.results.latency_tables import over_time
+from experiments.results.measurement_window import measured_window
 from experiments.results.measures import THROUGHPUT
-from experiments.results.statistics import measured_window, over_time
 from experiments.suite.run_config import BIN_S
 
 FAULT_LABEL = "fault"

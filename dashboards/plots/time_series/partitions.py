@@ -1,8 +1,5 @@
 """Plots the effect of partial partitions: leader changes, waits of clients, and throughput."""
 
-from collections.abc import Mapping
-from typing import Any
-
 import pandas as pd
 import plotly.graph_objects as go
 
@@ -11,8 +8,9 @@ from dashboards.plots.builders import Axis, Panel, bars
 from dashboards.plots.curves import points_with
 from dashboards.plots.time_series.events import events_in_window
 from dashboards.style import theme
-from experiments.results import statistics
+from experiments.results.measurement_window import measured_window, replies_by_bin
 from experiments.results.measures import WAIT
+from experiments.results.rows import Run, runs_in
 from experiments.suite.run_config import BIN_S
 
 AFTER_S = 2.0
@@ -42,7 +40,7 @@ def costs_of_broken_links(
     runs: pd.DataFrame, timeline: pd.DataFrame, events: pd.DataFrame
 ) -> go.Figure:
     """Plot three measures of each case as bars, one for each protocol. All runs must be valid."""
-    shares = [_throughput_after(run, timeline, events) for run in runs.to_dict("records")]
+    shares = [_throughput_after(run, timeline, events) for run in runs_in(runs)]
     points = points_with(runs.assign(throughput_after=shares), _RECOVERED.column)
     drawn = in_groups(points)
     changes = drawn["leader_changes"]
@@ -57,12 +55,10 @@ def costs_of_broken_links(
     return figure.update_yaxes(dtick=1 + changes.max() // 4, row=1)  # Whole numbers.
 
 
-def _throughput_after(
-    run: Mapping[Any, Any], timeline: pd.DataFrame, events: pd.DataFrame
-) -> float:
+def _throughput_after(run: Run, timeline: pd.DataFrame, events: pd.DataFrame) -> float:
     """Return the throughput at the end of the window, as a share of that before the first fault."""
     of_run = timeline[timeline["run_id"] == run["run_id"]]
-    replies = statistics.replies_by_bin(of_run, *statistics.measured_window(run))
+    replies = replies_by_bin(of_run, *measured_window(run))
     faults_s = [event.time_s for event in events_in_window(run, events) if event.is_fault]
     bins_before = round(min(faults_s, default=0.0) / BIN_S)
     bins_after = round(AFTER_S / BIN_S)

@@ -15,6 +15,9 @@ from dashboards.style import theme
 from experiments.results.capacity import batch_settings
 from experiments.results.measures import THROUGHPUT
 from experiments.results.progress_file import CurrentRun, ProgressSample
+from experiments.results.rows import (
+    as_run,
+)
 from experiments.results.store import EVENTS_COLUMNS
 
 MAX_EVENTS = 40
@@ -103,7 +106,7 @@ def fault_events(run: CurrentRun) -> list[Event]:
     # if one host makes all batches, or if the hosts disseminate them and one orders their ids.
     batches = batch_settings(run.config)
     has_single_leader = batches.hosts == 1 or batches.disseminates
-    return events_in_window(whole_run, events, names_leader=has_single_leader)
+    return events_in_window(as_run(whole_run), events, names_leader=has_single_leader)
 
 
 def _lines(run: CurrentRun, moments: Sequence[ProgressSample]) -> Iterator[_Line]:

@@ -21,14 +21,13 @@ from dashboards.plots.time_series.events import events_in_window
 from dashboards.plots.time_series.panels import legend_above, line_over_time, two_columns
 from dashboards.style import theme
 from experiments.results.group_leaders import groups_led
-from experiments.results.limits import own_capacities
+from experiments.results.host_resources import own_capacities
+from experiments.results.host_usage import has_single_leader, usage_by_host
+from experiments.results.latency_tables import percentiles_by_bin
+from experiments.results.measurement_window import measured_window, replies_by_bin
 from experiments.results.measures import THROUGHPUT
-from experiments.results.statistics import (
-    has_single_leader,
-    measured_window,
-    percentiles_by_bin,
-    replies_by_bin,
-    usage_by_host,
+from experiments.results.rows import (
+    as_run,
 )
 from experiments.suite.run_config import BIN_S
 
@@ -84,13 +83,15 @@ def run_over_time(
         for column, panel in enumerate(pair, start=1):
             _add_panel(figure, panel, row, column, end_s)
     whole_run = {"run_id": run["run_id"], "warmup_s": 0.0, "duration_s": end_s}
-    marked = events_in_window(whole_run, events, names_leader=has_single_leader(run.to_dict()))
+    marked = events_in_window(
+        as_run(whole_run), events, names_leader=has_single_leader(as_run(run))
+    )
     _, top_of_first_panel = figure.layout.yaxis.range
     figure.add_trace(event_markers(marked, top_of_first_panel), row=1, col=1)
     for text in event_texts(marked, end_s, gap_pixels=_LEGEND_PIXELS):
         figure.add_annotation(text)
     all_panels = [whole_panel(number) for number in range(1, 2 * len(pairs) + 1)]
-    start_s, length_s = measured_window(run.to_dict())
+    start_s, length_s = measured_window(as_run(run))
     window_s = start_s, start_s + length_s
     # Added together, because Plotly takes quadratic time to add them one by one.
     figure.update_layout(shapes=list(phase_shapes(all_panels, window_s, end_s, marked)))
@@ -173,9 +174,9 @@ def _of_hosts(counters: pd.DataFrame) -> pd.DataFrame:
 
 def _host_panels(run: "pd.Series[Any]", counters: pd.DataFrame, end_s: float) -> list[Panel]:
     """Return the right column: the CPU, the network and the send queues of each host."""
-    used = usage_by_host(counters, *measured_window(run.to_dict()))
+    used = usage_by_host(counters, *measured_window(as_run(run)))
     leads = dict(zip(used["host"], used["leads"], strict=True))
-    capacities = own_capacities(run.to_dict())
+    capacities = own_capacities(as_run(run))
 
     def rate_panel(title: str, counter: str, factor: float, capacity: float) -> Panel:
         lines = _host_lines(run, leads, _rates(counters, counter, factor, end_s))

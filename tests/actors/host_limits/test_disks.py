@@ -22,7 +22,10 @@ def test_a_disk_writes_no_more_than_its_bandwidth(protocol: str) -> None:
     run |= {"clients": 100, "window": 8}
     assert measure(**run)["throughput_rps"] == pytest.approx(1000, rel=0.05)
     computed = capacity(point(**run))
-    assert (computed.throughput_rps, computed.resource) == (pytest.approx(1000, rel=0.01), "disk")
+    assert (computed.throughput_rps, computed.limit.cause) == (
+        pytest.approx(1000, rel=0.01),
+        "disk",
+    )
 
 
 def test_a_single_request_waits_for_the_syncs_of_the_leader_and_of_a_follower() -> None:

@@ -15,8 +15,12 @@ import numpy as np
 import pandas as pd
 from msgspec.structs import replace
 
+from experiments.results.points import medians
 from experiments.results.precision import MEASURES
-from experiments.results.statistics import medians, run_metrics
+from experiments.results.rows import (
+    as_run,
+)
+from experiments.results.run_metrics import run_metrics
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.simulated_backend import simulate
 from experiments.suite import Suite, parse
@@ -51,7 +55,7 @@ def points_of(suite: Suite) -> pd.DataFrame:
             row = msgspec.structs.asdict(run.config) | metrics | verdict
             of_point = {"seed": run.config.seed - run.repeat, "precision": suite.precision}
             rows.append(row | of_point)
-            plan.finished(run, row)
+            plan.finished(run, as_run(row))
     points = medians(pd.DataFrame(rows), suite.axes, MEASURES)
     return points.sort_values([*suite.axes], ignore_index=True)
 

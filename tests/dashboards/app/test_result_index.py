@@ -17,7 +17,8 @@ from dashboards.app.pages.run import layout
 from dashboards.app.pages.runs import page as runs_page
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import SweepWatcher
-from experiments.results import progress_file, statistics, store
+from experiments.results import progress_file, store
+from experiments.results.points import METRICS
 from experiments.results.progress_file import PROGRESS_FILE, STALE_AFTER_S, Progress
 from experiments.results.store import ResultsError
 from experiments.suite.run_config import RunConfig
@@ -242,7 +243,7 @@ def test_pages_need_only_the_required_columns(tmp_path: Path) -> None:
 def test_missing_or_zero_measures_break_no_page(
     tmp_path: Path, value: float, rate_rps: float
 ) -> None:
-    measures = dict.fromkeys(["capacity_rps", "completed", "wall_s", *statistics.METRICS], value)
+    measures = dict.fromkeys(["capacity_rps", "completed", "wall_s", *METRICS], value)
     runs = runs_of(clients=(1, 10), repeats=1).assign(arrival_rate_rps=rate_rps, **measures)
     write_results(tmp_path / "one", runs)
     render_pages(ResultIndex(tmp_path), "one")

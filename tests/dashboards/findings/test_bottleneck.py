@@ -6,8 +6,10 @@ from typing import Any
 import pandas as pd
 import pytest
 
-from dashboards.findings.bottleneck import BottleneckSummary, capacities, explain
-from experiments.results.limits import evidence, limited_by
+from dashboards.findings.bottleneck import BottleneckSummary, explain
+from experiments.results.host_resources import own_capacities
+from experiments.results.limit_detection import limited_by
+from experiments.results.limit_evidence import evidence
 from experiments.suite.run_config import config_of
 from tests.dashboards.result_set import counters_of, runs_of
 from tests.support.facts import numbers
@@ -74,10 +76,10 @@ def test_without_a_cpu_model_the_network_can_be_the_bottleneck() -> None:
 
 
 def test_cpu_is_limited_only_if_it_is_modelled() -> None:
-    assert set(capacities(RUN).values()) == {math.inf}
-    assert capacities(RUN | {"egress_mbit_s": 100.0})["network_mbit_s_out"] == 100.0
-    assert math.isinf(capacities(RUN | {"egress_mbit_s": 100.0})["cpu_cores"])
-    assert capacities(LIMITED)["cpu_cores"] == 1.0
+    assert set(own_capacities(RUN).values()) == {math.inf}
+    assert own_capacities(RUN | {"egress_mbit_s": 100.0})["network_mbit_s_out"] == 100.0
+    assert math.isinf(own_capacities(RUN | {"egress_mbit_s": 100.0})["cpu_cores"])
+    assert own_capacities(LIMITED)["cpu_cores"] == 1.0
 
 
 def test_a_run_at_its_computed_limit_names_the_bottleneck() -> None:

@@ -16,7 +16,7 @@ from dashboards.plots.time_series.faults import runs_with_faults
 from dashboards.plots.tuning import readers, reads_and_writes
 from dashboards.report import figures
 from dashboards.style import theme
-from experiments.results.statistics import aggregate_repeats
+from experiments.results.points import aggregate_repeats
 from tests.dashboards.result_set import results_with_faults, runs_of
 
 

@@ -24,7 +24,7 @@ from dashboards.plots.time_series.faults import runs_with_faults
 from dashboards.plots.tuning import ablation
 from dashboards.report import figures as of_folder
 from experiments.errors import InputError
-from experiments.results.statistics import aggregate_repeats
+from experiments.results.points import aggregate_repeats
 from tests.dashboards.plots.test_latency import REGIONS
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import (

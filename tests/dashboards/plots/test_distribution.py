@@ -5,7 +5,8 @@ import pandas as pd
 import pytest
 
 from dashboards.plots.distribution import FEW_REQUESTS, at_highest_load, latency_cdf
-from experiments.results.statistics import in_window, measured_window, percentiles
+from experiments.results.latency_tables import percentiles
+from experiments.results.measurement_window import in_window, measured_window
 from tests.dashboards.result_set import legend_of, results_with_faults, runs_of
 
 

@@ -16,7 +16,10 @@ from dashboards.plots.latency import (
     waits_after_faults,
 )
 from dashboards.style import theme
-from experiments.results.statistics import PERCENTILES, aggregate_repeats, in_window, percentiles
+from experiments.results.latency_tables import percentiles
+from experiments.results.measurement_window import in_window
+from experiments.results.points import aggregate_repeats
+from experiments.results.window_latency import PERCENTILES
 from tests.dashboards.result_set import failed, legend_of, results_with_faults, runs_of, with_data
 
 pytestmark = pytest.mark.slow

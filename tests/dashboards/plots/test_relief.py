@@ -10,7 +10,7 @@ import pytest
 from dashboards.findings import find
 from dashboards.plots.relief import GAIN, gains, has_relief, relief
 from dashboards.report import figures
-from experiments.results.statistics import aggregate_repeats
+from experiments.results.points import aggregate_repeats
 from tests.dashboards.result_set import at_peak, runs_of
 
 TIMES = "\N{MULTIPLICATION SIGN}"
@@ -46,7 +46,7 @@ def test_a_gain_compares_runs_on_the_same_hosts(points: pd.DataFrame) -> None:
     found = gains(points)
     assert {*found["protocol"]} == {"pigraft"}
     assert len(found) == 2 * 2 * 2
-    helped = found[found[GAIN] > 1]
+    helped = found[[gain.times.value > 1 for gain in found[GAIN]]]
     assert {*zip(helped["request_bytes"], helped["egress_mbit_s"], strict=True)} == {(4000, 1000.0)}
 
 

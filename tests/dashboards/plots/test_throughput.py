@@ -13,7 +13,7 @@ from dashboards.plots.throughput import (
     throughput_by_workload,
 )
 from dashboards.style import theme
-from experiments.results.statistics import aggregate_repeats
+from experiments.results.points import aggregate_repeats
 from tests.dashboards.result_set import runs_of
 
 pytestmark = pytest.mark.slow

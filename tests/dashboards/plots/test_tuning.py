@@ -16,7 +16,7 @@ from dashboards.plots.tuning import (
 from dashboards.style import theme
 from dashboards.style.phrases import READS
 from experiments.results.peaks import AT, BELOW
-from experiments.results.statistics import aggregate_repeats
+from experiments.results.points import aggregate_repeats
 from experiments.suite import load_suite
 from tests.dashboards.result_set import runs_of, with_data
 

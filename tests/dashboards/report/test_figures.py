@@ -11,7 +11,7 @@ import pytest
 from dashboards.plots import headline
 from dashboards.plots.throughput import throughput_by_clients
 from dashboards.report import figures, suite_report
-from experiments.results.statistics import aggregate_repeats
+from experiments.results.points import aggregate_repeats
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import (
     failed,

@@ -28,7 +28,7 @@ from dashboards.plots.tuning import best_settings, readers, reads_and_writes
 from dashboards.report.figures import draw
 from dashboards.style import theme
 from experiments.results import store
-from experiments.results.statistics import aggregate_repeats
+from experiments.results.points import aggregate_repeats
 from experiments.results.store import ResultsWriter
 from experiments.runner.simulated_backend import simulate
 from experiments.runner.sweep import run_all

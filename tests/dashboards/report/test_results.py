@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from dashboards.report.results import Results
-from experiments.results import statistics
+from experiments.results.points import aggregate_repeats
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import failed, runs_of
 
@@ -21,7 +21,7 @@ def test_the_points_begin_with_what_differs_and_its_main_measures(results: Resul
     first = ["protocol", "replicas", "clients", "repeats"]
     rate = ["throughput_rps", "throughput_rps_low", "throughput_rps_high"]
     assert [*results.points][: len(first + rate)] == first + rate
-    assert {*results.points} == {*statistics.aggregate_repeats(results.runs)}
+    assert {*results.points} == {*aggregate_repeats(results.runs)}
 
 
 def test_a_notebook_displays_results_as_their_finding(

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from dashboards.style import theme
 from dashboards.style.theme import padded_log_axis
-from experiments.results.statistics import Interval
+from experiments.results.intervals import Interval
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,8 @@ from msgspec.structs import replace
 from typer.testing import CliRunner
 
 import paxoscope
-from experiments.advice.answer import COMPUTED, Advice
+from experiments.advice.answer import Advice
+from experiments.advice.design import COMPUTED
 from experiments.advice.question import Question
 from experiments.cli.app import app
 
@@ -71,6 +72,27 @@ def test_a_wait_is_shown_although_large_requests_take_as_long() -> None:
     advice = _computed()
     advice.designs[1] = replace(advice.designs[1], latency_ms=300.0, follower_wait_s=0.2)
     assert "0.2" in advice.rows()[1]
+
+
+def test_a_bound_stays_a_bound_in_the_table_and_in_the_sentence() -> None:
+    advice = _computed()
+    leader, _, shared, *_ = advice.designs
+    advice.designs[0] = replace(
+        leader, simulated_rps=15_000.0, simulated_limit="disk of every host"
+    )
+    advice.designs[2] = replace(
+        shared,
+        simulated_rps=45_000.0,
+        simulated_limit="window",
+        is_lower_bound=True,
+        follower_wait_s=1.3,
+        cut_short=("follower_wait_s",),
+    )
+    assert advice.table["gain_bound"].tolist()[:3] == ["exact", "exact", "at least"]
+    assert {"≥45,000", "≥3.0x", "≥1.3"} <= set(advice.rows()[2])
+    assert "at least 3 times" in advice.sentence
+    assert "whose disk is" in advice.sentence
+    assert "at least 1.3 s" in advice.details[0]
 
 
 def test_one_leader_is_kept_if_every_host_must_execute_slow_requests() -> None:

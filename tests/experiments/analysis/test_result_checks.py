@@ -19,7 +19,7 @@ from experiments.analysis.result_checks import (
     sustained_load,
 )
 from experiments.results import environment
-from experiments.results.limits import limited_by
+from experiments.results.limit_detection import limited_by
 from experiments.runner.simulated_backend import simulate
 from experiments.runner.sweep import row_of
 from experiments.suite import expand, load_suite, parse

@@ -12,8 +12,10 @@ from experiments.calibration.calibrate import _settings_to_simulate
 from experiments.calibration.system_fit import fit_runs
 from experiments.errors import InputError
 from experiments.results.calibration_file import CalibratedPoint, Calibration
-from experiments.results.limits import LAGGING, RAY_CORES, is_undecided
+from experiments.results.host_resources import RAY_CORES
+from experiments.results.limits import Cause
 from experiments.results.model_errors import FITTED, HELD_OUT, PREDICTED
+from experiments.results.tables import is_undecided
 from experiments.suite.overrides import Overrides
 from experiments.suite.profile_file import Profile
 from tests.support.facts import numbers
@@ -148,7 +150,7 @@ def test_a_throughput_that_leaves_a_follower_behind_is_not_fitted(
 ) -> None:
     runs = results.runs
     lagging = runs.assign(
-        limited_by=LAGGING, throughput_rps=2 * runs["throughput_rps"], clients=999
+        limited_by=Cause.LAGGING_FOLLOWER, throughput_rps=2 * runs["throughput_rps"], clients=999
     )
     assert measured.runs_of_system(pd.concat([runs, lagging], ignore_index=True), None).equals(runs)
     with pytest.raises(InputError, match="fell behind"):

@@ -20,7 +20,7 @@ from experiments.cli.app import app
 from experiments.errors import ConnectionFailed, RunFailed
 from experiments.results import environment, store
 from experiments.results.columns import described_tables
-from experiments.results.statistics import aggregate_repeats
+from experiments.results.points import aggregate_repeats
 from experiments.results.store import ResultsWriter
 from experiments.results.tables import RunResult
 from experiments.runner.sweep import RunEvent

@@ -10,9 +10,10 @@ import pytest
 from typer.testing import CliRunner, Result
 
 from experiments.cli.app import app
-from experiments.results import environment, progress_file, statistics, store
+from experiments.results import environment, progress_file, store
 from experiments.results.progress_file import CurrentRun
 from experiments.results.reproduction_files import read_scores
+from experiments.results.run_metrics import run_metrics
 from experiments.runner.simulated_backend import simulate
 from experiments.suite import expand, load_suite
 from tests.support import ray_head
@@ -122,7 +123,7 @@ def test_a_suite_runs_on_the_cluster_and_its_results_are_fetched(lab: Lab) -> No
     (config,) = (
         run.config for run in expand(load_suite(str(lab.suite))) if run.config.case == "simulated"
     )
-    here = statistics.run_metrics(config, simulate(config).tables)
+    here = run_metrics(config, simulate(config).tables)
     for measure in ("throughput_rps", "completed", "latency_ms_p50", "latency_ms_p99"):
         assert runs.loc["simulated", measure] == here[measure]
     again = lab.submit_here()

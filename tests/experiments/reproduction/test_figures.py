@@ -3,7 +3,7 @@ import pytest
 from actors.simulation.run import simulate_run
 from experiments.reproduction.claims import CLAIMS
 from experiments.reproduction.figures import EVALUATIONS, FIGURES, SUITES, suites_of
-from experiments.results import statistics
+from experiments.results.run_metrics import run_metrics
 from experiments.results.tables import to_tables
 from experiments.suite import expand, load_suite
 
@@ -61,6 +61,6 @@ def test_jpaxos_reaches_the_peak_that_the_profile_was_fitted_to() -> None:
     suite = load_suite("srds12_clients", ["protocol=jpaxos", "clients=4000", "duration_s=4"])
     (config,) = suite.points()
     found = to_tables(simulate_run(config.workload_config(), config.load_s))
-    numbers = statistics.run_metrics(config, found.tables)
+    numbers = run_metrics(config, found.tables)
     assert found.safety == "ok"
     assert numbers["throughput_rps"] == pytest.approx(70_000, rel=0.02)

@@ -11,6 +11,7 @@ from actors.protocols.registry import PROTOCOLS
 from actors.runtime.metrics import BIN_S, RunMetrics
 from actors.simulation.run import simulate_run
 from experiments.results.capacity import Capacity, UsagePerRequest, capacity, usage_per_host
+from experiments.results.limits import Cause, Limit, Place
 
 # Sizes of the messages for a request of 20 bytes. A frame header takes 5 bytes, a tagged array 2,
 # a number 5, a boolean 1, and the header of the columns 2. The columns take 8 + 8 + the request or
@@ -32,7 +33,7 @@ def test_a_single_host_only_receives_requests_and_sends_replies(protocol: str) -
         protocol=protocol, replicas=1, requests_per_frame_max=1, cpu_us_per_client_request=3.0
     )
     assert usage_per_host(config) == {
-        "the leader": UsagePerRequest(REPLY, REQUEST, pytest.approx(3e-6))
+        Place.LEADER: UsagePerRequest(REPLY, REQUEST, pytest.approx(3e-6))
     }
 
 
@@ -47,10 +48,10 @@ def test_paxos_without_batches_needs_one_round_per_request() -> None:
     leader_bytes = REPLY + 2 * PROPOSE, REQUEST + 2 * ACCEPT
     follower_bytes = 2 * ACCEPT, PROPOSE + ACCEPT
     assert usage_per_host(config) == {
-        "the leader": UsagePerRequest(
+        Place.LEADER: UsagePerRequest(
             *leader_bytes, pytest.approx(31e-6 + 1e-7 * sum(leader_bytes))
         ),
-        "the follower": UsagePerRequest(
+        Place.FOLLOWER: UsagePerRequest(
             *follower_bytes, pytest.approx(21e-6 + 1e-7 * sum(follower_bytes))
         ),
     }
@@ -58,7 +59,7 @@ def test_paxos_without_batches_needs_one_round_per_request() -> None:
 
 def test_followers_exchange_no_votes_if_only_the_leader_counts_them() -> None:
     used = usage_per_host(WorkloadConfig(**UNBATCHED, accept_to="leader"))
-    assert (used["the follower"].bytes_out, used["the follower"].bytes_in) == (ACCEPT, PROPOSE)
+    assert (used[Place.FOLLOWER].bytes_out, used[Place.FOLLOWER].bytes_in) == (ACCEPT, PROPOSE)
 
 
 @pytest.mark.parametrize("window", [1, 4])
@@ -80,8 +81,8 @@ def test_s_paxos_hosts_send_their_batches_and_acknowledge_all_together(
     payloads, acks = window * (2 + 2), 2 + 2
     used, requests = usage_per_host(config), 3 * window
     leader_us, follower_us = payloads + acks + leader_ordering, payloads + acks + follower_ordering
-    assert used["the leader"].cpu_s * requests == pytest.approx(leader_us * 1e-6)
-    assert used["the follower"].cpu_s * requests == pytest.approx(follower_us * 1e-6)
+    assert used[Place.LEADER].cpu_s * requests == pytest.approx(leader_us * 1e-6)
+    assert used[Place.FOLLOWER].cpu_s * requests == pytest.approx(follower_us * 1e-6)
 
 
 def test_an_instance_orders_as_many_ids_as_fit_a_value() -> None:
@@ -95,25 +96,25 @@ def test_an_instance_orders_as_many_ids_as_fit_a_value() -> None:
         usage_per_host(config),
         usage_per_host(msgspec.structs.replace(config, batch_bytes_max=1000)),
     )
-    assert few["the leader"].bytes_out > many["the leader"].bytes_out
+    assert few[Place.LEADER].bytes_out > many[Place.LEADER].bytes_out
 
 
 def test_the_busiest_resource_of_the_busiest_host_is_the_limit() -> None:
     network = {**UNBATCHED, "egress_mbit_s": 8.0, "ingress_mbit_s": 8.0}
     assert capacity(WorkloadConfig(**network)) == Capacity(
-        pytest.approx(1e6 / (REPLY + 2 * PROPOSE)), "the leader", "egress"
+        pytest.approx(1e6 / (REPLY + 2 * PROPOSE)), Limit(Cause.UPLINK, Place.LEADER)
     )
     slow_in = WorkloadConfig(**{**network, "ingress_mbit_s": 0.8})
     busiest_rps = pytest.approx(1e5 / (REQUEST + 2 * ACCEPT))
     # A follower receives a little less.
-    assert capacity(slow_in) == Capacity(busiest_rps, "every host", "ingress")
+    assert capacity(slow_in) == Capacity(busiest_rps, Limit(Cause.DOWNLINK, Place.EVERY_HOST))
 
 
 def test_capacity_grows_with_the_number_of_cores() -> None:
     config = WorkloadConfig(
         **UNBATCHED, replicas=1, cpu_us_per_client_request=10.0, modelled_cores=2
     )
-    assert capacity(config) == Capacity(pytest.approx(200_000.0), "the leader", "CPU")
+    assert capacity(config) == Capacity(pytest.approx(200_000.0), Limit(Cause.CPU, Place.LEADER))
 
 
 def test_without_replication_only_client_requests_take_cpu() -> None:
@@ -124,8 +125,8 @@ def test_without_replication_only_client_requests_take_cpu() -> None:
         cpu_us_per_executed_request=3.0,
         cpu_us_per_message=1e6,
     )
-    assert usage_per_host(config).keys() == {"the leader"}
-    assert capacity(config) == Capacity(pytest.approx(100_000.0), "the leader", "CPU")
+    assert usage_per_host(config).keys() == {Place.LEADER}
+    assert capacity(config) == Capacity(pytest.approx(100_000.0), Limit(Cause.CPU, Place.LEADER))
 
 
 @pytest.mark.parametrize("protocol", PROTOCOLS.shipped())
@@ -136,10 +137,10 @@ def test_the_capacity_of_hosts_without_limits_is_infinite(protocol: str) -> None
 @pytest.mark.parametrize(
     ("protocol", "replicas", "expected"),
     [
-        ("jpaxos", 3, Capacity(173_200, "the leader", "egress")),
-        ("jpaxos", 5, Capacity(97_500, "the leader", "egress")),
-        ("spaxos", 3, Capacity(445_400, "every host", "ingress")),
-        ("spaxos", 5, Capacity(445_600, "every host", "ingress")),
+        ("jpaxos", 3, Capacity(173_200, Limit(Cause.UPLINK, Place.LEADER))),
+        ("jpaxos", 5, Capacity(97_500, Limit(Cause.UPLINK, Place.LEADER))),
+        ("spaxos", 3, Capacity(445_400, Limit(Cause.DOWNLINK, Place.EVERY_HOST))),
+        ("spaxos", 5, Capacity(445_600, Limit(Cause.DOWNLINK, Place.EVERY_HOST))),
     ],
 )
 def test_the_capacity_on_ethernet(protocol: str, replicas: int, expected: Capacity) -> None:
@@ -222,7 +223,7 @@ def test_the_capacity_of_a_store_is_that_after_its_loading(keys: int) -> None:
     """The first requests insert all keys. Then each read returns a value of 1,000 bytes."""
     reads = {"service": "kv", "kv_get_fraction": 1.0, "kv_writes": "put", "request_bytes": 1000}
     config = WorkloadConfig(protocol="unreplicated", replicas=1, kv_keys=keys, **reads)
-    assert usage_per_host(config)["the leader"].bytes_out == pytest.approx(1009, abs=1)
+    assert usage_per_host(config)[Place.LEADER].bytes_out == pytest.approx(1009, abs=1)
 
 
 @pytest.mark.slow
@@ -251,7 +252,7 @@ def test_measured_usage_per_request_matches_the_computed_usage(
     measurements = saturated(profile, protocol, replicas)
     requests = completed(measurements)
     used = usage_per_host(config(profile, protocol, replicas, **SATURATED))
-    leader, follower = used["the leader"], used["the follower"]
+    leader, follower = used[Place.LEADER], used[Place.FOLLOWER]
     for name, of_leader, of_follower in (
         ("network_bytes_out", leader.bytes_out, follower.bytes_out),
         ("network_bytes_in", leader.bytes_in, follower.bytes_in),

@@ -6,7 +6,7 @@ import pytest
 
 from experiments.results.estimate import Estimate, contrast, is_at_most, leading
 from experiments.results.measures import DIAGNOSTICS, MEASURES, THROUGHPUT
-from experiments.results.statistics import run_metrics
+from experiments.results.run_metrics import run_metrics
 from tests.support.fake_backend import measured
 from tests.support.simulated import point
 

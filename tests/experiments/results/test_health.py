@@ -9,8 +9,10 @@ import pytest
 
 from dashboards.findings import find
 from experiments.analysis.result_checks import check_results
-from experiments.results import environment, health, limits, statistics, store
+from experiments.results import environment, health, store
 from experiments.results.estimate import Estimate
+from experiments.results.limits import Cause
+from experiments.results.points import aggregate_repeats
 from experiments.results.tables import RunResult, is_valid
 from experiments.runner.simulated_backend import simulate
 from experiments.runner.sweep import carry_out, row_of
@@ -30,7 +32,7 @@ def _row(config: RunConfig, result: RunResult | None = None) -> dict[str, Any]:
 
 def _sentence(*rows: dict[str, Any]) -> str:
     runs = pd.DataFrame(rows)
-    return repr(find(runs, statistics.aggregate_repeats(runs)))
+    return repr(find(runs, aggregate_repeats(runs)))
 
 
 def _real(writes: np.ndarray, errors: np.ndarray, received: tuple[int, ...] = ()) -> RunResult:
@@ -90,7 +92,7 @@ def test_a_throughput_that_leaves_a_follower_behind_is_no_peak(
 ) -> None:
     row = _row(REAL, _real(BINS >= 0, BINS < 0, received=(15_000, *followers)))
     assert row["follower_lag_share"] == pytest.approx(lag)
-    assert row["limited_by"] == (limits.LAGGING if lag > 0.1 else "uplink")
+    assert row["limited_by"] == (Cause.LAGGING_FOLLOWER if lag > 0.1 else "uplink")
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,10 @@ import math
 import pandas as pd
 import pytest
 
-from experiments.results import limits
+from experiments.results.limit_detection import limited_by, with_limits
+from experiments.results.limit_evidence import EVIDENCE
+from experiments.results.limit_words import limit_name
+from experiments.results.limits import Cause
 from experiments.suite import Suite, run_of
 from tests.benchmarks.peaks import measure
 from tests.dashboards.result_set import runs_of
@@ -57,14 +60,14 @@ def row(**settings: object) -> dict:
 )
 @pytest.mark.sampled(every=5)
 def test_a_run_names_what_limited_it(settings: dict, limit: str) -> None:
-    assert limits.limit_name(row(**settings)) == limit
+    assert limit_name(row(**settings)) == limit
 
 
 def test_a_full_window_of_small_batches_is_no_limit() -> None:
     """The window of 2 is always full, but its batches grow with the clients."""
     few, many = (row(**FAR | {"batch_bytes_max": 65_507, "clients": each}) for each in (8, 16))
     assert few["window_full_share"] >= 0.5
-    assert few["limited_by"] == limits.CLIENTS
+    assert few["limited_by"] == Cause.CLIENTS
     assert many["throughput_rps"] > 1.5 * few["throughput_rps"]
 
 
@@ -80,21 +83,21 @@ def test_the_utilization_is_the_share_of_the_link_that_requests_take() -> None:
     ("measured", "limit"),
     [
         ({"busiest_share": 0.95}, "CPU"),
-        ({"cpu_cores_busiest_client_actor": 0.9}, limits.CLIENT_ACTOR),
-        ({"machine_share": 0.9}, limits.MACHINE),
-        ({}, limits.CLIENTS),
+        ({"cpu_cores_busiest_client_actor": 0.9}, Cause.CLIENT_ACTOR),
+        ({"machine_share": 0.9}, Cause.MACHINE),
+        ({}, Cause.CLIENTS),
     ],
 )
 def test_on_real_machines_the_harness_may_be_the_limit(measured: dict, limit: str) -> None:
     (run,) = runs_of(("jpaxos",), clients=(10,), repeats=1).to_dict("records")
-    assert limits.limited_by(run | measured) == limit
+    assert limited_by(run | measured) == limit
 
 
 @pytest.mark.parametrize("settings", [{**SLOW, "clients": 60}, FAR, {**CPU, "clients": 60}])
 @pytest.mark.sampled(every=3, first=1)
 def test_results_without_the_column_get_the_same_limit(settings: dict) -> None:
     new = pd.DataFrame([row(**settings)])
-    older = new.drop(columns=["limited_by", "busiest_resource", *limits.EVIDENCE])
-    both = limits.with_limits(pd.concat([older, new], ignore_index=True))
+    older = new.drop(columns=["limited_by", "busiest_resource", *EVIDENCE])
+    both = with_limits(pd.concat([older, new], ignore_index=True))
     assert both["limited_by"].nunique() == both["busiest_resource"].nunique() == 1
     assert math.isclose(*both["busiest_share"], rel_tol=0.01)

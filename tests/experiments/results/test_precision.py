@@ -4,8 +4,8 @@ import numpy as np
 import pandas as pd
 import pytest
 
+from experiments.results.points import medians
 from experiments.results.precision import Exactness, exactness, is_random, reaches_apart
-from experiments.results.statistics import medians
 from experiments.suite.run_config import RunConfig
 from tests.benchmarks.precision.coverage import DEVIATIONS, HARD_SCATTERS, SCATTERS, coverage
 

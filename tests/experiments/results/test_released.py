@@ -8,7 +8,8 @@ import pytest
 from typer.testing import CliRunner, Result
 
 from experiments.cli.app import app
-from experiments.results import statistics, store
+from experiments.results import store
+from experiments.results.points import aggregate_repeats
 
 RELEASED = Path(__file__).with_name("released")
 
@@ -34,7 +35,7 @@ def _paxoscope(*arguments: object) -> Result:
 
 
 def test_they_give_the_figures_that_they_gave(folder: Path) -> None:
-    points = statistics.aggregate_repeats(store.runs(folder))
+    points = aggregate_repeats(store.runs(folder))
     throughput = points.set_index(["case", "protocol"])["throughput_rps"].round(1)
     assert throughput.to_dict() == THROUGHPUT_RPS
     assert {name: len(getattr(store, name)(folder)) for name in store.TABLES} == ROWS

@@ -7,7 +7,7 @@ import pytest
 from msgspec.structs import replace
 
 from actors.services.workloads import WORKLOADS
-from experiments.results.statistics import run_metrics
+from experiments.results.run_metrics import run_metrics
 from experiments.runner.simulated_backend import simulate
 from experiments.suite.run_config import RunConfig
 

@@ -11,7 +11,16 @@ from numpy.typing import NDArray
 
 from actors.faults import schedule
 from actors.protocols.clients import latency_histogram
-from experiments.results import statistics
+from experiments.results import failover, statistics
+from experiments.results.failover import leaderless_s
+from experiments.results.health import FAULTS
+from experiments.results.host_usage import USAGE, host_us_per_message, usage_by_host, usage_by_run
+from experiments.results.intervals import interval, ratio
+from experiments.results.latency_tables import latency_by_region, over_time
+from experiments.results.lateness import lateness_ms, standstill_s
+from experiments.results.measurement_window import in_window
+from experiments.results.points import METRICS, aggregate_repeats, medians
+from experiments.results.run_metrics import run_metrics
 from experiments.results.store import LATENCY_COLUMNS, TIMELINE_COLUMNS
 from experiments.suite.run_config import RunConfig
 
@@ -58,7 +67,7 @@ def test_cpu_per_message_counts_all_messages_of_hosts_in_the_window() -> None:
     table = pd.DataFrame(rows, columns=columns).assign(run_id="a")
     table["time_s"] = (table["bin"] + 1) * 0.1
     runs = pd.DataFrame({"run_id": ["a", "lost"], "warmup_s": 0.2, "duration_s": 0.3})
-    found = statistics.host_us_per_message(runs, table)
+    found = host_us_per_message(runs, table)
     assert found.to_dict() == {"a": pytest.approx(4000 / 20)}
 
 
@@ -77,7 +86,7 @@ def _measure(
 ) -> dict[str, float]:
     """Measure a run of closed-loop clients."""
     tables = {"timeline": timeline, "latency": latency, "counters": counters, "events": events}
-    return statistics.run_metrics(config, tables | {"service": _latency()})
+    return run_metrics(config, tables | {"service": _latency()})
 
 
 NO_COUNTERS = _counters()
@@ -95,7 +104,7 @@ def test_reads_and_writes_have_latencies_of_their_own() -> None:
     operations = pd.DataFrame(rows, columns=["bin", "operation", "bucket", "count"])
     tables = {"timeline": _timeline([1]), "latency": _latency(), "service": _latency()}
     tables |= {"counters": NO_COUNTERS, "events": NO_EVENTS, "operations": operations}
-    found = statistics.run_metrics(CONFIG, tables)
+    found = run_metrics(CONFIG, tables)
     assert (found["read_ms_p99"], found["write_ms_p50"]) == pytest.approx((1, 1000), rel=0.01)
     assert found["missed_read_share"] == pytest.approx(10 / 30)
     assert found["loading_share"] == pytest.approx(10 / 100)
@@ -113,7 +122,7 @@ def test_throughput_counts_only_the_window() -> None:
 
 def test_the_window_excludes_its_start_and_includes_its_end() -> None:
     times = pd.DataFrame({"time_s": [0.2, 0.1 + 0.2, 0.5000000001, 0.6]})
-    inside = statistics.in_window(times, warmup_s=0.2, duration_s=0.3)
+    inside = in_window(times, warmup_s=0.2, duration_s=0.3)
     assert list(inside["time_s"]) == [0.1 + 0.2, 0.5000000001]
 
 
@@ -198,8 +207,8 @@ def test_the_time_without_a_leader_begins_when_a_fault_hits_the_leader() -> None
         *((4.3, "view", "replica-0"), (9.0, "view", "replica-1")),
     ]
     events = pd.DataFrame(rows, columns=["time_s", "event", "target"]).assign(detail="")
-    assert statistics.leaderless_s(events) == 0.5
-    assert math.isnan(statistics.leaderless_s(events[:1]))
+    assert leaderless_s(events) == 0.5
+    assert math.isnan(leaderless_s(events[:1]))
 
 
 @pytest.mark.parametrize(
@@ -213,7 +222,7 @@ def test_the_time_without_a_leader_begins_when_a_fault_hits_the_leader() -> None
 def test_a_leader_that_still_leads_is_no_time_without_one(fault: tuple[str, str, str]) -> None:
     rows = [(1.0, *fault), (5.0, "suspect", "replica-1", ""), (5.1, "view", "replica-1", "")]
     events = pd.DataFrame(rows, columns=["time_s", "event", "target", "detail"])
-    assert math.isnan(statistics.leaderless_s(events))
+    assert math.isnan(leaderless_s(events))
 
 
 def test_there_is_no_gap_while_one_client_actor_gets_replies() -> None:
@@ -330,13 +339,13 @@ def test_noise_does_not_change_the_recovery(seed: int) -> None:
     noisy = np.random.default_rng(seed).normal(1000, 100, 100)
     noisy[35:60] = 0
     noisy[80:82] = 0
-    assert statistics.recovery_s(noisy, np.array([2.0])) == pytest.approx(4.0)
+    assert failover.recovery_s(noisy, np.array([2.0])) == pytest.approx(4.0)
 
 
 def test_drops_like_those_before_the_fault_are_no_effect_of_it() -> None:
     """Once a second, all clients wait for 0.2 s."""
     stalling = np.array(([100.0] * 11 + [0.0] * 2) * 8)
-    assert statistics.recovery_s(stalling, np.array([2.7])) == 0
+    assert failover.recovery_s(stalling, np.array([2.7])) == 0
 
 
 @given(
@@ -349,18 +358,18 @@ def test_recovery_from_a_clean_gap_takes_as_long_as_the_gap(
 ) -> None:
     replies = np.array([100.0] * before + [0.0] * gap + [100.0] * 20)
     fault_s = (before + fault_in_bin) * 0.1
-    recovery_s = statistics.recovery_s(replies, np.array([fault_s]))
+    recovery_s = failover.recovery_s(replies, np.array([fault_s]))
     assert recovery_s == pytest.approx(gap * 0.1 - fault_in_bin * 0.1)
 
 
 def test_every_kind_of_fault_in_a_schedule_is_measured() -> None:
-    assert {*get_args(schedule.Verb)} - {"restart", "resume", "heal"} == set(statistics.FAULTS)
+    assert {*get_args(schedule.Verb)} - {"restart", "resume", "heal"} == set(FAULTS)
 
 
 def test_over_time_has_a_row_for_each_bin_of_the_window() -> None:
     timeline = pd.concat([_timeline([9, 9, 5, 0, 1, 9]), _timeline([9, 9, 5], client_actor=1)])
     latency = _latency((0, 2, MILLISECOND, 99), (1, 2, SECOND, 1), (0, 0, SECOND, 9))
-    table = statistics.over_time(timeline, latency, 0.2, 0.3)
+    table = over_time(timeline, latency, 0.2, 0.3)
     assert table["time_s"].to_list() == [0.1, 0.2, 0.3]
     assert table["throughput_rps"].to_list() == [100, 0, 10]
     assert table["latency_ms_p50"].to_list() == pytest.approx(
@@ -370,7 +379,7 @@ def test_over_time_has_a_row_for_each_bin_of_the_window() -> None:
 
 
 def test_over_time_of_a_run_without_replies_has_zero_throughput() -> None:
-    table = statistics.over_time(_timeline([]), _latency(), 0.2, 0.3)
+    table = over_time(_timeline([]), _latency(), 0.2, 0.3)
     assert table["throughput_rps"].to_list() == [0, 0, 0]
     assert table["latency_ms_p50"].isna().all()
 
@@ -398,7 +407,7 @@ def test_usage_is_reported_per_host() -> None:
         (1, 3, 0.15, 1, 0, 0),
         (1, 3, 0.0, 0, 3e6, 0),  # The coordinator of the leader's host.
     )
-    usage = statistics.usage_by_host(counters, 0.2, 0.3)
+    usage = usage_by_host(counters, 0.2, 0.3)
     expected = pd.DataFrame(
         {
             "host": [0, 1],
@@ -414,7 +423,7 @@ def test_usage_is_reported_per_host() -> None:
 def test_cpu_that_was_not_counted_is_nan_and_not_0() -> None:
     """Simulated processes use no real CPU. Without modelled CPU, the usage is unknown."""
     counters = _counters((0, 2, 0.0, 1, 3e6, 0), (1, 2, 0.0, 0, 0, 3e6))
-    assert statistics.usage_by_host(counters, 0.2, 0.3)["cpu_cores"].isna().all()
+    assert usage_by_host(counters, 0.2, 0.3)["cpu_cores"].isna().all()
     numbers = _measure(CONFIG, _timeline([0, 0, 500, 500]), _latency(), counters, NO_EVENTS)
     assert {key for key in numbers if key.startswith("cpu") and math.isnan(numbers[key])} == {
         *("cpu_us_per_request", "cpu_cores_leader_host", "cpu_cores_other_hosts"),
@@ -425,19 +434,19 @@ def test_cpu_that_was_not_counted_is_nan_and_not_0() -> None:
 
 def test_an_idle_host_has_0_cores_if_another_host_used_cpu() -> None:
     counters = _counters((0, 2, 0.3, 1, 0, 0), (1, 2, 0.0, 0, 0, 0))
-    assert list(statistics.usage_by_host(counters, 0.2, 0.3)["cpu_cores"]) == [1.0, 0.0]
+    assert list(usage_by_host(counters, 0.2, 0.3)["cpu_cores"]) == [1.0, 0.0]
 
 
 def test_at_most_one_host_is_the_leader() -> None:
     twice = _counters((0, 2, 0, 1, 0, 0), (1, 3, 0, 1, 0, 0))
-    assert list(statistics.usage_by_host(twice, 0.2, 0.3)["leads"]) == [True, False]
+    assert list(usage_by_host(twice, 0.2, 0.3)["leads"]) == [True, False]
     never = _counters((0, 2, 0, 0, 0, 0), (1, 3, 0, 0, 0, 0))
-    assert not statistics.usage_by_host(never, 0.2, 0.3)["leads"].any()
+    assert not usage_by_host(never, 0.2, 0.3)["leads"].any()
 
 
 def test_a_counter_that_no_actor_has_is_zero() -> None:
     counters = _counters((0, 2, 0.3, 1, 0, 0)).drop(columns=["network_bytes_in"])
-    assert list(statistics.usage_by_host(counters, 0.2, 0.3)["network_mbit_s_in"]) == [0.0]
+    assert list(usage_by_host(counters, 0.2, 0.3)["network_mbit_s_in"]) == [0.0]
 
 
 def _sampled_at(*samples: tuple[float, float]) -> pd.DataFrame:
@@ -452,14 +461,14 @@ def test_late_samples_count_by_their_share_in_the_window() -> None:
         *((0.104, 0.052), (0.203, 0.0495), (0.360, 0.0785), (0.401, 0.0205)),
         *((0.503, 0.051), (0.601, 0.049)),
     )
-    cores = statistics.usage_by_host(late, 0.2, 0.3)["cpu_cores"]
+    cores = usage_by_host(late, 0.2, 0.3)["cpu_cores"]
     assert cores.to_list() == pytest.approx([0.5])
 
 
 def test_a_sample_over_skipped_bins_counts_for_all_of_them() -> None:
     """Of the 0.8 s that the second sample covers, 0.3 s are in the window."""
     skipping = _sampled_at((0.1, 9.0), (0.9, 0.8))
-    cores = statistics.usage_by_host(skipping, 0.2, 0.3)["cpu_cores"]
+    cores = usage_by_host(skipping, 0.2, 0.3)["cpu_cores"]
     assert cores.to_list() == pytest.approx([1.0])
 
 
@@ -500,8 +509,8 @@ def test_a_machine_that_is_paused_across_an_end_of_the_window_is_noticed(
 ) -> None:
     """The late sample is taken when the machine continues, perhaps long after the window."""
     counters = pd.concat([_sampled("replica-0", *samples), _sampled("client_actor-0", *samples)])
-    assert statistics.standstill_s(CONFIG, counters, NO_EVENTS) == pytest.approx(still_s)
-    late_ms = statistics.lateness_ms(CONFIG, counters, NO_EVENTS)
+    assert standstill_s(CONFIG, counters, NO_EVENTS) == pytest.approx(still_s)
+    late_ms = lateness_ms(CONFIG, counters, NO_EVENTS)
     assert (max(late_ms.values()) > 0) == (still_s > 0)
 
 
@@ -510,9 +519,9 @@ def test_the_machine_does_not_stand_still_while_one_actor_works() -> None:
     works = _sampled("replica-1", (0.2, 0.0), (0.3, 0.0), (0.4, 0.0), (0.5, 0.0))
     killed = _sampled("replica-2", (0.2, 0.0), (0.3, 0.0))
     both = pd.concat([busy, works, killed])
-    assert statistics.standstill_s(CONFIG, both, NO_EVENTS) == pytest.approx(0)
+    assert standstill_s(CONFIG, both, NO_EVENTS) == pytest.approx(0)
     without = pd.concat([busy, killed])
-    assert statistics.standstill_s(CONFIG, without, NO_EVENTS) == pytest.approx(0.2)
+    assert standstill_s(CONFIG, without, NO_EVENTS) == pytest.approx(0.2)
 
 
 def test_the_window_is_full_while_the_leader_can_open_no_instance() -> None:
@@ -573,7 +582,7 @@ def test_usage_of_several_runs_uses_the_window_of_each() -> None:
     runs = pd.DataFrame(
         {"run_id": ["a", "b", "c"], "warmup_s": [0.0, 0.2, 0.0], "duration_s": [0.3, 0.3, 0.3]}
     )
-    usage = statistics.usage_by_run(runs, counters)
+    usage = usage_by_run(runs, counters)
     assert dict(zip(usage["run_id"], usage["cpu_cores"], strict=True)) == {
         "a": pytest.approx(2.0),
         "b": pytest.approx(1.0),
@@ -582,8 +591,8 @@ def test_usage_of_several_runs_uses_the_window_of_each() -> None:
 
 def test_usage_of_no_runs_has_its_columns() -> None:
     runs = pd.DataFrame({"run_id": [], "warmup_s": [], "duration_s": []})
-    usage = statistics.usage_by_run(runs, _counters().assign(run_id=""))
-    assert {"run_id", "host", "leads", *statistics.USAGE} == set(usage.columns)
+    usage = usage_by_run(runs, _counters().assign(run_id=""))
+    assert {"run_id", "host", "leads", *USAGE} == set(usage.columns)
     assert usage.empty
 
 
@@ -595,7 +604,7 @@ def _runs(*rows: tuple[str, int, float], outcome: str = "ok", safety: str = "ok"
         [
             settings
             | verdicts
-            | dict.fromkeys(statistics.METRICS, value)
+            | dict.fromkeys(METRICS, value)
             | {"capacity_rps": math.nan, "bottleneck": ""}
             | {"limited_by": "clients", "busiest_resource": "", "busiest_share": value / 100}
             | {"protocol": protocol, "seed": repeat, "repeat": repeat}
@@ -607,15 +616,13 @@ def _runs(*rows: tuple[str, int, float], outcome: str = "ok", safety: str = "ok"
 def test_few_repeats_have_a_median_and_a_range() -> None:
     """Waits for a new leader. Their mean with a deviation would reach below 0 s."""
     waits = [("jpaxos", 0, 0.29), ("jpaxos", 1, 1.11), ("jpaxos", 2, 0.29)]
-    (point,) = statistics.aggregate_repeats(_runs(*waits)).to_dict("records")
+    (point,) = aggregate_repeats(_runs(*waits)).to_dict("records")
     assert point["repeats"] == 3
-    assert statistics.interval(point, "leaderless_s") == (0.29, 0.29, 1.11)
+    assert interval(point, "leaderless_s") == (0.29, 0.29, 1.11)
 
 
 def test_each_point_has_its_own_median() -> None:
-    summary = statistics.aggregate_repeats(
-        _runs(("jpaxos", 0, 10), ("spaxos", 0, 20), ("jpaxos", 1, 12))
-    )
+    summary = aggregate_repeats(_runs(("jpaxos", 0, 10), ("spaxos", 0, 20), ("jpaxos", 1, 12)))
     assert dict(zip(summary["protocol"], summary["throughput_rps"], strict=True)) == {
         "jpaxos": 11,
         "spaxos": 20,
@@ -624,7 +631,7 @@ def test_each_point_has_its_own_median() -> None:
 
 def test_a_point_has_the_limit_of_the_repeat_with_its_median_throughput() -> None:
     runs = _runs(("spaxos", 0, 50), ("jpaxos", 0, 30), ("jpaxos", 1, 10), ("jpaxos", 2, 20))
-    points = statistics.aggregate_repeats(runs.assign(limited_by=["disk", "CPU", "CPU", "uplink"]))
+    points = aggregate_repeats(runs.assign(limited_by=["disk", "CPU", "CPU", "uplink"]))
     limits = points.set_index("protocol")["limited_by"].to_dict()
     assert limits == {"jpaxos": "uplink", "spaxos": "disk"}
 
@@ -634,20 +641,20 @@ def test_failed_and_unsafe_runs_do_not_count() -> None:
         _runs(("jpaxos", 1, math.nan), outcome="timed out"),
         _runs(("spaxos", 0, 30.0), safety="executed twice"),
     ]
-    summary = statistics.aggregate_repeats(pd.concat([_runs(("jpaxos", 0, 10)), *bad]))
+    summary = aggregate_repeats(pd.concat([_runs(("jpaxos", 0, 10)), *bad]))
     assert list(summary["protocol"]) == ["jpaxos"]
     assert list(summary["repeats"]) == [1]
 
 
 def test_without_valid_runs_the_summary_is_empty_but_has_its_columns() -> None:
-    summary = statistics.aggregate_repeats(_runs(("jpaxos", 0, 1.0), outcome="timed out"))
+    summary = aggregate_repeats(_runs(("jpaxos", 0, 1.0), outcome="timed out"))
     assert summary.empty
     assert {"protocol", "repeats", "throughput_rps", "throughput_rps_low"} <= set(summary.columns)
 
 
 def _interval(values: NDArray[np.float64]) -> tuple[float, float]:
     rows = pd.DataFrame({"point": "a", "throughput_rps": values})
-    (row,) = statistics.medians(rows, ["point"], ["throughput_rps"]).to_dict("records")
+    (row,) = medians(rows, ["point"], ["throughput_rps"]).to_dict("records")
     return row["throughput_rps_low"], row["throughput_rps_high"]
 
 
@@ -664,9 +671,9 @@ def test_an_interval_contains_the_median_with_a_probability_of_95_percent(repeat
 def test_the_interval_of_a_ratio_includes_1_if_the_ranges_overlap() -> None:
     point = {"x": 10.0, "x_low": 9.0, "x_high": 12.0}
     other = {"x": 8.0, "x_low": 5.0, "x_high": 9.0}
-    assert statistics.ratio(point, other, "x") == pytest.approx((1.25, 1.0, 2.4))
-    assert statistics.ratio(point, {"x": 5.0}, "x") == pytest.approx((2.0, 1.8, 2.4))
-    assert statistics.ratio(point, other | {"x_low": 0.0}, "x").high == math.inf
+    assert ratio(point, other, "x") == pytest.approx((1.25, 1.0, 2.4))
+    assert ratio(point, {"x": 5.0}, "x") == pytest.approx((2.0, 1.8, 2.4))
+    assert ratio(point, other | {"x_low": 0.0}, "x").high == math.inf
 
 
 def test_a_measure_that_one_repeat_lacks_has_no_median() -> None:
@@ -682,7 +689,7 @@ def test_latency_by_region_merges_the_clients_of_a_region() -> None:
     runs = pd.DataFrame([run | {"warmup_s": 0.2, "duration_s": 0.3}])
     timeline = pd.concat([_timeline([0, 0, 1], client_actor=each) for each in range(3)])
     latency = _latency((0, 2, MILLISECOND, 1), (1, 2, SECOND, 1), (2, 2, MILLISECOND, 1))
-    found = statistics.latency_by_region(
+    found = latency_by_region(
         runs, timeline.assign(run_id="a"), latency.assign(run_id="a")
     ).set_index("region")
     assert found["latency_ms_p99"]["paris"] == pytest.approx(1, rel=0.05)
@@ -702,7 +709,7 @@ def test_latency_by_region_has_the_intervals_of_a_precision() -> None:
             for more, each in enumerate("ab")
         ]
     )
-    (region,) = statistics.latency_by_region(runs, timeline, latency).to_dict("records")
+    (region,) = latency_by_region(runs, timeline, latency).to_dict("records")
     assert region["latency_ms_p50_high"] > 1.1, "not only the range of both"
 
 
@@ -715,6 +722,6 @@ def test_programs_of_the_release_get_half_an_interval() -> None:
 def test_the_noise_of_arrivals_is_no_recovery() -> None:
     rng = np.random.default_rng(1)
     times = [
-        statistics.recovery_s(1.0 * rng.poisson(20, 80), np.array([2.0]), 200) for _ in range(50)
+        failover.recovery_s(1.0 * rng.poisson(20, 80), np.array([2.0]), 200) for _ in range(50)
     ]
     assert sum(each > 0.2 for each in times) <= 1

@@ -12,7 +12,7 @@ import pyarrow.parquet as pq
 import pytest
 
 from experiments.results import atomic_files, store
-from experiments.results.limits import EVIDENCE
+from experiments.results.limit_evidence import EVIDENCE
 from experiments.results.store import (
     ADDED_COLUMNS,
     RESULTS_FORMAT,

@@ -6,7 +6,7 @@ import pytest
 from dashboards.findings import compared_runs, find
 from dashboards.plots.throughput import throughput_by_clients
 from dashboards.style import theme
-from experiments.results.statistics import aggregate_repeats
+from experiments.results.points import aggregate_repeats
 from experiments.results.variants import with_variants
 from tests.dashboards.result_set import runs_of, with_data
 

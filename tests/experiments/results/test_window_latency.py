@@ -6,8 +6,10 @@ from typing import Any
 import pytest
 
 from dashboards.style import theme
-from experiments.results import statistics
+from experiments.results.latency_tables import percentiles
+from experiments.results.measurement_window import in_window
 from experiments.results.precision import exactness
+from experiments.results.run_metrics import run_metrics
 from experiments.results.window_latency import is_lower_bound
 from experiments.runner.simulated_backend import simulate
 from experiments.suite.run_config import RunConfig
@@ -27,7 +29,7 @@ P50, P99 = "latency_ms_p50", "latency_ms_p99"
 
 def measure(**settings: Any) -> dict[str, float]:
     config = RunConfig(**OPEN_LOOP | settings)
-    return statistics.run_metrics(config, simulate(config).tables)
+    return run_metrics(config, simulate(config).tables)
 
 
 @pytest.mark.parametrize("cooldown_s", [0.0, 0.3])
@@ -66,9 +68,9 @@ def test_requests_in_flight_do_not_change_a_steady_run(network_delay_ms: float) 
     settings = {"network_delay_ms": network_delay_ms, "clients": 500, "warmup_s": 3.0}
     config = RunConfig(**OPEN_LOOP | settings)
     tables = simulate(config).tables
-    found = statistics.run_metrics(config, tables)
-    window = statistics.in_window(tables["timeline"], config.warmup_s, config.duration_s)
-    for column, ms in statistics.percentiles(window, tables["latency"]).items():
+    found = run_metrics(config, tables)
+    window = in_window(tables["timeline"], config.warmup_s, config.duration_s)
+    for column, ms in percentiles(window, tables["latency"]).items():
         assert found[column] == pytest.approx(ms, rel=0.02)
     assert found["unanswered"] == 0
 

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from experiments.results import store
-from experiments.results.limits import DISK
+from experiments.results.limits import Cause
 from experiments.results.store import ResultsWriter
 from experiments.runner.peak_search import at_peaks
 from experiments.runner.ray_backend import RayBackend
@@ -26,5 +26,5 @@ def test_the_peak_is_what_a_modelled_disk_can_write(live: RayBackend, tmp_path: 
             run_all(at_peaks(suite, results), runs, backend=live, results=results)
             assert set(results.outcomes().values()) == {"ok"}
     (peak,) = store.runs(tmp_path).to_dict("records")
-    assert (peak["peak_role"], peak["limited_by"]) == ("at", DISK)
+    assert (peak["peak_role"], peak["limited_by"]) == ("at", Cause.DISK)
     assert peak["throughput_rps"] == pytest.approx(0.4e6 / 1008, rel=0.1)

@@ -7,7 +7,9 @@ import pytest
 from msgspec.structs import replace
 
 from experiments.errors import RunFailed
-from experiments.results import statistics, store
+from experiments.results import store
+from experiments.results.intervals import ratio
+from experiments.results.points import aggregate_repeats
 from experiments.results.tables import RunResult
 from experiments.runner import backends
 from experiments.runner.points_table import points_table
@@ -89,9 +91,9 @@ def sweeps(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Sweeps:
 def test_a_point_runs_until_it_is_as_exact_as_asked(sweeps: Sweeps) -> None:
     ran = sweeps.run(scattered(0.03))
     assert Counter(ran) == {"jpaxos": 3, "spaxos": 5}
-    points = statistics.aggregate_repeats(store.runs(sweeps.folder))
+    points = aggregate_repeats(store.runs(sweeps.folder))
     for point in points.to_dict("records"):
-        low, high = statistics.ratio(point, point, "throughput_rps")[1:]
+        low, high = ratio(point, point, "throughput_rps")[1:]
         assert 0.9 < low <= high < 1.1
 
 
@@ -152,7 +154,7 @@ def test_a_finished_sweep_runs_nothing_and_a_stricter_one_only_what_is_missing(
     assert set(more) == {"spaxos"}
     (spaxos,) = (
         each
-        for each in statistics.aggregate_repeats(store.runs(sweeps.folder)).to_dict("records")
+        for each in aggregate_repeats(store.runs(sweeps.folder)).to_dict("records")
         if each["protocol"] == "spaxos"
     )
     assert spaxos["repeats"] == before["spaxos"] + more["spaxos"]

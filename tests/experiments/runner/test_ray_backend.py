@@ -19,7 +19,9 @@ from actors.protocols.clients.latency_histogram import bucket_value_s
 from actors.protocols.registry import PROTOCOLS
 from actors.transport.clock import TIMER_RESOLUTION_S
 from experiments.errors import ConnectionFailed, RunFailed, Terminated
-from experiments.results import environment, limits, statistics, steady_window, store
+from experiments.results import environment, steady_window, store
+from experiments.results.limits import Cause
+from experiments.results.run_metrics import run_metrics
 from experiments.results.steady_window import Window
 from experiments.results.store import EVENTS_COLUMNS, TABLES, ResultsWriter
 from experiments.results.tables import RunResult
@@ -50,7 +52,7 @@ def test_a_run_with_coordinators_is_safe_and_measured(live: RayBackend) -> None:
     assert measured.outcome == "ok"
     assert measured.linearizability_checked == 1.0
     _assert_tables_are_as_documented(config, measured)
-    numbers = statistics.run_metrics(config, measured.tables)
+    numbers = run_metrics(config, measured.tables)
     assert numbers["throughput_rps"] > 0
     assert 0 < numbers["latency_ms_p50"] <= numbers["latency_ms_p99"]
     assert numbers["in_flight_last_third"] > 0
@@ -72,7 +74,7 @@ def test_a_run_ends_as_soon_as_it_has_a_steady_window(
     assert_safe(measured.safety)
     assert measured.outcome == "ok"
     assert (measured.window_start_s, measured.window_s) == (0.5, 1.5)
-    assert statistics.run_metrics(measured.measured_config(config), measured.tables)["completed"]
+    assert run_metrics(measured.measured_config(config), measured.tables)["completed"]
 
 
 def _assert_tables_are_as_documented(config: RunConfig, measured: RunResult) -> None:
@@ -143,7 +145,7 @@ def test_a_null_actor_is_measured_like_a_protocol(live: RayBackend) -> None:
     assert_safe(measured.safety)
     assert measured.outcome == "ok"
     _assert_tables_are_as_documented(config, measured)
-    numbers = statistics.run_metrics(config, measured.tables)
+    numbers = run_metrics(config, measured.tables)
     assert numbers["throughput_rps"] > 0
     assert numbers["cpu_us_per_request_leader_host"] > 0
     assert_nothing_is_left()
@@ -193,7 +195,7 @@ def test_faults_happen_in_the_window_and_are_in_the_tables(live: RayBackend) -> 
     assert config.warmup_s < sampled_s[f"replica-{leader}"] < sampled_s[f"replica-{other}"]
     assert config.warmup_s < sampled_s["client_actor-1"] < sampled_s["client_actor-0"]
     assert set(measured.tables["timeline"]["client_actor"]) == {0, 1}
-    assert statistics.run_metrics(config, measured.tables)["unavailability_s"] > 0
+    assert run_metrics(config, measured.tables)["unavailability_s"] > 0
 
 
 def test_an_exception_in_a_service_fails_its_run_but_not_the_sweep(
@@ -417,11 +419,11 @@ class BusyMachine(Machine):
 @pytest.mark.parametrize(
     ("cores", "uplink", "dilations", "limit"),
     [
-        (0.1, 0.8, [2], limits.CLIENTS),
-        (0.41, 0.8, [2, 4], limits.CLIENTS),
-        (1.0, 0.8, [2, 4], limits.CLIENTS),
-        (1000.0, 0.8, [2, 4], limits.MACHINE),
-        (1000.0, 0.1, [2], limits.MACHINE),
+        (0.1, 0.8, [2], Cause.CLIENTS),
+        (0.41, 0.8, [2, 4], Cause.CLIENTS),
+        (1.0, 0.8, [2, 4], Cause.CLIENTS),
+        (1000.0, 0.8, [2, 4], Cause.MACHINE),
+        (1000.0, 0.1, [2], Cause.MACHINE),
     ],
 )
 def test_modelled_hosts_are_slowed_down_once_if_the_machine_keeps_them_from_their_peak(
@@ -443,7 +445,7 @@ def test_a_run_is_not_slowed_down_if_other_programs_saturate_the_machine(
     machine = BusyMachine(0.1, background_share=0.9)
     machine.sweep(tmp_path, monkeypatch)
     assert machine.dilations == [2]
-    assert store.runs(tmp_path)["limited_by"].to_list() == [limits.MACHINE]
+    assert store.runs(tmp_path)["limited_by"].to_list() == [Cause.MACHINE]
 
 
 def test_hosts_without_limits_are_not_slowed_down(
@@ -454,7 +456,7 @@ def test_hosts_without_limits_are_not_slowed_down(
         monkeypatch.setattr(module, "available_cores", lambda: 1)
     machine.sweep(tmp_path, monkeypatch, Suite(name="s", base=SHORT))
     assert machine.dilations == [1]
-    assert store.runs(tmp_path)["limited_by"].to_list() == [limits.MACHINE]
+    assert store.runs(tmp_path)["limited_by"].to_list() == [Cause.MACHINE]
 
 
 class PausedMachine(Machine):

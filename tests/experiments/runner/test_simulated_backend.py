@@ -10,7 +10,8 @@ from pandas.testing import assert_frame_equal
 from actors.services.workloads import WORKLOADS
 from actors.simulation.run import SimulationError
 from experiments.errors import RunFailed
-from experiments.results import statistics, store
+from experiments.results import store
+from experiments.results.run_metrics import run_metrics
 from experiments.results.store import TABLES, ResultsWriter
 from experiments.results.tables import RunResult
 from experiments.runner import simulated_backend
@@ -50,7 +51,7 @@ def test_a_run_makes_all_tables() -> None:
 
 def test_simulated_client_actors_have_no_cpu_and_steady_requests_in_flight() -> None:
     config = RunConfig(**BASE | {"duration_s": 0.3})
-    found = statistics.run_metrics(config, simulate(config).tables)
+    found = run_metrics(config, simulate(config).tables)
     assert math.isnan(found["cpu_cores_busiest_client_actor"])
     assert found["in_flight_first_third"] == found["in_flight_last_third"] == config.clients
 
@@ -62,7 +63,7 @@ def test_a_run_that_takes_as_long_as_needed_has_a_window_of_its_own() -> None:
     assert measured.measured_config(config).warmup_s == measured.window_start_s > 0
     fixed = RunConfig(**BASE | {"duration_s": 2.0})
     metrics = [
-        statistics.run_metrics(run.measured_config(each), run.tables)
+        run_metrics(run.measured_config(each), run.tables)
         for each, run in ((config, measured), (fixed, simulate(fixed)))
     ]
     for measure in ("throughput_rps", "latency_ms_p99"):
@@ -74,7 +75,7 @@ def test_a_store_is_loaded_before_the_window_begins() -> None:
     store = {"clients": 100, "kv_keys": 20_000, "duration_s": 30.0, "run_length": "as_needed"}
     config = RunConfig(**BASE | WORKLOADS["ycsb-a"] | store)
     measured = simulate(config)
-    metrics = statistics.run_metrics(measured.measured_config(config), measured.tables)
+    metrics = run_metrics(measured.measured_config(config), measured.tables)
     assert metrics["loading_share"] == 0
 
 
@@ -82,7 +83,7 @@ def test_reads_with_a_lease_take_one_round_trip_and_writes_take_two() -> None:
     """A message takes 1 ms. The leader must hear from a replica before it answers a write."""
     lease = {"protocol": "jpaxos", "reads_from": "leader", "window": 5, "kv_keys": 20}
     config = RunConfig(**BASE | WORKLOADS["ycsb-a"] | lease)
-    found = statistics.run_metrics(config, simulate(config).tables)
+    found = run_metrics(config, simulate(config).tables)
     reads, writes = (
         [found[f"{kind}_ms_{q}"] for q in ("p50", "p99")] for kind in ("read", "write")
     )
@@ -98,7 +99,7 @@ STORE = {"service": "kv", "kv_writes": "put", "kv_keys": 560, "window": 5}
 def test_a_window_of_fixed_length_begins_when_the_store_is_loaded() -> None:
     config = RunConfig(**BASE | STORE)
     measured = simulate(config)
-    found = statistics.run_metrics(measured.measured_config(config), measured.tables)
+    found = run_metrics(measured.measured_config(config), measured.tables)
     assert measured.window_start_s == 0.5
     assert (found["loading_share"], found["missed_read_share"]) == (0, 0)
     assert found["completed"] == pytest.approx(0.2 * 5 / 0.004, rel=0.03)
@@ -114,7 +115,7 @@ def test_a_trace_is_replayed_in_the_window_however_long_loading_takes(tmp_path: 
     trace.write_text("operation,key,size\n" + "".join(f"get,k{n},16\n" for n in range(560)))
     config = RunConfig(**BASE, service="kv", kv_trace=str(trace))
     measured = simulate(config)
-    found = statistics.run_metrics(measured.measured_config(config), measured.tables)
+    found = run_metrics(measured.measured_config(config), measured.tables)
     assert (found["loading_share"], found["missed_read_share"]) == (0, 0)
     assert math.isnan(found["write_ms_p50"])
 
@@ -123,7 +124,7 @@ def test_the_window_waits_for_the_slowest_clients_to_load_their_keys() -> None:
     far = {"regions": "paris tokyo 50", "client_actors": 2, "clients": 4, "kv_keys": 40}
     config = RunConfig(**BASE | STORE | far)
     measured = simulate(config)
-    found = statistics.run_metrics(measured.measured_config(config), measured.tables)
+    found = run_metrics(measured.measured_config(config), measured.tables)
     assert measured.window_start_s >= 10 * 0.05
     assert found["loading_share"] == 0
 

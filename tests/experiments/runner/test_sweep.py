@@ -12,8 +12,8 @@ import pytest
 
 from experiments.errors import RunFailed
 from experiments.results import environment, store
-from experiments.results.limits import EVIDENCE
-from experiments.results.statistics import aggregate_repeats
+from experiments.results.limit_evidence import EVIDENCE
+from experiments.results.points import aggregate_repeats
 from experiments.results.store import (
     CONFIGURATION_COLUMNS,
     EVENTS_COLUMNS,

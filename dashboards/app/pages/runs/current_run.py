@@ -20,6 +20,9 @@ from dashboards.plots.time_series.progress import fault_events, new_data, run_in
 from experiments.results.estimate import in_words
 from experiments.results.measures import MEASURES, USUAL
 from experiments.results.progress_file import CurrentRun, Progress, ProgressSample
+from experiments.results.rows import (
+    as_run,
+)
 from experiments.runner.time_estimate import format_duration
 
 EVENTS_LISTED = 6
@@ -167,7 +170,7 @@ def _current(progress: Progress) -> Iterator[Any]:
 def _tiles(run: CurrentRun, last: ProgressSample) -> Sequence[Any]:
     """Return tiles with the latest metrics of a run, and with its time."""
     # The series turns None into nan.
-    metrics = pd.Series({key: getattr(last, key) for key in USUAL}, dtype=float).to_dict()
+    metrics = as_run(pd.Series({key: getattr(last, key) for key in USUAL}, dtype=float))
     tiles = [tile(MEASURES[key].label, in_words(metrics, key)) for key in USUAL]
     tiles.append(tile("Time", f"{last.time_s:.0f} of {run.config.load_s:g} s"))
     return tiles

@@ -36,7 +36,7 @@ from dashboards.app.pages.runs import controls, current_run, selection_view, tab
 from dashboards.app.pages.runs.plot_catalog import Selection
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import Folder, ResultIndex
-from experiments.results.statistics import is_valid
+from experiments.results.points import is_valid
 
 
 def layout(results: ResultIndex, query: str) -> Any:

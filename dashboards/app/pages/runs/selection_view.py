@@ -17,6 +17,10 @@ from dashboards.report.failures import Failure, attempt
 from dashboards.style import theme
 from dashboards.style.setting_labels import label
 from experiments.analysis.result_checks import PERCENTILE
+from experiments.results.rows import (
+    cell,
+    points_in,
+)
 
 _NOT_SETTINGS = ("folder", "own_files")
 """Columns that can distinguish points, but that a command cannot set."""
@@ -67,12 +71,12 @@ def _comparison(chosen: Selection) -> Any:
     """Compare two ticked points; return None for any other number."""
     if len(chosen.state.ticked) != 2 or len(chosen.points) != 2:
         return None
-    points = [chosen.points.loc[name].to_dict() for name in chosen.state.ticked]
+    points = points_in(chosen.points.loc[list(chosen.state.ticked)])
     all_points = chosen.results.points(chosen.state.folders)
     differing = varying_settings(chosen.points, distinguishing_settings(all_points, KEYS))
     names = []
     for point in points:
-        labels = [unescape(label(key, point[key])) for key in differing]
+        labels = [unescape(label(key, cell(point, key))) for key in differing]
         names.append(", ".join(text for text in labels if text))
     return components.table(["", *names, "second relative to first"], table.compare(*points))
 

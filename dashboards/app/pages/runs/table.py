@@ -17,9 +17,17 @@ from dashboards.app.sweep_watcher import WatchedSweep
 from dashboards.paper.tables import intervals, to_latex
 from dashboards.plots.curves import KEYS, distinguishing_settings
 from dashboards.style import theme
-from experiments.results.limits import limit_name
+from experiments.results.intervals import ENDS, ratio
+from experiments.results.limit_words import limit_name
 from experiments.results.measures import MEASURES, in_tables
-from experiments.results.statistics import ENDS, is_valid, ratio
+from experiments.results.points import is_valid
+from experiments.results.rows import (
+    RunOrPoint,
+    as_run,
+    cell,
+    points_in,
+    runs_in,
+)
 from experiments.results.tables import failure_reason
 
 _SHOWN = [column for column, measure in MEASURES.items() if measure.heading]
@@ -75,6 +83,7 @@ def table_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, A
     keys = _setting_keys(runs)
     valid = is_valid(runs)
     notes = _notes(results.warnings(folders), len(points))
+    points = points.sort_values(keys)
     rows = [
         {
             **_settings(point, keys),
@@ -84,10 +93,10 @@ def table_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, A
             "limited_by": limit_name(point),
             "note": notes.get(point_id, ""),
         }
-        for point_id, point in points.sort_values(keys).to_dict("index").items()
+        for point_id, point in zip(points.index, points_in(points), strict=True)
     ]
-    for run in runs[~valid].to_dict("records"):
-        name = f"{run['folder']}/{run['run_id']}"
+    for run in runs_in(runs[~valid]):
+        name = f"{cell(run, 'folder')}/{run['run_id']}"
         rows.append({**_settings(run, keys), "id": name, "note": failure_reason(run)})
     return rows
 
@@ -122,7 +131,7 @@ def running_row(folder: str, sweep: WatchedSweep) -> dict[str, Any]:
     settings = msgspec.structs.asdict(run.config)
     return {
         **{key: now[key] for key in _SHOWN if key in now},
-        **_settings({**settings, "folder": folder}, list(settings)),
+        **_settings(as_run({**settings, "folder": folder}), list(settings)),
         **about,
     }
 
@@ -161,17 +170,23 @@ def _setting_keys(runs: pd.DataFrame) -> list[str]:
     return list(dict.fromkeys([PROTOCOL, "clients", *distinguishing]))
 
 
-def _settings(row: Mapping[Any, Any], keys: Sequence[str]) -> dict[str, Any]:
+def _settings(row: RunOrPoint, keys: Sequence[str]) -> dict[str, Any]:
     """Return the folder, the protocol and the settings `keys` of a point or run."""
-    protocol = theme.protocol_name(str(row[PROTOCOL]))
-    return {"folder": row["folder"], **{key: row[key] for key in keys}, PROTOCOL: protocol}
+    protocol = theme.protocol_name(str(cell(row, PROTOCOL)))
+    return {
+        "folder": cell(row, "folder"),
+        **{key: cell(row, key) for key in keys},
+        PROTOCOL: protocol,
+    }
 
 
-def _measured(point: Mapping[Any, Any]) -> dict[str, float | str | None]:
+def _measured(point: RunOrPoint) -> dict[str, float | str | None]:
     """Return each measure, the ends of its interval, and all three as text."""
     fields: dict[str, float | str | None] = {}
     for key in _number_fields(_SHOWN):
-        fields[key] = point[key] if math.isfinite(point[key]) else None  # JSON has no nan.
+        fields[key] = (
+            cell(point, key) if math.isfinite(cell(point, key)) else None
+        )  # JSON has no nan.
     for key in _SHOWN:
         fields[f"{key}_text"] = theme.measured(point, key).replace(" (", "\n(")
     return fields
@@ -232,7 +247,7 @@ def as_text(
 # --- Two ticked points --------------------------------------------------------------------------
 
 
-def compare(one: Mapping[Any, Any], other: Mapping[Any, Any]) -> list[tuple[str, str, str, str]]:
+def compare(one: RunOrPoint, other: RunOrPoint) -> list[tuple[str, str, str, str]]:
     """Return a row for each measure of two points: its title, both values, and their ratio."""
     return [
         (

@@ -54,5 +54,5 @@ def test_a_run_of_another_process_is_shown_until_its_end(
             assert running.ended().code == 130
         finally:
             running.kill()
-        expect(page.get_by_text("Nothing to show yet")).to_be_visible()
+        expect(page.get_by_text("run was stopped")).to_be_visible()
     wait_until_nothing_is_left()

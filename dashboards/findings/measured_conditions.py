@@ -1,0 +1,126 @@
+"""Describes the conditions under which points were measured: their hosts, timeouts and repeats."""
+
+import math
+from collections.abc import Iterator, Sequence
+
+import pandas as pd
+
+from dashboards.findings.words import sentences, with_value
+from dashboards.plots.curves import varying_settings
+from dashboards.style.markup import listed
+from dashboards.style.phrases import count, either, kind_of_intervals, span, values
+from experiments.analysis.fault_words import only_slows
+from experiments.results.host_resources import own_capacities
+from experiments.results.host_usage import has_single_leader
+from experiments.results.rows import (
+    Point,
+    RunOrPoint,
+    points_in,
+)
+from experiments.suite.run_config import config_of
+
+_UNITS = {
+    "link": "{} Mbit/s",
+    "uplink": "{} Mbit/s up",
+    "downlink": "{} Mbit/s down",
+    "disk": "a disk of {} MB/s",
+}
+"""How the amount of each resource other than the cores is written."""
+
+
+def conditions(points: pd.DataFrame) -> str:
+    """Describe the hosts and repeats of points. Return "" if the points had different hosts."""
+    hosts = ["backend", "modelled_cores", "egress_mbit_s", "request_bytes"]
+    return "" if varying_settings(points, hosts) else conditions_of(points_in(points))
+
+
+def conditions_of(points: Sequence[Point], about: str = "") -> str:
+    """Describe the hosts of some points, and how they ran. `about` replaces the request size."""
+    sizes = {with_value(point, "request_bytes") for point in points}
+    if not about and len(sizes) == 1:
+        about = f", with {sizes.pop()}"
+    hosts = f"Measured on {hosts_of(*points)}{about}."
+    return sentences(hosts, _real_machines(points), _timeouts(points), _repeats(points))
+
+
+def _is_modelled_on_ray(point: RunOrPoint) -> bool:
+    """Return whether real processes ran a point, but a model gave its hosts their limits."""
+    return point["backend"] != "simulation" and config_of({"seed": 0, **point}).is_limited
+
+
+def _real_machines(points: Sequence[Point]) -> str:
+    """Return a sentence on where and how fast modelled hosts ran on Ray; "" for other hosts."""
+    if not _is_modelled_on_ray(points[0]):
+        return ""
+    nodes = points[0].get("nodes", 1)
+    where = f"{nodes:.0f} Ray nodes" if nodes > 1 else "one machine"
+    dilation = max(point["dilation"] for point in points)
+    if dilation == 1:
+        return f"They ran as Ray actors on {where}."
+    speed = f"{100 / dilation:.3g}% of real speed"
+    return f"They ran as Ray actors on {where}, at {speed}. Results are in modelled time."
+
+
+def _timeouts(points: Sequence[Point]) -> str:
+    """Return a sentence on how soon a failure is suspected; "" if no host failed."""
+    faults = points[0]["faults"]
+    if not faults or only_slows(faults):
+        return ""
+    timeouts_ms = values(point["suspect_timeout_ms"] for point in points)
+    if all(map(has_single_leader, points)):
+        return f"Followers suspect a silent leader after at least {timeouts_ms} ms."
+    return f"Hosts suspect a silent peer after at least {timeouts_ms} ms."
+
+
+def _repeats(points: Sequence[Point]) -> str:
+    """Return a sentence on the number of repeats, and on what the intervals mean."""
+    intervals = kind_of_intervals(pd.DataFrame(points))
+    if not intervals:
+        return "Each point was measured once, so there are no error bars."
+    repeats = span([point["repeats"] for point in points])
+    return f"Each value is the median of {repeats} repeats, with {intervals} in parentheses."
+
+
+def hosts_of(*points: RunOrPoint) -> str:
+    """Describe the hosts of some points, such as "3 simulated hosts (100 Mbit/s each)"."""
+    replicas = [point["replicas"] for point in points]
+    kinds = [_kind_of_hosts(point) for point in points]
+    if set(kinds) == {"real"}:
+        hosts = f"{count(replicas, 'host')} on Ray"
+    else:
+        hosts = count(replicas, f"{either(kinds)} host")
+    limits = list(_limits_in_words(points))
+    return f"{hosts} ({listed(limits)} each)" if limits else f"{hosts} without resource limits"
+
+
+def _kind_of_hosts(point: RunOrPoint) -> str:
+    if point["backend"] == "simulation":
+        return "simulated"
+    return "modelled" if _is_modelled_on_ray(point) else "real"
+
+
+def _limits_in_words(points: Sequence[RunOrPoint]) -> Iterator[str]:
+    """Yield a text for each resource that is limited at any of the points, such as "4 cores"."""
+    amounts = pd.DataFrame([_resources_of(point) for point in points])
+    if amounts["uplink"].equals(amounts["downlink"]):
+        amounts = amounts.drop(columns="downlink").rename(columns={"uplink": "link"})
+    for resource in amounts.columns:
+        limited = amounts.loc[amounts[resource] < math.inf, resource]
+        if limited.empty:
+            continue
+        if resource == "cores":
+            text = count(limited, "core")
+        else:
+            text = _UNITS[resource].format(values(limited))
+        yield text if len(limited) == len(amounts) else f"{text} or no limit"
+
+
+def _resources_of(point: RunOrPoint) -> dict[str, float]:
+    """Return how much each host of a point has of each resource; inf if there is no limit."""
+    cores, uplink, downlink = own_capacities(point).values()
+    if math.isfinite(cores) and point.get("host_cores", math.nan) > 0:
+        cores = point["host_cores"]  # With the share of Ray.
+    disk_mb_s = math.inf
+    if point["crash_model"] == "full" and point["disk_mb_s"]:
+        disk_mb_s = point["disk_mb_s"]
+    return {"cores": cores, "uplink": uplink, "downlink": downlink, "disk": disk_mb_s}

@@ -1,0 +1,95 @@
+"""Puts a recommendation into words: what to use, what it costs, and how far the model errs."""
+
+import math
+from collections.abc import Iterator, Sequence
+
+from experiments.advice.design import Design
+from experiments.advice.design_table import is_noticeable
+from experiments.advice.question import RELAYS, Question
+from experiments.advice.recommendation import GAIN_MIN, eligible, is_acceptable, recommend
+from experiments.results.estimate import format_rounded, format_significant
+from experiments.results.limits import LINKS, Cause
+from experiments.suite.profile_file import Profile
+
+
+def headline(question: Question, designs: Sequence[Design]) -> str:
+    """Return the sentence that says which design to use. The first design has a single leader."""
+    if not eligible(question, designs):
+        crashes = question.crashes or 0
+        return f"No design tolerates {crashes} crashes here: that needs {2 * crashes + 1} hosts."
+    chosen = recommend(question, designs)
+    if chosen is None:
+        return "These peaks cannot be computed, so the recommendation needs their simulation."
+    leader = designs[0]
+    peak = f"{chosen.peak} requests/s"
+    if chosen is not leader:
+        return f"Use {chosen.name}: {peak}{_gain_clause(chosen, leader)}."
+    if GAIN_MIN * (question.load_rps or math.inf) <= leader.decisive_rps:
+        return f"Keep your one leader: it reaches {peak}, which is enough."
+    others = "no design with the guarantees that you need is clearly faster"
+    return f"Keep your one leader: it reaches {peak}, and {others}."
+
+
+def _gain_clause(chosen: Design, leader: Design) -> str:
+    """Return the gain of a design over one leader, to follow its peak; "" if it is not known."""
+    gain = chosen.gain_over(leader)
+    if gain is None or gain.bound == "unknown":
+        return ""
+    clause = f", or {gain.in_words} the peak of one leader"
+    if leader.peak_limit.is_peak:
+        return f"{clause}, whose {leader.peak_limit.cause} is the limit"
+    return clause
+
+
+def details(question: Question, designs: Sequence[Design]) -> Iterator[str]:
+    """Yield what the recommendation costs, what more can be had, and the error of the model."""
+    chosen = recommend(question, designs)
+    if chosen is None:
+        return
+    leader = designs[0]
+    if chosen is not leader:
+        yield " ".join(_prices(question, chosen, leader))
+    load_rps = question.load_rps
+    if load_rps and chosen.decisive_rps < GAIN_MIN * load_rps:
+        lack = "is too little" if chosen.decisive_rps < load_rps else "leaves no safe reserve"
+        yield f"That {lack} for your load of {format_rounded(load_rps)} requests/s."
+    fastest = max(eligible(question, designs), key=lambda design: design.decisive_rps)
+    is_clearly_faster = fastest.decisive_rps >= GAIN_MIN * chosen.decisive_rps
+    if is_clearly_faster and not is_acceptable(question, fastest, leader):
+        price = f"but that design {fastest.loss_against(leader).in_words}"
+        yield f"With {fastest.name} it would be {fastest.peak} requests/s, {price}."
+    yield " ".join(_known_errors(question, designs, chosen))
+
+
+def _prices(question: Question, chosen: Design, leader: Design) -> Iterator[str]:
+    """Yield sentences on the guarantees, the latency and the waits of a design."""
+    loss = chosen.loss_against(leader)
+    yield f"This design {loss.in_words if loss else 'keeps all guarantees'}."
+    if chosen.latency_ms and leader.latency_ms:
+        own_ms = format_significant(chosen.latency_ms)
+        leader_ms = format_significant(leader.latency_ms)
+        yield f"At low load, a request takes {own_ms} ms instead of {leader_ms} ms."
+    wait_s = chosen.wait_s("follower_wait_s")
+    if wait_s.may_be_higher:
+        yield f"A silent follower makes clients wait for at least {wait_s.value:.2g} s."
+    elif is_noticeable(question, chosen, wait_s.value):
+        yield f"A silent follower makes clients wait for up to {wait_s.value:.2g} s."
+
+
+def _known_errors(question: Question, designs: Sequence[Design], chosen: Design) -> Iterator[str]:
+    """Yield what the scorecard in docs/internals/scorecard.md says about a design's limit."""
+    calibrated_percent = Profile.of(question.profile).error_percent if question.profile else None
+    cause = chosen.peak_limit.cause
+    if cause is Cause.CPU:
+        yield "Where a CPU limits, a calibrated model erred by up to 20%, and twofold for relays."
+    elif cause in LINKS and chosen.name != RELAYS:
+        small = "" if calibrated_percent else ", and up to 84% for requests of 100 bytes"
+        yield f"Where a link limits, the model was up to 21% above real systems{small}."
+    else:
+        yield "The model was not compared with real systems for this design and limit."
+    if calibrated_percent and question.link_mbit_s is None and question.cpu_us is None:
+        yield f"It was within {calibrated_percent:g}% of your system."
+    cpu_matters = any(design.peak_limit.cause is Cause.CPU for design in designs)
+    if cpu_matters and not question.knows_cpu:
+        yield "The CPU time is assumed: give yours with --cpu, or use `paxoscope calibrate`."
+    yield "Latencies are not validated."

@@ -1,0 +1,124 @@
+"""Computes latency percentiles from the histograms of runs: in all, over time and by region.
+
+Histograms are merged first, so no percentile is an average of others.
+"""
+
+import math
+from collections.abc import Mapping
+
+import numpy as np
+import pandas as pd
+
+from actors.protocols.clients import latency_histogram
+from actors.protocols.clients.regions import parse
+from experiments.results.measurement_window import (
+    BINS_PER_S,
+    in_window,
+    measured_window,
+    replies_by_bin,
+)
+from experiments.results.points import medians
+from experiments.results.rows import (
+    runs_in,
+)
+from experiments.results.window_latency import (
+    PERCENTILES,
+    percentiles_ms,
+    waiting_at,
+)
+from experiments.suite.run_config import BIN_S
+
+
+def percentiles(
+    window: pd.DataFrame, latency: pd.DataFrame, end_s: float | None = None
+) -> dict[str, float]:
+    """Return the latency percentiles, in ms, of the bins that `window` (a timeline) holds.
+
+    The requests that still wait at `end_s`, the end of the window, count as well.
+    """
+    inside = latency.merge(window[["client_actor", "bin"]], on=["client_actor", "bin"])
+    return percentiles_ms(inside, latency.head(0) if end_s is None else waiting_at(latency, end_s))
+
+
+def percentiles_by_bin(latency: pd.DataFrame, percentiles: Mapping[str, float]) -> pd.DataFrame:
+    """Return the latency percentiles of one run in ms, with a row for each bin with replies.
+
+    `percentiles` are between 0 and 100, by the names of their columns.
+    """
+    if latency.empty:
+        return pd.DataFrame(columns=list(percentiles), dtype=float)
+    counts = latency.groupby(["bin", "bucket"])["count"].sum().unstack(fill_value=0)
+    up_to = counts.to_numpy(np.float64).cumsum(axis=1)
+    all_ms = 1000 * latency_histogram.bucket_value_s(counts.columns.to_numpy(np.int64))
+    found = {
+        name: all_ms[(up_to >= np.ceil(q * up_to[:, -1:] / 100)).argmax(axis=1)]
+        for name, q in percentiles.items()
+    }
+    return pd.DataFrame(found, index=counts.index)
+
+
+def over_time(
+    timeline: pd.DataFrame, latency: pd.DataFrame, warmup_s: float, duration_s: float
+) -> pd.DataFrame:
+    """Return one row for each bin of the window of a run: time_s, throughput_rps and percentiles.
+
+    `time_s` is the end of the bin, since the window began. The latencies, in ms and by the columns
+    of `PERCENTILES`, are nan if nothing was completed.
+    """
+    replies = replies_by_bin(timeline, warmup_s, duration_s)
+    ends = np.arange(1, len(replies) + 1)
+    table = pd.DataFrame({"time_s": ends / BINS_PER_S, "throughput_rps": replies * BINS_PER_S})
+    since = latency.assign(bin=latency["bin"] - round(warmup_s / BIN_S))
+    return table.join(percentiles_by_bin(since, PERCENTILES))
+
+
+def distribution(latency: pd.DataFrame) -> pd.DataFrame:
+    """Return one row for each bucket with requests: latency_ms, count, and `share` up to it.
+
+    The share is in (0, 1]. `latency` is a table of histograms, of any bins and client actors.
+    """
+    counts = latency.astype({"bucket": int, "count": int}).groupby("bucket")["count"].sum()
+    latency_ms = 1000 * latency_histogram.bucket_value_s(counts.index.to_numpy())
+    table = pd.DataFrame({"latency_ms": latency_ms, "count": counts.to_numpy()})
+    return table.assign(share=table["count"].cumsum() / table["count"].sum())
+
+
+def region_names(runs: pd.DataFrame) -> set[str]:
+    """Return the names of the regions in which hosts and clients are."""
+    return {name for text in runs["regions"].unique() for name in parse(text).names}
+
+
+def latency_by_region(
+    runs: pd.DataFrame, timeline: pd.DataFrame, latency: pd.DataFrame
+) -> pd.DataFrame:
+    """Return the latency percentiles of the clients in each region, in ms.
+
+    Columns: region, protocol, replicas, whether it `has_host`, the `medians` of `PERCENTILES` over
+    repeats, and `run`, the row name of the first repeat. `runs` are valid runs.
+    """
+    caveats = ["overloaded", "lower_bound_percentile"]
+    rows = []
+    for run in runs_in(runs[runs["regions"] != ""]):
+        regions = parse(run["regions"])
+        with_hosts = {regions.name(host) for host in range(run["replicas"])}
+        histograms = latency[latency["run_id"] == run["run_id"]]
+        start_s, length_s = measured_window(run)
+        window = in_window(timeline[timeline["run_id"] == run["run_id"]], start_s, length_s)
+        for region, of_region in window.groupby(window["client_actor"].map(regions.name)):
+            own = histograms[histograms["client_actor"].isin(of_region["client_actor"])]
+            rows.append(
+                {
+                    "region": region,
+                    "protocol": run["protocol"],
+                    "replicas": run["replicas"],
+                    "has_host": region in with_hosts,
+                    "precision": run.get("precision", 0.0),
+                    **{key: run.get(key, math.nan) for key in caveats},
+                    **percentiles(of_region, own, start_s + length_s),
+                }
+            )
+    keys = ["region", "protocol", "replicas", "has_host"]
+    table = pd.DataFrame(rows, columns=[*keys, "precision", *caveats, *PERCENTILES])
+    table = medians(table, keys, PERCENTILES)
+    first = runs.assign(run=runs.index).groupby(["protocol", "replicas"])["run"].first()
+    return table.join(first, on=["protocol", "replicas"])

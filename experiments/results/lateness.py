@@ -1,0 +1,51 @@
+"""Measures how late the actors of a run were. That shows whether the machine has kept up."""
+
+import pandas as pd
+
+from experiments.suite.run_config import BIN_S, RunConfig
+
+
+def lateness_ms(
+    config: RunConfig, counters: pd.DataFrame, events: pd.DataFrame
+) -> dict[str, float]:
+    """Return the mean lateness of each actor in the window, in ms of the run's time.
+
+    It is the larger of the lateness of its timers and that of its modelled network and CPU. Actors
+    that a fault has paused are omitted, since they are late on any machine.
+    """
+    samples = _samples_due_in_window(config, counters, events)
+    columns = ["late_s", "handed_over", "sampled_late_s", "samples"]
+    sums = samples.reindex(columns=columns).astype(float).groupby(samples["actor"]).sum()
+    by_model = sums["late_s"] / sums["handed_over"].clip(lower=1)
+    by_timers = sums["sampled_late_s"] / sums["samples"].clip(lower=1)
+    late_s = by_timers.clip(lower=by_model)
+    return {str(actor): 1e3 * each for actor, each in late_s.items()}
+
+
+def standstill_s(config: RunConfig, counters: pd.DataFrame, events: pd.DataFrame) -> float:
+    """Return for how long all actors stood still in the window, as if their machine was paused.
+
+    Actors that a fault has paused are omitted, and those that did not run until the end.
+    """
+    samples = _samples_due_in_window(config, counters, events)
+    end_s = config.warmup_s + config.duration_s
+    ran_on = counters.groupby("actor")["time_s"].max() >= end_s
+    since_s = (samples["time_s"] - samples["sampled_late_s"]).clip(lower=config.warmup_s)
+    still_s = (samples["time_s"].clip(upper=end_s) - since_s).groupby(samples["actor"]).max()
+    return float(still_s[ran_on.reindex(still_s.index)].clip(lower=0.0).min())
+
+
+def _samples_due_in_window(
+    config: RunConfig, counters: pd.DataFrame, events: pd.DataFrame
+) -> pd.DataFrame:
+    """Return the samples of actors that no fault has paused, if they were due in the window.
+
+    Of a machine that is paused across an end of the window, only late samples give evidence.
+    """
+    paused = events.loc[events["event"] == "pause", "target"]
+    hosts = "host-" + counters["host"].astype(str)
+    running = counters[~(counters["actor"].isin(paused) | hosts.isin(paused))]
+    taken_s = running["time_s"] - BIN_S / 100  # As in `in_window`.
+    late_s = running["sampled_late_s"].fillna(0.0) if "sampled_late_s" in running else 0.0
+    end_s = config.warmup_s + config.duration_s
+    return running[(taken_s > config.warmup_s) & (taken_s - late_s <= end_s)]

@@ -1,0 +1,168 @@
+"""Decides what limited the throughput of a run, from the columns of `limit_evidence`.
+
+The first of these causes that applies is the limit:
+
+1. Open-loop clients got the rate that they offered.
+2. A saturated real system left a follower ever further behind, so its throughput cannot last.
+3. A resource of a host was saturated. If small batches wasted it, the limit is their maximum size
+   or, if they were not full, the delay for which they wait.
+4. A client actor, or the machine that all actors share, was saturated.
+5. Full batches, or between regions any batches, waited for the window, or hosts applied
+   backpressure.
+6. Nothing was busy and nothing waited, so there were too few clients.
+
+Counters do not always show a cause. In virtual time, `experiments.runner.causes` then tries the
+`suspects`.
+"""
+
+import math
+
+import pandas as pd
+from msgspec.structs import replace
+
+from actors.protocols.registry import PROTOCOLS
+from actors.protocols.spaxos.batch_ids import ID_BYTES
+from experiments.results.capacity import batch_settings, capacity
+from experiments.results.limit_evidence import EVIDENCE, older_evidence
+from experiments.results.limits import WINDOWS, Cause, busiest_resource, cause_of
+from experiments.results.measurement_window import measured_window
+from experiments.results.offered_load import answers_offered_rate
+from experiments.results.rows import (
+    Run,
+    RunOrPoint,
+    as_run,
+    runs_in,
+)
+from experiments.suite.run_config import RunConfig, config_of
+
+SATURATED_SHARE = 0.9
+"""Utilization from which a modelled resource is saturated."""
+
+REAL_SATURATED_SHARE = 0.85
+"""Utilization from which real cores are saturated. They also work for Ray and the kernel."""
+
+IDLE_SHARE = 0.1
+"""Below this utilization, batches that grow take hardly any longer, so more clients help."""
+
+FOLLOWER_LAG_SHARE_MAX = 0.05
+"""By how much the traffic of followers may differ in a window: some of it is under way."""
+
+BATCH_LOSS_SHARE_MAX = 0.15
+"""Share of a saturated resource that small batches may waste."""
+
+BACKLOG_SHARE_MAX = 0.5
+"""Share of the time for which a full batch may wait for the window."""
+
+WINDOW_FULL_SHARE_MAX = 2 / 3
+"""Share of the time for which the window may be full if the hosts are in several regions."""
+
+
+def limited_by(run: Run) -> Cause:
+    """Return what limited a run. That is unknown if it has faults, or if it answered nothing."""
+    if run["faults"] or not run["throughput_rps"] > 0:
+        return Cause.UNKNOWN
+    config = config_of(run)
+    if _got_offered_rate(run, config):
+        return Cause.OFFERED_RATE
+    saturated_share = SATURATED_SHARE if config.is_limited else REAL_SATURATED_SHARE
+    if run["busiest_share"] >= saturated_share:
+        return _cause_on_saturated_hosts(run, config)
+    if run["cpu_cores_busiest_client_actor"] >= REAL_SATURATED_SHARE:
+        return Cause.CLIENT_ACTOR
+    if run["machine_share"] >= REAL_SATURATED_SHARE:
+        return Cause.MACHINE
+    return _cause_on_idle_hosts(run, config)
+
+
+def _got_offered_rate(run: Run, config: RunConfig) -> bool:
+    """Return whether a run has open-loop clients, and kept up with them."""
+    _, window_s = measured_window(run)
+    is_answered = answers_offered_rate(run["throughput_rps"], config.arrival_rate_rps, window_s)
+    return bool(is_answered) and not run["overloaded"] > 0
+
+
+def _cause_on_saturated_hosts(run: Run, config: RunConfig) -> Cause:
+    """Return the saturated resource, unless the run left a follower behind or wasted it."""
+    # If clients are spread over the hosts, one host may have one more.
+    lag_share_max = FOLLOWER_LAG_SHARE_MAX + 1 / config.clients
+    if run.get("follower_lag_share", 0.0) > lag_share_max:
+        return Cause.LAGGING_FOLLOWER
+    if run["batch_loss_share"] > BATCH_LOSS_SHARE_MAX:
+        names = batch_settings(config)
+        if run.get("batch_bytes_mean", math.nan) < getattr(config, names.size) / 2:
+            setting, cause = names.delay, Cause(names.delay)
+        else:
+            setting, cause = names.size, Cause.BATCH_SIZE
+        # A search finds the peak with the batches that the user has asked for.
+        is_asked_for = config.tuned and setting not in config.tuned.split()
+        if not is_asked_for:
+            return cause
+    return busiest_resource(run).cause
+
+
+def _cause_on_idle_hosts(run: Run, config: RunConfig) -> Cause:
+    """Return the setting that limited a run in which nothing was saturated."""
+    names = batch_settings(config)
+    if run["backlog_share"] > BACKLOG_SHARE_MAX:
+        return Cause(names.window)
+    # With dissemination, the leader has its own window. It limits if few ids fit an instance.
+    has_few_ids = config.batch_bytes_max // ID_BYTES < config.dissemination_window * names.hosts
+    if names.disseminates and has_few_ids and run["window_full_share"] > BACKLOG_SHARE_MAX:
+        return Cause.WINDOW
+    # Between regions, even a batch that is not full waits for up to a long round trip.
+    if config.regions and run["window_full_share"] > WINDOW_FULL_SHARE_MAX:
+        return Cause.WINDOW
+    if config.clients > config.pending_requests_max * names.hosts:
+        return Cause.BACKPRESSURE
+    return Cause.CLIENTS
+
+
+def suspects(run: Run) -> list[Cause]:
+    """Return what may have limited a run if its counters leave doubt: settings, then a resource.
+
+    Batches that are not full grow with the clients. Whether that helps more than a larger window,
+    or than waiting for requests, depends on how long the larger batches take.
+    """
+    if run["backlog_share"] > BACKLOG_SHARE_MAX or run["clients"] == 1:
+        return []
+    cause = cause_of(run)
+    names = batch_settings(config_of(run))
+    lacks_clients_on_busy_hosts = cause is Cause.CLIENTS and run["busiest_share"] > IDLE_SHARE
+    waits_for_a_window = cause in WINDOWS and run["busiest_share"] > 0
+    if cause in (Cause(names.delay), Cause.BATCH_SIZE):
+        settings = [Cause.CLIENTS, Cause(names.delay), cause]
+    elif lacks_clients_on_busy_hosts or waits_for_a_window:
+        settings = [Cause.CLIENTS, Cause.WINDOW, Cause(names.window)]
+    else:
+        return []
+    return [*dict.fromkeys(settings), busiest_resource(run).cause]
+
+
+def better_options(row: RunOrPoint) -> str:
+    """Return options with which the protocol of a run or a point has a clearly higher capacity.
+
+    The text is empty if there are none, or if the user has chosen the options.
+    """
+    protocol = PROTOCOLS.shipped().get(row["protocol"])
+    if protocol is None or row["protocol_options"]:
+        return ""
+    config = config_of({"seed": 0, **row}).workload_config()
+    for options in protocol.tuned_options:
+        other = capacity(replace(config, protocol_options=options))
+        if other.throughput_rps * (1 - BATCH_LOSS_SHARE_MAX) > row["capacity_rps"]:
+            return options
+    return ""
+
+
+def with_limits(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return runs with `limited_by` and its evidence, which older results do not store."""
+    stored = runs.reindex(columns=["limited_by", "busiest_resource", *EVIDENCE])
+    older = runs[stored["limited_by"].isna()]
+    if older.empty:
+        return runs
+    rows = []
+    for run in runs_in(older):
+        found = older_evidence(run)
+        rows.append({"limited_by": limited_by(as_run({**run, **found})).value, **found})
+    both = pd.concat([stored.drop(older.index), pd.DataFrame(rows, older.index)])
+    return runs.assign(**both.astype({"limited_by": str, "busiest_resource": str}))

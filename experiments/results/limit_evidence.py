@@ -1,0 +1,209 @@
+"""Measures how busy the resources of a run were, and whether its requests waited for the window.
+
+These numbers are stored with the run. `limit_detection` decides from them what limited it.
+"""
+
+import math
+from collections.abc import Mapping
+from typing import Any
+
+import numpy as np
+import pandas as pd
+from msgspec.structs import replace
+from numpy.typing import ArrayLike
+
+from actors.protocols.config import WRITES_PER_SYNC
+from actors.protocols.registry import PROTOCOLS
+from experiments.results.capacity import (
+    BALANCE_TOLERANCE,
+    LARGE_BATCH_BYTES,
+    UserCodeError,
+    batch_settings,
+    capacity,
+    open_batches,
+)
+from experiments.results.host_resources import RESOURCE_OF_USAGE, capacities, is_real
+from experiments.results.host_usage import USAGE, usage_by_host
+from experiments.results.limits import RESOURCES, Cause, Limit, Place
+from experiments.results.measurement_window import in_window, sums_in_window
+from experiments.results.precision import Floats
+from experiments.results.rows import Run, cell
+from experiments.suite.run_config import RunConfig, config_of
+
+EVIDENCE = (
+    "busiest_share",
+    "batch_loss_share",
+    "backlog_share",
+    "machine_share",
+    "batch_bytes_mean",
+)
+"""The numbers that `evidence` returns, beside the text `busiest_resource`."""
+
+TIE_SHARE = 0.02
+"""Resources whose utilizations differ by less than this are equally busy."""
+
+EFFICIENT_SHARE = 0.97
+"""Batches waste nothing if they allow this share of the capacity with very large batches."""
+
+Utilizations = dict[Cause, ArrayLike]
+"""For each resource, its utilization at each host."""
+
+_COUNTERS = (
+    "cpu_s", "modelled_sync_s", "modelled_write_s", "batches", "batch_bytes", "batch_requests",
+)  # fmt: skip
+
+
+def evidence(config: RunConfig, counters: pd.DataFrame, run: Run) -> dict[str, Any]:
+    """Return `busiest_resource` and `EVIDENCE` of a run, whose row has all other columns.
+
+    The times of `config` are those of the measurement window.
+    """
+    if not run["throughput_rps"] > 0:
+        return {"busiest_resource": "", **dict.fromkeys(EVIDENCE, math.nan)}
+    span = config.warmup_s, config.duration_s
+    by_actor = sums_in_window(counters, *span, by="actor", columns=_COUNTERS)
+    host_of_actor = counters.groupby("actor")["host"].first()
+    hosts = usage_by_host(counters, *span).set_index("host")
+    real_cores = by_actor["cpu_s"] / (config.duration_s * config.dilation)
+
+    utilizations = _utilizations(run, hosts)
+    by_host = by_actor.groupby(host_of_actor).sum().reindex(hosts.index)
+    utilizations[Cause.DISK] = _disk_utilization(by_host / config.duration_s)
+    if not (config.is_limited or is_real(run)):  # An actor has one thread.
+        utilizations[Cause.CPU] = real_cores.groupby(host_of_actor).max().reindex(hosts.index)
+    return {
+        **_busiest(utilizations, hosts["leads"]),
+        **_of_batches(config, run, by_actor, in_window(counters, *span)),
+        "machine_share": _machine_share(config, run, real_cores, host_of_actor),
+    }
+
+
+def _utilizations(run: Run, usage: pd.DataFrame | Mapping[str, Floats]) -> Utilizations:
+    """Return the utilization of the links and the cores, given the `USAGE` of each host."""
+    return {
+        RESOURCE_OF_USAGE[column].name: usage[column] / available
+        for column, available in capacities(run).items()
+    }
+
+
+def _disk_utilization(per_second: pd.DataFrame) -> "pd.Series[float]":
+    """Return the utilization of each host's disk, given its counters per second."""
+    writing = per_second["modelled_write_s"]
+    # More requests would share the syncs. So these count only as far as they are unavoidable.
+    return writing + per_second["modelled_sync_s"].clip(upper=writing / WRITES_PER_SYNC)
+
+
+def _machine_share(
+    config: RunConfig, run: Run, real_cores: "pd.Series[float]", host_of_actor: "pd.Series[int]"
+) -> float:
+    """Return the utilization of the real cores that ran the experiment; nan if it is not known."""
+    share = math.nan
+    if run["nodes"] == 1:
+        share = real_cores.sum() / run["cores"] + run["background_cpu_share"]
+    if config.is_limited and config.backend != "simulation":
+        # The actor of a modelled host must not saturate its one real core.
+        share = np.fmax(share, real_cores[host_of_actor >= 0].max())
+    return float(share)
+
+
+def _busiest(utilizations: Utilizations, leads: ArrayLike) -> dict[str, Any]:
+    """Return the columns `busiest_resource` and `busiest_share`. `leads` is true for the leader."""
+    by_host = {
+        resource: np.asarray(utilizations[resource], float)
+        for resource in RESOURCES
+        if resource in utilizations
+    }
+    highest = {
+        resource: float(np.fmax.reduce(shares, initial=0.0)) for resource, shares in by_host.items()
+    }
+    tied_from = (1 - TIE_SHARE) * max(highest.values())
+    tied = [resource for resource, share in highest.items() if share >= tied_from]
+    # Clients pile up at a slow host until its links are full. What limits all hosts is the cause.
+    busiest = max(tied, key=lambda resource: np.nansum(by_host[resource]))
+    if not highest[busiest]:
+        return {"busiest_resource": "", "busiest_share": math.nan}
+    place = _busiest_place(by_host[busiest], np.asarray(leads))
+    # Work counts when it is reserved, so the share may slightly exceed 1.
+    share = min(highest[busiest], 1.0)
+    return {"busiest_resource": Limit(busiest, place).name, "busiest_share": share}
+
+
+def _busiest_place(shares: Floats, leads: np.ndarray[Any, Any]) -> Place:
+    """Return where a resource is busiest, given its utilization at each host."""
+    if len(shares) > 1 and np.nanmax(shares) <= BALANCE_TOLERANCE * np.nanmin(shares):
+        return Place.EVERY_HOST
+    if leads[np.nanargmax(shares)]:
+        return Place.LEADER
+    return Place.FOLLOWER if leads.any() else Place.BUSIEST_HOST
+
+
+def _of_batches(
+    config: RunConfig, run: Run, by_actor: pd.DataFrame, samples: pd.DataFrame
+) -> dict[str, float]:
+    """Return the columns about batches. They are nan if the run has counted none."""
+    batches, batch_bytes, requests = by_actor[["batches", "batch_bytes", "batch_requests"]].sum()
+    if not batches:
+        return dict.fromkeys(("batch_loss_share", "backlog_share", "batch_bytes_mean"), math.nan)
+    return {
+        "batch_loss_share": _batch_loss_share(config, run["throughput_rps"], batch_bytes / batches),
+        "backlog_share": _backlog_share(config, samples, batch_bytes / requests),
+        "batch_bytes_mean": batch_bytes / batches,
+    }
+
+
+def _backlog_share(config: RunConfig, samples: pd.DataFrame, request_bytes: float) -> float:
+    """Return the share of samples in which a full batch waited, at the actor with the highest."""
+    if "batcher_requests" not in samples:
+        return math.nan
+    requests_in_full_batch = 1
+    protocol = PROTOCOLS.shipped().get(config.protocol)
+    if protocol is None or protocol.batches_requests:
+        batch_bytes_max = getattr(config, batch_settings(config).size)
+        requests_in_full_batch = max(1, batch_bytes_max // request_bytes)
+    is_waiting = samples["batcher_requests"] >= requests_in_full_batch
+    return float(is_waiting.groupby(samples["actor"]).mean().max())
+
+
+def _batch_loss_share(config: RunConfig, throughput_rps: float, batch_bytes: float) -> float:
+    """Return the share of the capacity that a run lost, if larger batches would be cheaper."""
+    own_bytes = math.ceil(batch_bytes)
+    try:
+        reachable_rps = _capacity_with_batches(config, own_bytes)
+        ideal_rps = _capacity_with_batches(config, max(LARGE_BATCH_BYTES, own_bytes))
+    except UserCodeError:  # The sweep reports it.
+        return math.nan
+    if not math.isfinite(ideal_rps):
+        return math.nan
+    if reachable_rps >= EFFICIENT_SHARE * ideal_rps:
+        return 0.0
+    return max(0.0, 1 - throughput_rps / ideal_rps)
+
+
+def _capacity_with_batches(config: RunConfig, batch_bytes: int) -> float:
+    # With a window of 1, no acknowledgement covers several batches.
+    changes = {"dissemination_window": 1, batch_settings(config).size: batch_bytes}
+    return capacity(replace(config.workload_config(), **changes)).throughput_rps
+
+
+def older_evidence(run: Run) -> dict[str, Any]:
+    """Return what the row of an older result shows of `evidence`: it has only means of hosts."""
+    config = config_of(run)
+    kinds = ["leader_host", "other_hosts"] if config.replicas > 1 else ["leader_host"]
+    usage = {key: np.array([cell(run, f"{key}_{kind}") for kind in kinds], float) for key in USAGE}
+    utilizations = _utilizations(run, usage)
+    machine_share = math.nan
+    if not config.is_limited:
+        actors_per_host = 2 if batch_settings(config).disseminates else 1
+        utilizations[Cause.CPU] = usage["cpu_cores"] / actors_per_host
+        host_cores = run["cpu_us_per_request"] * run["throughput_rps"] / 1e6
+        client_cores = run["cpu_cores_busiest_client_actor"] * config.client_actors
+        if run["nodes"] == 1:
+            machine_share = (host_cores + client_cores) / run["cores"] + run["background_cpu_share"]
+    has_backlog = run["in_flight"] > math.prod(open_batches(config)) > 0
+    return {
+        **_busiest(utilizations, [kind == "leader_host" for kind in kinds]),
+        "batch_loss_share": 1 - run["throughput_rps"] / run["capacity_rps"],
+        "backlog_share": run["window_full_share"] if has_backlog else 0.0,
+        "machine_share": machine_share,
+        "batch_bytes_mean": math.nan,
+    }

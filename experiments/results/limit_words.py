@@ -1,0 +1,62 @@
+"""Describes the limit of a throughput in words."""
+
+from typing import assert_never
+
+from experiments.results.limits import Cause, Limit, Place
+from experiments.results.rows import RunOrPoint, cell
+
+
+def limit_name(row: RunOrPoint) -> str:
+    """Return the limit of a run or a point for a table, such as "uplink of the leader"."""
+    return Limit.of(row).name
+
+
+def limit_in_words(row: RunOrPoint) -> str:
+    """Return the limit of a run or a point, to follow "was limited by"; "" if it is unknown."""
+    limit = Limit.of(row)
+    match limit.cause:
+        case Cause.UPLINK | Cause.DOWNLINK | Cause.CPU | Cause.DISK:
+            words = f"the {limit.name}"
+        case (
+            Cause.WINDOW
+            | Cause.DISSEMINATION_WINDOW
+            | Cause.BATCH_DELAY
+            | Cause.DISSEMINATION_BATCH_DELAY
+            | Cause.BACKPRESSURE
+        ):
+            setting = limit.cause.value
+            words = f"{setting} = {cell(row, setting):,.10g}"
+        case Cause.BATCH_SIZE:
+            words = "the size of its batches"
+        case Cause.CLIENTS:
+            words = f"the number of clients ({row['clients']:,})"
+        case Cause.OFFERED_RATE:
+            words = f"the offered rate of {row['arrival_rate_rps']:,.0f} requests/s"
+        case Cause.CLIENT_ACTOR:
+            words = "the CPU of a client actor"
+        case Cause.MACHINE:
+            words = "the cores of this machine"
+        case Cause.LAGGING_FOLLOWER:
+            words = "a quorum that left a follower behind"
+        case Cause.UNKNOWN:
+            words = ""
+        case _:
+            assert_never(limit.cause)
+    return words
+
+
+def short_name(limit: Limit) -> str:
+    """Return a limit for a narrow table, such as "leader's uplink" or "all downlinks"."""
+    match limit.place:
+        case Place.LEADER:
+            return f"leader's {limit.cause}"
+        case Place.FOLLOWER:
+            return f"follower's {limit.cause}"
+        case Place.BUSIEST_HOST:
+            return f"one host's {limit.cause}"
+        case Place.EVERY_HOST:
+            return f"all {limit.cause}s"
+        case Place.NOWHERE:
+            return limit.cause.value
+        case _:
+            assert_never(limit.place)

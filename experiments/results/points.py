@@ -1,0 +1,188 @@
+"""Aggregates the repeats of each configuration into a point, with medians and intervals."""
+
+import math
+from collections.abc import Iterable, Sequence
+
+import numpy as np
+import pandas as pd
+
+from experiments.results import measures, precision
+from experiments.results.intervals import ENDS
+from experiments.results.rows import (
+    Point,
+    Run,
+    as_point,
+)
+from experiments.suite.run_config import RunConfig
+
+# Tables of runs have few rows and many columns of text. Arrow makes access to them slower.
+pd.set_option("mode.string_storage", "python")
+
+_OF_REPEATS = ("seed", "dilation", "run_length")
+"""The settings in which repeats may differ. They change the length of a run, not its results."""
+
+
+POINT = ("suite", *(key for key in RunConfig.__struct_fields__ if key not in _OF_REPEATS))
+"""The settings that distinguish points; repeats have the same."""
+
+
+METRICS = tuple(measures.MEASURES)
+"""The metrics of a point, each over its repeats."""
+
+
+REAL_LIMITS = ("host_cores", "link_mbit_s")
+"""The limits of a host that are not modelled, as far as its actors know them."""
+
+
+LIMIT = ("limited_by", "busiest_resource", "busiest_share")
+"""The columns that record what limited a run (see `experiments.results.limits`)."""
+
+
+def is_valid(runs: pd.DataFrame) -> "pd.Series[bool]":
+    """Return whether each run finished and was safe, so that its numbers count."""
+    return (runs["outcome"] == "ok") & (runs["safety"] == "ok")
+
+
+def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return one row for each point: `POINT`, capacity, `LIMIT`, and the `medians` of `METRICS`.
+
+    `dilation` is the largest of its repeats. Only valid runs count, and points without any are left
+    out. `observed_ms_p50` and `observed_ms_p99` are the latencies also of overloaded points.
+    """
+    valid = runs[is_valid(runs)]
+    points = valid.groupby(varying(valid, POINT), sort=False, dropna=False)
+    aggregations = {
+        "dilation": "max",
+        "run_length": "first",
+        # The capacity follows from the configuration, so all repeats have the same.
+        "capacity_rps": "first",
+        "bottleneck": "first",
+        **{key: "min" for key in (*REAL_LIMITS, "nodes", "system_version") if key in valid},
+        "latency_ms_p50": "median",
+        "latency_ms_p99": "median",
+    }
+    if "batch_bytes_mean" in valid:
+        aggregations["batch_bytes_mean"] = "median"
+    further = points.agg(aggregations).reset_index(drop=True)
+    further = further.rename(columns=lambda column: column.replace("latency", "observed"))
+    return pd.concat([medians(valid, POINT, METRICS), further], axis=1).copy()  # As one block.
+
+
+def summarise(groups: Sequence[Sequence[Run]]) -> list[Point]:
+    """Return the `medians` of `METRICS` for each group of valid runs. An empty one has nan."""
+    nothing = dict.fromkeys(METRICS, math.nan) | dict.fromkeys(LIMIT, "")
+    runs = pd.DataFrame(
+        [{**run, "group": number} for number, group in enumerate(groups) for run in group]
+    )
+    measured = [key for key in METRICS if key in runs]
+    by_group = {}
+    if measured:
+        by_group = medians(runs, ["group"], measured).set_index("group").to_dict("index")
+    return [as_point(nothing | by_group.get(number, {})) for number in range(len(groups))]
+
+
+def medians(rows: pd.DataFrame, keys: Iterable[str], columns: Iterable[str]) -> pd.DataFrame:
+    """Return one row for each combination of `keys`, in order of their first row.
+
+    It has `repeats`, their number, the `precision` of their suite, and the median of each measure.
+    `<measure>_low` and `<measure>_high` are the 95% confidence interval of the median, or the range
+    of fewer than `REPEATS_FOR_CONFIDENCE`. Both are measured values, so they are never impossible
+    ones. With a precision, the interval is that of `experiments.results.precision`. All three are
+    nan if one of the repeats has no value. Overloaded points have no latencies.
+    """
+    keys = list(keys)
+    point = rows.groupby(varying(rows, keys), sort=False, dropna=False).ngroup()
+    numbers = rows[list(columns)].astype(float)
+    by_point = numbers.groupby(point)
+    repeats = by_point.size()
+    median = by_point.median()
+    low, high = _order_statistics(numbers, point)
+    asked = rows.get("precision", pd.Series(0.0, rows.index)).groupby(point).max()
+    has_precision = (repeats > 1) & (asked > 0)
+    if has_precision.any():
+        reach = _reach_with_precision(rows, numbers, point, has_precision)
+        low.loc[has_precision] = (median - reach).clip(lower=0.0)
+        high.loc[has_precision] = median + reach
+    is_measured = by_point.count().eq(repeats, axis=0)
+    measures = [
+        table.where(is_measured).add_suffix(end)
+        for end, table in zip(ENDS, (median, low, high), strict=True)
+    ]
+    settings = rows.loc[~point.duplicated(), keys].reset_index(drop=True)
+    points = pd.concat([settings.assign(repeats=repeats, precision=asked), *measures], axis=1)
+    return _with_caveats(points, rows, point)
+
+
+def _order_statistics(
+    numbers: pd.DataFrame, point: "pd.Series[int]"
+) -> tuple[pd.DataFrame, pd.DataFrame]:
+    """Return the lower and the upper end of the confidence interval of each point's median.
+
+    `point` has the number of the point that each row of `numbers` belongs to.
+    """
+    by_point = numbers.groupby(point)
+    ranks = by_point.rank(method="first")
+    repeats = point.map(by_point.size())
+    outside = precision.outside(repeats)
+    low = numbers.where(ranks.gt(outside, axis=0)).groupby(point).min()
+    high = numbers.where(ranks.le(repeats - outside, axis=0)).groupby(point).max()
+    return low, high
+
+
+def _reach_with_precision(
+    rows: pd.DataFrame,
+    numbers: pd.DataFrame,
+    point: "pd.Series[int]",
+    has_precision: "pd.Series[bool]",
+) -> pd.DataFrame:
+    """Return how far the intervals reach from the medians, for the points that have a precision."""
+    by_point = numbers.groupby(point)
+    median = by_point.median()
+    values = numbers.to_numpy()
+    reach = 0.0 * median
+    for number in has_precision.index[has_precision]:
+        reach.loc[number] = precision.interval_reach(values[by_point.indices[number]])
+    rounding = {name: precision.rounding(rows, name) for name in numbers.columns}
+    return reach + median * pd.DataFrame(rounding, rows.index).groupby(point).median()
+
+
+def _with_caveats(
+    points: pd.DataFrame, rows: pd.DataFrame, point: "pd.Series[int]"
+) -> pd.DataFrame:
+    """Return points with the `LIMIT` of their repeats, and with their caveats about latencies.
+
+    `lower_bound_percentile` is the lowest of the repeats, and `unanswered` the highest. A point has
+    the `outage` of any repeat. It is `overloaded` if half of them are. Then it has no latencies.
+    """
+    highest = dict.fromkeys(("unanswered", "unrecovered", "outage"), "max")
+    for key, how in {"lower_bound_percentile": "min", **highest}.items():
+        if key in rows:
+            points[key] = rows[key].groupby(point).agg(how)
+    if set(LIMIT) <= set(
+        rows.columns
+    ):  # The limit is that of the repeat with the median throughput.
+        rates = rows["throughput_rps"].groupby(point)
+        is_median = (
+            rates.rank(method="first", na_option="bottom") == (rates.transform("size") + 1) // 2
+        )
+        points[list(LIMIT)] = rows.loc[is_median, list(LIMIT)].set_axis(point[is_median])
+    if "overloaded" in rows:
+        points["overloaded"] = np.ceil(rows["overloaded"].groupby(point).median())
+        points.loc[points["overloaded"] > 0, points.columns.str.startswith("latency_ms")] = math.nan
+    return points
+
+
+def varying(rows: pd.DataFrame, keys: Iterable[str]) -> list[str]:
+    """Return the keys that differ between rows, or one key if none does.
+
+    They make the same groups as all keys, in a fraction of the time.
+    """
+    keys = list(keys)
+    return varying_settings(rows, keys) or keys[:1]
+
+
+def varying_settings(table: pd.DataFrame, keys: Iterable[str]) -> list[str]:
+    """Return the columns among `keys` that have several values."""
+    keys = list(keys)
+    values = table[keys].to_numpy(object)  # Much faster than column by column.
+    return [keys[at] for at in np.flatnonzero((values != values[:1]).any(axis=0))]

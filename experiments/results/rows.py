@@ -1,0 +1,258 @@
+"""The types of a run and of a point, for code that reads them field by field.
+
+A run is a row of the table of runs. A point is a row of `aggregate_repeats`: a configuration with
+the medians of its repeats. Both are plain dicts, and these types let mypy find a wrong column.
+docs/reference/columns.md says what each column means. A test keeps the names equal to the tables'.
+"""
+
+from collections.abc import Mapping
+from typing import Any, NotRequired, TypedDict, cast
+
+import pandas as pd
+
+
+class _Settings(TypedDict):
+    """The settings of `RunConfig`, except for the seed."""
+
+    profile: str
+    egress_mbit_s: float
+    ingress_mbit_s: float
+    network_delay_ms: float
+    packet_header_bytes: float
+    overhead_bytes_per_message: float
+    overhead_bytes_per_client_request: float
+    overhead_bytes_per_reply: float
+    overhead_bytes_per_replicated_request: float
+    ack_bytes_per_replicated_request: float
+    cpu_us_per_client_request: float
+    cpu_us_per_executed_request: float
+    cpu_us_per_replicated_request: float
+    cpu_us_per_message: float
+    cpu_ns_per_byte: float
+    modelled_cores: int
+    disk: str
+    disk_sync_ms: float
+    disk_mb_s: float
+    dilation: float
+    cores_per_host: int
+    protocol: str
+    protocol_options: str
+    replicas: int
+    groups: int
+    group_replicas: int
+    group_leaders: str
+    clients: int
+    service: str
+    accept_to: str
+    reads_from: str
+    window: int
+    batch_bytes_max: int
+    batch_delay_ms: float
+    dissemination_batch_bytes_max: int
+    dissemination_batch_delay_ms: float
+    dissemination_window: int
+    ack_delay_ms: float
+    heartbeat_interval_ms: float
+    suspect_timeout_ms: float
+    retransmit_timeout_ms: float
+    catch_up_delay_ms: float
+    fetch_delay_ms: float
+    pending_requests_max: int
+    requests_per_frame_max: int
+    client_groups: int
+    execution_backlog_max: int
+    frame_bytes_max: int
+    queue_bytes_max: int
+    transport: str
+    regions: str
+    jitter_ms: float
+    loss_fraction: float
+    crash_model: str
+    retained_log_bytes_max: int
+    journal_bytes_max: int
+    workload: str
+    client_actors: int
+    request_bytes: int
+    arrival_rate_rps: float
+    client_timeout_ms: float
+    kv_keys: int
+    kv_get_fraction: float
+    kv_reads: str
+    kv_writes: str
+    kv_zipf_skew: float
+    kv_popular_keys: str
+    kv_conflict_fraction: float
+    kv_value_sizes: str
+    kv_trace: str
+    warmup_s: float
+    duration_s: float
+    cooldown_s: float
+    run_length: str
+    placement: str
+    host_labels: str
+    client_labels: str
+    case: str
+    faults: str
+    backend: str
+    own_files: str
+    tuned: str
+    peak_role: str
+
+
+class _Measures(TypedDict):
+    """The columns of `MEASURES`. A point has their medians."""
+
+    throughput_rps: float
+    latency_ms_mean: float
+    latency_ms_p50: float
+    latency_ms_p95: float
+    latency_ms_p99: float
+    latency_ms_p999: float
+    service_ms_p50: float
+    service_ms_p99: float
+    read_ms_p50: float
+    read_ms_p95: float
+    read_ms_p99: float
+    read_ms_p999: float
+    write_ms_p50: float
+    write_ms_p95: float
+    write_ms_p99: float
+    write_ms_p999: float
+    missed_read_share: float
+    loading_share: float
+    cpu_us_per_request: float
+    in_flight: float
+    lag_ms: float
+    leaderless_s: float
+    retry_wait_s: float
+    unavailability_s: float
+    read_unavailability_s: float
+    write_unavailability_s: float
+    failed: float
+    unknown: float
+    recovery_s: float
+    catch_up_s: float
+    leader_changes: float
+    cpu_cores_leader_host: float
+    cpu_cores_other_hosts: float
+    network_mbit_s_out_leader_host: float
+    network_mbit_s_out_other_hosts: float
+    network_mbit_s_in_leader_host: float
+    network_mbit_s_in_other_hosts: float
+
+
+class RunOrPoint(_Settings, _Measures):
+    """The columns that both a run and a point have."""
+
+    suite: str
+    precision: float
+    lower_bound_percentile: float
+    unanswered: float
+    unrecovered: float
+    outage: str
+    limited_by: str
+    busiest_resource: str
+    busiest_share: float
+    overloaded: float
+    capacity_rps: float
+    bottleneck: str
+    host_cores: float
+    link_mbit_s: float
+    nodes: int
+    system_version: str
+    batch_bytes_mean: float
+
+
+class Run(RunOrPoint):
+    """One run: its settings, its results, and where and when it was made."""
+
+    run_id: str
+    seed: int
+    repeat: int
+    outcome: str
+    safety: str
+    service_ms_p95: float
+    service_ms_p999: float
+    completed: float
+    in_flight_first_third: float
+    in_flight_last_third: float
+    filling_share: float
+    filling_requests: float
+    burst_share: float
+    throughput_error_share: float
+    p99_error_share: float
+    retried: float
+    dropped: float
+    rejected: float
+    skipped_faults: float
+    follower_lag_share: float
+    window_full_share: float
+    cpu_us_per_request_leader_host: float
+    cpu_us_per_request_other_hosts: float
+    cpu_cores_busiest_client_actor: float
+    linearizability_checked: float
+    background_cpu_share: float
+    batch_loss_share: float
+    backlog_share: float
+    machine_share: float
+    uneven_leaders: str
+    imbalance_loss_share: float
+    replicas_behind: str
+    window_start_s: float
+    window_s: float
+    undecided: str
+    frequent_error: str
+    started_at: str
+    wall_s: float
+    own_digests: str
+    checksums: str
+    results_format: int
+    revision: int
+    paxoscope_version: str
+    ray_version: str
+    numpy_version: str
+    pandas_version: str
+    pyarrow_version: str
+    msgspec_version: str
+    uvloop_version: str
+    python_version: str
+    cpu_model: str
+    cores: int
+    memory_bytes: int
+    os: str
+    commit: str
+
+
+class Point(RunOrPoint):
+    """One configuration over its repeats. `intervals.interval` reads the intervals of measures."""
+
+    repeats: int
+    observed_ms_p50: float
+    observed_ms_p99: float
+    name: NotRequired[str]
+    """What sentences call this point, if that is not the name of its protocol."""
+
+
+def runs_in(table: pd.DataFrame) -> list[Run]:
+    """Return the rows of a table of runs."""
+    return cast(list[Run], table.to_dict("records"))
+
+
+def points_in(table: pd.DataFrame) -> list[Point]:
+    """Return the rows of a table of points."""
+    return cast(list[Point], table.to_dict("records"))
+
+
+def as_run(row: "pd.Series[Any] | Mapping[Any, Any]") -> Run:
+    """Return one row of a table of runs, or the columns that were just measured, as a run."""
+    return cast(Run, row.to_dict() if isinstance(row, pd.Series) else row)
+
+
+def as_point(row: "pd.Series[Any] | Mapping[Any, Any]") -> Point:
+    """Return one row of a table of points as a point."""
+    return cast(Point, row.to_dict() if isinstance(row, pd.Series) else row)
+
+
+def cell(row: Mapping[str, object], column: str) -> Any:
+    """Return the value of a column that is chosen at run time, or that a caller has added."""
+    return row[column]

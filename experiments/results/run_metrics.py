@@ -1,0 +1,230 @@
+"""Computes the measured columns of one run from its tables.
+
+Means come from exact sums and percentiles from merged histograms, so neither is averaged.
+"""
+
+import math
+from collections.abc import Mapping
+
+import numpy as np
+import pandas as pd
+
+from actors.faults.schedule import SKIPPED
+from actors.protocols.clients import latency_histogram
+from actors.services.kv_filling import filling_requests, filling_share
+from experiments.results import health, measures
+from experiments.results.capacity import open_batches
+from experiments.results.client_retry import retry_wait_s
+from experiments.results.failover import leader_changes, leaderless_s, recovery_s, unavailability_s
+from experiments.results.health import FAULTS, Tables
+from experiments.results.host_usage import USAGE, usage_by_host
+from experiments.results.intervals import quotient
+from experiments.results.latency_tables import percentiles
+from experiments.results.lateness import lateness_ms
+from experiments.results.measurement_window import in_window, replies_by_bin, sums_in_window
+from experiments.results.offered_load import overloaded
+from experiments.results.points import REAL_LIMITS
+from experiments.results.redundancy import redundancy
+from experiments.results.steady_window import PARTS, changes_without_a_part
+from experiments.results.window_latency import (
+    PERCENTILES,
+    lower_bounds,
+    percentiles_ms,
+    waiting_at,
+)
+from experiments.suite.run_config import BIN_S, RunConfig
+
+READ_PERCENTILES = {column.replace("latency", "read"): q for column, q in PERCENTILES.items()}
+
+
+WRITE_PERCENTILES = {column.replace("latency", "write"): q for column, q in PERCENTILES.items()}
+
+
+OPERATIONS = (*READ_PERCENTILES, *WRITE_PERCENTILES, "missed_read_share", "loading_share")
+"""What is measured by kind of operation, if the workload distinguishes them."""
+
+
+def run_metrics(config: RunConfig, tables: Tables) -> dict[str, float]:
+    """Return the metrics of one run, by their columns in the table of runs.
+
+    A metric is nan if there is nothing to measure: no completed request, no leader, no fault, no
+    open-loop clients (service), or no counted CPU (see `usage_by_host`).
+    """
+    metrics = {
+        **_of_clients(config, tables),
+        **_of_actors(config, tables),
+        **_after_faults(config, tables),
+    }
+    metrics |= _of_hosts(config, tables["counters"], metrics["completed"])
+    return metrics | {"retry_wait_s": retry_wait_s(config, tables, metrics)}
+
+
+def _of_clients(config: RunConfig, tables: Tables) -> dict[str, float]:
+    """Return the throughput, the latencies, and the numbers by which these are judged."""
+    timeline = tables["timeline"]
+    window = in_window(timeline, config.warmup_s, config.duration_s)
+    end_s = config.warmup_s + config.duration_s
+    completed = float(window["completed"].sum())
+    before_window = float(in_window(timeline, 0.0, config.warmup_s)["completed"].sum())
+    throughput = {"throughput_rps": completed / config.duration_s}
+    in_flight = _in_flight(config, timeline)
+    batch_requests, _ = open_batches(config)
+    return {
+        **throughput,
+        "latency_ms_mean": quotient(float(window["latency_ms_sum"].sum()), completed),
+        **percentiles(window, tables["latency"], end_s),
+        **lower_bounds(config, tables),
+        **_renamed("service", percentiles(window, tables["service"], end_s)),
+        **_by_operation(config, tables.get("operations")),
+        "completed": completed,
+        **in_flight,
+        "overloaded": overloaded(config, throughput | in_flight),
+        "filling_share": filling_share(config, before_window),
+        "filling_requests": float(filling_requests(config)),
+        "burst_share": quotient(min(in_flight["in_flight"], batch_requests), completed),
+        **_errors_of_window(config, tables["latency"]),
+        "retried": float(window["retried"].sum()),
+    }
+
+
+def _of_actors(config: RunConfig, tables: Tables) -> dict[str, float]:
+    """Return what all actors have counted in the window, and how late they were."""
+    counters = tables["counters"]
+    samples = in_window(counters, config.warmup_s, config.duration_s)
+    counts = samples.sum(numeric_only=True)
+    real_limits = samples.reindex(columns=list(REAL_LIMITS)).astype(float).min()
+    lags_ms = lateness_ms(config, counters, tables["events"])
+    return {
+        "failed": float(counts.get("failed", math.nan)),
+        "unknown": float(counts.get("unknown", math.nan)),
+        **{key: float(real_limits[key]) for key in REAL_LIMITS},
+        "dropped": float(counts.reindex(["frames_dropped", "modelled_messages_dropped"]).sum()),
+        "rejected": float(counts.reindex(["handshakes_rejected", "frames_rejected"]).sum()),
+        "window_full_share": _window_full_share(config, samples),
+        "lag_ms": max(lags_ms.values(), default=math.nan),
+        "cpu_cores_busiest_client_actor": _busiest_client_actor_cores(config, counters),
+    }
+
+
+def _after_faults(config: RunConfig, tables: Tables) -> dict[str, float]:
+    """Return how long clients waited, how leaders changed, and when the run had recovered."""
+    events = tables["events"]
+    replies = replies_by_bin(tables["timeline"], config.warmup_s, config.duration_s)
+    faults_s = events.loc[events["event"].isin(FAULTS), "time_s"].to_numpy(float) - config.warmup_s
+    of_health = health.columns(config, tables)
+    waits_s = [of_health[key] for key in measures.WAITS]
+    waits_s.append(unavailability_s(config, replies, tables["latency"]))
+    return {
+        **of_health,
+        "unavailability_s": float(np.nanmax(waits_s)),
+        "leaderless_s": leaderless_s(events),
+        "leader_changes": leader_changes(config, tables["counters"], events),
+        "skipped_faults": float((events["event"] == SKIPPED).sum()),
+        "recovery_s": recovery_s(replies, faults_s[faults_s >= 0], config.arrival_rate_rps),
+        "catch_up_s": redundancy(config, tables).catch_up_s,
+    }
+
+
+def _of_hosts(config: RunConfig, counters: pd.DataFrame, completed: float) -> dict[str, float]:
+    """Return what the leader's host used and the others on average, also for each request."""
+    span = config.warmup_s, config.duration_s
+    hosts = usage_by_host(counters, *span)
+    leader = hosts[hosts["leads"]].mean()
+    others = hosts[~hosts["leads"]].mean()
+    us_per_core = quotient(1e6 * config.duration_s, completed)
+    written_bytes = in_window(counters, *span).reindex(columns=["written_bytes"]).sum().item()
+    return {
+        "follower_lag_share": _follower_lag_share(config, hosts, written_bytes),
+        "cpu_us_per_request": float(hosts["cpu_cores"].sum(min_count=1)) * us_per_core,
+        "cpu_us_per_request_leader_host": float(leader["cpu_cores"]) * us_per_core,
+        "cpu_us_per_request_other_hosts": float(others["cpu_cores"]) * us_per_core,
+        **{f"{column}_leader_host": float(leader[column]) for column in USAGE},
+        **{f"{column}_other_hosts": float(others[column]) for column in USAGE},
+    }
+
+
+def _errors_of_window(config: RunConfig, latency: pd.DataFrame) -> dict[str, float]:
+    """Return the shares by which the throughput and the p99 change without a third of the window.
+
+    nan if the window is too short, or if one third has all replies.
+    """
+    end = round((config.warmup_s + config.duration_s) / BIN_S)
+    length = round(config.duration_s / BIN_S) // PARTS
+    inside = latency[latency["bin"].between(end - PARTS * length, end - 1)].astype(int)
+    parts = np.zeros((PARTS, latency_histogram.BUCKETS), np.int64)
+    which = (inside["bin"] - end) // max(1, length)  # From the last one, which is -1.
+    np.add.at(parts, (which, inside["bucket"]), inside["count"])
+    throughput, p99 = changes_without_a_part(parts)
+    return {"throughput_error_share": throughput, "p99_error_share": p99}
+
+
+def _by_operation(config: RunConfig, operations: pd.DataFrame | None) -> dict[str, float]:
+    """Return the latency percentiles of reads and of writes, and the shares of `OPERATIONS`."""
+    if operations is None or operations.empty:
+        return dict.fromkeys(OPERATIONS, math.nan)
+    ends = operations.assign(time_s=(operations["bin"] + 1) * BIN_S)
+    window = in_window(ends, config.warmup_s, config.duration_s)
+    waiting = waiting_at(operations, config.warmup_s + config.duration_s)
+    kind = window["operation"]
+    counts = window["count"]
+    reads = ["read", "missed read"]
+    is_read = kind.isin(reads)
+
+    def latencies_ms(kinds: list[str]) -> dict[str, float]:
+        return percentiles_ms(window[kind.isin(kinds)], waiting[waiting["operation"].isin(kinds)])
+
+    return {
+        **_renamed("read", latencies_ms(reads)),
+        **_renamed("write", latencies_ms(["write"])),
+        "missed_read_share": quotient(
+            float(counts[kind == "missed read"].sum()), float(counts[is_read].sum())
+        ),
+        "loading_share": quotient(float(counts[kind == "load"].sum()), float(counts.sum())),
+    }
+
+
+def _renamed(kind: str, latencies_ms: Mapping[str, float]) -> dict[str, float]:
+    """Return `PERCENTILES` by the columns of another kind of latency, such as `read_ms_p50`."""
+    return {column.replace("latency", kind): ms for column, ms in latencies_ms.items()}
+
+
+def _in_flight(config: RunConfig, timeline: pd.DataFrame) -> dict[str, float]:
+    """Return the mean number of unanswered requests in the window, its first and its last third."""
+    requests = timeline["outstanding"] + timeline["waiting"]
+    bins = requests.groupby(timeline["time_s"]).sum().rename("requests").reset_index()
+    third_s = config.duration_s / 3
+    parts = {
+        "in_flight": (config.warmup_s, config.duration_s),
+        "in_flight_first_third": (config.warmup_s, third_s),
+        "in_flight_last_third": (config.warmup_s + 2 * third_s, third_s),
+    }
+    return {key: float(in_window(bins, *part)["requests"].mean()) for key, part in parts.items()}
+
+
+def _follower_lag_share(config: RunConfig, hosts: pd.DataFrame, written_bytes: float) -> float:
+    """Return how much less the slowest follower of a real system received than it needed.
+
+    It needs the written values, and as much as the fastest follower. nan if even that one received
+    hardly any: the system may compress values, or not replicate them.
+    """
+    received = hosts.loc[~hosts["leads"], "network_mbit_s_in"]
+    written = written_bytes * 8e-6 / config.duration_s
+    needed = max(received.max(), written)
+    return float(1 - received.min() / needed) if received.max() > 0.1 * written > 0 else math.nan
+
+
+def _window_full_share(config: RunConfig, counters: pd.DataFrame) -> float:
+    """Return the share of the samples of leaders in which no further instance could be opened."""
+    if not {"leads", "open_instances"} <= set(counters.columns):
+        return math.nan
+    leaders = counters[counters["leads"] > 0]
+    return float((leaders["open_instances"] >= config.window).mean())
+
+
+def _busiest_client_actor_cores(config: RunConfig, counters: pd.DataFrame) -> float:
+    """Return the cores that the busiest client actor used; nan if not measured."""
+    client_actors = counters[counters["host"] < 0]
+    span = config.warmup_s, config.duration_s
+    cpu_s = sums_in_window(client_actors, *span, by="actor", columns=["cpu_s"])["cpu_s"].max()
+    # CPU time is real, but the time of a run may be slowed down by its dilation.
+    return (float(cpu_s) or math.nan) / (config.duration_s * config.dilation)

@@ -1,0 +1,48 @@
+"""No peak that a search finds exceeds what the hosts allow, also if the runs are short."""
+
+import pytest
+
+from experiments.advice.question import Question
+from experiments.results.peaks import AT
+from experiments.runner.peak_search import PeakPlan
+from experiments.runner.peak_sizing import GAIN
+from experiments.suite import Suite, parse
+from tests.laws.drawn import Draw, row, system
+
+pytestmark = pytest.mark.slow
+
+
+def share_of_capacity(suite: Suite, case: str = "") -> float:
+    """Search the peak of one case, and return it as a share of the computed capacity."""
+    searches = PeakPlan(suite, {}).searches
+    (search,) = (found for found in searches if found.next.config.case == case)
+    while search.next:
+        search.add(row(search.next.config, with_cause=True))
+    *_, peak = search.points()
+    assert peak.peak_role == AT
+    found = row(peak)
+    return found["throughput_rps"] / found["capacity_rps"]
+
+
+def test_a_peak_is_within_the_capacity(draw: Draw) -> None:
+    times = draw.choice(({}, {"warmup_s": 0.5, "duration_s": draw.choice((1.1, 1.7, 2.3))}))
+    base = system(draw) | times | {"backend": "simulation"}
+    suite = parse({"name": "laws", "peak": True, "loads_below_peak": 0, "base": base})
+    assert share_of_capacity(suite) <= GAIN
+
+
+def test_a_peak_of_advice_is_within_the_capacity(draw: Draw) -> None:
+    hosts = {
+        "replicas": draw.choice((3, 5, 7)),
+        "link_mbit_s": draw.between(50, 500),
+        "request_bytes": int(draw.between(4000, 30_000)),
+    }
+    question = Question.of(hosts, {})
+    design = draw.choice(("one leader", "relays", "shared dissemination", "rotating owners"))
+    assert share_of_capacity(question.suite(), design) <= GAIN
+
+
+def test_a_short_run_counts_no_further_burst_of_replies() -> None:
+    """The leader sends 6 copies of 6,008 bytes at 200 Mbit/s: 693 requests/s, and not 785."""
+    question = Question.of({"replicas": 7, "link_mbit_s": 200, "request_bytes": 6000}, {})
+    assert 0.95 <= share_of_capacity(question.suite(), "one leader") <= GAIN
