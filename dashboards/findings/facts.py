@@ -193,7 +193,7 @@ def largest_difference(main: Comparison, comparisons: Sequence[Comparison]) -> I
     """Compare at the request size at which the difference is largest."""
     other = max(comparisons, key=lambda found: found.ratio)
     key = "request_bytes"
-    if cell(other.slower, key) != main.slower[key]:
+    if cell(other.slower, key) != cell(main.slower, key):
         yield compared_fact(f"With {with_value(other.slower, key)}", main, other, key)
 
 
