@@ -77,6 +77,7 @@ class Mencius(Part):
         message = Suggest(self.next, value, self._skipped_from, self._log.first_undecided)
         self.next = self._skipped_from = message.instance + self._replicas
         self._announced = [self.next] * self._replicas
+        self._log.extend(message.instance)  # After a restart, the log may end at an own skip.
         self._accept(message.instance, value)
         self._send_suggestion(message, now)
 

@@ -2,6 +2,7 @@
 
 import pytest
 
+from actors.checker.scenarios import Case, run_case
 from experiments.results.capacity import capacity
 from tests.support.simulated import measure, point
 
@@ -35,3 +36,9 @@ def test_one_slow_host_delays_the_clients_of_all_hosts() -> None:
         for faults in ("", "0 slow host 4 by 100ms")
     )
     assert (healthy, slow) == pytest.approx((100, 200), rel=0.1)
+
+
+def test_an_own_suggestion_after_a_restart_decides_the_skips_before_it() -> None:
+    """The journal restores a skip, but not that later instances are in use."""
+    case = Case(700328, "mencius", 3, "checkpoints")
+    assert not run_case(case).problems
