@@ -115,7 +115,7 @@ class ResultIndex:
         return _concat(folder.runs for folder in self._read_all(names)).reset_index(drop=True)
 
     def points(self, names: Iterable[str]) -> pd.DataFrame:
-        """Return the points of folders as `statistics.aggregate_repeats` does, with their `folder`.
+        """Return the points of folders as `points.aggregate_repeats` does, with their `folder`.
 
         The index holds the id of each point. It stays the same when runs are added.
         """

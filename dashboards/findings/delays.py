@@ -185,7 +185,7 @@ def by_region(study: Study) -> Findings | None:
 
 
 def read_regions(folder: Path, runs: pd.DataFrame) -> pd.DataFrame:
-    """Return `statistics.latency_by_region` of the valid runs. Raises ResultsError."""
+    """Return `latency_tables.latency_by_region` of the valid runs. Raises ResultsError."""
     valid = with_variants(runs[is_valid(runs)])
     timeline = store.timeline(folder, valid["run_id"])
     latency = store.latency(folder, valid["run_id"])

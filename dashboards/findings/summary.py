@@ -34,7 +34,7 @@ from experiments.results.variants import with_variants
 
 
 def find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None = None) -> Findings:
-    """Return the findings of one suite. `points` are `statistics.aggregate_repeats(runs)`.
+    """Return the findings of one suite. `points` are `points.aggregate_repeats(runs)`.
 
     If the result folder is given, they are about the settings that were run last, unless these
     compare nothing. Latencies by region are read from it, if possible.

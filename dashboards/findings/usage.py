@@ -27,7 +27,7 @@ class HostLoad(NamedTuple):
     unit: str
     """Empty if `used` is a share of the capacity, in percent."""
     hosts: pd.DataFrame
-    """`statistics.medians` of `used`, by protocol, resource and leads. Other hosts share a row."""
+    """`points.medians` of `used`, by protocol, resource and leads. Other hosts share a row."""
 
 
 def compared_runs(runs: pd.DataFrame, comparison: Comparison) -> pd.DataFrame:

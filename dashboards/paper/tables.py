@@ -51,7 +51,7 @@ def result_table(runs: pd.DataFrame) -> pd.DataFrame:
 
 
 def intervals(points: pd.DataFrame, measure: str) -> "pd.Series[Any]":
-    """Return a measure of each point of `statistics.medians` as an `Estimate`."""
+    """Return a measure of each point of `points.medians` as an `Estimate`."""
     found = [Estimate.of(point, measure) for point in points_in(points)]
     return pd.Series(found, points.index, dtype=object)
 

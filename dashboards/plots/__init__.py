@@ -1,6 +1,6 @@
 """Functions that draw Plotly figures from tables.
 
-Most take `points`, the result of `experiments.results.statistics.aggregate_repeats`:
+Most take `points`, the result of `experiments.results.points.aggregate_repeats`:
 
     from pathlib import Path
     from dashboards.plots.throughput import throughput_by_clients

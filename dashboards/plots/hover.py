@@ -27,7 +27,7 @@ def marker_attributes(points: pd.DataFrame, texts: Sequence[str]) -> dict[str, A
 
 
 def hover_text(name: str, row: Point, further: Mapping[str, str] = {}) -> str:
-    """Return the hover label of a point of `experiments.results.statistics.aggregate_repeats`.
+    """Return the hover label of a point of `experiments.results.points.aggregate_repeats`.
 
     It lists the results, then the lines in `further`, then the settings that are not default.
     """

@@ -305,7 +305,7 @@ def has_map(points: pd.DataFrame) -> bool:
     suits=has_regions,
 )
 def latency_by_region(regions: pd.DataFrame) -> go.Figure:
-    """Plot the latency by region. `regions` is the result of `statistics.latency_by_region`."""
+    """Plot the latency by region. `regions` is the result of `latency_tables.latency_by_region`."""
     regions = regions.assign(group=group_names(regions["region"].map(world_map.place_name)))
     host_counts = sorted(regions["replicas"].unique())
     figure = theme.panels(

@@ -22,7 +22,7 @@ from experiments.results.variants import with_variants
 def open_loop_points(points: pd.DataFrame) -> pd.DataFrame:
     """Return the points with open-loop clients, ordered by offered load.
 
-    `points` is the result of `statistics.aggregate_repeats`. The new column `kept_up` says whether
+    `points` is the result of `points.aggregate_repeats`. The new column `kept_up` says whether
     the system sustained the offered load. If not, its latency depends on the length of the run, so
     `points` has none. This function fills in what was observed.
     """

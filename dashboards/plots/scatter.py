@@ -34,7 +34,7 @@ def scatter_plot(
 ) -> go.Figure:
     """Plot `y` against `x`, with one line per curve.
 
-    `points` is a nonempty result of `statistics.aggregate_repeats`. Lines connect them in the order
+    `points` is a nonempty result of `points.aggregate_repeats`. Lines connect them in the order
     of `along`. With `facet`, each value of that setting has its own panel.
     """
     if facet:

@@ -388,7 +388,7 @@ def deduplicate_legend(figure: go.Figure) -> None:
 
 
 def interval(rows: pd.DataFrame, measure: str) -> dict[str, Any]:
-    """Return the error bars of a measure of `experiments.results.statistics.aggregate_repeats`."""
+    """Return the error bars of a measure of `experiments.results.points.aggregate_repeats`."""
     middle = rows[measure].to_numpy()
     low = rows[f"{measure}_low"].to_numpy()
     high = rows[f"{measure}_high"].to_numpy()

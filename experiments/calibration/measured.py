@@ -77,7 +77,7 @@ class Measured(NamedTuple):
 
     shape: Mapping[str, Value]
     row: Point
-    """Its results, as `experiments.results.statistics.aggregate_repeats` returns them."""
+    """Its results, as `experiments.results.points.aggregate_repeats` returns them."""
 
     @property
     def usage(self) -> Usage:

@@ -32,7 +32,7 @@ class NotMeasuredError(Exception):
 
 
 def points_of(runs: pd.DataFrame) -> pd.DataFrame:
-    """Return `statistics.aggregate_repeats`, with nan for points without a valid run."""
+    """Return `points.aggregate_repeats`, with nan for points without a valid run."""
     every = runs[[*POINT]].drop_duplicates()
     return every.merge(aggregate_repeats(runs), how="left", on=[*POINT])
 

@@ -68,7 +68,7 @@ class Estimate(NamedTuple):
 
     @classmethod
     def of(cls, point: RunOrPoint, measure: str) -> Self:
-        """Return a measure of a run, or of a point of `statistics.medians`."""
+        """Return a measure of a run, or of a point of `points.medians`."""
         if has_no_steady_value(point, measure):
             return cls(math.nan, math.nan, math.nan, is_overloaded=True)
         found = interval(point, measure)
