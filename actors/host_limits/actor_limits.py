@@ -15,7 +15,6 @@
 
 from collections.abc import Iterator, Sequence
 from functools import partial
-from math import inf
 from typing import NamedTuple
 
 from actors.host_limits.client_pieces import Part, Pieces, finish
@@ -142,7 +141,8 @@ class ActorLimits:
     ) -> Iterator[Chunk]:
         """Yield the chunks in which messages of another host arrive. Then `process` each."""
         sent, _, _ = self._cost(sum(sizes), len(sizes), requests)
-        began_at = now - self._resources.transmission_s(sent)  # They pass both interfaces at once.
+        # Receiving overlaps sending, so it began one transmission time ago.
+        began_at = now - self._resources.transmission_s(sent)
         for part, count, framed in _chunks(sizes):
             size, ack_bytes, cpu_s = self._cost(framed, count, requests[part])
             if ack_bytes:
@@ -228,7 +228,9 @@ def client_cpu_s(config: Config) -> float:
     """
     of_requests_s = CLIENT_CPU_REQUESTS * config.cpu_us_per_client_request * 1e-6
     of_bytes_s = CLIENT_CPU_BYTES * config.cpu_ns_per_byte * 1e-9
-    return min(max(of_requests_s, of_bytes_s) or inf, config.heartbeat_interval_ms / 4e3)
+    reserved_s = max(of_requests_s, of_bytes_s)
+    limit_s = config.heartbeat_interval_ms / 4e3
+    return min(reserved_s, limit_s) if reserved_s else limit_s
 
 
 def _chunks(sizes: Sequence[int]) -> list[tuple[slice, int, int]]:

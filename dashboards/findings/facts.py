@@ -228,7 +228,12 @@ def elsewhere(main: Comparison, others: Sequence[Comparison]) -> Iterator[Fact]:
 def compared_fact(title: str, main: Comparison, other: Comparison, key: str) -> Fact:
     """Compare the peaks of the protocols with another value of the setting `key`."""
     gain = other.gain
-    value = _throughput_value(main, other, gain.in_words if gain.is_over_a_peak else None)
+    times: str | None
+    if other.slower["faults"]:  # Such runs have no peak, so what they have measured counts.
+        times = other.contrast.in_words
+    else:
+        times = gain.in_words if gain.is_over_a_peak else None
+    value = _throughput_value(main, other, times)
     fact = _throughput_fact(title, value, main, other, key)
     return fact._replace(text=sentences(fact.text, what_limited(other.limits)))
 

@@ -23,8 +23,9 @@ from dashboards.plots.relief import (
 from dashboards.style import theme
 from dashboards.style.markup import listed
 from dashboards.style.setting_labels import sized_item
-from experiments.results.estimate import Estimate, format_ratio
+from experiments.results.estimate import Estimate, format_ratio, times_in_words
 from experiments.results.gains import Gain
+from experiments.results.intervals import Interval
 from experiments.results.limits import Cause, Limit, Place, busiest_resource, is_peak
 from experiments.results.peaks import has_peaks, with_most_clients
 from experiments.results.rows import (
@@ -37,7 +38,7 @@ USUAL_HOSTS = 5
 _LATENCY = "latency_ms_p50"
 
 _SO_FAR = " so far"
-"""Qualifies the lack of a gain if the protocol with offloading did not reach its peak."""
+"""Qualifies a gain, or its lack, if the protocol with offloading did not reach its peak."""
 
 
 def gain_from_offloading(study: Study) -> Findings:
@@ -98,12 +99,19 @@ class _NetworkGain(NamedTuple):
     """The gain from offloading in one network."""
 
     network: str
-    times: float
-    """The highest ratio of throughputs; 0 if offloading never helps."""
+    times: Interval | None
+    """The highest ratio of throughputs; None if offloading never helps."""
     may_be_higher: bool
     """Whether a ratio may be higher, because a peak was not reached."""
     requests: str
     """The requests for which offloading helps, such as "for requests of any size"."""
+
+
+def _highest_in_words(times: Interval, *, may_be_higher: bool) -> str:
+    """Return the highest of several gains, such as "up to 2.5 times" or "at least 2.4 times"."""
+    if may_be_higher:
+        return times_in_words(times, "at least")
+    return f"up to {format_ratio(times.value)} times"
 
 
 def _by_network(cells: pd.DataFrame) -> Iterator[_NetworkGain]:
@@ -118,7 +126,7 @@ def _by_network(cells: pd.DataFrame) -> Iterator[_NetworkGain]:
             requests = f"for {sized_item(points['service'])}s of {sizes}"
         yield _NetworkGain(
             network=network_name(float(str(network))),
-            times=max((gain.times.value for gain in helped), default=0.0),
+            times=max((gain.times for gain in helped), default=None),
             may_be_higher=any(gain.ratio.may_be_higher for gain in by_size),
             requests=requests,
         )
@@ -135,7 +143,8 @@ def _gain_in_words(cells: pd.DataFrame) -> str:
     are_requests_alike = len({gain.requests for gain in helped}) == 1
     parts = []
     for gain in helped:
-        words = ["at least" if gain.may_be_higher else "up to", f"{format_ratio(gain.times)} times"]
+        assert gain.times is not None
+        words = [_highest_in_words(gain.times, may_be_higher=gain.may_be_higher)]
         if gain is helped[0]:
             words.append("the peak throughput")
         words.append(f"at {gain.network}")
@@ -152,26 +161,29 @@ def _fact(found: pd.DataFrame, protocol: str, hosts: int, title: str) -> Fact:
     """Return the gains of a protocol on so many hosts, with a sentence for each network."""
     cells = _cells(found, protocol, hosts)
     networks = list(_by_network(cells))
-    highest = max(gain.times for gain in networks)
+    highest = max((gain.times for gain in networks if gain.times), default=None)
     may_be_higher = any(gain.may_be_higher for gain in networks)
     if not _are_over_peaks(cells):
         value = NO_PEAK
     elif highest:
-        value = f"{'At least' if may_be_higher else 'Up to'} {format_ratio(highest)} times"
-        value += " the throughput"
+        times = _highest_in_words(highest, may_be_higher=may_be_higher)
+        value = f"{times.capitalize()} the throughput"
     else:
         value = f"No gain{_SO_FAR}" if may_be_higher else "No gain"
     parts = [_sentence_for(gain) for gain in networks]
+    if not _are_over_peaks(cells):
+        parts.append("The protocol without offloading may be faster at its peak.")
     if highest and (loss := cells[GAIN].iloc[0].loss):
         parts.append(f"{theme.protocol_name(protocol)} {loss.in_words}.")
     return Fact(title, value, " ".join(parts), {"replicas": hosts})
 
 
 def _sentence_for(gain: _NetworkGain) -> str:
+    so_far = _SO_FAR if gain.may_be_higher else ""
     if not gain.times:
-        return f"At {gain.network}, there is no gain."
-    times = format_ratio(gain.times)
-    return f"At {gain.network}, the throughput grows {times}-fold {gain.requests}."
+        return f"At {gain.network}, there is no gain{so_far}."
+    times = format_ratio(gain.times.value)
+    return f"At {gain.network}, the throughput grows {times}-fold {gain.requests}{so_far}."
 
 
 def _latency_cost(points: pd.DataFrame, protocol: str, hosts: int) -> Iterator[Fact]:
@@ -185,6 +197,8 @@ def _latency_cost(points: pd.DataFrame, protocol: str, hosts: int) -> Iterator[F
         return
     times = Estimate.of(offloaded, _LATENCY).bounded.over(Estimate.of(plain, _LATENCY).bounded)
     value = f"{times.qualify(f'{times.value - 1:+.0%}')} with {way(protocol)}"
+    if times.bound == "unknown":
+        value = "Not known: requests were still waiting at the end"
     text = f"The median latency is {values_of([plain, offloaded], _LATENCY)}."
     yield Fact("Latency under low load", value, text, {"clients": int(idle["clients"].iloc[0])})
 

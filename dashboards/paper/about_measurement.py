@@ -28,6 +28,7 @@ from experiments.results.rows import (
 from experiments.suite.run_config import WINDOW_ERROR_MAX
 
 DESCRIBED = ("warmup_s", "duration_s", "run_length", "tuned", "peak_role")
+"""The settings that these sentences describe, so that the methods need not list them."""
 
 
 def peaks(runs: pd.DataFrame) -> Iterator[str]:
@@ -160,7 +161,7 @@ def checks(runs: pd.DataFrame) -> Iterator[str]:
 
     def describe(some: pd.DataFrame) -> str:
         least = some["linearizability_checked"].fillna(0).min()
-        replies = "at least " * bool(least < 1) + checked_replies(least)
+        replies = f"at least {checked_replies(least)}" if least < 1 else checked_replies(least)
         return f"we checked {replies} for linearizability" if least else ""
 
     checked = runs["linearizability_checked"]

@@ -18,6 +18,7 @@ from experiments.results.rows import (
 )
 from experiments.results.tables import failure_reason, is_valid
 from experiments.runner.observer import SweepObserver
+from experiments.runner.peak_sizing import GAIN
 from experiments.runner.ray_address import LOCAL
 from experiments.runner.suite_run import run_suite
 from experiments.suite import RunSpec
@@ -56,7 +57,9 @@ class _Collector(SweepObserver):
         self._on_change = on_change
 
     def finished(self, run: RunSpec, row: Run) -> None:
-        if is_valid(row) and (run.config.arrival_rate_rps or is_peak(row)):
+        # A later trial replaces one that is below the peak, or that has counted a burst.
+        is_final = is_peak(row) and not row["throughput_rps"] > GAIN * row["capacity_rps"]
+        if is_valid(row) and (run.config.arrival_rate_rps or is_final):
             self.add(row)
             self.publish()
 

@@ -37,6 +37,7 @@ from actors.services.registry import SERVICES
 from actors.systems.registry import SYSTEMS, find_protocol
 from actors.transport.codec import encode
 from actors.transport.framing import FRAME_BYTES_MIN
+from experiments.errors import InputError
 from experiments.results.limits import Cause, Limit, Place
 from experiments.suite.run_config import RunConfig
 
@@ -80,7 +81,7 @@ class Capacity(NamedTuple):
 _STORED_RESOURCES = {Cause.UPLINK: "egress", Cause.DOWNLINK: "ingress"}
 
 
-class UserCodeError(Exception):
+class UserCodeError(InputError):
     """A user's own protocol or service cannot be found, or has failed when asked for its cost."""
 
 

@@ -15,7 +15,8 @@
     .unfinished                  exists from the first run of a command until it has tried them all
 
 A run's tables are on disk before its row is written. So a run has a row and all its measurements,
-or none of them, even after a power cut. The row has the digest of each table. Others are refused.
+or none of them, even after a power cut. The row has the digest of each table, and a table
+with another digest is refused.
 """
 
 import math
@@ -229,15 +230,15 @@ def _in_normal_form(table: pd.DataFrame) -> pd.DataFrame:
 
 
 def _options(table: pd.DataFrame) -> list[str]:
-    """Return the options of runs in today's words, as far as they could be mistaken.
+    """Return the options of runs under today's names, where an earlier release had other ones.
 
     Without newer runs of Raft, older ones keep their default options. So they are still compared
     with those of other protocols.
     """
-    is_mixed = table.loc[table["protocol"].isin(RAFT_PROTOCOLS), "revision"].any()
+    has_newer_raft = (table.loc[table["protocol"].isin(RAFT_PROTOCOLS), "revision"] > 0).any()
     runs = table[["protocol", "protocol_options", "revision"]].values
     return [
-        options_today(protocol, options, revision) if is_mixed or options else options
+        options_today(protocol, options, revision) if has_newer_raft or options else options
         for protocol, options, revision in runs
     ]
 
@@ -325,10 +326,13 @@ def read_suite(folder: str | Path) -> dict[str, Any]:
     """
     path = result_folder(folder) / SUITE_FILE
     with reading(path):
-        lines, mark, known = path.read_bytes().rpartition(_SUITE_DIGEST)
-        if mark and known.decode().strip() != digest(lines):
+        content = path.read_bytes()
+        text, mark, stored_digest = content.rpartition(_SUITE_DIGEST)
+        if not mark:  # Earlier releases wrote no digest.
+            text = content
+        elif stored_digest.decode().strip() != digest(text):
             raise ValueError("damaged, or changed since the suite was run; run the suite again")
-        return unless_stated(mark.decode()) | tomllib.loads((lines or known).decode())
+        return unless_stated(mark.decode()) | tomllib.loads(text.decode())
 
 
 # --- Checksums of the tables of a run -----------------------------------------------------------
@@ -497,7 +501,8 @@ class ResultsWriter:
         replace_files(paths, self.folder)
         row: Row = {**run, "checksums": checksums(files)}
         # The journal grows with the table. So the cost of a run does not.
-        if len(self._recent) < (self._merged.num_rows - SMALL) / 8:
+        journal_rows_max = (self._merged.num_rows - SMALL) / 8
+        if len(self._recent) < journal_rows_max:
             self._journal.append(row)
             self._recent[row["run_id"]] = row
         else:

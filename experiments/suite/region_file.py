@@ -96,7 +96,9 @@ def _round_trip_ms(table: _Table, one: str, other: str) -> float:
         raise ValueError(
             f"has no round trip between {one} and {other}: add it, or {_HOW_TO_CHOOSE}"
         )
-    if max(times_ms) > max(ASYMMETRY_MAX * min(times_ms), min(times_ms) + NOISE_MS):
+    shorter_ms = min(times_ms)
+    longer_ms = max(times_ms)
+    if longer_ms > ASYMMETRY_MAX * shorter_ms and longer_ms > shorter_ms + NOISE_MS:
         there, back = cells
         raise ValueError(
             f"lines {there.line} and {back.line}: {there.text!r} and {back.text!r} differ too much "
@@ -250,6 +252,7 @@ _UNIT = re.compile(rf"(?:{_BEFORE_UNIT})({'|'.join(_UNITS)})(?:[)\]]|$|(?=[ ,.])
 _ONE_WAY = re.compile(r"\bone[ _-]?way", re.IGNORECASE)
 _AWS_REGION = re.compile(r"(?<![\w-])[a-z]{2}(?:-[a-z]+)+-\d(?![\w-])")
 _AMBIGUOUS = re.compile(r"[1-9],\d{3}(?![\d.])")
+"""A number such as 1,234, whose comma may separate thousands or decimals."""
 
 
 def _name(text: str) -> str:

@@ -13,7 +13,11 @@ class OwnerAttacks(AttackSteps):
     """Draws attacks on skips and revocations."""
 
     def _skip_outlived(self) -> Iterator[Fault]:
-        """Crash an owner after a skip that no vote implies. It restarts alone, with all clients."""
+        """Crash an owner after it has skipped an instance without voting for a later one.
+
+        It restarts cut off from the others, and all clients go to it. If it has forgotten the skip,
+        it suggests a value in that instance.
+        """
         owner, busy, *_ = self._shuffled()
         yield self._lost_clients(self._others(busy))
         yield self._division([busy], [owner], one_way=True, after_s=0.03)
@@ -28,12 +32,19 @@ class OwnerAttacks(AttackSteps):
     def _revokers_in_turn(self) -> Iterator[Fault]:
         """Cut a revoker off after its `Fill`. The next one needs the promise of the owner.
 
-        Either nobody has the owner's suggestions, or all but the first revoker have more of them
-        than a promise holds. The voters restart after the `Fill` if they may. Else it may be late.
+        There are two variants:
+
+        - The owner is cut off, so nobody has its suggestions.
+        - The first revoker is cut off, and the others get more suggestions than a promise can list.
+
+        The voters restart after the `Fill`. If no host may crash, the `Fill` may be delayed.
         """
         owner, first, second, *rest = self._shuffled()
         voters = [second, *rest[: self._majority - 2]]
-        apart, suggestions = self._rng.choice(((owner, 2), (owner, 2), (first, 5)))
+        owner_is_cut_off = owner, 2
+        revoker_is_cut_off = first, 5
+        variants = owner_is_cut_off, owner_is_cut_off, revoker_is_cut_off
+        apart, suggestions = self._rng.choice(variants)
         yield self._division([apart], self._others(apart), after_s=self._rng.uniform(0.0, 0.02))
         yield self._reconnection(0.02, self._has_suggested(owner, suggestions))
         yield self._isolation(owner)
@@ -51,5 +62,5 @@ class OwnerAttacks(AttackSteps):
         yield self._reconnection(0.06)
 
     def _has_suggested(self, owner: ReplicaId, number: int) -> Condition:
-        """Wait until an owner has so many open instances, if it reports them."""
+        """Return the condition that an owner has so many open instances, or does not count them."""
         return lambda: self._system.replicas[owner].gauges().get("open_instances", inf) >= number

@@ -38,6 +38,7 @@ class JPaxosReplica(LogReplica):
     _routes_type: type[Routes] = Routes
 
     def __init_subclass__(cls) -> None:
+        """Give a subclass that overrides `replicate` the `OwnRoutes`, unless it names others."""
         if cls.replicate is not JPaxosReplica.replicate and "_routes_type" not in vars(cls):
             cls._routes_type = OwnRoutes
 
@@ -46,7 +47,7 @@ class JPaxosReplica(LogReplica):
     ) -> None:
         self._me = me
         self._out = EffectBuffer()
-        # Own protocols may use these names in another way. So only their routes read them.
+        # A user's subclass may rebind `me`, `others` and `out`, so this class uses private names.
         self.me = me
         """The number of this replica, from 0."""
         self.others: Sequence[NodeId] = other_replicas(me, config.replicas)
@@ -169,8 +170,8 @@ class JPaxosReplica(LogReplica):
         self._send_due(replies)
 
     def _send_due(self, replies: RequestBatch) -> None:
-        # A candidate may know of a decision before the leader, which answers reads. It replies when
-        # it leads: the request is still in its queue, and is ordered again.
+        # With a lease only the leader replies, or its reads could miss an acknowledged write. A
+        # candidate replies once it leads: the request is still in its queue, and is ordered again.
         if self._sessions.pending and (not self._has_lease or self.ordering.is_leader):
             self._sessions.send_replies(replies)
 

@@ -9,8 +9,8 @@ as soon as it has executed all instances below a certain one, the read index:
   nobody else leads. At each heartbeat the leader requests it. A replica that grants it promises no
   higher view until the lease has expired.
 
-A lease needs clocks of about equal speed that never stop, as Linux's monotonic clock does while a
-machine sleeps. Quorum reads need no clocks.
+A lease needs clocks of about equal speed that never stop. Linux's monotonic clock stops while its
+machine sleeps, which breaks a lease. Quorum reads need no clocks.
 """
 
 from collections import defaultdict, deque
@@ -227,7 +227,7 @@ class LocalReads(Part):
                     latest[reads.clients] = 0
                     kept.append((sender, reads.encode()))
             frames[:] = kept
-        self._waiting = deque(each for each in self._waiting if each[1])
+        self._waiting = deque((index, frames) for index, frames in self._waiting if frames)
 
     def answer(self, executed: Instance) -> None:
         """Answer the reads that waited for the instances below `executed`."""
