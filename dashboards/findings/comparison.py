@@ -15,12 +15,7 @@ from experiments.results.host_resources import own_capacities
 from experiments.results.limits import Limit, is_peak
 from experiments.results.measures import THROUGHPUT
 from experiments.results.peaks import AT, as_asked, has_peaks
-from experiments.results.rows import (
-    Point,
-    RunOrPoint,
-    cell,
-    points_in,
-)
+from experiments.results.rows import Point, RunOrPoint, cell, points_in
 
 LOADS = {"clients": "clients", "arrival_rate_rps": "requests/s offered"}
 """Settings that define the load, with their units."""

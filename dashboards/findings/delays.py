@@ -31,11 +31,7 @@ from experiments.results.estimate import leading, ranked
 from experiments.results.latency_tables import latency_by_region
 from experiments.results.measures import MEAN_LATENCY, MEASURES, WAIT
 from experiments.results.points import is_valid
-from experiments.results.rows import (
-    Point,
-    cell,
-    points_in,
-)
+from experiments.results.rows import Point, cell, points_in
 from experiments.results.variants import with_variants
 
 _FAULTS = {

@@ -12,11 +12,7 @@ from experiments.results.estimate import ranked
 from experiments.results.gains import gain_over
 from experiments.results.limits import is_peak
 from experiments.results.measures import THROUGHPUT
-from experiments.results.rows import (
-    Point,
-    cell,
-    points_in,
-)
+from experiments.results.rows import Point, cell, points_in
 
 _CONDITIONS = ("request_bytes", "faults", "regions", "arrival_rate_rps", "kv_conflict_fraction")
 """The settings that distinguish the panels."""

@@ -22,7 +22,6 @@ from dashboards.findings.words import (
     names_of,
     other_options,
     price_of,
-    sentences,
     settings_of,
     values_of,
     with_names,
@@ -31,6 +30,7 @@ from dashboards.findings.words import (
 from dashboards.plots.curves import at_lowest_load
 from dashboards.style import theme
 from dashboards.style.phrases import READS
+from experiments.analysis.wording import sentences
 from experiments.results.estimate import in_words, ranked
 from experiments.results.gains import gain_over
 from experiments.results.limit_words import limit_in_words
@@ -38,9 +38,7 @@ from experiments.results.limits import Cause, cause_of, is_peak, saturates_leade
 from experiments.results.measures import MEAN_LATENCY, THROUGHPUT
 from experiments.results.peaks import has_peaks, with_most_clients
 from experiments.results.points import is_valid
-from experiments.results.rows import (
-    points_in,
-)
+from experiments.results.rows import points_in
 from experiments.results.variants import with_variants
 
 

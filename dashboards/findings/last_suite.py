@@ -15,9 +15,7 @@ from experiments.results import store
 from experiments.results.limits import DELAYS
 from experiments.results.peaks import CHOSEN, as_asked
 from experiments.results.points import POINT
-from experiments.results.rows import (
-    runs_in,
-)
+from experiments.results.rows import runs_in
 from experiments.suite import AUTO, Suite
 from experiments.suite.revisions import BALANCED_SINCE, options_today
 from experiments.suite.run_config import NAMES, config_of, has_peak

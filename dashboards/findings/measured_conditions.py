@@ -5,18 +5,15 @@ from collections.abc import Iterator, Sequence
 
 import pandas as pd
 
-from dashboards.findings.words import sentences, with_value
+from dashboards.findings.words import with_value
 from dashboards.plots.curves import varying_settings
 from dashboards.style.markup import listed
 from dashboards.style.phrases import count, either, kind_of_intervals, span, values
 from experiments.analysis.fault_words import only_slows
+from experiments.analysis.wording import sentences
 from experiments.results.host_resources import own_capacities
 from experiments.results.host_usage import has_single_leader
-from experiments.results.rows import (
-    Point,
-    RunOrPoint,
-    points_in,
-)
+from experiments.results.rows import Point, RunOrPoint, points_in
 from experiments.suite.run_config import config_of
 
 _UNITS = {

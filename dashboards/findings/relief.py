@@ -10,7 +10,7 @@ from dashboards.findings.facts import NO_PEAK
 from dashboards.findings.measured_conditions import conditions_of
 from dashboards.findings.peaks import how_to_reach_peaks, what_limited
 from dashboards.findings.study import Fact, Findings, Study
-from dashboards.findings.words import sentences, values_of
+from dashboards.findings.words import values_of
 from dashboards.plots.relief import (
     GAIN,
     gains,
@@ -23,14 +23,13 @@ from dashboards.plots.relief import (
 from dashboards.style import theme
 from dashboards.style.markup import listed
 from dashboards.style.setting_labels import sized_item
+from experiments.analysis.wording import sentences
 from experiments.results.estimate import Estimate, format_ratio, times_in_words
 from experiments.results.gains import Gain
 from experiments.results.intervals import Interval
 from experiments.results.limits import Cause, Limit, Place, busiest_resource, is_peak
 from experiments.results.peaks import has_peaks, with_most_clients
-from experiments.results.rows import (
-    points_in,
-)
+from experiments.results.rows import points_in
 
 USUAL_HOSTS = 5
 """The number of hosts in the main sentence, if it was measured."""

@@ -15,19 +15,17 @@ from dashboards.findings.last_suite import accepted_p99_ms, is_of_last_suite
 from dashboards.findings.measured_conditions import conditions_of, hosts_of
 from dashboards.findings.questions import answer
 from dashboards.findings.study import Findings, Study
-from dashboards.findings.words import name_of, sentences, settings_of, with_names
+from dashboards.findings.words import name_of, settings_of, with_names
 from dashboards.plots.curves import matching, split_into_curves
 from dashboards.plots.designs import designs
 from dashboards.plots.tuning import has_many_settings, within_bound
 from dashboards.style import theme
 from dashboards.style.phrases import checked_replies
 from experiments.advice.answer import Advice
+from experiments.analysis.wording import sentences
 from experiments.results.health import trouble
 from experiments.results.points import is_valid
-from experiments.results.rows import (
-    Run,
-    runs_in,
-)
+from experiments.results.rows import Run, runs_in
 from experiments.results.store import ResultsError
 from experiments.results.tables import OK
 from experiments.results.variants import with_variants

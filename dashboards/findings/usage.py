@@ -13,9 +13,7 @@ from experiments.results import store
 from experiments.results.host_resources import RESOURCE_OF_USAGE
 from experiments.results.host_usage import usage_by_run
 from experiments.results.points import is_valid, medians
-from experiments.results.rows import (
-    as_run,
-)
+from experiments.results.rows import as_run
 from experiments.results.variants import with_variants
 
 

@@ -21,11 +21,6 @@ SAME = "About the same"
 UNCLEAR = "The difference may be noise"
 
 
-def sentences(*parts: str) -> str:
-    """Return the sentences that are not empty, as one text."""
-    return " ".join(part for part in parts if part)
-
-
 def names_of(comparison: Comparison) -> tuple[str, str]:
     """Return the display names of the slower and the faster protocol."""
     slower, faster = map(theme.protocol_name, protocols_of(comparison))

@@ -14,9 +14,7 @@ from experiments.analysis.fault_words import describe_faults
 from experiments.analysis.placement import placement
 from experiments.results.host_resources import are_real
 from experiments.results.host_usage import has_single_leader
-from experiments.results.rows import (
-    runs_in,
-)
+from experiments.results.rows import runs_in
 from experiments.suite.run_config import DECLARED, Trait, settings_with
 
 _CPU_COSTS = settings_with(Trait.CPU_COST)

@@ -22,9 +22,7 @@ from experiments.results.precision import (
     is_given,
     why_repeats_cannot_tell,
 )
-from experiments.results.rows import (
-    runs_in,
-)
+from experiments.results.rows import runs_in
 from experiments.suite.run_config import WINDOW_ERROR_MAX
 
 DESCRIBED = ("warmup_s", "duration_s", "run_length", "tuned", "peak_role")

@@ -13,9 +13,7 @@ from dashboards.style.phrases import READS, count, either, percent, span, values
 from dashboards.style.setting_labels import defaults
 from experiments.results import presentations
 from experiments.results.host_resources import are_real
-from experiments.results.rows import (
-    runs_in,
-)
+from experiments.results.rows import runs_in
 from experiments.results.trace_mix import trace_mix
 from experiments.suite.run_config import config_of
 

@@ -31,10 +31,7 @@ from experiments.results.estimate import Estimate
 from experiments.results.measures import in_tables
 from experiments.results.peaks import has_peaks
 from experiments.results.points import aggregate_repeats, is_valid
-from experiments.results.rows import (
-    points_in,
-    runs_in,
-)
+from experiments.results.rows import points_in, runs_in
 
 
 def of_table(runs: pd.DataFrame) -> str:

@@ -15,9 +15,7 @@ from experiments.results.estimate import AT_LEAST, MISSING_VALUE, Estimate
 from experiments.results.intervals import Interval
 from experiments.results.measures import MEASURES, THROUGHPUT, has_own_latencies, in_tables
 from experiments.results.points import is_valid, medians
-from experiments.results.rows import (
-    points_in,
-)
+from experiments.results.rows import points_in
 from experiments.results.variants import with_variants
 
 _LEFT_OUT = ("cpu_us_per_request", "read_ms_p99", "write_ms_p99")

@@ -16,11 +16,7 @@ from dashboards.style.markup import figure_text, shorten
 from experiments.results import variants
 from experiments.results.estimate import Estimate
 from experiments.results.measures import THROUGHPUT
-from experiments.results.rows import (
-    Point,
-    cell,
-    points_in,
-)
+from experiments.results.rows import Point, cell, points_in
 
 _ROOM_FOR_LABELS = 1.15
 """The axis is this many times as high as the highest error bar."""

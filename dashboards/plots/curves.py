@@ -18,10 +18,7 @@ from experiments.results import variants
 from experiments.results.peaks import as_asked, has_peaks, without_lower_loads
 from experiments.results.points import POINT, aggregate_repeats, medians
 from experiments.results.points import varying_settings as varying_settings  # noqa: PLC0414
-from experiments.results.rows import (
-    Point,
-    points_in,
-)
+from experiments.results.rows import Point, points_in
 from experiments.results.store import CONFIGURATION_COLUMNS
 from experiments.suite import SHOWN_CHOICES
 from experiments.suite.revisions import former_leaders

@@ -27,10 +27,7 @@ from experiments.results import presentations
 from experiments.results.limits import is_peak
 from experiments.results.measures import MEAN_LATENCY, THROUGHPUT, WAIT
 from experiments.results.peaks import without_lower_loads
-from experiments.results.rows import (
-    Point,
-    points_in,
-)
+from experiments.results.rows import Point, points_in
 from experiments.results.variants import Variant, has_groups, variant_of
 
 _COLUMNS = 3

@@ -11,10 +11,7 @@ from dashboards.plots.traces import step_line
 from dashboards.style import theme
 from experiments.results.latency_tables import distribution
 from experiments.results.measurement_window import in_window, measured_window
-from experiments.results.rows import (
-    Run,
-    as_run,
-)
+from experiments.results.rows import Run, as_run
 from experiments.results.window_latency import waiting_at
 
 FEW_REQUESTS = 10

@@ -13,9 +13,7 @@ from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from experiments.results.intervals import interval
 from experiments.results.measures import MEASURES, THROUGHPUT
-from experiments.results.rows import (
-    as_point,
-)
+from experiments.results.rows import as_point
 
 _HEIGHT_PIXELS = 330
 _FRAME_PIXELS = 120

@@ -14,10 +14,7 @@ from dashboards.style import setting_labels, theme
 from experiments.results.host_resources import own_capacities
 from experiments.results.host_usage import usage_by_run
 from experiments.results.points import medians
-from experiments.results.rows import (
-    as_point,
-    runs_in,
-)
+from experiments.results.rows import as_point, runs_in
 
 PANELS = {
     "cpu_cores": "CPU (cores)",

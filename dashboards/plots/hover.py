@@ -9,10 +9,7 @@ import pandas as pd
 from dashboards.plots.curves import PERCENTILES
 from dashboards.style import setting_labels, theme
 from experiments.results.limit_words import limit_name
-from experiments.results.rows import (
-    Point,
-    RunOrPoint,
-)
+from experiments.results.rows import Point, RunOrPoint
 
 _MBIT_PER_BYTE = 8e-6
 

@@ -32,10 +32,7 @@ from experiments.results.latency_tables import region_names
 from experiments.results.limits import measures_latency
 from experiments.results.measures import MEAN_LATENCY, MEASURES, THROUGHPUT, WAIT
 from experiments.results.points import is_valid
-from experiments.results.rows import (
-    cell,
-    points_in,
-)
+from experiments.results.rows import cell, points_in
 from experiments.results.variants import with_variants
 
 # --- Against clients ----------------------------------------------------------------------------

@@ -18,10 +18,7 @@ from experiments.results.estimate import Estimate
 from experiments.results.measurement_window import measured_window
 from experiments.results.measures import THROUGHPUT
 from experiments.results.peaks import as_asked
-from experiments.results.rows import (
-    Point,
-    runs_in,
-)
+from experiments.results.rows import Point, runs_in
 from experiments.results.window_latency import (
     is_lower_bound,
     percentiles_ms,

@@ -16,9 +16,7 @@ from dashboards.plots.hover import hover_text
 from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from experiments.results.measures import THROUGHPUT
-from experiments.results.rows import (
-    as_point,
-)
+from experiments.results.rows import as_point
 from experiments.results.variants import with_variants
 
 # --- Computed capacity, virtual time and Ray ----------------------------------------------------

@@ -12,10 +12,7 @@ from dashboards.plots.hover import hover_text
 from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from experiments.results.offered_load import sustained_load
-from experiments.results.rows import (
-    Point,
-    cell,
-)
+from experiments.results.rows import Point, cell
 from experiments.results.variants import with_variants
 
 

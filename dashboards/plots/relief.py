@@ -16,10 +16,7 @@ from experiments.results import presentations
 from experiments.results.estimate import format_ratio, marked
 from experiments.results.gains import Gain, gain_over
 from experiments.results.peaks import with_most_clients
-from experiments.results.rows import (
-    Point,
-    points_in,
-)
+from experiments.results.rows import Point, points_in
 from experiments.results.variants import has_groups
 
 _SHIPPED = presentations.shipped()
@@ -67,12 +64,17 @@ def gains(points: pd.DataFrame) -> pd.DataFrame:
     busy = busy.dropna(subset="throughput_rps")
     is_plain = busy["protocol"] == unrelieved(points)
     baselines = {_cell_of(point): point for point in points_in(busy[is_plain])}
-    found = []
-    for point in points_in(busy[~is_plain]):
+    relieved = busy[~is_plain]
+    by_row = {}
+    for name, point in zip(relieved.index, points_in(relieved), strict=True):
         baseline = baselines.get(_cell_of(point))
         if baseline and baseline["throughput_rps"] > 0:
-            found.append({**point, GAIN: gain_over(point, baseline)})
-    return pd.DataFrame(found, columns=[*busy.columns, GAIN])
+            by_row[name] = gain_over(point, baseline)
+    # The names of the rows stay, because a click on a mark opens its point by them.
+    found: pd.DataFrame = relieved.loc[list(by_row)].assign(
+        **{GAIN: pd.Series(by_row, dtype=object)}
+    )
+    return found
 
 
 def _cell_of(point: Point) -> tuple[float, int, int]:

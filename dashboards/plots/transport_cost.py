@@ -15,11 +15,7 @@ from dashboards.style import theme
 from experiments.results.host_usage import host_us_per_message
 from experiments.results.intervals import ratio
 from experiments.results.measures import MEASURES
-from experiments.results.rows import (
-    Point,
-    cell,
-    points_in,
-)
+from experiments.results.rows import Point, cell, points_in
 from experiments.results.store import CONFIGURATION_COLUMNS
 
 _PER_MESSAGE = "host_us_per_message"

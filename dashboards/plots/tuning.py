@@ -17,10 +17,7 @@ from experiments.results.estimate import is_at_most
 from experiments.results.intervals import ENDS
 from experiments.results.measures import MEASURES, THROUGHPUT, has_own_latencies
 from experiments.results.peaks import with_most_clients
-from experiments.results.rows import (
-    cell,
-    points_in,
-)
+from experiments.results.rows import cell, points_in
 from experiments.results.variants import with_variants
 from experiments.results.window_latency import PERCENTILES
 

@@ -13,10 +13,7 @@ from experiments.results.limit_words import limit_name
 from experiments.results.measures import in_tables
 from experiments.results.peaks import AT
 from experiments.results.points import is_valid, medians
-from experiments.results.rows import (
-    cell,
-    points_in,
-)
+from experiments.results.rows import cell, points_in
 from experiments.results.store import MACHINE_COLUMNS
 from experiments.results.variants import with_variants
 from experiments.suite import SHOWN_CHOICES

@@ -21,9 +21,7 @@ from dashboards.style.markup import figure_text, shorten
 from experiments.results import estimate, presentations
 from experiments.results.estimate import Estimate
 from experiments.results.intervals import Interval
-from experiments.results.rows import (
-    RunOrPoint,
-)
+from experiments.results.rows import RunOrPoint
 from experiments.results.variants import Variant
 
 P = ParamSpec("P")

@@ -13,9 +13,7 @@ from experiments.results.atomic_files import replace_file
 from experiments.results.estimate import Estimate
 from experiments.results.limits import Limit, is_peak
 from experiments.results.measures import MEAN_LATENCY, WAIT
-from experiments.results.rows import (
-    Run,
-)
+from experiments.results.rows import Run
 from experiments.results.tables import failure_reason, is_valid
 from experiments.runner.observer import SweepObserver
 from experiments.runner.peak_sizing import GAIN

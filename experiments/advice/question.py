@@ -26,11 +26,11 @@ from experiments.suite import Suite, parse, shipped_suites
 from experiments.suite.profile_file import Profile
 from experiments.suite.run_config import (
     RunConfig,
-    SettingError,
     Value,
     check_setting,
     first_conflict,
     has_peak,
+    read_setting,
     window_max,
 )
 
@@ -283,9 +283,9 @@ def _checked(key: str, value: Any) -> Any:
             raise ArgumentError(key, value, "must be True, False or None")
         return value
     try:
-        found = check_setting(_CHECKED_AS[key], value)
-    except SettingError as error:
-        raise ArgumentError(key, value, error.reason) from error
+        found = read_setting(_CHECKED_AS[key], value)
+    except ValueError as error:
+        raise ArgumentError(key, value, str(error)) from error
     if key in _LEAST and float(found) < _LEAST[key]:
         raise ArgumentError(key, value, f"must be at least {_LEAST[key]}")
     return found

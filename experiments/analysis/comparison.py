@@ -28,12 +28,7 @@ from experiments.results.offered_load import sustained_load
 from experiments.results.peaks import as_asked, without_lower_loads
 from experiments.results.points import POINT, summarise
 from experiments.results.precision import WIDENING, student_t_975
-from experiments.results.rows import (
-    Point,
-    Run,
-    cell,
-    runs_in,
-)
+from experiments.results.rows import Point, Run, cell, runs_in
 from experiments.results.store import CONFIGURATION_COLUMNS
 from experiments.results.tables import failure_reason, is_valid
 from experiments.suite import DEFAULT_POINT_KEYS

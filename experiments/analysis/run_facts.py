@@ -18,10 +18,7 @@ from experiments.results.measurement_window import measured_window
 from experiments.results.peaks import as_asked
 from experiments.results.points import POINT, is_valid, varying
 from experiments.results.precision import is_random
-from experiments.results.rows import (
-    Run,
-    runs_in,
-)
+from experiments.results.rows import Run, runs_in
 from experiments.results.tables import is_undecided
 from experiments.results.window_latency import PERCENTILES
 from experiments.suite.run_config import BIN_S, config_of

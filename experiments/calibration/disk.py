@@ -15,10 +15,7 @@ from experiments.calibration.prediction import Settings, config_with
 from experiments.results.calibration_file import Cost
 from experiments.results.capacity import request_bytes_in_batch
 from experiments.results.limits import Cause
-from experiments.results.rows import (
-    cell,
-    points_in,
-)
+from experiments.results.rows import cell, points_in
 from experiments.results.run_metrics import run_metrics
 from experiments.runner.simulated_backend import simulate
 from experiments.suite.run_config import RunConfig

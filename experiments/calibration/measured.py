@@ -16,13 +16,7 @@ from experiments.errors import ArgumentError, InputError
 from experiments.results import host_resources
 from experiments.results.limits import Cause
 from experiments.results.points import is_valid, varying_settings
-from experiments.results.rows import (
-    Point,
-    Run,
-    cell,
-    points_in,
-    runs_in,
-)
+from experiments.results.rows import Point, Run, cell, points_in, runs_in
 from experiments.suite.run_config import (
     THROTTLES,
     RunConfig,

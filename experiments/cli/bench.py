@@ -16,11 +16,7 @@ from rich.table import Table
 from actors.plugins.spelling import counted
 from experiments.errors import EXIT_FAILED, InputError
 from experiments.results import store
-from experiments.results.rows import (
-    Run,
-    as_run,
-    cell,
-)
+from experiments.results.rows import Run, as_run, cell
 from experiments.results.store import ResultsWriter
 from experiments.results.tables import is_valid
 from experiments.runner.points_table import points_table

@@ -90,8 +90,3 @@ def format_rate(rate: Bounded) -> str:
 def format_ratio(ratio: Bounded) -> str:
     """Return a ratio with its bound, such as "at least 4.3 times"."""
     return ratio.qualify(f"{ratio.value:.1f} times")
-
-
-def sentences(*parts: str) -> str:
-    """Return the sentences that are not empty, as one text."""
-    return " ".join(part for part in parts if part)

@@ -5,6 +5,7 @@ from functools import cache
 import numpy as np
 import pandas as pd
 
+from experiments.analysis.wording import sentences
 from experiments.checking import message_counts
 from experiments.reproduction.claim import (
     Claim,
@@ -13,7 +14,6 @@ from experiments.reproduction.claim import (
     format_ratio,
     grade,
     if_exact,
-    sentences,
 )
 from experiments.reproduction.groups import NOTES
 from experiments.reproduction.readings import (
@@ -28,10 +28,7 @@ from experiments.reproduction.readings import (
 )
 from experiments.results.bounds import Bounded
 from experiments.results.claim_evidence import Evidence, Mark, Series
-from experiments.results.rows import (
-    cell,
-    points_in,
-)
+from experiments.results.rows import cell, points_in
 
 EQUAL_LATENCY_MS = 10.0
 """The latency at which the throughputs are compared. Both protocols queue requests by then."""

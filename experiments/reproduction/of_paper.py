@@ -7,6 +7,7 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
+from experiments.analysis.wording import sentences
 from experiments.reproduction.claim import (
     Claim,
     Finding,
@@ -15,7 +16,6 @@ from experiments.reproduction.claim import (
     grade,
     grade_minimum,
     if_exact,
-    sentences,
 )
 from experiments.reproduction.groups import PAPER
 from experiments.reproduction.of_model import ratio_with_backend

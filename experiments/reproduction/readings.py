@@ -15,10 +15,7 @@ from experiments.results.gains import Peak, gain_over
 from experiments.results.limit_words import limit_in_words
 from experiments.results.limits import is_peak
 from experiments.results.points import POINT, aggregate_repeats
-from experiments.results.rows import (
-    Point,
-    points_in,
-)
+from experiments.results.rows import Point, points_in
 
 Points = Mapping[str, pd.DataFrame]
 """The result of `points_of` for each suite that was run, by its name."""

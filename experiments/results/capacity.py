@@ -81,19 +81,15 @@ class Capacity(NamedTuple):
 _STORED_RESOURCES = {Cause.UPLINK: "egress", Cause.DOWNLINK: "ingress"}
 
 
-class UserCodeError(InputError):
-    """A user's own protocol or service cannot be found, or has failed when asked for its cost."""
-
-
 @contextmanager
 def _calling(*, is_shipped: bool) -> Iterator[None]:
-    """Turn any error of a user's code into a UserCodeError. One of shipped code is our bug."""
+    """Turn any error of a user's code into an InputError. One of shipped code is our bug."""
     try:
         yield
     except Exception as error:
         if is_shipped:
             raise
-        raise UserCodeError(describe_error(error)) from error
+        raise InputError(describe_error(error)) from error
 
 
 def _calling_protocol(config: WorkloadConfig) -> AbstractContextManager[None]:
@@ -116,7 +112,7 @@ class UsagePerRequest(NamedTuple):
 
 
 def capacity(config: WorkloadConfig) -> Capacity:
-    """Return the capacity of a configuration. Raise UserCodeError."""
+    """Return the capacity of a configuration. Raise InputError if a user's code fails."""
     hosts = usage_per_host(config)
     if not hosts:
         return Capacity(np.inf, Limit())
@@ -151,7 +147,7 @@ def usage_per_host(config: WorkloadConfig) -> dict[Place, UsagePerRequest]:
     """Return the cost of a request at the leader's host and at a follower's, if they are known.
 
     With groups, these are the most that any host uses, and the least, which `EVERY_HOST` uses.
-    Raise UserCodeError.
+    Raise InputError if a user's code fails.
     """
     with _calling_protocol(config):
         send_round = find_protocol(config.protocol).cost
@@ -352,7 +348,7 @@ def request_bytes_in_batch(config: WorkloadConfig) -> int:
     try:
         with _calling_service(config):
             request_bytes, _ = _mean_bytes(_workload_of(config))
-    except UserCodeError:  # The runs of that service report it.
+    except InputError:  # The runs of that service report it.
         request_bytes = config.request_bytes
     return REQUEST_HEADER_BYTES + request_bytes
 

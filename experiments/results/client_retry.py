@@ -12,7 +12,7 @@ from collections.abc import Mapping
 
 import pandas as pd
 
-from actors.faults.schedule import BY_TRANSFER
+from experiments.results.failover import is_election
 from experiments.suite.run_config import RunConfig
 
 _GAUGES = ["longest_retry_from_s", "longest_retry_at_s"]
@@ -38,16 +38,11 @@ def retry_wait_s(
         return math.nan
     if 0 < retries["longest_retry_at_s"].max() < config.warmup_s:
         return math.nan  # A longer wait in the warm-up hides that of the failover.
-    elections_s = _elections_s(tables["events"])
+    events = tables["events"]
+    elections_s = events.loc[is_election(events), "time_s"]
     longest_s = 0.0
     for first_sent_s, retried_s in retries.itertuples(index=False):
         meanwhile_s = elections_s[elections_s.between(first_sent_s, retried_s)]
         if not meanwhile_s.empty:
             longest_s = max(longest_s, retried_s - meanwhile_s.max())
     return longest_s
-
-
-def _elections_s(events: pd.DataFrame) -> "pd.Series[float]":
-    """Return the times at which a replica became the leader, other than by a transfer."""
-    is_election = (events["event"] == "view") & ~events["detail"].str.endswith(BY_TRANSFER)
-    return events.loc[is_election, "time_s"]

@@ -44,6 +44,11 @@ def leader_changes(config: RunConfig, counters: pd.DataFrame, events: pd.DataFra
     return float(max(len(sampled), recorded, won))
 
 
+def is_election(events: pd.DataFrame) -> "pd.Series[bool]":
+    """Return in which events a replica became the leader, other than by a transfer."""
+    return (events["event"] == "view") & ~events["detail"].str.endswith(BY_TRANSFER)
+
+
 def leaderless_s(events: pd.DataFrame) -> float:
     """Return the longest time from a fault of the leader until another replica leads.
 
@@ -56,8 +61,7 @@ def leaderless_s(events: pd.DataFrame) -> float:
     is_isolated = (events["event"] == "cut") & ~events["detail"].str.startswith("from ")
     is_loss = (events["event"].isin(["kill", "pause"]) | is_isolated) & (replica == leader)
     lost_s = events["time_s"].where(is_loss).ffill()
-    is_failover = is_view & ~events["detail"].str.endswith(BY_TRANSFER)
-    return float((events["time_s"] - lost_s)[is_failover].groupby(lost_s).min().max())
+    return float((events["time_s"] - lost_s)[is_election(events)].groupby(lost_s).min().max())
 
 
 def recovery_s(replies: Floats, faults_s: Floats, arrival_rate_rps: float = 0.0) -> float:

@@ -17,10 +17,7 @@ from numpy.typing import NDArray
 
 from actors.host_limits.timeouts import timeout_conflict
 from actors.protocols.clients.latency_histogram import bucket_value_s, percentile_s
-from experiments.results.rows import (
-    Run,
-    cell,
-)
+from experiments.results.rows import Run, cell
 from experiments.results.window_latency import histogram, window_bins
 from experiments.suite.run_config import BIN_S, RunConfig
 

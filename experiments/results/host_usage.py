@@ -7,10 +7,7 @@ import pandas as pd
 
 from experiments.results.intervals import quotient
 from experiments.results.measurement_window import measured_window, sums_in_window
-from experiments.results.rows import (
-    RunOrPoint,
-    runs_in,
-)
+from experiments.results.rows import RunOrPoint, runs_in
 
 USAGE = ("cpu_cores", "network_mbit_s_out", "network_mbit_s_in")
 """Usage of a host in the window: busy cores, and Mbit/s to and from other hosts."""

@@ -3,10 +3,7 @@
 import math
 from typing import NamedTuple
 
-from experiments.results.rows import (
-    RunOrPoint,
-    cell,
-)
+from experiments.results.rows import RunOrPoint, cell
 
 ENDS = ("", "_low", "_high")
 """Endings of the columns with a median and its interval."""

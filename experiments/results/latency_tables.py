@@ -18,9 +18,7 @@ from experiments.results.measurement_window import (
     replies_by_bin,
 )
 from experiments.results.points import medians
-from experiments.results.rows import (
-    runs_in,
-)
+from experiments.results.rows import runs_in
 from experiments.results.window_latency import (
     PERCENTILES,
     percentiles_ms,

@@ -27,12 +27,7 @@ from experiments.results.limit_evidence import EVIDENCE, older_evidence
 from experiments.results.limits import WINDOWS, Cause, busiest_resource, cause_of
 from experiments.results.measurement_window import measured_window
 from experiments.results.offered_load import answers_offered_rate
-from experiments.results.rows import (
-    Run,
-    RunOrPoint,
-    as_run,
-    runs_in,
-)
+from experiments.results.rows import Run, RunOrPoint, as_run, runs_in
 from experiments.suite.run_config import RunConfig, config_of
 
 SATURATED_SHARE = 0.9

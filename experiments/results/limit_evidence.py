@@ -14,10 +14,10 @@ from numpy.typing import ArrayLike
 
 from actors.protocols.config import WRITES_PER_SYNC
 from actors.protocols.registry import PROTOCOLS
+from experiments.errors import InputError
 from experiments.results.capacity import (
     BALANCE_TOLERANCE,
     LARGE_BATCH_BYTES,
-    UserCodeError,
     batch_settings,
     capacity,
     open_batches,
@@ -170,7 +170,7 @@ def _batch_loss_share(config: RunConfig, throughput_rps: float, batch_bytes: flo
     try:
         reachable_rps = _capacity_with_batches(config, own_bytes)
         ideal_rps = _capacity_with_batches(config, max(LARGE_BATCH_BYTES, own_bytes))
-    except UserCodeError:  # The sweep reports it.
+    except InputError:  # A user's code has failed, which the sweep reports.
         return math.nan
     if not math.isfinite(ideal_rps):
         return math.nan

@@ -10,9 +10,7 @@ import numpy as np
 import pandas as pd
 
 from experiments.results.precision import Floats
-from experiments.results.rows import (
-    Run,
-)
+from experiments.results.rows import Run
 from experiments.results.window_latency import window_bins
 from experiments.suite.run_config import BIN_S
 

@@ -13,10 +13,9 @@ import numpy as np
 import pandas as pd
 from numpy.typing import ArrayLike, NDArray
 
-from experiments.results.capacity import UserCodeError, capacity
-from experiments.results.rows import (
-    RunOrPoint,
-)
+from experiments.errors import InputError
+from experiments.results.capacity import capacity
+from experiments.results.rows import RunOrPoint
 from experiments.suite.run_config import RunConfig
 
 KEPT_UP_SHARE = 0.97
@@ -86,7 +85,7 @@ def overloaded(config: RunConfig, metrics: Mapping[str, float]) -> float:
     if config.faults:
         return math.nan
     run = {"arrival_rate_rps": config.arrival_rate_rps, "duration_s": config.duration_s, **metrics}
-    with suppress(UserCodeError):  # The sweep reports it.
+    with suppress(InputError):  # A user's code has failed, which the sweep reports.
         run["capacity_rps"] = capacity(config.workload_config()).throughput_rps
     return float(overload_sign(pd.DataFrame([run])).item() != "")
 

@@ -8,11 +8,7 @@ import pandas as pd
 
 from experiments.results import measures, precision
 from experiments.results.intervals import ENDS
-from experiments.results.rows import (
-    Point,
-    Run,
-    as_point,
-)
+from experiments.results.rows import Point, Run, as_point
 from experiments.suite.run_config import RunConfig
 
 # Tables of runs have few rows and many columns of text. Arrow makes access to them slower.
@@ -158,9 +154,8 @@ def _with_caveats(
     for key, how in {"lower_bound_percentile": "min", **highest}.items():
         if key in rows:
             points[key] = rows[key].groupby(point).agg(how)
-    if set(LIMIT) <= set(
-        rows.columns
-    ):  # The limit is that of the repeat with the median throughput.
+    # The limit is that of the repeat with the median throughput.
+    if set(LIMIT) <= set(rows.columns):
         rates = rows["throughput_rps"].groupby(point)
         is_median = (
             rates.rank(method="first", na_option="bottom") == (rates.transform("size") + 1) // 2

@@ -30,10 +30,7 @@ from actors.protocols.registry import PROTOCOLS
 from actors.protocols.traits import Trait
 from actors.services.kv_filling import FILLING_SHARE_MAX
 from experiments.results import offered_load
-from experiments.results.rows import (
-    Run,
-    cell,
-)
+from experiments.results.rows import Run, cell
 from experiments.results.window_latency import is_lower_bound
 from experiments.suite.run_config import RunConfig, settings_with
 

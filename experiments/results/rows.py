@@ -6,9 +6,10 @@ docs/reference/columns.md says what each column means. A test keeps the names eq
 """
 
 from collections.abc import Mapping
-from typing import Any, NotRequired, TypedDict, cast
+from typing import TYPE_CHECKING, Any, NotRequired, TypedDict, cast
 
-import pandas as pd
+if TYPE_CHECKING:  # pandas is slow to import, and `paxoscope list` needs this module.
+    import pandas as pd
 
 
 class _Settings(TypedDict):
@@ -233,24 +234,24 @@ class Point(RunOrPoint):
     """What sentences call this point, if that is not the name of its protocol."""
 
 
-def runs_in(table: pd.DataFrame) -> list[Run]:
+def runs_in(table: "pd.DataFrame") -> list[Run]:
     """Return the rows of a table of runs."""
     return cast(list[Run], table.to_dict("records"))
 
 
-def points_in(table: pd.DataFrame) -> list[Point]:
+def points_in(table: "pd.DataFrame") -> list[Point]:
     """Return the rows of a table of points."""
     return cast(list[Point], table.to_dict("records"))
 
 
 def as_run(row: "pd.Series[Any] | Mapping[Any, Any]") -> Run:
     """Return one row of a table of runs, or the columns that were just measured, as a run."""
-    return cast(Run, row.to_dict() if isinstance(row, pd.Series) else row)
+    return cast(Run, row if isinstance(row, Mapping) else row.to_dict())
 
 
 def as_point(row: "pd.Series[Any] | Mapping[Any, Any]") -> Point:
     """Return one row of a table of points as a point."""
-    return cast(Point, row.to_dict() if isinstance(row, pd.Series) else row)
+    return cast(Point, row if isinstance(row, Mapping) else row.to_dict())
 
 
 def cell(row: Mapping[str, object], column: str) -> Any:

@@ -50,10 +50,11 @@ def run_metrics(config: RunConfig, tables: Tables) -> dict[str, float]:
     A metric is nan if there is nothing to measure: no completed request, no leader, no fault, no
     open-loop clients (service), or no counted CPU (see `usage_by_host`).
     """
+    after_faults = _after_faults(config, tables)
     metrics = {
         **_of_clients(config, tables),
         **_of_actors(config, tables),
-        **_after_faults(config, tables),
+        **after_faults,
     }
     metrics |= _of_hosts(config, tables["counters"], metrics["completed"])
     return metrics | {"retry_wait_s": retry_wait_s(config, tables, metrics)}

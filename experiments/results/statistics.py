@@ -47,10 +47,7 @@ from experiments.results.points import (
     varying_settings,
 )
 from experiments.results.precision import REPEATS_FOR_CONFIDENCE, student_t_975
-from experiments.results.rows import (
-    Run,
-    RunOrPoint,
-)
+from experiments.results.rows import Run, RunOrPoint
 from experiments.results.run_metrics import (
     OPERATIONS,
     READ_PERCENTILES,

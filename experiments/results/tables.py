@@ -19,10 +19,7 @@ from experiments.results.health import trouble
 from experiments.results.history_file import to_edn
 from experiments.results.host_resources import is_real
 from experiments.results.measurement_window import measured_window
-from experiments.results.rows import (
-    Run,
-    as_run,
-)
+from experiments.results.rows import Run, as_run
 from experiments.results.steady_window import SteadyWindow
 from experiments.results.store import COUNTERS_COLUMNS, EVENTS_COLUMNS, LATENCY_COLUMNS, TABLES
 from experiments.suite.run_config import RunConfig

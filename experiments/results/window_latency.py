@@ -19,9 +19,7 @@ import pandas as pd
 from actors.faults.schedule import LOAD_HAS_ENDED
 from actors.protocols.clients.latency_histogram import Counts, bucket_value_s, merge, percentile_s
 from experiments.results.measures import WAIT
-from experiments.results.rows import (
-    RunOrPoint,
-)
+from experiments.results.rows import RunOrPoint
 from experiments.suite.run_config import BIN_S, WINDOW_ERROR_MAX, RunConfig
 
 PERCENTILES = {

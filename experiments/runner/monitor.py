@@ -29,9 +29,7 @@ from actors.protocols.clients.latency_histogram import (
     percentile_s,
 )
 from experiments.results import progress_file
-from experiments.results.rows import (
-    Run,
-)
+from experiments.results.rows import Run
 from experiments.results.tables import is_valid
 from experiments.runner.time_estimate import Sweep, SweepProgress
 from experiments.suite import RunSpec, Suite, describe_run

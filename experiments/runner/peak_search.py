@@ -13,9 +13,7 @@ from msgspec.structs import asdict, replace
 
 from experiments.results import store
 from experiments.results.peaks import AT, TRIAL
-from experiments.results.rows import (
-    Run,
-)
+from experiments.results.rows import Run
 from experiments.results.store import ResultsError, ResultsWriter
 from experiments.results.tables import OK, is_valid
 from experiments.runner.observer import SweepObserver

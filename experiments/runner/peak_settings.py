@@ -18,9 +18,7 @@ from actors.systems.registry import is_system
 from experiments.results.limits import Cause, cause_of, is_peak
 from experiments.results.measurement_window import measured_window
 from experiments.results.peaks import AT, BELOW, TRIAL, clients_first
-from experiments.results.rows import (
-    Run,
-)
+from experiments.results.rows import Run
 from experiments.results.tables import OK, is_valid
 from experiments.runner.peak_guess import first_guess
 from experiments.runner.peak_sizing import GAIN, Sizing, is_affordable, round_up

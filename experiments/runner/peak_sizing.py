@@ -15,9 +15,9 @@ from actors.protocols.clients import regions
 from actors.protocols.config import CLIENTS_MAX, WINDOW_MAX, WorkloadConfig
 from actors.services.kv_filling import filling_requests
 from actors.systems.registry import find_protocol
+from experiments.errors import InputError
 from experiments.results.capacity import (
     LARGE_BATCH_BYTES,
-    UserCodeError,
     batch_settings,
     capacity,
     request_bytes_in_batch,
@@ -177,7 +177,7 @@ class Sizing:
         changed = replace(with_ordered_reads(config), **changes)
         if changed not in self._capacities:
             self._capacities[changed] = math.inf
-            with suppress(UserCodeError):  # The run of that protocol or service reports it.
+            with suppress(InputError):  # The run of that protocol or service reports it.
                 self._capacities[changed] = capacity(changed).throughput_rps
         return self._capacities[changed]
 

@@ -11,9 +11,7 @@ from rich.text import Text
 from experiments.results.limits import DELAYS, WINDOWS, Cause, cause_of
 from experiments.results.measures import MEASURES, USUAL, WAIT_PARTS
 from experiments.results.points import summarise
-from experiments.results.rows import (
-    Run,
-)
+from experiments.results.rows import Run
 from experiments.results.tables import OK, failure_reason, is_valid
 from experiments.results.variants import Variant
 from experiments.runner.precision_plan import PrecisionPlan

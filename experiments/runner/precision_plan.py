@@ -17,9 +17,7 @@ from msgspec.structs import replace
 from actors.plugins.spelling import counted
 from experiments.results import precision
 from experiments.results.peaks import AT
-from experiments.results.rows import (
-    Run,
-)
+from experiments.results.rows import Run
 from experiments.results.tables import is_valid
 from experiments.runner.observer import SweepObserver
 from experiments.runner.time_estimate import SweepProgress, run_s

@@ -13,10 +13,7 @@ from experiments.results.estimate import MISSING_VALUE, Estimate
 from experiments.results.limit_words import limit_name
 from experiments.results.measures import WAIT, WAIT_PARTS, WAITS, has_own_waits
 from experiments.results.peaks import AT
-from experiments.results.rows import (
-    Run,
-    RunOrPoint,
-)
+from experiments.results.rows import Run, RunOrPoint
 from experiments.results.tables import failure_reason, is_undecided, is_valid
 from experiments.runner.peak_search import PeakPlan
 from experiments.runner.precision_plan import PrecisionPlan

@@ -21,9 +21,7 @@ from actors.plugins.spelling import counted
 from actors.runtime.cores import available_cores
 from experiments.results import progress_file, store
 from experiments.results.peaks import TRIAL
-from experiments.results.rows import (
-    Run,
-)
+from experiments.results.rows import Run
 from experiments.results.store import RUNS_FILE, ResultsWriter
 from experiments.results.tables import OK, is_valid
 from experiments.runner import backends

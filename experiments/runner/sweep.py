@@ -17,17 +17,14 @@ import msgspec
 
 from actors.runtime.cores import available_cores
 from actors.systems.registry import known_version
-from experiments.errors import RunFailed
+from experiments.errors import InputError, RunFailed
 from experiments.results import environment, health, tables
-from experiments.results.capacity import UserCodeError, capacity
+from experiments.results.capacity import capacity
 from experiments.results.group_leaders import imbalance
 from experiments.results.limit_detection import limited_by
 from experiments.results.limit_evidence import evidence
 from experiments.results.redundancy import replicas_behind
-from experiments.results.rows import (
-    Run,
-    as_run,
-)
+from experiments.results.rows import Run, as_run
 from experiments.results.run_metrics import run_metrics
 from experiments.results.store import (
     CONFIGURATION_COLUMNS,
@@ -287,7 +284,7 @@ def _capacity_columns(config: RunConfig) -> dict[str, Any]:
     if config.is_limited:
         try:
             bound = capacity(config)
-        except UserCodeError as error:
+        except InputError as error:
             _log.warning("no capacity is computed: %s", error)
         else:
             if math.isfinite(bound.throughput_rps):

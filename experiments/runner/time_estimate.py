@@ -13,9 +13,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from actors.runtime.cores import available_cores
-from experiments.results.rows import (
-    Run,
-)
+from experiments.results.rows import Run
 from experiments.runner import simulation_cost
 from experiments.runner.observer import SweepObserver
 from experiments.suite import RunSpec, Suite
@@ -206,9 +204,8 @@ class SweepProgress(SweepObserver):
         # A run may need longer than expected to become steady, or to answer its last requests.
         share = simulated_s / max(simulation_cost.virtual_s(run.config), 1.1 * simulated_s)
         guessed_s = (share - pending.done_share) * pending.guessed_s
-        if (
-            pending.reported_at_s is not None
-        ):  # The first report may include the start of a process.
+        # The first report may include the start of a process.
+        if pending.reported_at_s is not None:
             self._corrections.add(pending.kind, guessed_s, now_s - pending.reported_at_s)
         self._left_s[pending.kind] -= guessed_s
         pending.done_share = share
@@ -237,9 +234,8 @@ class SweepProgress(SweepObserver):
         self._count(pending, -1)
         self.ended += 1
         self.runs += 1  # It is no longer expected, but still counts.
-        if (
-            pending.kind.is_simulated or self._ray.has_started
-        ):  # The first run on Ray starts actors.
+        # The first run on Ray starts actors.
+        if pending.kind.is_simulated or self._ray.has_started:
             self._corrections.add(pending.kind, pending.guessed_s, pending.wasted_s + row["wall_s"])
         self._backend_of(pending.kind).has_started = True
         self._update_estimate()

@@ -21,9 +21,7 @@ from experiments.errors import InputError
 from experiments.results.estimate import is_at_most
 from experiments.results.measures import THROUGHPUT
 from experiments.results.points import summarise
-from experiments.results.rows import (
-    Point,
-)
+from experiments.results.rows import Point
 from experiments.results.store import ResultsWriter
 from experiments.results.tables import is_valid
 from experiments.runner.backends import backends_for

@@ -270,33 +270,32 @@ def in_range(key: str, value: Value) -> Value:
     return math.ceil(inside) if isinstance(kind, IntType) else float(inside)
 
 
-class SettingError(InputError):
-    """The value of a setting is invalid. The attribute `reason` says what would be right."""
-
-    def __init__(self, key: str, value: object, reason: str) -> None:
-        super().__init__(key, value, reason)
-        self.reason = reason
-
-    def __str__(self) -> str:
-        key, value, reason = self.args
-        return f"{key} = {value!r}: {reason}"
-
-
 def check_setting(key: str, value: object) -> Value:
     """Return the normal form of a value of a setting, however it is written; raises InputError."""
     if key not in KINDS:
         hint = did_you_mean(key, KINDS) or "; `paxoscope list settings` lists all"
         raise InputError(f"{key!r}: no such setting{hint}")
     try:
+        return read_setting(key, value)
+    except ValueError as error:
+        raise InputError(f"{key} = {value!r}: {error}") from error
+
+
+def read_setting(key: str, value: object) -> Value:
+    """Return the normal form of a value of a known setting.
+
+    Raises ValueError, which says what would be right without naming the setting or the value.
+    """
+    try:
         checked = getattr(msgspec.convert({key: _read(key, value)}, RunConfig), key)
         return _normal_form(key, checked)
     except msgspec.ValidationError as error:
         expected = f"must be {describe_type(key)}{_how_to_sweep(key, value)}"
-        raise SettingError(key, value, expected) from error
+        raise ValueError(expected) from error
     except (ValueError, LookupError) as error:
-        raise SettingError(key, value, f"{error}{_how_to_sweep(key, value)}") from error
+        raise ValueError(f"{error}{_how_to_sweep(key, value)}") from error
     except TypeError as error:  # Two messages of a user's protocol have the same tag.
-        raise SettingError(key, value, str(error).partition(" - ")[0]) from error
+        raise ValueError(str(error).partition(" - ")[0]) from error
 
 
 _VALUES_OF_LABELS: Mapping[str, Mapping[str, Value]] = {

@@ -25,10 +25,7 @@ from actors.host_limits.profiles import PROFILES
 from actors.protocols.config import WINDOW_MAX
 from actors.protocols.registry import PROTOCOLS, replicated_protocols
 from experiments.results.capacity import LARGE_BATCH_BYTES, batch_settings, capacity
-from experiments.results.rows import (
-    Run,
-    cell,
-)
+from experiments.results.rows import Run, cell
 from experiments.runner.peak_search import PeakPlan
 from experiments.runner.simulated_backend import simulate
 from experiments.runner.sweep import carry_out, row_of

@@ -33,10 +33,7 @@ from actors.services.registry import SERVICES
 from experiments.analysis.result_checks import check_results
 from experiments.results import environment, store
 from experiments.results.points import aggregate_repeats
-from experiments.results.rows import (
-    Run,
-    as_run,
-)
+from experiments.results.rows import Run, as_run
 from experiments.results.store import ResultsWriter
 from experiments.results.tables import RunResult, to_tables
 from experiments.runner.monitor import ProgressWriter

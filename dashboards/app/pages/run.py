@@ -40,10 +40,7 @@ from experiments.results.estimate import in_words
 from experiments.results.host_usage import usage_by_run
 from experiments.results.measures import MEASURES, THROUGHPUT, WAIT, WAIT_PARTS
 from experiments.results.points import POINT, is_valid
-from experiments.results.rows import (
-    Run,
-    as_run,
-)
+from experiments.results.rows import Run, as_run
 from experiments.results.store import ResultsError
 from experiments.results.tables import is_undecided
 from experiments.results.window_latency import PERCENTILES

@@ -13,10 +13,7 @@ from experiments.results.health import FAULTS
 from experiments.results.host_usage import has_single_leader
 from experiments.results.measurement_window import measured_window
 from experiments.results.points import is_valid
-from experiments.results.rows import (
-    Run,
-    runs_in,
-)
+from experiments.results.rows import Run, runs_in
 
 MAX_RUNS = 12
 """Maximum number of runs in a figure."""
@@ -56,8 +53,8 @@ class Event(NamedTuple):
     is_fault: bool
     ended_s: float
     """End of the fault or of the window, or `time_s` if the event has no duration."""
-
-    is_new_leader: bool = False
+    kind: str = ""
+    """The value of the column `event`, such as "kill" or "view"."""
 
 
 def has_faults(runs: pd.DataFrame) -> "pd.Series[bool]":
@@ -103,8 +100,7 @@ def events_in_window(run: Run, events: pd.DataFrame, *, names_leader: bool = Tru
     leader = "0"  # Replica 0 leads the first view.
     found = []
     for index, row in enumerate(rows):
-        is_new_leader = row["event"] == "view"
-        if is_new_leader:
+        if row["event"] == "view":
             _, _, leader = row["target"].rpartition("-")  # The target is such as "replica-1".
         is_fault = row["event"] in FAULTS
         hits_leader = row["target"] in (f"host-{leader}", f"replica-{leader}", f"node-{leader}")
@@ -113,7 +109,7 @@ def events_in_window(run: Run, events: pd.DataFrame, *, names_leader: bool = Tru
             text=_describe(row, is_leader=marks_leader and is_fault and hits_leader),
             is_fault=is_fault,
             ended_s=min(_ended_at(row, rows[index + 1 :]) - warmup_s, duration_s),
-            is_new_leader=is_new_leader,
+            kind=row["event"],
         )
         found.append(event)
     return [event for event in found if 0 <= event.time_s < duration_s]

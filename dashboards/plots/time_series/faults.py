@@ -110,7 +110,7 @@ def _legend(events: Sequence[Event]) -> Iterator[go.Scatter]:
     if any(event.ended_s > event.time_s for event in events):
         yield legend_entry(FAULT_LABEL, marker={"symbol": "square", "size": 12, "opacity": 0.25})
     consequences = [event for event in events if not event.is_fault]
-    kinds = {"new leader" if event.is_new_leader else "recovery" for event in consequences}
+    kinds = {"new leader" if event.kind == "view" else "recovery" for event in consequences}
     if kinds:
         yield legend_entry(" or ".join(sorted(kinds)), line={"dash": "dot", "width": 1})
 

@@ -15,9 +15,7 @@ from dashboards.style import theme
 from experiments.results.capacity import batch_settings
 from experiments.results.measures import THROUGHPUT
 from experiments.results.progress_file import CurrentRun, ProgressSample
-from experiments.results.rows import (
-    as_run,
-)
+from experiments.results.rows import as_run
 from experiments.results.store import EVENTS_COLUMNS
 
 MAX_EVENTS = 40

@@ -26,9 +26,7 @@ from experiments.results.host_usage import has_single_leader, usage_by_host
 from experiments.results.latency_tables import percentiles_by_bin
 from experiments.results.measurement_window import measured_window, replies_by_bin
 from experiments.results.measures import THROUGHPUT
-from experiments.results.rows import (
-    as_run,
-)
+from experiments.results.rows import as_run
 from experiments.suite.run_config import BIN_S
 
 PERCENTILES = {"p50": 50.0, "p99": 99.0, "p99.9": 99.9}

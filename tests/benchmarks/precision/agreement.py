@@ -17,9 +17,7 @@ from msgspec.structs import replace
 
 from experiments.results.points import medians
 from experiments.results.precision import MEASURES
-from experiments.results.rows import (
-    as_run,
-)
+from experiments.results.rows import as_run
 from experiments.results.run_metrics import run_metrics
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.simulated_backend import simulate

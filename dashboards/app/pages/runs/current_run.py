@@ -20,9 +20,7 @@ from dashboards.plots.time_series.progress import fault_events, new_data, run_in
 from experiments.results.estimate import in_words
 from experiments.results.measures import MEASURES, USUAL
 from experiments.results.progress_file import CurrentRun, Progress, ProgressSample
-from experiments.results.rows import (
-    as_run,
-)
+from experiments.results.rows import as_run
 from experiments.runner.time_estimate import format_duration
 
 EVENTS_LISTED = 6

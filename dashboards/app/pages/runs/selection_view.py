@@ -17,10 +17,7 @@ from dashboards.report.failures import Failure, attempt
 from dashboards.style import theme
 from dashboards.style.setting_labels import label
 from experiments.analysis.result_checks import PERCENTILE
-from experiments.results.rows import (
-    cell,
-    points_in,
-)
+from experiments.results.rows import cell, points_in
 
 _NOT_SETTINGS = ("folder", "own_files")
 """Columns that can distinguish points, but that a command cannot set."""

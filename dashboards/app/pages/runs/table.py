@@ -21,13 +21,7 @@ from experiments.results.intervals import ENDS, ratio
 from experiments.results.limit_words import limit_name
 from experiments.results.measures import MEASURES, in_tables
 from experiments.results.points import is_valid
-from experiments.results.rows import (
-    RunOrPoint,
-    as_run,
-    cell,
-    points_in,
-    runs_in,
-)
+from experiments.results.rows import RunOrPoint, as_run, cell, points_in, runs_in
 from experiments.results.tables import failure_reason
 
 _SHOWN = [column for column, measure in MEASURES.items() if measure.heading]
@@ -184,9 +178,8 @@ def _measured(point: RunOrPoint) -> dict[str, float | str | None]:
     """Return each measure, the ends of its interval, and all three as text."""
     fields: dict[str, float | str | None] = {}
     for key in _number_fields(_SHOWN):
-        fields[key] = (
-            cell(point, key) if math.isfinite(cell(point, key)) else None
-        )  # JSON has no nan.
+        value = cell(point, key)
+        fields[key] = value if math.isfinite(value) else None  # JSON has no nan.
     for key in _SHOWN:
         fields[f"{key}_text"] = theme.measured(point, key).replace(" (", "\n(")
     return fields
