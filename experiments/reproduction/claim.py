@@ -17,9 +17,12 @@ class Finding(NamedTuple):
     """Our result for a claim, and the verdict."""
 
     ours: str
+    """The value that we measured, in words."""
     verdict: Verdict
     reason: str
+    """How the value was obtained, or why it differs from the claim."""
     evidence: Evidence | None = None
+    """The data of the figure that shows the claim."""
     caveat: str = ""
     """What the verdict rests on: an assumption, or runs that are not at their peak."""
 
@@ -29,12 +32,13 @@ class Claim(NamedTuple):
 
     claim_id: str
     claim: str
+    """What is claimed, as a sentence."""
     paper: str
     """The claimed or expected value."""
     suites: tuple[str, ...]
     """The suites without which it cannot be judged."""
     judge: Callable[[Points], Finding]
-    """Raises NotMeasuredError if a point that it needs is missing."""
+    """Judges the claim by the points of all suites. Raises NotMeasuredError if one is missing."""
     filter: Mapping[str, object] = MappingProxyType({})
     """The settings of the points that it is judged by; empty for all points of its suites."""
     columns: tuple[str, ...] = ("throughput_rps",)
@@ -84,7 +88,8 @@ def if_exact(measured: Bounded, verdict: Verdict) -> Verdict:
 
 def format_rate(rate: Bounded) -> str:
     """Return a throughput with three significant digits, its unit and its bound."""
-    return rate.qualify(f"{float(f'{rate.value:.3g}'):,.0f} requests/s")
+    rounded = float(f"{rate.value:.3g}")
+    return rate.qualify(f"{rounded:,.0f} requests/s")
 
 
 def format_ratio(ratio: Bounded) -> str:

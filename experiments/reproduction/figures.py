@@ -2,20 +2,20 @@
 
 `spaxos` repeats the evaluation of the S-Paxos paper (SRDS 2012) and adds what its critics asked
 for. `family` compares the protocols that offload the leader. Figures are drawn from the results of
-suites, and several may share a suite.
+suites, and several may share a suite. `figures.toml`, beside this file, declares both.
 """
 
 import tomllib
 from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 
 class Figure(NamedTuple):
     """A figure of the evaluation."""
 
     figure_id: str
-    """The name of its plot or, if several figures share one plot, one of its own."""
+    """The name that selects the figure. It is that of its plot, unless figures share a plot."""
     title: str
     caption: str
     """What it shows, in a few sentences."""
@@ -33,19 +33,28 @@ class _Figures(dict[str, Figure]):
     """Figures by id. Their old ids find them too, but are not listed."""
 
     def __missing__(self, old_id: str) -> Figure:
-        return {each.old_id: each for each in self.values() if each.old_id}[old_id]
+        by_old_id = {figure.old_id: figure for figure in self.values() if figure.old_id}
+        return by_old_id[old_id]
 
     def __contains__(self, name: object) -> bool:
-        return any(name in {each.figure_id, each.old_id} - {""} for each in self.values())
+        if not name:
+            return False
+        return any(name in (figure.figure_id, figure.old_id) for figure in self.values())
 
 
-_data = tomllib.loads(Path(__file__).with_suffix(".toml").read_text("utf-8"))
+def _parse_figure(figure_id: str, table: dict[str, Any]) -> Figure:
+    """Return the figure that a table of figures.toml declares. By default, its plot has its id."""
+    fields = {"plot": figure_id, **table, "suites": tuple(table["suites"])}
+    return Figure(figure_id, **fields)
 
-SUITES: dict[str, Sequence[str]] = _data["suites"]
+
+_DECLARATIONS = tomllib.loads(Path(__file__).with_suffix(".toml").read_text("utf-8"))
+
+SUITES: dict[str, Sequence[str]] = _DECLARATIONS["suites"]
 """The suites of the evaluations, and the overrides (`--set`) of each for a quick run."""
 FIGURES = _Figures(
-    (name, Figure(name, **{"plot": name, **each, "suites": tuple(each["suites"])}))
-    for name, each in _data["figures"].items()
+    (figure_id, _parse_figure(figure_id, table))
+    for figure_id, table in _DECLARATIONS["figures"].items()
 )
 
 
@@ -62,20 +71,20 @@ class Evaluation(NamedTuple):
         return [name for name in self.figures if FIGURES[name].is_quick or not quick]
 
 
-_OF_FAMILY = ("designs", "landscape", "family_on_ray")
+_FAMILY_FIGURES = ("designs", "landscape", "family_on_ray")
 
 EVALUATIONS = {
     "spaxos": Evaluation(
         "The S-Paxos evaluation, reproduced",
         "The claims of the S-Paxos paper (SRDS 2012), and the objections to it, are compared with "
         "runs of our implementation of both protocols.",
-        tuple(each for each in FIGURES if each not in _OF_FAMILY),
+        tuple(figure_id for figure_id in FIGURES if figure_id not in _FAMILY_FIGURES),
     ),
     "family": Evaluation(
         "Protocols that offload the leader",
         "Relays, shared dissemination, rotating owners and groups are compared on equal hosts, and "
         "with what their papers claim.",
-        (*_OF_FAMILY, "messages"),
+        (*_FAMILY_FIGURES, "messages"),
     ),
 }
 DEFAULT = "spaxos"
@@ -83,5 +92,5 @@ DEFAULT = "spaxos"
 
 def suites_of(figure_ids: Iterable[str]) -> list[str]:
     """Return the suites that figures need, each once, in the order of `SUITES`."""
-    needed = {suite for each in figure_ids for suite in FIGURES[each].suites}
+    needed = {suite for figure_id in figure_ids for suite in FIGURES[figure_id].suites}
     return [suite for suite in SUITES if suite in needed]

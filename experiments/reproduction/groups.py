@@ -27,7 +27,7 @@ class Group(NamedTuple):
     claimant: str
     """The label of the claimed value."""
     success: str
-    """Its word for the verdict `reproduced`."""
+    """The word with which this group reports the verdict `reproduced`."""
 
     def word_for(self, verdict: Verdict) -> str:
         """Return a verdict in the words of this group: an objection is confirmed, for example."""

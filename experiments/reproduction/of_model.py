@@ -1,4 +1,8 @@
-"""Our checks of the model: against arithmetic, and against real processes on Ray."""
+"""Our checks of the model: against arithmetic, and against real processes on Ray.
+
+`CLAIMS`, at the end, lists the checks. Each names the function that judges it from the measured
+points, and returns our value, the verdict and the data of its figure.
+"""
 
 import pandas as pd
 
@@ -33,14 +37,14 @@ def ratio_with_backend(points: Points, backend: str) -> Bounded:
     return ratio_of_peaks(spaxos, jpaxos)
 
 
-def _ray_ratio(points: Points) -> Finding:
+def _judge_ray_ratio(points: Points) -> Finding:
     on_ray = ratio_with_backend(points, "ray")
     simulated = ratio_with_backend(points, "simulation")
     agreement = on_ray.over(simulated)
-    apart = abs(agreement.value - 1)
+    deviation = abs(agreement.value - 1)
     jpaxos = measured(points, _ON_RAY, "jpaxos", backend="ray")
     spaxos = measured(points, _ON_RAY, "spaxos", backend="ray")
-    verdict = grade(reproduced=apart <= 0.1, trend=apart <= 0.2)
+    verdict = grade(reproduced=deviation <= 0.1, trend=deviation <= 0.2)
     reason = (
         f"On Ray actors, S-Paxos reaches {format_rate(peak_of(spaxos))} and JPaxos "
         f"{format_rate(peak_of(jpaxos))}. They are the same modelled hosts, in dilated time."
@@ -61,25 +65,25 @@ def _ray_ratio(points: Points) -> Finding:
     )
 
 
-def _model_simulation(points: Points) -> Finding:
-    return _reaches_capacity(_at_100_mbit(points, "simulation"))
+def _judge_model_simulation(points: Points) -> Finding:
+    return _judge_against_capacity(_points_at_100_mbit(points, "simulation"))
 
 
-def _model_ray(points: Points) -> Finding:
-    on_ray = _at_100_mbit(points, "ray")
-    found = _reaches_capacity(on_ray)
+def _judge_model_ray(points: Points) -> Finding:
+    on_ray = _points_at_100_mbit(points, "ray")
+    finding = _judge_against_capacity(on_ray)
     try:
-        simulated = _at_100_mbit(points, "simulation")
+        simulated = _points_at_100_mbit(points, "simulation")
     except NotMeasuredError as error:
-        return found._replace(reason=f"{found.reason} {error}")
-    apart = (on_ray["throughput_rps"] / simulated["throughput_rps"] - 1).abs().max()
-    return found._replace(
-        verdict=found.verdict if apart <= 0.15 else "not reproduced",
-        reason=f"{found.reason} Ray and virtual time differ by at most {apart:.0%}.",
+        return finding._replace(reason=f"{finding.reason} {error}")
+    deviation = (on_ray["throughput_rps"] / simulated["throughput_rps"] - 1).abs().max()
+    return finding._replace(
+        verdict=finding.verdict if deviation <= 0.15 else "not reproduced",
+        reason=f"{finding.reason} Ray and virtual time differ by at most {deviation:.0%}.",
     )
 
 
-def _at_100_mbit(points: Points, backend: str) -> pd.DataFrame:
+def _points_at_100_mbit(points: Points, backend: str) -> pd.DataFrame:
     """Return the points of both protocols, by names such as "JPaxos with 3 hosts"."""
     rows = pd.concat(
         measured(points, "ethernet_100mbit", protocol, backend=backend) for protocol in COMPARED
@@ -88,14 +92,15 @@ def _at_100_mbit(points: Points, backend: str) -> pd.DataFrame:
     return rows.set_index(names.rename("name"))
 
 
-def _reaches_capacity(rows: pd.DataFrame) -> Finding:
+def _judge_against_capacity(rows: pd.DataFrame) -> Finding:
     """Judge by the point that is furthest from its computed capacity."""
     percents = 100 * rows["throughput_rps"] / rows["capacity_rps"]
-    least, most = percents.min(), percents.max()
+    least = percents.min()
+    most = percents.max()
     evidence = Evidence(
         x_title="Hosts (count)",
         y_title="Throughput, of the capacity (%)",
-        series=_by_protocol(rows.assign(percent=percents), "replicas"),
+        series=_series_by_protocol(rows.assign(percent=percents), "replicas"),
         mark=Mark("expected", "y", 90, 100),
         kind="bars",
     )
@@ -107,15 +112,15 @@ def _reaches_capacity(rows: pd.DataFrame) -> Finding:
     )
 
 
-def _littles_law(points: Points) -> Finding:
+def _judge_littles_law(points: Points) -> Finding:
     rows = pd.concat(measured(points, "srds12_clients", protocol) for protocol in COMPARED)
-    in_system = rows["throughput_rps"] * rows["latency_ms_mean"] * 1e-3
-    percents = 100 * (in_system / rows["clients"] - 1)
+    requests_in_flight = rows["throughput_rps"] * rows["latency_ms_mean"] * 1e-3
+    percents = 100 * (requests_in_flight / rows["clients"] - 1)
     worst = percents.abs().max()
     evidence = Evidence(
         x_title="Clients (count)",
         y_title="Deviation from the law (%)",
-        series=_by_protocol(rows.assign(percent=percents), "clients"),
+        series=_series_by_protocol(rows.assign(percent=percents), "clients"),
         mark=Mark("expected", "y", -2, 2),
         is_x_log=True,
     )
@@ -127,12 +132,13 @@ def _littles_law(points: Points) -> Finding:
     )
 
 
-def _by_protocol(rows: pd.DataFrame, key: str) -> tuple[Series, ...]:
+def _series_by_protocol(rows: pd.DataFrame, key: str) -> tuple[Series, ...]:
     """Return the column `percent` against a setting, as one series for each protocol."""
     series = []
     for protocol, label in COMPARED.items():
-        own = rows[rows["protocol"] == protocol].sort_values(key)
-        series.append(Series.of(label, protocol, dict(zip(own[key], own["percent"], strict=True))))
+        curve = rows[rows["protocol"] == protocol].sort_values(key)
+        percents = dict(zip(curve[key], curve["percent"], strict=True))
+        series.append(Series.of(label, protocol, percents))
     return tuple(series)
 
 
@@ -142,7 +148,7 @@ CLAIMS = (
         "Ray actors confirm the simulated ratio of the peaks on 11 hosts",
         "within 10%",
         (_ON_RAY,),
-        _ray_ratio,
+        _judge_ray_ratio,
         group=MODEL,
     ),
     Claim(
@@ -150,7 +156,7 @@ CLAIMS = (
         "In virtual time, throughput is within 10% of the computed capacity",
         "90% to 100%",
         ("ethernet_100mbit",),
-        _model_simulation,
+        _judge_model_simulation,
         group=MODEL,
         filter={"backend": "simulation"},
         figure="capacity_and_throughput",
@@ -160,7 +166,7 @@ CLAIMS = (
         "On Ray, throughput is within 10% of that capacity and 15% of virtual time",
         "90% to 100%",
         ("ethernet_100mbit",),
-        _model_ray,
+        _judge_model_ray,
         group=MODEL,
         figure="capacity_and_throughput",
     ),
@@ -169,7 +175,7 @@ CLAIMS = (
         "Little's law holds: throughput times mean latency is the number of clients",
         "within 2%",
         ("srds12_clients",),
-        _littles_law,
+        _judge_littles_law,
         group=MODEL,
         columns=("throughput_rps", "latency_ms_mean"),
         figure="latency_by_throughput",

@@ -1,4 +1,8 @@
-"""What Heidi Howard's notes object to the paper. docs/internals/claims.md has the source."""
+"""What Heidi Howard's notes object to the S-Paxos paper. docs/internals/claims.md has the source.
+
+`CLAIMS`, at the end, lists the objections. Each names the function that judges it from the measured
+points, and returns our value, the verdict and the data of its figure.
+"""
 
 from functools import cache
 
@@ -33,10 +37,12 @@ from experiments.results.rows import cell, points_in
 EQUAL_LATENCY_MS = 10.0
 """The latency at which the throughputs are compared. Both protocols queue requests by then."""
 
-_MEDIAN, _TAIL = "latency_ms_p50", "latency_ms_p99"
+_MEDIAN = "latency_ms_p50"
+_TAIL = "latency_ms_p99"
 
 
-def _equal_latency(points: Points) -> Finding:
+def _judge_equal_latency(points: Points) -> Finding:
+    """Confirm the objection if S-Paxos gains clearly less at equal latency than at the peaks."""
     curves = {
         protocol: measured(points, "srds12_equal_latency", protocol).sort_values("clients")
         for protocol in COMPARED
@@ -48,19 +54,20 @@ def _equal_latency(points: Points) -> Finding:
     }
     spaxos_at_median = _throughput_within(curves["spaxos"], _MEDIAN)
     spaxos_at_tail = _throughput_within(curves["spaxos"], _TAIL)
-    at_median = spaxos_at_median.over(_throughput_within(curves["jpaxos"], _MEDIAN))
-    at_tail = spaxos_at_tail.over(_throughput_within(curves["jpaxos"], _TAIL))
-    of_peaks = ratio_of_peaks(at_peaks["spaxos"], at_peaks["jpaxos"])
-    remaining = at_median.over(of_peaks)
-    verdict = grade(reproduced=remaining.value <= 0.8, trend=remaining.value <= 0.95)
+    ratio_at_median = spaxos_at_median.over(_throughput_within(curves["jpaxos"], _MEDIAN))
+    ratio_at_tail = spaxos_at_tail.over(_throughput_within(curves["jpaxos"], _TAIL))
+    ratio_at_peaks = ratio_of_peaks(at_peaks["spaxos"], at_peaks["jpaxos"])
+    remaining_share = ratio_at_median.over(ratio_at_peaks)
+    verdict = grade(reproduced=remaining_share.value <= 0.8, trend=remaining_share.value <= 0.95)
     peak = fastest(at_peaks["spaxos"])
     ours = (
-        f"{format_ratio(at_median)} at a median of {EQUAL_LATENCY_MS:g} ms, "
-        f"{format_ratio(at_tail)} at that 99th percentile"
+        f"{format_ratio(ratio_at_median)} at a median of {EQUAL_LATENCY_MS:g} ms, "
+        f"{format_ratio(ratio_at_tail)} at that 99th percentile"
     )
     reason = (
-        f"With {hosts} hosts, the ratio of the peaks is {format_ratio(of_peaks)}. There, S-Paxos "
-        f"has {peak['clients']:,} clients and a median latency of {cell(peak, _MEDIAN):,.0f} ms."
+        f"With {hosts} hosts, the ratio of the peaks is {format_ratio(ratio_at_peaks)}. "
+        f"There, S-Paxos has {peak['clients']:,} clients and a median latency of "
+        f"{cell(peak, _MEDIAN):,.0f} ms."
     )
     against_peak = spaxos_at_median.over(peak_of(at_peaks["jpaxos"]))
     untuned = (
@@ -68,6 +75,17 @@ def _equal_latency(points: Points) -> Finding:
         "If JPaxos reached its peak at that median, the ratio would be "
         f"{format_ratio(against_peak)}."
     )
+    return Finding(
+        ours,
+        if_exact(remaining_share, verdict),
+        reason,
+        _latency_curves(curves),
+        sentences(untuned, why_bounded("replicas", *at_peaks.values())),
+    )
+
+
+def _latency_curves(curves: dict[str, pd.DataFrame]) -> Evidence:
+    """Return the figure of the median and the 99th percentile against the throughput."""
     series = []
     for protocol, label in COMPARED.items():
         rows = points_in(curves[protocol])
@@ -75,19 +93,12 @@ def _equal_latency(points: Points) -> Finding:
         tails = {row["throughput_rps"]: cell(row, _TAIL) for row in rows}
         series.append(Series.of(f"{label}, p50", protocol, medians))
         series.append(Series.of(f"{label}, p99", protocol, tails, is_secondary=True))
-    evidence = Evidence(
+    return Evidence(
         x_title="Throughput (requests/s)",
         y_title="Latency (ms)",
         series=tuple(series),
         mark=Mark(f"compared at {EQUAL_LATENCY_MS:g} ms", "y", EQUAL_LATENCY_MS),
         is_y_log=True,
-    )
-    return Finding(
-        ours,
-        if_exact(remaining, verdict),
-        reason,
-        evidence,
-        sentences(untuned, why_bounded("replicas", *at_peaks.values())),
     )
 
 
@@ -106,11 +117,9 @@ def _throughput_within(curve: pd.DataFrame, latency_key: str) -> Bounded:
     return Bounded(float(np.interp(EQUAL_LATENCY_MS, latencies_ms[around], rates[around])))
 
 
-def _different_workloads(points: Points) -> Finding:
-    jpaxos, spaxos = (
-        measured(points, "srds12_clients", protocol, clients=1000)["throughput_rps"].max()
-        for protocol in COMPARED
-    )
+def _judge_different_workloads(points: Points) -> Finding:
+    jpaxos = measured(points, "srds12_clients", "jpaxos", clients=1000)["throughput_rps"].max()
+    spaxos = measured(points, "srds12_clients", "spaxos", clients=1000)["throughput_rps"].max()
     series = []
     for protocol, label in COMPARED.items():
         rows = points["srds12_clients"]
@@ -137,12 +146,14 @@ def _counts() -> list[message_counts.MessageCount]:
     return message_counts.count_all(("multipaxos", "spaxos"), message_counts.REPLICAS)
 
 
-def _network_load(_: Points) -> Finding:
+def _judge_network_load(_: Points) -> Finding:
+    # The messages per request, by protocol and then by the number of hosts.
     messages: dict[str, dict[int, float]] = {"multipaxos": {}, "spaxos": {}}
     for count in _counts():
         if count.accept_to == "all":
             messages[count.protocol][count.replicas] = count.network_messages
-    multipaxos, spaxos = messages["multipaxos"][3], messages["spaxos"][3]
+    multipaxos = messages["multipaxos"][3]
+    spaxos = messages["spaxos"][3]
     evidence = Evidence(
         x_title="Hosts (count)",
         y_title="Messages per request (count)",
@@ -160,16 +171,17 @@ def _network_load(_: Points) -> Finding:
     )
 
 
-def _formulas(_: Points) -> Finding:
+def _judge_formulas(_: Points) -> Finding:
     counts = _counts()
     exact = sum(count.messages == count.formula for count in counts)
-    shares: dict[tuple[str, str], dict[int, float]] = {}
+    # The count in percent of its formula, by protocol and formula, and then by the number of hosts.
+    percents: dict[tuple[str, str], dict[int, float]] = {}
     for count in counts:
         assert count.formula, count
-        of_formula = shares.setdefault((count.protocol, count.formula_text), {})
+        of_formula = percents.setdefault((count.protocol, count.formula_text), {})
         of_formula[count.replicas] = 100 * count.messages / count.formula
     series: list[Series] = []
-    for (protocol, formula), by_hosts in shares.items():
+    for (protocol, formula), by_hosts in percents.items():
         is_second = any(earlier.protocol == protocol for earlier in series)
         series.append(Series.of(formula, protocol, by_hosts, is_secondary=is_second))
     evidence = Evidence(
@@ -194,7 +206,7 @@ CLAIMS = (
         "Throughput says little without its latency",
         "compare at equal latency",
         ("srds12_equal_latency", "srds12_replicas"),
-        _equal_latency,
+        _judge_equal_latency,
         group=NOTES,
         filter={"replicas": 11},
         columns=("throughput_rps", _MEDIAN, _TAIL),
@@ -204,7 +216,7 @@ CLAIMS = (
         "Equal numbers of clients are different workloads",
         "different rates",
         ("srds12_clients",),
-        _different_workloads,
+        _judge_different_workloads,
         group=NOTES,
         filter={"clients": 1000},
         figure="throughput_by_clients",
@@ -214,7 +226,7 @@ CLAIMS = (
         "S-Paxos puts more load on the network",
         "substantially more",
         (),
-        _network_load,
+        _judge_network_load,
         group=NOTES,
     ),
     Claim(
@@ -222,7 +234,7 @@ CLAIMS = (
         "Messages per request follow four formulas",
         "exactly",
         (),
-        _formulas,
+        _judge_formulas,
         group=NOTES,
     ),
 )

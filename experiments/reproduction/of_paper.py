@@ -1,4 +1,12 @@
-"""The claims of the S-Paxos paper. docs/internals/claims.md names their sources."""
+"""The claims of the S-Paxos paper. docs/internals/claims.md names their sources.
+
+`CLAIMS`, at the end, lists them. Each names the function that judges it from the measured points,
+and returns our value, the verdict and the data of its figure. The thresholds in these functions say
+how close a value must come to the claim to count as reproduced, or as a trend.
+
+Every host executes every request, so the gain of S-Paxos depends on the share of execution in the
+CPU time of a request. We can only assume that share, so claims also show their results with others.
+"""
 
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
@@ -44,8 +52,12 @@ ASSUMED_SHARE = 0.1
 RESOLUTION_PERCENT = 2
 """A search for a peak ignores smaller gains, so smaller differences between peaks prove little."""
 
-_REPLICAS, _SPLIT, _CLIENTS = "srds12_replicas", "srds12_split", "srds12_clients"
+# The suites that vary the replicas, the share of execution, and the clients.
+_REPLICAS = "srds12_replicas"
+_SPLIT = "srds12_split"
+_CLIENTS = "srds12_clients"
 
+# The titles of axes.
 _HOSTS = "Hosts (count)"
 _PEAK = "Peak (requests/s)"
 _RATIO = "Peak relative to JPaxos (times)"
@@ -56,7 +68,7 @@ _BY_ASSUMPTION = f"It assumes that execution takes {ASSUMED_SHARE:.0%} of a requ
 # --- S-Paxos ------------------------------------------------------------------------------------
 
 
-def _spaxos_ratio(points: Points) -> Finding:
+def _judge_spaxos_ratio(points: Points) -> Finding:
     jpaxos = measured(points, _REPLICAS, "jpaxos")
     spaxos = measured(points, _REPLICAS, "spaxos")
     ratios = ratios_by("replicas", spaxos, jpaxos)
@@ -82,11 +94,12 @@ def _spaxos_ratio(points: Points) -> Finding:
     )
 
 
-def _spaxos_grows(points: Points) -> Finding:
+def _judge_spaxos_grows(points: Points) -> Finding:
     spaxos = measured(points, _REPLICAS, "spaxos")
     peaks = peaks_by("replicas", spaxos)
     claimed = [peak for replicas, peak in peaks.items() if replicas <= CLAIMED_TO_GROW_UP_TO]
-    verdict = grade_minimum(claimed[-1].over(claimed[0]), reproduced_from=1.5, trend_from=1.1)
+    growth = claimed[-1].over(claimed[0])
+    verdict = grade_minimum(growth, reproduced_from=1.5, trend_from=1.1)
     rates = [peak.value for peak in claimed]
     if verdict == "reproduced" and rates != sorted(rates):
         verdict = "trend"
@@ -97,7 +110,7 @@ def _spaxos_grows(points: Points) -> Finding:
     mark = Mark("claimed: grows until here", "x", 7, CLAIMED_TO_GROW_UP_TO)
     most = max(replicas for replicas in peaks if replicas <= CLAIMED_TO_GROW_UP_TO)
     return Finding(
-        f"{format_ratio(claimed[-1].over(claimed[0]))} from {min(peaks)} to {most} hosts",
+        f"{format_ratio(growth)} from {min(peaks)} to {most} hosts",
         verdict,
         "The hosts share the clients, but each one acknowledges and executes all requests.",
         Evidence(x_title=_HOSTS, y_title=_PEAK, series=tuple(series), mark=mark),
@@ -105,7 +118,7 @@ def _spaxos_grows(points: Points) -> Finding:
     )
 
 
-def _spaxos_peak(points: Points) -> Finding:
+def _judge_spaxos_peak(points: Points) -> Finding:
     spaxos = measured(points, _REPLICAS, "spaxos")
     claimed = spaxos[spaxos["replicas"] <= CLAIMED_TO_GROW_UP_TO]
     peak = peak_of(claimed)
@@ -129,13 +142,10 @@ def _spaxos_peak(points: Points) -> Finding:
     )
 
 
-def _latency(points: Points) -> Finding:
-    # The better of both settings of `accept_to` counts.
-    jpaxos, spaxos = (
-        measured(points, "srds12_unloaded", protocol).groupby("replicas")["latency_ms_mean"].min()
-        for protocol in ("jpaxos", "spaxos")
-    )
-    growth = spaxos / jpaxos - 1
+def _judge_latency(points: Points) -> Finding:
+    jpaxos_ms = _unloaded_latencies_ms(points, "jpaxos")
+    spaxos_ms = _unloaded_latencies_ms(points, "spaxos")
+    growth = spaxos_ms / jpaxos_ms - 1
     verdict = grade(
         reproduced=bool(growth.between(0.2, 0.45).all()),
         trend=bool(growth.between(0, 0.8, inclusive="right").all()),
@@ -155,7 +165,13 @@ def _latency(points: Points) -> Finding:
     return Finding(f"{shares} with {_join(growth.index)} hosts", verdict, reason, evidence)
 
 
-def _leader_network(points: Points) -> Finding:
+def _unloaded_latencies_ms(points: Points, protocol: str) -> "pd.Series[float]":
+    """Return the mean latency by number of hosts, with the better setting of `accept_to`."""
+    rows = measured(points, "srds12_unloaded", protocol)
+    return rows.groupby("replicas")["latency_ms_mean"].min()
+
+
+def _judge_leader_network(points: Points) -> Finding:
     jpaxos = measured(points, "srds12_request_size", "jpaxos")
     spaxos = measured(points, "srds12_request_size", "spaxos")
     ratios = ratios_by("request_bytes", spaxos, jpaxos)
@@ -189,6 +205,7 @@ ByShare = Mapping[float, Mapping[Any, Bounded]]
 
 
 def _split_by_share(points: Points, protocol: str) -> dict[Any, pd.DataFrame]:
+    """Return the points of a protocol for each share of execution that was measured."""
     rows = measured(points, _SPLIT, protocol)
     execution_us = rows["cpu_us_per_executed_request"]
     share = execution_us / (execution_us + rows["cpu_us_per_client_request"])
@@ -250,7 +267,7 @@ def _with_other_shares(assumed: Mapping[Any, Bounded], by_share: ByShare) -> tup
 # --- JPaxos -------------------------------------------------------------------------------------
 
 
-def _jpaxos_saturates(points: Points) -> Finding:
+def _judge_jpaxos_saturates(points: Points) -> Finding:
     rows = measured(points, _CLIENTS, "jpaxos")
     at_peak = measured(points, _REPLICAS, "jpaxos", replicas=rows["replicas"].iloc[0])
     peak = peak_of(at_peak)
@@ -288,10 +305,11 @@ def _clients_at(shares: "pd.Series[float]", wanted: float) -> int:
     return int(float(f"{clients:.2g}"))
 
 
-def _jpaxos_replicas(points: Points) -> Finding:
+def _judge_jpaxos_replicas(points: Points) -> Finding:
     jpaxos = measured(points, _REPLICAS, "jpaxos")
     peaks = peaks_by("replicas", jpaxos)
-    fewest, most = min(peaks), max(peaks)
+    fewest = min(peaks)
+    most = max(peaks)
     changes = {}
     for replicas, peak in peaks.items():
         ratio = peak.over(peaks[fewest])
@@ -318,7 +336,7 @@ def _jpaxos_replicas(points: Points) -> Finding:
     )
 
 
-def _jpaxos_peak(points: Points) -> Finding:
+def _judge_jpaxos_peak(points: Points) -> Finding:
     jpaxos = measured(points, _REPLICAS, "jpaxos")
     peaks = peaks_by("replicas", jpaxos)
     peak = peaks[min(peaks)]
@@ -339,7 +357,7 @@ def _jpaxos_peak(points: Points) -> Finding:
     )
 
 
-def _jpaxos_followers(points: Points) -> Finding:
+def _judge_jpaxos_followers(points: Points) -> Finding:
     rows = measured(points, _CLIENTS, "jpaxos").sort_values("clients")
     percents = 100 * rows["cpu_cores_other_hosts"] / rows["cpu_cores_leader_host"]
     percent = percents.iloc[int(np.argmax(rows["throughput_rps"].to_numpy()))]
@@ -369,7 +387,7 @@ CLAIMS = (
         "S-Paxos reaches up to 5 times the throughput of JPaxos",
         "5 times",
         (_REPLICAS,),
-        _spaxos_ratio,
+        _judge_spaxos_ratio,
         group=PAPER,
         figure="throughput_by_replicas",
         caveat_suites=(_SPLIT,),
@@ -379,7 +397,7 @@ CLAIMS = (
         "S-Paxos gains throughput with more replicas",
         "up to 7 to 11 hosts",
         (_REPLICAS,),
-        _spaxos_grows,
+        _judge_spaxos_grows,
         group=PAPER,
         filter={"protocol": "spaxos"},
         figure="throughput_by_replicas",
@@ -389,7 +407,7 @@ CLAIMS = (
         "S-Paxos reaches up to 500,000 requests/s",
         "500,000 requests/s",
         (_REPLICAS,),
-        _spaxos_peak,
+        _judge_spaxos_peak,
         group=PAPER,
         filter={"protocol": "spaxos"},
         figure="calibration",
@@ -400,7 +418,7 @@ CLAIMS = (
         "S-Paxos adds only about one third to the latency of JPaxos",
         "+33%",
         ("srds12_unloaded",),
-        _latency,
+        _judge_latency,
         group=PAPER,
         columns=("latency_ms_mean",),
         figure="latency_without_load",
@@ -410,7 +428,7 @@ CLAIMS = (
         "S-Paxos also offloads a leader whose network is the bottleneck",
         "more than JPaxos",
         ("srds12_request_size",),
-        _leader_network,
+        _judge_leader_network,
         group=PAPER,
         figure="throughput_by_request_size",
     ),
@@ -419,7 +437,7 @@ CLAIMS = (
         "JPaxos saturates at about 1,000 clients",
         "1,000 clients",
         (_CLIENTS, _REPLICAS),
-        _jpaxos_saturates,
+        _judge_jpaxos_saturates,
         group=PAPER,
         filter={"protocol": "jpaxos"},
         figure="throughput_by_clients",
@@ -429,7 +447,7 @@ CLAIMS = (
         "More replicas lower the throughput of JPaxos slightly",
         "slightly lower",
         (_REPLICAS,),
-        _jpaxos_replicas,
+        _judge_jpaxos_replicas,
         group=PAPER,
         filter={"protocol": "jpaxos"},
         figure="throughput_by_replicas",
@@ -439,7 +457,7 @@ CLAIMS = (
         "JPaxos is limited by its leader's CPU",
         "70,000 requests/s",
         (_REPLICAS,),
-        _jpaxos_peak,
+        _judge_jpaxos_peak,
         group=PAPER,
         filter={"protocol": "jpaxos"},
         figure="throughput_by_clients",
@@ -449,7 +467,7 @@ CLAIMS = (
         "Followers of JPaxos are only lightly loaded",
         "lightly",
         (_CLIENTS,),
-        _jpaxos_followers,
+        _judge_jpaxos_followers,
         group=PAPER,
         filter={"protocol": "jpaxos"},
         columns=("throughput_rps", "cpu_cores_leader_host", "cpu_cores_other_hosts"),

@@ -1,4 +1,8 @@
-"""The claims of the papers on other protocols that offload the leader."""
+"""The claims of the papers on other protocols that offload the leader.
+
+`CLAIMS`, at the end, lists them. Each names the function that judges it from the measured points,
+and returns our value, the verdict and the data of its figure.
+"""
 
 from functools import cache
 
@@ -9,19 +13,20 @@ from experiments.reproduction.readings import Points, measured, ratios_by, why_b
 from experiments.results import presentations
 from experiments.results.claim_evidence import Evidence, Mark, Series
 
-_FEW_HOSTS, _MANY_HOSTS = 5, 25
+_FEW_HOSTS = 5
+_MANY_HOSTS = 25
 
 
-def _pigpaxos_ratio(points: Points) -> Finding:
-    return _against_jpaxos(points, "pigpaxos", claimed=3)
+def _judge_pigpaxos_ratio(points: Points) -> Finding:
+    return _judge_against_jpaxos(points, "pigpaxos", claimed=3)
 
 
-def _compartmentalized_ratio(points: Points) -> Finding:
-    found = _against_jpaxos(points, "compartmentalized", claimed=6)
-    return found._replace(reason=f"{found.reason} The paper adds machines instead.")
+def _judge_compartmentalized_ratio(points: Points) -> Finding:
+    finding = _judge_against_jpaxos(points, "compartmentalized", claimed=6)
+    return finding._replace(reason=f"{finding.reason} The paper adds machines instead.")
 
 
-def _against_jpaxos(points: Points, protocol: str, claimed: float) -> Finding:
+def _judge_against_jpaxos(points: Points, protocol: str, claimed: float) -> Finding:
     """Compare with JPaxos on the most hosts. The size of requests with the best ratio counts."""
     hosts = int(points["family"]["replicas"].max())
     rows = measured(points, "family", protocol, replicas=hosts)
@@ -52,7 +57,7 @@ def _growth_of_messages(protocol: str) -> float:
     return many.network_messages / few.network_messages
 
 
-def _mandator_messages(_: Points) -> Finding:
+def _judge_mandator_messages(_: Points) -> Finding:
     mandator = _growth_of_messages("mandator")
     spaxos = _growth_of_messages("spaxos")
     linear = _MANY_HOSTS / _FEW_HOSTS
@@ -81,7 +86,7 @@ CLAIMS = (
         "With many nodes, PigPaxos reaches over 3 times the throughput of Paxos",
         "over 3 times",
         ("family",),
-        _pigpaxos_ratio,
+        _judge_pigpaxos_ratio,
         group=RELATED,
         figure="landscape",
     ),
@@ -90,7 +95,7 @@ CLAIMS = (
         "Compartmentalized MultiPaxos reaches 6 times the throughput of MultiPaxos",
         "6 times",
         ("family",),
-        _compartmentalized_ratio,
+        _judge_compartmentalized_ratio,
         group=RELATED,
         figure="landscape",
     ),
@@ -99,7 +104,7 @@ CLAIMS = (
         "Mandator sends O(n) messages per batch instead of O(n^2)",
         "n instead of n^2",
         ("family",),
-        _mandator_messages,
+        _judge_mandator_messages,
         group=RELATED,
     ),
 )

@@ -1,5 +1,7 @@
 """Reads peaks and their ratios from the points of suites.
 
+A point is one combination of settings, with the results of its repeated runs.
+
 A throughput is a peak only if a resource of the hosts limited it. If the clients, a window or the
 batches did, it is a lower bound, and so it stays in every ratio.
 """
@@ -29,9 +31,9 @@ class NotMeasuredError(Exception):
 
 
 def points_of(runs: pd.DataFrame) -> pd.DataFrame:
-    """Return `points.aggregate_repeats`, with nan for points without a valid run."""
-    every = runs[[*POINT]].drop_duplicates()
-    return every.merge(aggregate_repeats(runs), how="left", on=[*POINT])
+    """Return a row for each point of some runs. A point without a valid run has nan."""
+    all_points = runs[list(POINT)].drop_duplicates()
+    return all_points.merge(aggregate_repeats(runs), how="left", on=list(POINT))
 
 
 def select(table: pd.DataFrame, settings: Mapping[str, object]) -> pd.DataFrame:
@@ -88,7 +90,10 @@ def ratios_by(key: str, rows: pd.DataFrame, baseline: pd.DataFrame) -> dict[Any,
 
 
 def why_bounded(key: str, *tables: pd.DataFrame) -> str:
-    """Return a sentence about the first of the `peaks_by` a setting that is only a bound, or ""."""
+    """Return a sentence that names the first peak that is only a lower bound, or "" if none is.
+
+    Each table has one peak for each value of the setting `key`.
+    """
     for table in tables:
         for value, rows in table.groupby(key):
             best = fastest(rows)

@@ -53,37 +53,27 @@ def reproduce(
 ) -> Reproduction:
     """Run the suites of the given figures and claims, or of an evaluation, and judge the claims.
 
-    With a precision, runs end when their results no longer change. Points never take more runs than
-    without, and only one if nothing in them is random, or if no claim is judged by them.
+    With a precision, a run ends as soon as its results are that precise. A precision never adds
+    repeats, and a point has a single run if it is deterministic or if no claim is judged by it.
     """
-    wanted = _figures(figure_ids, claim_ids)
+    wanted = _wanted_figures(figure_ids, claim_ids)
     if not wanted:
         wanted = figures.EVALUATIONS[evaluation].figures_for(quick=quick)
-    kind: dict[str, object] = {"quick": quick, "backend": backend}
-    name = "reproduction"
+    options: dict[str, object] = {"quick": quick, "backend": backend}
     if evaluation != figures.DEFAULT:
-        kind["evaluation"] = evaluation
-        name += f"-{evaluation}"
+        options["evaluation"] = evaluation
     if precision:
-        kind["precision"] = precision
-        name += f"-within-{precision:g}"
-    if quick:
-        name += "-quick"
+        options["precision"] = precision
+    name = _reproduction_name(evaluation, quick=quick, precision=precision)
     folder = out or Path("results") / name
-    _lock_options(folder, kind)
-    chosen = {"backend": backend, "precision": precision}
-    overrides = {key: value for key, value in chosen.items() if value}
-    every = {
-        folder / name: load_suite(name, {**from_texts(of_quick if quick else ()), **overrides})
-        for name, of_quick in figures.SUITES.items()
-    }
-    if precision:
-        every = {path: _with_few_repeats(each) for path, each in every.items()}
-    suites = {folder / name: every[folder / name] for name in figures.suites_of(wanted)}
+    _lock_options(folder, options)
+    all_suites = _load_suites(folder, quick=quick, backend=backend, precision=precision)
+    wanted_folders = [folder / suite_name for suite_name in figures.suites_of(wanted)]
+    suites = {path: all_suites[path] for path in wanted_folders}
     # Claims also use the suites that earlier commands have finished.
     points = {
         path.name: points_of(files.runs_of_suite(path))
-        for path, suite in every.items()
+        for path, suite in all_suites.items()
         if _is_finished(path, suite)
     }
     _note_command(folder)
@@ -100,12 +90,43 @@ def reproduce(
         warn_of_other_version(console, pd.concat(map(files.runs_of_suite, suites)))
     if "messages" in wanted:
         message_counts.write(folder / files.MESSAGES)
-    names = {path.name for path in suites}
-    asked = {claim.claim_id for claim in CLAIMS if names.issuperset(claim.suites)}
-    return Reproduction(folder, [score for score in scores if score["id"] in asked], has_succeeded)
+    suite_names = {path.name for path in suites}
+    asked_ids = {claim.claim_id for claim in CLAIMS if suite_names.issuperset(claim.suites)}
+    asked_scores = [score for score in scores if score["id"] in asked_ids]
+    return Reproduction(folder, asked_scores, has_succeeded)
 
 
-def _figures(figure_ids: Sequence[str], claim_ids: Sequence[str]) -> list[str]:
+def _reproduction_name(evaluation: str, *, quick: bool, precision: float | None) -> str:
+    """Return a name such as "reproduction-family-quick", which is also the default folder."""
+    name = "reproduction"
+    if evaluation != figures.DEFAULT:
+        name += f"-{evaluation}"
+    if precision:
+        name += f"-within-{precision:g}"
+    if quick:
+        name += "-quick"
+    return name
+
+
+def _load_suites(
+    folder: Path, *, quick: bool, backend: str | None, precision: float | None
+) -> dict[Path, Suite]:
+    """Return the suites of all evaluations with these options, by their folders of results."""
+    suites = {}
+    for name, quick_overrides in figures.SUITES.items():
+        overrides = dict(from_texts(quick_overrides if quick else ()))
+        if backend:
+            overrides["backend"] = backend
+        if precision:
+            overrides["precision"] = precision
+        suite = load_suite(name, overrides)
+        if precision:
+            suite = _with_few_repeats(suite)
+        suites[folder / name] = suite
+    return suites
+
+
+def _wanted_figures(figure_ids: Sequence[str], claim_ids: Sequence[str]) -> list[str]:
     """Return the given figures, and those of the suites that the claims are judged by."""
     claims = {claim.claim_id: claim for claim in CLAIMS}
     for what, given, known in (
@@ -122,7 +143,10 @@ def _figures(figure_ids: Sequence[str], claim_ids: Sequence[str]) -> list[str]:
 
 
 def _figures_of(claim: Claim) -> list[str]:
-    """Return the figures of a claim's suites. A claim without suites has the figures without."""
+    """Return the figures that are drawn from a claim's suites.
+
+    A claim that needs no runs gets the figures that need none.
+    """
     needed = {*claim.suites, *claim.caveat_suites}
     return [
         figure.figure_id
@@ -132,24 +156,24 @@ def _figures_of(claim: Claim) -> list[str]:
 
 
 def _with_few_repeats(suite: Suite) -> Suite:
-    """Let a suite with a precision not take more runs than without, nor more than claims need."""
+    """Return the suite with its repeats fixed: as declared if a claim needs it, otherwise one."""
     is_judged = any(suite.name in claim.suites for claim in CLAIMS)
     repeats = suite.repeats if is_judged else 1
     return replace(suite, repeats=repeats, repeats_max=repeats)
 
 
-def _lock_options(folder: Path, kind: dict[str, object]) -> None:
+def _lock_options(folder: Path, options: dict[str, object]) -> None:
     """Reserve a folder for these options, because quick and full runs must not be mixed."""
     if link := link_out(folder, folder):
         raise InputError(f"{link}: leads out of {folder}; choose --out")
     path = folder / files.OPTIONS_FILE
     try:
-        existing = json.loads(path.read_bytes()) if path.is_file() else kind
+        existing = json.loads(path.read_bytes()) if path.is_file() else options
     except ValueError as error:
         raise InputError(f"{path}: not JSON: {error}") from error
     folder.mkdir(parents=True, exist_ok=True)
     replace_file(path, json.dumps(existing).encode())
-    if existing != kind:
+    if existing != options:
         reason = f"holds a reproduction of another kind, {existing}; choose --out"
         raise InputError(f"{folder}: {reason}")
 

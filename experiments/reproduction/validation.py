@@ -1,7 +1,8 @@
 """Tests the model against measurements of real systems: `paxoscope reproduce validation`.
 
-`validation.toml` has the measurements. Where it marks some of a study as `fitted`, the costs are
-fitted to these as `paxoscope calibrate` does, and the others are held out.
+`validation.toml` has the measured peaks, grouped into studies on equal hosts. If it marks some
+measurements of a study as `fitted`, the model's costs are fitted to these as `paxoscope calibrate`
+does, and the other measurements are held out to test the fit.
 """
 
 import tomllib
@@ -34,9 +35,9 @@ class Measurement(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     peak_rps: float
     fitted: bool = False
     usage: Usage | None = None
-    """If it is not known, the source says that the leader's CPU was saturated."""
+    """What a request cost the hosts. None if the source only says that the leader was CPU-bound."""
     cause: str = ""
-    """Why the model misses it, as far as known."""
+    """Why the model misses this peak, as far as known."""
 
 
 class Source(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -61,29 +62,27 @@ def sources() -> list[Source]:
 
 def validate(out: Path | None, console: Terminal, address: str | None = None) -> Validation:
     """Simulate each outside measurement, store the scorecard in `out`, and return it."""
-    folder, studies = out or Path("results") / "validation", sources()
-    points = {
-        _case(study, each): settings | each.settings
-        for study in studies
-        for settings in [fitted_settings(study)]
-        for each in study.measurements
-    }
-    peaks = simulate_peaks(points, folder, console, address)
+    folder = out or Path("results") / "validation"
+    studies = sources()
+    settings_by_case = {}
+    for study in studies:
+        of_study = fitted_settings(study)
+        for measurement in study.measurements:
+            settings_by_case[_case_name(study, measurement)] = of_study | measurement.settings
+    peaks = simulate_peaks(settings_by_case, folder, console, address)
     scored = []
     for study in studies:
-        held_out = POST_HOC if study.post_hoc else HELD_OUT
-        other = held_out if any(each.fitted for each in study.measurements) else NOT_FITTED
-        rows = [
+        points = [
             Point(
-                each.name,
-                FITTED if each.fitted else other,
-                *peaks[_case(study, each)],
-                measured_rps=each.peak_rps,
-                cause=each.cause,
+                measurement.name,
+                _role_in_fit(study, measurement),
+                *peaks[_case_name(study, measurement)],
+                measured_rps=measurement.peak_rps,
+                cause=measurement.cause,
             )
-            for each in study.measurements
+            for measurement in study.measurements
         ]
-        scored.append(Study(study.name, study.source, study.about, rows))
+        scored.append(Study(study.name, study.source, study.about, points))
     validation = Validation(str(folder), scored)
     replace_file(folder / VALIDATION_FILE, msgspec.json.format(msgspec.json.encode(validation)))
     return validation
@@ -92,15 +91,31 @@ def validate(out: Path | None, console: Terminal, address: str | None = None) ->
 def fitted_settings(study: Source) -> dict[str, Value]:
     """Return the settings of a study, with the costs that its fitted measurements give."""
     observations = [
-        Observation(
-            config_with(study.settings | each.settings),
-            each.usage or Usage(cpu_us=(1e6 * study.cores / each.peak_rps,)),
-        )
-        for each in study.measurements
-        if each.fitted
+        Observation(config_with(study.settings | measurement.settings), _usage(study, measurement))
+        for measurement in study.measurements
+        if measurement.fitted
     ]
     return study.settings | with_cores(values_of(fit(observations)), study.cores)
 
 
-def _case(study: Source, measurement: Measurement) -> str:
+def _usage(study: Source, measurement: Measurement) -> Usage:
+    """Return the measured cost of a request, or else the cost that saturates the leader's CPU."""
+    if measurement.usage:
+        return measurement.usage
+    leader_cpu_us = 1e6 * study.cores / measurement.peak_rps
+    return Usage(cpu_us=(leader_cpu_us,))
+
+
+def _role_in_fit(study: Source, measurement: Measurement) -> str:
+    """Return whether the model was fitted to a measurement, to others of its study, or to none."""
+    if measurement.fitted:
+        return FITTED
+    if not any(other.fitted for other in study.measurements):
+        return NOT_FITTED
+    if study.post_hoc:
+        return POST_HOC
+    return HELD_OUT
+
+
+def _case_name(study: Source, measurement: Measurement) -> str:
     return f"{study.name}: {measurement.name}"
