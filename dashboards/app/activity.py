@@ -1,7 +1,11 @@
-"""Knows which commands are writing below the root, and starts one if no other is.
+"""Tells the dashboard which `paxoscope` commands are running, and starts one if no other is.
 
-A command may have been started by a page, by a terminal, or as a job that a terminal follows. All
-of them write a progress file, except `paxoscope tune`.
+The *root* is the folder that the dashboard serves. Each command writes its results into a folder
+below it, and is identified by the name of that folder. There are two sources of information:
+
+- `results.background` is the child process that this server has started for a `Task`, if any.
+- `results.watcher` reads the progress files that commands write. So it also finds commands that
+  run in a terminal, and Ray jobs that a terminal follows. Only `paxoscope tune` writes none.
 """
 
 import time
@@ -19,6 +23,8 @@ from experiments.results.progress_file import STALE_AFTER_S, UNFINISHED_FILE, Pr
 from experiments.results.reproduction_files import OPTIONS_FILE
 from experiments.results.store import RUNS_FILE, SUITE_FILE
 
+_NS_PER_S = 1e9
+
 
 class RunningCommand(NamedTuple):
     """A command that is running."""
@@ -34,7 +40,7 @@ class RunningCommand(NamedTuple):
 
 
 def running_commands(results: ResultIndex) -> list[RunningCommand]:
-    """Return the commands that are running, that of this server first."""
+    """Return the running commands. The one that this server has started comes first."""
     task = results.background.running
     commands = [_own_command(results, task)] if task else []
     for folder, sweep in results.watcher.sweeps().items():
@@ -48,8 +54,8 @@ def _own_command(results: ResultIndex, task: Task) -> RunningCommand:
     """Return the state of the task that this server is running."""
     progress = results.progress(task.folder)
     started_at_ns = results.background.started_at_ns
-    if progress is not None and 1e9 * progress.updated_at_s < started_at_ns:
-        progress = None  # It is that of an earlier command, which was killed.
+    if progress is not None and _NS_PER_S * progress.updated_at_s < started_at_ns:
+        progress = None  # An earlier command was killed, and has left this progress file.
     is_starting = False
     if progress is None:
         is_starting = _last_run_at_ns(results, task.folder) < started_at_ns
@@ -63,7 +69,7 @@ def unfinished_folders(results: ResultIndex, running: Sequence[RunningCommand]) 
     """
     # A command of an earlier release leaves only its progress file, and only if it is killed.
     folders = [folder for folder, sweep in results.watcher.sweeps().items() if sweep.was_killed]
-    folders += results.stamps(UNFINISHED_FILE)
+    folders += results.stamps(UNFINISHED_FILE).keys()
     return sorted(set(folders) - {command.folder for command in running})
 
 
@@ -84,8 +90,8 @@ def can_start_suites(results: ResultIndex) -> bool:
 
     They do not if the root is itself the folder of a suite or a reproduction.
     """
-    is_taken = any((results.root / file).is_file() for file in (SUITE_FILE, OPTIONS_FILE))
-    return results.background.accepts_suites and not is_taken
+    root_holds_results = any((results.root / file).is_file() for file in (SUITE_FILE, OPTIONS_FILE))
+    return results.background.accepts_suites and not root_holds_results
 
 
 def start(results: ResultIndex, task: Task) -> None:
@@ -107,16 +113,17 @@ def start(results: ResultIndex, task: Task) -> None:
 def resume(results: ResultIndex) -> Task | None:
     """Start the task that was running when the last server ended, unless a command is running.
 
-    Return that task. This may take as long as it takes to tell a killed sweep from a running one.
+    Return that task, or None if nothing was started. The call may block for some seconds.
     """
-    names = [name for name in tasks.all_tasks() if results.background.shall_resume(name)]
-    if not names or not can_start_suites(results):
+    interrupted = [name for name in tasks.all_tasks() if results.background.shall_resume(name)]
+    if not interrupted or not can_start_suites(results):
         return None
     if results.watcher.sweeps():
+        # A killed sweep looks like a running one until its progress file has become stale.
         time.sleep(STALE_AFTER_S + SEARCH_S)
     if running_commands(results):
         return None
-    task = tasks.task_named(names[0])
+    task = tasks.task_named(interrupted[0])
     with suppress(InputError):  # Another command has started, or has used the folder meanwhile.
         start(results, task)
         return task

@@ -1,7 +1,10 @@
-"""Serves `activity.js`, which fills the bar under the menu, and starts and stops commands.
+"""The server's side of the activity bar, which lists the running commands below the menu.
 
-The script polls one small route instead of a callback, because Dash's callbacks are costly in the
-browser. Requests that start or stop must be JSON, which foreign websites cannot send.
+In the browser, `activity.js` draws the bar. It polls `PATH` for the rows, and posts to the routes
+below `PATH` when a reader clicks a button to start or stop a command, or to dismiss a failure.
+
+These are plain Flask routes, because Dash's callbacks are costly in the browser. Posts must be
+JSON, which foreign websites cannot send.
 """
 
 from typing import Any
@@ -32,11 +35,11 @@ REDRAW_MS = {"usual": 2000, "sensitive": 30_000}
 
 
 def connect(app: Dash, results: ResultIndex) -> None:
-    """Add the routes that the script uses. That to start a suite exists only if pages may do so."""
+    """Add the routes of `activity.js`. The route `start` exists only if pages may start suites."""
 
     def poll() -> dict[str, Any]:
         changes = [change for change in Change if change in request.args.getlist("change")]
-        return _state(results, changes, request.args.get("folder", ""))
+        return _poll_answer(results, changes, request.args.get("folder", ""))
 
     def start() -> tuple[dict[str, str], int]:
         try:
@@ -80,14 +83,18 @@ def is_sensitive(run: CurrentRun) -> bool:
 
 
 def _requested_name() -> object:
-    body = request.get_json()  # It refuses other types of content.
+    """Return the `name` in the body of the current request, unchecked, or None."""
+    body = request.get_json()  # Flask refuses a body whose content type is not JSON.
     return body.get("name") if isinstance(body, dict) else None
 
 
-def _state(results: ResultIndex, changes: list[Change], folder: str) -> dict[str, Any]:
-    """Return the rows of the bar, the tokens of some kinds of change, and when to ask again."""
+def _poll_answer(results: ResultIndex, changes: list[Change], folder: str) -> dict[str, Any]:
+    """Return the rows of the bar, the tokens of `changes`, and the time until the next poll.
+
+    A token is a hash of what the open page shows. The page updates itself when its token changes.
+    """
     running = activity.running_commands(results)
-    rows = [_row(command) for command in running]
+    rows = [_command_row(command) for command in running]
     if failure := results.background.failure:
         rows.append(_failure_row(failure))
     runs = [
@@ -109,25 +116,25 @@ def _state(results: ResultIndex, changes: list[Change], folder: str) -> dict[str
     }
 
 
-def _row(command: RunningCommand) -> dict[str, Any]:
+def _command_row(command: RunningCommand) -> dict[str, Any]:
     progress = command.progress
     if progress is not None:
-        share = progress.ended / max(1, progress.runs)
-        left = format_duration(progress.remaining_s)
-        text = f"{progress.ended} of {progress.runs} runs, about {left} left"
+        share_done = progress.ended / max(1, progress.runs)
+        time_left = format_duration(progress.remaining_s)
+        text = f"{progress.ended} of {progress.runs} runs, about {time_left} left"
         if progress.failed:
             text += f", {progress.failed} failed"
     elif command.is_starting:
-        share = 0.0
+        share_done = 0.0
         text = "starting"
     else:
-        share = 1.0
+        share_done = 1.0
         text = "writing the report"
     return {
         "folder": command.folder,
         "title": command.title,
         "text": text,
-        "share": share,
+        "share": share_done,
         "address": live_link(command.folder),
         "button": "Stop" if command.is_ours else "",
         "has_failed": False,

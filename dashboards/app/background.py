@@ -1,9 +1,11 @@
-"""Runs one command of `paxoscope` at a time in the background, for the pages that start one.
+"""Runs one `paxoscope` command at a time as a child process of the dashboard's server.
 
-The command is an ordinary process that writes an ordinary result folder. It does not depend on any
-page, but it ends with the server. Then a hidden file in the root names its folder, so that the next
-server resumes it. The file holds no command line, so that it cannot make a server run anything but
-a known task.
+A page describes the command as a `Task`, and `BackgroundCommand` starts, stops and polls its
+process. The command writes an ordinary result folder below the *root*, the folder that the
+dashboard serves. It goes on when the page is closed, but ends with the server.
+
+So that the next server can resume an interrupted command, `RESUME_FILE` names the command's folder.
+That file holds no command line, so it cannot make a server run anything but a known task.
 """
 
 import atexit
@@ -47,7 +49,7 @@ class Failure(NamedTuple):
 
 @dataclass
 class _Started:
-    """A command whose end has not been noticed yet."""
+    """The process of a task, from its start until `_notice_end` finds that it has exited."""
 
     task: Task
     process: subprocess.Popen[bytes]
@@ -60,7 +62,10 @@ class BackgroundCommand:
 
     def __init__(self, root: Path) -> None:
         self.accepts_suites = False
-        """Whether pages may start suites and the reproduction, besides the page Design's runs."""
+        """Whether pages may start suites and the reproduction of the paper.
+
+        The simulations of the page "Design" can be started in either case.
+        """
         self.started_at_ns = 0
         """When the last command was started, since the epoch."""
         self._root = root
@@ -114,7 +119,7 @@ class BackgroundCommand:
     def stop(self, folder: str) -> None:
         """End the command of this folder. Its finished runs stay.
 
-        The command of another folder goes on, since the page that asks may be out of date.
+        Do nothing if the running command has another folder: the page that asks is out of date.
         """
         with self._lock:
             self._notice_end()
@@ -173,18 +178,18 @@ class BackgroundCommand:
         started.process.stdin.close()
         with started.errors as errors:
             errors.seek(0)
-            lines = errors.read().decode(errors="replace").strip().splitlines()
+            error_lines = errors.read().decode(errors="replace").strip().splitlines()
         # When a machine shuts down, the command may receive its signal before the server does.
-        has_signal = code in (EXIT_INTERRUPTED, EXIT_TERMINATED) or code < 0
-        shall_resume = has_signal and not started.is_stopped_by_user
+        was_ended_by_signal = code in (EXIT_INTERRUPTED, EXIT_TERMINATED) or code < 0
+        shall_resume = was_ended_by_signal and not started.is_stopped_by_user
         if task.is_resumable and not shall_resume:
             with suppress(OSError):
                 (self._root / RESUME_FILE).unlink()
         if code != 0 and not started.is_stopped_by_user:
-            self._failure = Failure(task, _reason(code, lines))
+            self._failure = Failure(task, _failure_reason(code, error_lines))
 
 
-def _reason(code: int, error_lines: list[str]) -> str:
+def _failure_reason(code: int, error_lines: list[str]) -> str:
     """Return why a command has failed, given its exit code and its standard error."""
     messages = [line for line in error_lines if line.startswith("paxoscope: ")]
     if messages:

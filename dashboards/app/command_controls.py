@@ -1,5 +1,6 @@
-"""Components that start and stop commands, and that say that results are preliminary.
+"""Dash components that start and stop `paxoscope` commands, or mark their results as preliminary.
 
+Results are preliminary while their command is running, and if it was stopped before its end.
 The buttons need no callbacks: `activity.js` handles clicks on `data-start` and `data-stop`.
 """
 
@@ -55,34 +56,37 @@ def copyable_command(command: str, **props: Any) -> Any:
 
 
 def preliminary(results: ResultIndex, *names: str) -> list[Any]:
-    """Return a note if a command that writes one of these folders is running, or has stopped."""
+    """Return a list with a note if the result folders `names` are incomplete, or an empty list.
 
-    def has_shown_results(command_folder: str) -> bool:
+    They are incomplete if a command that writes one of them is running, or has stopped early.
+    """
+
+    def writes_shown_folder(command_folder: str) -> bool:
         return any(activity.is_within(name, command_folder) for name in names)
 
     running = activity.running_commands(results)
     for command in running:
-        if has_shown_results(command.folder):
+        if writes_shown_folder(command.folder):
             return [still_running_note(command)]
     for folder in activity.unfinished_folders(results, running):
-        if has_shown_results(folder):
+        if writes_shown_folder(folder):
             return [_stopped_note(results, running, folder)]
     return []
 
 
 def still_running_note(command: RunningCommand) -> Any:
     """Return a note that the results of a command are preliminary, because it is running."""
-    return _note(f"{command.title} is running. This page fills in as its runs finish.")
+    return _preliminary_note(f"{command.title} is running. This page fills in as its runs finish.")
 
 
 def _stopped_note(results: ResultIndex, running: Sequence[RunningCommand], folder: str) -> Any:
     text = "The sweep was stopped before its end, so runs are missing."
     if buttons := start_button(results, running, folder, "Resume", size="compact-sm"):
-        return _note(text, *buttons)
-    return _note(f"{text} To resume it, repeat its command.")
+        return _preliminary_note(text, *buttons)
+    return _preliminary_note(f"{text} To resume it, repeat its command.")
 
 
-def _note(text: str, *buttons: Any) -> Any:
+def _preliminary_note(text: str, *buttons: Any) -> Any:
     badge = dmc.Badge("Preliminary", color="yellow", variant="light")
-    parts = [badge, dmc.Text(text, size="sm"), *buttons]
-    return dmc.Group(parts, gap="xs", className="preliminary")
+    children = [badge, dmc.Text(text, size="sm"), *buttons]
+    return dmc.Group(children, gap="xs", className="preliminary")

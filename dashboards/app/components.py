@@ -1,4 +1,8 @@
-"""Components that several pages use: graphs, tables, links, help, alerts and warning badges."""
+"""Components that several pages use: graphs, tables, links, help, alerts and warning badges.
+
+Most functions return a component of Dash or of Mantine (`dmc`), a library of widgets. A table of
+`warnings` has a row for each run and each rule of `result_checks` by which its numbers may mislead.
+"""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
@@ -28,17 +32,18 @@ def graph(
 ) -> Any:
     """Return a figure in a card with an export menu. `code` is Python that draws the figure.
 
-    The graph has the id {"graph": name}. A store with the id {"code": name} holds the code. Without
-    `figure`, a callback must draw it. The name is read by screen readers and is part of the names
-    of exported files. It consists of words joined by hyphens. `tools`, such as a `figure_help`,
-    stand beside the menu.
+    `name` consists of words joined by hyphens. Screen readers read it, and exported files are named
+    after it. `tools`, such as a `figure_help`, stand beside the menu.
+
+    The graph has the id {"graph": name}, and a store with the id {"code": name} holds the code.
+    Without `figure`, a callback must fill the graph.
     """
-    drawn = {} if figure is None else {"figure": figure}
+    initial_figure = {} if figure is None else {"figure": figure}
     corner = [*tools, export.menu(name, has_code=bool(code))]
     return dmc.Paper(
         [
             dmc.Group(corner, gap="xs", wrap="nowrap", className="corner"),
-            dcc.Graph(id={"graph": name}, config=_GRAPH_CONFIG, **drawn),
+            dcc.Graph(id={"graph": name}, config=_GRAPH_CONFIG, **initial_figure),
             dcc.Store(id={"code": name}, data=code),
         ],
         withBorder=True,
@@ -195,10 +200,13 @@ def empty_state(title: str, text: str, command: str) -> Any:
 
 
 def warnings_alert(warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> Any | None:
-    """Return an alert with warnings, which name their points among `runs`; None without any."""
+    """Return an alert that lists the warnings by rule, or None if there are none.
+
+    If `runs` are given, each item also names the affected points (combinations of settings).
+    """
     if warnings.empty:
         return None
-    lines = [
+    items = [
         dmc.ListItem(
             [
                 f"{summary.words}. {summary.affected}".strip(),
@@ -207,8 +215,8 @@ def warnings_alert(warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> 
         )
         for summary in group_by_rule(warnings, runs)
     ]
-    listed = dmc.List(lines, size="sm", spacing="xs")
-    return dmc.Alert(listed, title="Warnings", color=severity_colour(warnings))
+    item_list = dmc.List(items, size="sm", spacing="xs")
+    return dmc.Alert(item_list, title="Warnings", color=severity_colour(warnings))
 
 
 def tile(title: str, text: str, *badges: Any) -> Any:

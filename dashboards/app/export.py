@@ -1,4 +1,8 @@
-"""The menu "Share", which exports a figure as a link, an image, data or Python code."""
+"""The menu "Share", which exports a figure as a link, an image, data or Python code.
+
+The JavaScript function `paxoscope.take` handles every click in the browser. Only for CSV does it
+need the server: it puts the figure into the store `export-data`, and `send_csv` converts it.
+"""
 
 from collections.abc import Mapping
 from typing import Any
@@ -64,6 +68,6 @@ def connect(app: Dash) -> None:
     @app.callback(
         Output("export-file", "data"), Input("export-data", "data"), prevent_initial_call=True
     )
-    def send(exported: Mapping[str, Any]) -> dict[str, str]:
+    def send_csv(exported: Mapping[str, Any]) -> dict[str, str]:
         content = to_csv(figure_to_table(exported["figure"]))
         return {"content": content, "filename": f"{exported['name']}.csv", "type": "text/csv"}

@@ -27,7 +27,11 @@ def figure_code(
 
 
 def _code_to_combine(labels: Mapping[str, str]) -> list[str]:
-    """Return lines that combine the runs of folders. Each folder's label precedes its cases."""
+    """Return lines of Python that combine the runs of several folders in one table.
+
+    `labels` has the label of each folder by its path. Legends show the column `case`, so the lines
+    prefix it with the label: "fast" becomes "label, fast", and an empty case becomes "label".
+    """
     lines = ["parts = []"]
     for path, label in labels.items():
         runs = f"paxoscope.runs({path!r})"

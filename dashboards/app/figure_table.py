@@ -19,10 +19,10 @@ def figure_to_table(figure: Json) -> pd.DataFrame:
     and numbers written on bars are left out.
     """
     traces = [trace for trace in figure["data"] if trace.get("mode") != "text"]
-    panels = list(dict.fromkeys(map(_axes_of, traces)))
+    panels = list(dict.fromkeys(map(_axes_of, traces)))  # A panel is a pair of axes.
     tables = []
     for trace in traces:
-        table = _points(trace, figure["layout"])
+        table = _trace_points(trace, figure["layout"])
         table.insert(0, "trace", plain_text(trace.get("name") or ""))
         if len(panels) > 1:
             axes = _axes_of(trace)
@@ -42,7 +42,7 @@ def _escape_formula(cell: object) -> object:
     return f"'{cell}" if is_formula else cell
 
 
-def _points(trace: Json, layout: Json) -> pd.DataFrame:
+def _trace_points(trace: Json, layout: Json) -> pd.DataFrame:
     """Return the points of a trace, without those that have no coordinates."""
     x_axis, y_axis = _axes_of(trace)
     x_title = _axis_title(layout, x_axis) or "x"
@@ -55,12 +55,14 @@ def _points(trace: Json, layout: Json) -> pd.DataFrame:
         return pd.DataFrame(
             {x_title: np.tile(x, len(y)), y_title: np.repeat(y, len(x)), z_title: z}
         )
-    table = pd.DataFrame(_columns(trace, "x", x_title, x) | _columns(trace, "y", y_title, y))
+    x_columns = _axis_columns(trace, "x", x_title, x)
+    y_columns = _axis_columns(trace, "y", y_title, y)
+    table = pd.DataFrame(x_columns | y_columns)
     return table.dropna(subset=[x_title, y_title], how="all")
 
 
-def _columns(trace: Json, axis: str, title: str, values: Any) -> dict[str, Any]:
-    """Return the column of an axis and, if it has error bars, those of their ends."""
+def _axis_columns(trace: Json, axis: str, title: str, values: Any) -> dict[str, Any]:
+    """Return a column with the `values` on an axis, and two with the ends of any error bars."""
     bars = trace.get(f"error_{axis}", {})
     if "array" not in bars or not bars.get("visible", True):
         return {title: values}
@@ -91,7 +93,10 @@ def _axis_title(layout: Json, axis: str) -> str:
 
 
 def _scale_of(layout: Json, axis: str) -> str:
-    """Return the axis whose scale this one has, such as `x2`: one that it matches, or itself."""
+    """Return the short name, such as `x2`, of the axis that determines the scale of `axis`.
+
+    That is the axis to which Plotly's option `matches` ties it, or else `axis` itself.
+    """
     own_name = axis.replace("axis", "")
     return str(layout.get(axis, {}).get("matches") or own_name)
 
@@ -101,7 +106,9 @@ def _panel_title(layout: Json, x_axis: str, y_axis: str) -> str:
     left, right = layout.get(x_axis, {}).get("domain", (0, 1))
     _, top = layout.get(y_axis, {}).get("domain", (0, 1))
     top_middle = ((left + right) / 2, top)
-    for note in layout.get("annotations", ()):
-        if note.get("yref") == "paper" and np.allclose((note["x"], note["y"]), top_middle):
-            return plain_text(note["text"])
+    for annotation in layout.get("annotations", ()):
+        if annotation.get("yref") != "paper":  # Its position is not relative to the whole figure.
+            continue
+        if np.allclose((annotation["x"], annotation["y"]), top_middle):
+            return plain_text(annotation["text"])
     return ""

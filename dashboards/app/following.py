@@ -1,10 +1,15 @@
-"""Lets pages follow results and commands without a reload, and without a timer of their own.
+"""Keeps open pages of the dashboard up to date while runs finish and commands start or end.
 
-One script, `activity.js`, polls the server for a token of each kind of `Change`. A page asks for
-more only when its token has changed. There are two ways to follow:
+A page *follows* a kind of `Change`. For each kind, the server computes a *token*: a hash of the
+state that matters for it. In the browser, `activity.js` polls the tokens, and updates the page only
+when a token differs from the last one. So pages need no timers of their own.
 
-- A `server.Page` with `follows` is laid out again as a whole, and keeps its scroll position.
-- A `trigger` in a page fires the callbacks that have its `n_clicks` as an input.
+There are two ways to follow:
+
+- A `server.Page` with `follows` gets a `page_marker`. It is laid out again as a whole, and keeps
+  its scroll position.
+- A page contains a `trigger`, a hidden button that `activity.js` clicks. That runs the callbacks
+  that have the button's `n_clicks` as an input.
 """
 
 from collections.abc import Iterable
@@ -22,7 +27,7 @@ from experiments.results.reproduction_files import SCORECARD
 from experiments.results.store import RUNS_FILE
 
 _TIME_STEP_S = 5.0
-"""A smaller change of the remaining time updates only the bar."""
+"""Tokens count the remaining time of a command in steps of this size, so that they change less."""
 
 
 class Change(StrEnum):
@@ -50,7 +55,7 @@ def trigger(trigger_id: str, change: Change) -> Any:
 
 
 def one_at_a_time(trigger_id: str) -> list[tuple[Output, bool, bool]]:
-    """Return the argument `running` of a callback that disables its trigger until it has answered.
+    """Return the value for a callback's `running` that disables its trigger while it runs.
 
     Dash drops an answer if a newer request was sent, so a slow server would never update the page.
     """
@@ -58,7 +63,7 @@ def one_at_a_time(trigger_id: str) -> list[tuple[Output, bool, bool]]:
 
 
 def page_marker(results: ResultIndex, change: Change, query: str) -> Any:
-    """Return a hidden element by which the script knows when its page is out of date.
+    """Return a hidden element with the current token, for `activity.js` to compare with later ones.
 
     Call this before the page is laid out, so that no change is missed. If the query names a
     `folder`, the results of other folders do not count.
@@ -86,23 +91,23 @@ def tokens(results: ResultIndex, changes: Iterable[Change], folder: str = "") ->
     phases = [
         (command.folder, command.is_starting, command.progress is None) for command in running
     ]
-    commands = (phases, results.background.failure, results.background.started_at_ns)
+    state_of_commands = (phases, results.background.failure, results.background.started_at_ns)
     progresses = [command.progress for command in running if command.progress]
-    found = {}
+    token_by_change = {}
     for change in changes:
-        state: list[object] = [commands]
+        state: list[object] = [state_of_commands]
         if change in (Change.PROGRESS, Change.METRICS):
             state += [_visible_state(progress, change) for progress in progresses]
         elif change == Change.RUNS:
             state += _stamps_within(results, RUNS_FILE, folder)
         elif change == Change.SCORECARDS:
             state += _stamps_within(results, SCORECARD, folder)
-        found[change] = blake2b(repr(state).encode(), digest_size=8).hexdigest()
-    return found
+        token_by_change[change] = blake2b(repr(state).encode(), digest_size=8).hexdigest()
+    return token_by_change
 
 
 def _stamps_within(results: ResultIndex, file: str, folder: str) -> list[tuple[str, Stamp]]:
-    """Return the stamps of the files of this name in a folder or below it, with their folders."""
+    """Return the folder and the stamp (time and size) of each `file` in `folder` or below it."""
     stamps = sorted(results.stamps(file).items())
     return [(name, stamp) for name, stamp in stamps if activity.is_within(name, folder)]
 

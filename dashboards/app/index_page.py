@@ -1,4 +1,8 @@
-"""Adapts the HTML page that Dash serves at every address, and the large scripts that it loads."""
+"""Adapts the HTML page that Dash serves at every address, and the large scripts that it loads.
+
+`customize_index_html` gives the widgets, which come from the library Mantine, the colours of our
+figures. `connect` replaces two of Dash's scripts, Plotly and a polyfill, with faster versions.
+"""
 
 import re
 from collections.abc import Callable
@@ -14,8 +18,7 @@ from dashboards.report import plotly_script
 from dashboards.style import theme
 
 _TINTED = ("red", "orange", "yellow", "teal", "blue", "gray")
-"""The colours of alerts and badges."""
-
+"""The names of the colours that alerts and badges have as a pale background."""
 
 _TEXT_COLOURS = {
     "light": {"red": "#c92a2a", "yellow": "#8a5200", "teal": "#087f5b"},
@@ -30,9 +33,8 @@ _LINKS = {"light": "#0b5cad", "dark": "#4dabf7"}
 
 _PLOTLY = "/_dash-component-suites/plotly/package_data/plotly.min.js"
 
-
 _POLYFILL = "/_dash-component-suites/dash/deps/polyfill<version>"
-"""The addresses at which Dash serves these scripts."""
+"""The addresses at which Dash serves Plotly, and Babel's polyfill for old browsers."""
 
 
 FIRST_SCRIPT = Path(__file__).with_name("reload_after_outage.js").read_text(encoding="utf-8")
@@ -40,10 +42,9 @@ FIRST_SCRIPT = Path(__file__).with_name("reload_after_outage.js").read_text(enco
 
 
 def customize_index_html(index: str) -> str:
-    """Return Dash's HTML page with its language, and with text in the colours of the figures.
+    """Return Dash's HTML page with our colours, `FIRST_SCRIPT`, and a hint to preload Plotly.
 
-    The browser loads Plotly while the server computes the first page. Dash alone would load it
-    after that.
+    With the hint, the browser loads Plotly while the server computes the first page, not after.
     """
     style = "".join(_scheme_css(name, scheme) for name, scheme in theme.SCHEMES.items())
     # Otherwise a dark page is white while it loads.
@@ -75,7 +76,7 @@ def connect(app: Dash) -> None:
     """Choose the version of React, and serve shortened versions of two scripts."""
     # By default Dash serves an older React than the components need, and every page stays empty.
     _dash_renderer._set_react_version(max(_dash_renderer._available_react_versions, key=Version))
-    for address, script in ((_PLOTLY, plotly_script.text), (_POLYFILL, _generator_runtime)):
+    for address, script in ((_PLOTLY, plotly_script.text), (_POLYFILL, _reduced_polyfill)):
         app.server.add_url_rule(address, endpoint=address, view_func=partial(_serve, script))
 
 
@@ -87,14 +88,15 @@ def _serve(script: Callable[[], str], **_: str) -> Response:
     return response
 
 
-def _generator_runtime() -> str:
+def _reduced_polyfill() -> str:
     """Return Babel's polyfill, changed to run only the module that Dash needs.
 
     The other modules replace fast functions of today's browsers with slow ones.
     """
     (path,) = Path(dash.__file__).parent.glob("deps/polyfill*")
     script = path.read_text(encoding="utf-8")
-    # Each module begins with `<number>:[function`. Dash needs the one that defines this runtime.
+    # Each module begins with `<number>:[function`. Dash needs the one that defines
+    # `regeneratorRuntime`, which is the last module to begin before that definition.
     before_runtime, _, _ = script.partition("regeneratorRuntime=")
     needed_module = re.findall(r"(\d+):\[function", before_runtime)[-1]
     # The script ends with the number of the module to run, as in `[1]);`.

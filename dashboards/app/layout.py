@@ -1,4 +1,8 @@
-"""Lays out the frame of every page: header, navigation, bar of activity and colour scheme."""
+"""Lays out the frame around every page: the header with the navigation, and the activity bar.
+
+The activity bar lists the running commands. The frame also holds the hidden components that all
+pages share, and sets the light and the dark theme of Mantine (`dmc`), the library of widgets.
+"""
 
 from collections.abc import Iterable
 from pathlib import Path
@@ -21,7 +25,7 @@ _GREYS = [
 ]  # fmt: skip
 """From light to dark. The eighth is the background of dark pages and of their figures."""
 
-_MANTINE = {
+_MANTINE_THEME = {
     "fontFamily": theme.FONT,
     "primaryColor": "blue",
     "defaultRadius": "sm",
@@ -36,10 +40,12 @@ _MANTINE = {
 
 def layout(root: Path) -> Any:
     """Return the frame. A callback fills its components `page`, `links` and `title`."""
-    # With a hidden graph, the browser loads its code before the first page arrives.
-    hidden = dcc.Graph(style={"display": "none"})
+    # This makes the browser load the JavaScript of graphs before the first page arrives.
+    hidden_graph = dcc.Graph(style={"display": "none"})
     label: Any = {"aria-label": "Running commands"}
-    activity = html.Section(id="activity", **label)  # `activity.js` fills it.
+    activity_bar = html.Section(id="activity", **label)  # `activity.js` fills it.
+    page = dmc.Box(hidden_graph, id="page", maw=_WIDTH_MAX_PIXELS, mx="auto")
+    templates = {name: template.to_plotly_json() for name, template in theme.TEMPLATES.items()}
     return dmc.MantineProvider(
         [
             dcc.Location(id="address", refresh="callback-nav"),
@@ -48,28 +54,19 @@ def layout(root: Path) -> Any:
             # `activity.js` sets and clicks these to lay out the page again.
             dcc.Store(id="redraw-query"),
             html.Button(id="redraw", hidden=True),
-            dcc.Store(
-                id="templates",
-                data={
-                    name: template.to_plotly_json() for name, template in theme.TEMPLATES.items()
-                },
-            ),
+            dcc.Store(id="templates", data=templates),
             html.A("Skip to the content", href="#content", className="skip"),
             export.shared_components(),
             dmc.AppShell(
                 [
-                    dmc.AppShellHeader(_head(root)),
-                    dmc.AppShellMain(
-                        [activity, dmc.Box(hidden, id="page", maw=_WIDTH_MAX_PIXELS, mx="auto")],
-                        id="content",
-                        tabIndex=-1,
-                    ),
+                    dmc.AppShellHeader(_header(root)),
+                    dmc.AppShellMain([activity_bar, page], id="content", tabIndex=-1),
                 ],
                 header={"height": 56},
                 padding="lg",
             ),
         ],
-        theme=_MANTINE,
+        theme=_MANTINE_THEME,
         defaultColorScheme="auto",
     )
 
@@ -79,21 +76,22 @@ def links(pages: Iterable[tuple[str, str]], current: str | None) -> list[Any]:
 
     The last one opens the manual beside the dashboard.
     """
-    look: Any = {"size": "sm", "c": "var(--mantine-color-text)"}
-    of_current: Any = {"fw": 700, "underline": "always", "aria-current": "page"}
-    of_others: Any = {"fw": 400, "underline": "hover"}
-    to_pages = []
+    link_style: Any = {"size": "sm", "c": "var(--mantine-color-text)"}
+    current_style: Any = {"fw": 700, "underline": "always", "aria-current": "page"}
+    other_style: Any = {"fw": 400, "underline": "hover"}
+    page_links = []
     for path, title in pages:
-        emphasis = of_current if path == current else of_others
-        to_pages.append(dmc.Anchor(title, href=path, **look, **emphasis))
-    return [*to_pages, dmc.Anchor("Manual", href=manual.PATH, target="_blank", **look)]
+        emphasis = current_style if path == current else other_style
+        page_links.append(dmc.Anchor(title, href=path, **link_style, **emphasis))
+    return [*page_links, dmc.Anchor("Manual", href=manual.PATH, target="_blank", **link_style)]
 
 
 def connect(app: Dash) -> None:
     """Let the browser update the title of the window, and the colours of figures."""
-    # This callback does all that follows a new page. Dash would run only one of several callbacks
-    # with the same inputs and no outputs.
+    # `pageShown` does everything that must happen after a change of page. It cannot be split,
+    # because Dash runs only one of several callbacks that have the same inputs and no outputs.
     app.clientside_callback(ClientsideFunction("activity", "pageShown"), Input("title", "data"))
+    # `dress` gives every figure the template of the current scheme, light or dark.
     app.clientside_callback(
         ClientsideFunction("paxoscope", "dress"),
         Output({"graph": ALL}, "figure", allow_duplicate=True),
@@ -104,7 +102,7 @@ def connect(app: Dash) -> None:
     )
 
 
-def _head(root: Path) -> Any:
+def _header(root: Path) -> Any:
     label: Any = {"aria-label": "Pages"}
     return dmc.Group(
         [

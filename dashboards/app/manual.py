@@ -106,15 +106,15 @@ def render(path: Path) -> str:
 def _add_anchors(tokens: list[Token]) -> list[str]:
     """Give each heading the id that GitHub and Sphinx give it. Return the headings."""
     headings = []
-    taken: list[str] = []
+    earlier_anchors: list[str] = []
     for index, token in enumerate(tokens):
         if token.type == "heading_open":
             content = tokens[index + 1]
             heading = "".join(part.content for part in content.children or ())
             anchor = re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")
-            earlier = taken.count(anchor)
-            token.attrSet("id", f"{anchor}-{earlier}" if earlier else anchor)
-            taken.append(anchor)
+            duplicates = earlier_anchors.count(anchor)
+            token.attrSet("id", f"{anchor}-{duplicates}" if duplicates else anchor)
+            earlier_anchors.append(anchor)
             headings.append(heading)
     return headings
 

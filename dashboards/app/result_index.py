@@ -1,6 +1,12 @@
-"""Finds and caches the result folders below a root.
+"""Finds the result folders below the *root*, the folder that the dashboard serves, and caches them.
 
-Names that lead out of the root are refused.
+A result folder holds the table of *runs*, `RUNS_FILE`, with a row for each measurement. A *point*
+is one combination of settings, and summarises the runs that repeat it. A *reproduction* is a folder
+with several result folders and a scorecard, which has the verdicts on the claims of a paper.
+
+Pages read all of these through one `ResultIndex`, by *name*: the path of a folder relative to the
+root. Names come from links, so those that lead out of the root are refused. A `_CachedFolder` keeps
+the tables of a folder until its table of runs changes.
 """
 
 import os
@@ -65,6 +71,7 @@ class _CachedFolder:
         self._name = name
         self._folder = folder
         self.cached: dict[Hashable, Any] = {}
+        """What `ResultIndex.cached` has computed from this folder, by key."""
 
     @cached_property
     def points(self) -> pd.DataFrame:
@@ -90,7 +97,7 @@ class ResultIndex:
         self.root = root
         self.watcher = SweepWatcher(self)
         self.background = BackgroundCommand(root)
-        self._known: dict[str, _CachedFolder] = {}
+        self._cached_folders: dict[str, _CachedFolder] = {}
         self._lock = Lock()  # Requests are served by several threads.
 
     @property
@@ -100,7 +107,7 @@ class ResultIndex:
 
     def folders(self) -> list[Folder]:
         """Return all folders that hold results, the latest first, with their problems."""
-        names = self._names(RUNS_FILE)
+        names = self._folders_with(RUNS_FILE)
         return [Folder(_printable(name), self._problem(name)) for name in names]
 
     def readable(self) -> list[str]:
@@ -128,8 +135,9 @@ class ResultIndex:
     def cached(self, key: Hashable, names: Sequence[str], compute: Callable[[], T]) -> T:
         """Return what `compute` returns, cached by `key` until a folder in `names` changes."""
         # The first folder holds the cache, which is dropped when its runs change.
-        first, *others = map(self._read, names)
-        key = (key, *(folder.stamp for folder in others))
+        # The stamps of the other folders are part of the key, so their changes count, too.
+        first, *other_folders = map(self._read, names)
+        key = (key, *(folder.stamp for folder in other_folders))
         if key not in first.cached:
             first.cached[key] = compute()
         return cast(T, first.cached[key])
@@ -137,18 +145,20 @@ class ResultIndex:
     def warnings(self, names: Sequence[str], percentile: str = PERCENTILE) -> pd.DataFrame:
         """Return the warnings about the runs of folders, with their `folder` and `point`.
 
-        `result_checks.check_results` checks each folder by itself, because runs of different
-        folders are not repeats of each other. Only the rule about mixed frames compares folders.
+        Each folder is checked by itself, because runs of different folders are not repeats of each
+        other. Only the rule `MIXED_FRAMES` compares folders: it warns if their runs have different
+        limits on the requests in one message.
         """
         folders = list(self._read_all(names))  # Read once, as a folder may be deleted meanwhile.
         if not folders:
             return pd.DataFrame(columns=["folder", "point", *COLUMNS])
-        found = at_percentile(_concat(folder.warnings for folder in folders), percentile)
-        if len(folders) > 1:
-            runs = _concat(folder.runs for folder in folders).reset_index(drop=True)
-            mixed = check_comparable(runs).join(runs["point"])
-            found = pd.concat([found[found["rule"] != MIXED_FRAMES], mixed], ignore_index=True)
-        return found
+        warnings = at_percentile(_concat(folder.warnings for folder in folders), percentile)
+        if len(folders) == 1:
+            return warnings
+        runs = _concat(folder.runs for folder in folders).reset_index(drop=True)
+        across_folders = check_comparable(runs).join(runs["point"])
+        within_folders = warnings[warnings["rule"] != MIXED_FRAMES]
+        return pd.concat([within_folders, across_folders], ignore_index=True)
 
     def path(self, name: str) -> Path:
         """Return the path of a result folder. Raises ResultsError if there is none of that name."""
@@ -161,7 +171,7 @@ class ResultIndex:
 
     def reproductions(self) -> list[str]:
         """Return the names of the folders with a reproduction's scorecard, the latest first."""
-        return list(filter(_is_text, self._names(SCORECARD)))
+        return list(filter(_is_text, self._folders_with(SCORECARD)))
 
     def reproduction(self, name: str) -> Path:
         """Return the path of a reproduction.
@@ -177,7 +187,7 @@ class ResultIndex:
 
     def sweeps(self) -> list[str]:
         """Return the names of the folders in which a sweep is running, or was killed."""
-        return list(filter(_is_text, self._names(PROGRESS_FILE)))
+        return list(filter(_is_text, self._folders_with(PROGRESS_FILE)))
 
     def progress(self, name: str) -> Progress | None:
         """Return the progress of the sweep in a folder, or None if there is none."""
@@ -196,7 +206,7 @@ class ResultIndex:
         return stamps
 
     def _is_below(self, name: str) -> bool:
-        """Return whether a search of the root could find this name. This does not search."""
+        """Return whether `_walk` could reach a folder of this name, without walking the root."""
         parts = PurePosixPath(name).parts
         is_normalized = name == PurePosixPath(name).as_posix()
         if not is_normalized or len(parts) > DEPTH_MAX:
@@ -205,7 +215,7 @@ class ResultIndex:
             return False
         path = self.root
         for part in parts:
-            # Unlike the methods of Path, these return False for a name that no file can have.
+            # Unlike Path's methods, those of `os.path` return False for a name that is not valid.
             if os.path.isfile(path / RUNS_FILE):  # A search does not enter a result folder.
                 return False
             path = path / part
@@ -213,10 +223,11 @@ class ResultIndex:
                 return False
         return True
 
-    def _names(self, file: str) -> list[str]:
-        """Return the names of the folders that hold a file, the latest file first."""
+    def _folders_with(self, file: str) -> list[str]:
+        """Return the names of the folders that hold `file`, the latest file first."""
         stamps = self.stamps(file)
-        return sorted(stamps, key=lambda name: stamps[name][0], reverse=True)
+        written_at_ns = {name: at_ns for name, (at_ns, _size) in stamps.items()}
+        return sorted(written_at_ns, key=lambda name: written_at_ns[name], reverse=True)
 
     def _walk(self) -> Iterator[tuple[Path, list[str]]]:
         """Yield each folder that may hold results, with the names of its files."""
@@ -245,12 +256,13 @@ class ResultIndex:
         """Read a folder once for each request: it may change or vanish while a page is built."""
         if not has_app_context():  # There is no request.
             return self._read_latest(name)
-        of_request: dict[str, _CachedFolder] = g.setdefault("folders", {})
-        if name not in of_request:
-            of_request[name] = self._read_latest(name)
-        return of_request[name]
+        read_in_request: dict[str, _CachedFolder] = g.setdefault("folders", {})
+        if name not in read_in_request:
+            read_in_request[name] = self._read_latest(name)
+        return read_in_request[name]
 
     def _read_latest(self, name: str) -> _CachedFolder:
+        """Return a folder from the cache, or read it anew if its table of runs has changed."""
         folder = self.path(name)
         try:
             status = (folder / RUNS_FILE).stat()
@@ -258,11 +270,11 @@ class ResultIndex:
             raise ResultsError(f"{folder}: cannot be read: {error.strerror}") from error
         stamp = status.st_mtime_ns, status.st_size
         with self._lock:
-            known = self._known.get(name)
-            if known is None or known.stamp != stamp:
-                known = _CachedFolder(name, folder, stamp)
-                self._known[name] = known
-        return known
+            cached = self._cached_folders.get(name)
+            if cached is None or cached.stamp != stamp:
+                cached = _CachedFolder(name, folder, stamp)
+                self._cached_folders[name] = cached
+        return cached
 
 
 def _is_text(name: str) -> bool:
@@ -287,8 +299,9 @@ def _concat(tables: Iterable[pd.DataFrame]) -> pd.DataFrame:
 def _point_ids(folder: str, table: pd.DataFrame) -> list[str]:
     """Return the id of the point of each row in a table of runs or points.
 
-    It does not depend on the path of the root, so that links work on other machines. Links of the
-    first release work, too: newer settings count only if they differ from their former value.
+    The id is a hash of the folder's name and the point's settings. Links contain it, so it must not
+    depend on the machine or the release. Therefore a setting that was added after the first release
+    enters the hash only if it differs from the value that older runs implicitly had.
     """
     defaults = {key: getattr(RunConfig(), key) for key in NEW_SETTINGS}
     old_keys = [key for key in POINT if key not in NEW_SETTINGS]
@@ -297,9 +310,11 @@ def _point_ids(folder: str, table: pd.DataFrame) -> list[str]:
     for row in rows_of(table, keys):
         settings = dict(zip(keys, row, strict=True))
         leaders = former_leaders(settings["groups"], settings["faults"])
-        former = defaults | {"group_leaders": leaders}
+        former_values = defaults | {"group_leaders": leaders}
         old_values = tuple(settings[key] for key in old_keys)
-        changed = [(key, settings[key]) for key in NEW_SETTINGS if settings[key] != former[key]]
+        changed = [
+            (key, settings[key]) for key in NEW_SETTINGS if settings[key] != former_values[key]
+        ]
         identity = repr((folder, old_values, *changed))
         ids.append(blake2b(identity.encode(), digest_size=8).hexdigest())
     return ids

@@ -13,7 +13,10 @@ LOOPBACK_NAMES = ("127.0.0.1", "localhost", "::1")
 """Names of the server in requests from its own machine."""
 
 LARGE_BODY_BYTES = 1 << 18
-"""Larger bodies are processed one after the other, because each takes up to 30 times its size."""
+"""Requests with a larger body are processed one at a time.
+
+Parsing a body takes up to 30 times its size in memory.
+"""
 
 LARGE_BODY_WAIT_S = 1.0
 """How long a large body may wait for another one. It occupies a thread while it waits."""
@@ -68,12 +71,12 @@ def protect(app: Dash, hosts: Sequence[str] | None, inline_scripts: Sequence[str
 
 
 def _hash(script: str) -> str:
-    """Return the name of an inline script in a policy."""
+    """Return the hash by which a Content-Security-Policy allows an inline script."""
     return f"'sha256-{b64encode(sha256(script.encode()).digest()).decode()}'"
 
 
 def _policy(inline_scripts: Sequence[str]) -> str:
-    """Return the policy. It allows only content of this server and the given inline scripts."""
+    """Return a Content-Security-Policy for our content and the hashes of some inline scripts."""
     allowed = {
         "default-src": ["'none'"],
         "script-src": ["'self'", *inline_scripts],

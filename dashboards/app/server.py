@@ -1,4 +1,9 @@
-"""Creates the web application, routes addresses to pages, and serves it."""
+"""Creates the dashboard, a Dash application, and serves it with the WSGI server waitress.
+
+`create` assembles the application. Each page has a function that lays it out, listed in `PAGES`,
+and most have a `connect` that registers their callbacks. All read the result folders through one
+`ResultIndex`. `serve` opens the socket, and answers requests until a signal arrives.
+"""
 
 import errno
 import ipaddress
@@ -83,9 +88,10 @@ _LIMITS = {
 def create(results: ResultIndex, hosts: Sequence[str] | None = security.LOOPBACK_NAMES) -> Dash:
     """Return the application for some result folders.
 
-    Its pages load nothing from other servers. It accepts only requests for one of the host names
-    `hosts`, or for any name if that is None. Then other machines can reach it, so its pages cannot
-    start suites.
+    It accepts only requests for one of the host names `hosts`. None allows any name, for a server
+    that other machines can reach. The pages of such a server cannot start suites.
+
+    The pages load nothing from other servers.
     """
     results.background.accepts_suites = hosts is not None
     app = Dash(
@@ -125,7 +131,7 @@ def _route(app: Dash, results: ResultIndex) -> None:
         State("redraw-query", "data"),
         running=following.one_at_a_time("redraw"),
     )
-    def show(
+    def show_page(
         path: str | None, query: str | None, _redraws: int | None, latest_query: str | None
     ) -> tuple[Any, Any, str]:
         if list(ctx.triggered_prop_ids) == ["redraw.n_clicks"]:
@@ -135,10 +141,10 @@ def _route(app: Dash, results: ResultIndex) -> None:
         query = (query or "").removeprefix("?")
         if page.follows:
             marker = following.page_marker(results, page.follows, query)
-            shown = [_lay_out(page, results, query), marker]
+            content = [_lay_out(page, results, query), marker]
         else:
-            shown = _lay_out(page, results, query)
-        return shown, layout.links(in_navigation, address), f"{page.title} - Paxoscope"
+            content = _lay_out(page, results, query)
+        return content, layout.links(in_navigation, address), f"{page.title} - Paxoscope"
 
 
 def _lay_out(page: Page, results: ResultIndex, query: str) -> Any:
@@ -163,14 +169,15 @@ _NOT_FOUND = Page(
 def serve(root: Path, host: str, port: int, page: str = "") -> NoReturn:
     """Serve the application until a signal arrives, then raise KeyboardInterrupt.
 
-    Print the address of `page`. Port 0 selects a free port. Raise InputError if the server cannot
-    listen at the address. Without a `page`, resume the sweep that ended with the last server.
+    Print the address of `page`. Without a `page`, also resume the command that the end of the last
+    server has interrupted. Port 0 selects a free port. Raise InputError if the server cannot listen
+    at the address.
     """
-    raised = _raise_on_signals()
+    interrupts = _raise_on_signals()
     with _listen(host, port) as listening:
         results = ResultIndex(root)
-        reader = read_ahead(results)
-        # `host` may be any loopback address. No foreign website has such a name.
+        read_ahead_thread = read_ahead(results)
+        # A loopback address such as 127.0.0.2 is safe to allow: no foreign website has that name.
         allowed_hosts = (*security.LOOPBACK_NAMES, host.lower()) if _is_loopback(host) else None
         app = create(results, allowed_hosts)
         if allowed_hosts is None:
@@ -189,8 +196,8 @@ def serve(root: Path, host: str, port: int, page: str = "") -> NoReturn:
         finally:
             results.background.close()
     # If Python ends while a thread is in the C++ of pyarrow, the process may abort.
-    reader.join(_LAST_WORK_S)
-    raise raised[-1]
+    read_ahead_thread.join(_LAST_WORK_S)
+    raise interrupts[-1]
 
 
 def _resume(results: ResultIndex) -> None:
@@ -243,12 +250,12 @@ def _raise_on_signals() -> list[KeyboardInterrupt]:
     """
     raised: list[KeyboardInterrupt] = []
 
-    def end(number: int, _: FrameType | None) -> None:
+    def record_and_raise(number: int, _: FrameType | None) -> None:
         raised.append(KeyboardInterrupt() if number == signal.SIGINT else Terminated())
         raise raised[-1]
 
     for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, end)
+        signal.signal(number, record_and_raise)
     if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:  # It is ignored under `nohup`.
-        signal.signal(signal.SIGHUP, end)
+        signal.signal(signal.SIGHUP, record_and_raise)
     return raised

@@ -22,7 +22,9 @@ def watch() -> None:
 
 
 def _end_when_closed() -> None:
-    os.read(0, 1)  # `sys.stdin` has a lock, which Python needs when it ends.
+    # This blocks until the pipe is closed. A read of `sys.stdin` would hold a lock meanwhile,
+    # which Python needs in order to exit.
+    os.read(0, 1)
     os.kill(os.getpid(), signal.SIGTERM)
     time.sleep(STOP_S)
     os.kill(os.getpid(), signal.SIGKILL)

@@ -1,4 +1,9 @@
-"""Follows the progress files of sweeps, and tells running sweeps from those that were killed."""
+"""Tells running sweeps from those that were killed, by the age of their progress files.
+
+A *sweep* executes a set of runs, and rewrites a progress file in its folder while it does so. A
+killed sweep leaves that file behind. So a sweep whose file is older than `STALE_AFTER_S` counts as
+killed.
+"""
 
 import time
 from collections.abc import Sequence
@@ -9,9 +14,11 @@ from experiments.results.progress_file import STALE_AFTER_S, Progress
 SEARCH_S = 1.0
 """Time between two searches of all folders. A page that watches a sweep polls more often."""
 
-
 WATCHED_S = 10.0
-"""A sweep is being watched if its progress is read this often. An open page polls more often."""
+"""If two reads of a file are at most this far apart, an update between them counts as just made.
+
+An open page polls more often than this.
+"""
 
 
 class ProgressFiles(Protocol):
@@ -50,8 +57,9 @@ class _Sighting(NamedTuple):
 class SweepWatcher:
     """Finds the sweeps below a root, and measures the time since the last update of each.
 
-    While it sees updates happen, it uses the clock of this machine, because the clock of the
-    sweep's machine may differ. For an update that it has missed, it must trust that clock.
+    A sweep may run on another machine, whose clock differs. So the watcher dates an update by the
+    moment at which it sees the file change. It trusts the time in the file only if it has not read
+    that file recently.
     """
 
     def __init__(self, results: ProgressFiles) -> None:
@@ -62,8 +70,8 @@ class SweepWatcher:
 
     def sweeps(self) -> dict[str, WatchedSweep]:
         """Return the sweeps by the names of their folders. A new one may be missing for a while."""
-        found = {name: self.sweep(name) for name in sorted(self._names())}
-        return {name: sweep for name, sweep in found.items() if sweep is not None}
+        by_folder = {name: self.sweep(name) for name in sorted(self._names())}
+        return {name: sweep for name, sweep in by_folder.items() if sweep is not None}
 
     def sweep(self, name: str) -> WatchedSweep | None:
         """Return the sweep in a folder, or None if there is none."""

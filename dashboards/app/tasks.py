@@ -1,6 +1,8 @@
-"""The commands that a button can start: every shipped suite, and the quick reproduction.
+"""The `paxoscope` commands that a button of the dashboard can start, each as a `Task`.
 
-The name of a task is also its title, and the name of its result folder.
+There is one task for each suite (a set of runs) that ships with Paxoscope, and one for the quick
+reproduction of the S-Paxos paper. The name of a task is also its title, and the name of its result
+folder below the `root`, the folder that the dashboard serves.
 """
 
 import json
@@ -45,17 +47,17 @@ def task_named(name: object) -> Task:
 def conflict(task: Task, root: Path) -> str:
     """Return why a task must not run into its folder below `root`, or "" if it may.
 
-    A terminal may have run other settings into that folder. The task would replace their record,
-    and add runs that nobody has asked for.
+    The folder may hold results of a command with other settings. The task would overwrite the file
+    that records those settings, and mix its runs with theirs.
     """
     folder = root / task.folder
     has_suite = os.path.isfile(folder / store.SUITE_FILE)
-    has_options = os.path.isfile(folder / OPTIONS_FILE)
+    has_options = os.path.isfile(folder / OPTIONS_FILE)  # Only a reproduction writes this file.
     if task.folder == REPRODUCTION:
-        is_other = has_suite or (has_options and not _has_quick_options(folder))
+        holds_other_results = has_suite or (has_options and not _has_quick_options(folder))
     else:
-        is_other = has_options or (has_suite and not _has_shipped_suite(folder))
-    if is_other:
+        holds_other_results = has_options or (has_suite and not _has_shipped_suite(folder))
+    if holds_other_results:
         return f"{folder} holds results with other settings; rename that folder to start anew"
     return ""
 

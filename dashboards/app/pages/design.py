@@ -1,4 +1,12 @@
-"""Answers which design suits some hosts: a form, the computed peaks, and their simulation."""
+"""The page "Design", which recommends a way to replicate a service that the reader describes.
+
+The reader's form becomes a `Question`: the hosts, the requests, and what the service needs. Its
+`Advice` compares several *designs*, each a protocol and its number of groups, by their *peak*, the
+highest throughput. The peaks are computed at once from the limits of the hosts. The button
+"Simulate" runs `paxoscope advise` in the background, and simulated peaks replace the computed ones.
+
+`layout` builds the form, and the callbacks in `connect` fill in the answer and its figure.
+"""
 
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
@@ -87,8 +95,8 @@ _FORM = {"design-field": ALL}
 
 def layout(_results: ResultIndex, query: str) -> Any:
     """Return the page, with the form filled in from the query of a link."""
-    given = dict(parse_qsl(query))
-    inputs = {key: _input(key, given.get(key, field.default)) for key, field in FIELDS.items()}
+    in_link = dict(parse_qsl(query))
+    inputs = {key: _input(key, in_link.get(key, field.default)) for key, field in FIELDS.items()}
     form = [
         dmc.Title("Your service", order=2, fz="lg"),
         dmc.SimpleGrid([inputs[key] for key in _SERVICE_FIELDS], cols=2, spacing="xs"),
@@ -97,12 +105,13 @@ def layout(_results: ResultIndex, query: str) -> Any:
         dmc.Group(dmc.Button("Simulate", id="design-simulate")),
         dmc.Stack(id="design-status", gap="xs"),
     ]
-    along = [{"value": key, "label": title.partition(" (")[0]} for key, title in ALONG.items()]
+    x_axes = [{"value": key, "label": _without_unit(title)} for key, title in ALONG.items()]
     symbols = "Circles are limited by a CPU, triangles by a link, and squares by a disk."
-    axis = dmc.SegmentedControl(id="design-along", data=along, value=along[0]["value"])
+    axis_choice = dmc.SegmentedControl(id="design-along", data=x_axes, value=x_axes[0]["value"])
+    figure_help = help_button("the figure", symbols, "The grey line marks your service.")
     answer = [
         dmc.Stack(id="design-answer", gap="sm"),
-        dmc.Group([axis, help_button("the figure", symbols, "The grey line marks your service.")]),
+        dmc.Group([axis_choice, figure_help]),
         graph("where-the-limit-moves"),
     ]
     return html.Div(
@@ -114,6 +123,12 @@ def layout(_results: ResultIndex, query: str) -> Any:
         ],
         className="design",
     )
+
+
+def _without_unit(title: str) -> str:
+    """Return "Request size" for the title "Request size (bytes)"."""
+    name, _, _unit = title.partition(" (")
+    return name
 
 
 def connect(app: Dash, results: ResultIndex) -> None:
@@ -131,9 +146,11 @@ def connect(app: Dash, results: ResultIndex) -> None:
         State("design-query", "data"),
         running=following.one_at_a_time("design-runs"),
     )
-    def answer(values: list[Any], _clicks: int, _changes: int, known_query: str) -> tuple[Any, ...]:
+    def show_answer(
+        values: list[Any], _clicks: int, _changes: int, known_query: str
+    ) -> tuple[Any, ...]:
         try:
-            question = _question(values)
+            question = _parse_question(values)
         except InputError as error:
             return error_alert("This cannot be answered", str(error)), [], no_update, True
         status = []
@@ -142,30 +159,33 @@ def connect(app: Dash, results: ResultIndex) -> None:
                 activity.start(results, _task(question))
             except InputError as error:
                 status.append(error_alert("The simulation was not started", str(error)))
-        running = activity.running_commands(results)  # First, so that no answer is missed.
+        # In this order, a simulation that ends in between is not missed: its runs are read.
+        running = activity.running_commands(results)
         stored = _stored_advice(results, question)
         advice = Advice.computed(question) if stored is None else replace(stored, question=question)
-        # With other needs, the stored runs are enough, but the report is out of date.
+        # Questions that differ only in their needs share their runs. The stored report may then
+        # recommend another design, and is out of date.
         has_report = (
             stored is not None
             and stored.simulated_share == 1
             and stored.sentence == advice.sentence
         )
-        status += _status(advice, running, has_report=has_report)
+        status += _simulation_status(advice, running, has_report=has_report)
         # An unchanged query would draw the figure again.
         query = no_update if question.query == known_query else question.query
         is_button_disabled = bool(running) or has_report
-        return list(_answer(advice)), status, query, is_button_disabled
+        return list(_answer_components(advice)), status, query, is_button_disabled
 
     @app.callback(
         Output({"graph": "where-the-limit-moves"}, "figure"),
-        Input("design-query", "data"),  # After the bars, which must not wait for it.
+        # The query changes after the answer is shown, so the answer does not wait for this figure.
+        Input("design-query", "data"),
         Input("design-along", "value"),
         State(_FORM, "value"),
     )
-    def draw(_query: str, along: str, values: list[Any]) -> Any:
+    def draw_figure(_query: str, along: str, values: list[Any]) -> Any:
         try:
-            question = _question(values)
+            question = _parse_question(values)
         except InputError:
             return no_update
         return limit_curves(question, along) if along in ALONG else no_update
@@ -184,14 +204,14 @@ def _input(key: str, value: Any) -> Any:
     field_id = {"design-field": key}
     if field.choices:
         return select(field_id, field.label, field.choices, value)
-    look: Any = {"placeholder": "not sure", "hideControls": True, "thousandSeparator": ","}
+    props: Any = {"placeholder": "not sure", "hideControls": True, "thousandSeparator": ","}
     return dmc.NumberInput(
-        id=field_id, label=field.label, value=value, min=field.least, max=field.most, **look
+        id=field_id, label=field.label, value=value, min=field.least, max=field.most, **props
     )
 
 
-def _question(values: Sequence[Any]) -> Question:
-    """Return the question of a form. Raise InputError: a link or a request may hold anything."""
+def _parse_question(values: Sequence[Any]) -> Question:
+    """Return the question for the values of the form. Raise InputError if one is not valid."""
     given: dict[str, Any] = {}
     for (key, field), value in zip(FIELDS.items(), values, strict=True):
         text = _checked_text(field, value)
@@ -217,7 +237,7 @@ def _checked_text(field: Field, value: object) -> str | None:
     return text
 
 
-def _answer(advice: Advice) -> Iterator[Any]:
+def _answer_components(advice: Advice) -> Iterator[Any]:
     """Yield the recommendation, a bar for the peak of each design, a table, and the notes."""
     yield dmc.Title(advice.sentence, order=1, fz={"base": 20, "sm": 24})
     explanations = [*advice.details, *advice.remarks]
@@ -225,21 +245,30 @@ def _answer(advice: Advice) -> Iterator[Any]:
         explanations.append("Simulate to confirm the peaks, and to measure latencies and waits.")
     help_on_answer = help_button("this answer", *explanations)
     yield dmc.Group([note(advice.hosts), help_on_answer], gap="xs", wrap="nowrap")
-    most_rps = max(each.peak_rps for each in advice.designs)
-    yield html.Div([_bar(advice, each, most_rps) for each in advice.designs], id="design-bars")
-    # The table leaves out the columns 1 and 3, the peak and its limit, which the bars show.
-    head, *rows = ([row[0], row[2], *row[4:]] for row in (advice.HEADINGS, *advice.rows()))
-    yield table(head, rows)
+    highest_rps = max(design.peak_rps for design in advice.designs)
+    bars = [_bar(advice, design, highest_rps) for design in advice.designs]
+    yield html.Div(bars, id="design-bars")
+    rows = [_without_peak_and_limit(row) for row in advice.rows()]
+    yield table(_without_peak_and_limit(advice.HEADINGS), rows)
     yield from (dmc.Text(text, size="sm") for text in advice.notes)
 
 
-def _bar(advice: Advice, design: Design, most_rps: float) -> Any:
-    """Return a bar that is pale while it is computed. Its name links to a lesson."""
-    why = advice.why_excluded(design)
-    colour = theme.MUTED if why else theme.colour(design.variant)
-    look = {"width": f"{design.peak_rps / most_rps:.1%}", "background": colour}
+def _without_peak_and_limit(row: Sequence[str]) -> list[str]:
+    """Return a row of the table of designs without the two cells that the bars already show."""
+    name, _peak, gain, _limit, *other_cells = row
+    return [name, gain, *other_cells]
+
+
+def _bar(advice: Advice, design: Design, highest_rps: float) -> Any:
+    """Return the bar of a design's peak, which is pale until the peak has been simulated.
+
+    The name of the design links to a lesson of the playground.
+    """
+    why_excluded = advice.why_excluded(design)
+    colour = theme.MUTED if why_excluded else theme.colour(design.variant)
+    look = {"width": f"{design.peak_rps / highest_rps:.1%}", "background": colour}
     source = "simulated" if design.simulated_rps else "computed"
-    limit = f"excluded: {why}" if why else design.limit
+    limit = f"excluded: {why_excluded}" if why_excluded else design.limit
     return html.Div(
         [
             dcc.Link(design.name, href=_lesson_link(design), className="link"),
@@ -265,7 +294,7 @@ def _task(question: Question) -> Task:
     return Task(shlex.join(arguments), question.folder_name, arguments)
 
 
-def _status(
+def _simulation_status(
     advice: Advice, running: Sequence[RunningCommand], *, has_report: bool
 ) -> Iterator[Any]:
     """Yield the progress of the simulation or its report, what is running, and its command."""

@@ -1,4 +1,13 @@
-"""Shows the main result: which protocol has the higher throughput, by how much, and why."""
+"""The page "Findings", which shows the main result of one result folder.
+
+`dashboards.findings` derives that result from the runs, as `Findings`. Usually it is a `Comparison`
+of the slowest and the fastest protocol: which has the higher throughput, by how much, and why. A
+finding on another subject, such as faults, has its own figure in `Findings.plot`.
+
+From top to bottom, `_page` yields the headline, links, the conditions of the runs, the figures,
+cards with further facts, and warnings. Throughout, `name` is the name of the result folder, and a
+*point* is one combination of settings in it.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
@@ -48,7 +57,7 @@ _GRAPH_NAMES: Mapping[theme.Plot[...], str] = {
     headline.throughput: "throughput",
     headline.host_usage: "hosts",
 }
-"""The names of the graphs of a comparison. The graph of any other finding has a fixed name."""
+"""The names of the graphs of a comparison. The graph of any other finding is named "findings"."""
 
 _LESSON_ON_LOAD = "2"
 _LESSON_ON_CRASH = "3"
@@ -73,12 +82,13 @@ def connect(app: Dash, results: ResultIndex) -> None:
     """Open the findings of another folder when it is chosen, and the runs of a clicked point."""
     open_chosen_folder(app, "findings-folder", "/")
     findings_latency.connect(app, results, "findings-folder")
-    for name in ("throughput", findings_latency.GRAPH):
+    # The `customdata` of a point in these graphs is the id of its row on the page "Runs".
+    for graph_name in ("throughput", findings_latency.GRAPH):
         app.clientside_callback(
             "(click, folders) => click ? `/runs?${new URLSearchParams({ folders,"
             " ticked: click.points[0].customdata })}` : dash_clientside.no_update",
             Output("address", "href", allow_duplicate=True),
-            Input({"graph": name}, "clickData"),
+            Input({"graph": graph_name}, "clickData"),
             State("findings-folder", "value", allow_optional=True),  # Not on every page.
             prevent_initial_call=True,
         )
@@ -89,7 +99,7 @@ def _latest_comparison(results: ResultIndex, names: Sequence[str]) -> str:
     for name in names[:_FOLDERS_MAX]:
         findings = results.findings(name)
         comparison = findings.comparison
-        if comparison is None or findings.plot:  # The finding is about something else.
+        if comparison is None or findings.plot:  # The main finding is not about throughput.
             continue
         if comparison.is_under_load and comparison.along == "clients":
             return name
@@ -105,15 +115,26 @@ def _page(results: ResultIndex, names: list[str], name: str, percentile: str) ->
     to_runs = _runs_link(name, compared_settings)
 
     folders = {folder: folder for folder in names}
-    choice = select("findings-folder", "Results", folders, name, searchable=True)
-    yield html.Div([_headline(findings, to_runs), choice], className="headline")
-    see_runs = _button("See the runs", to_runs, variant="default")
+    folder_choice = select("findings-folder", "Results", folders, name, searchable=True)
+    yield html.Div([_headline(findings, to_runs), folder_choice], className="headline")
+    see_runs = _link_button("See the runs", to_runs, variant="default")
     yield dmc.Group([_watch_button(findings.comparison), see_runs, report_link(name)], gap="xs")
     yield conditions_line(findings.conditions)
 
+    yield from _graphs_and_cards(results, name, percentile, compared_settings)
+
+    warnings = _warnings(results, name, findings.comparison)
+    if alert := warnings_alert(warnings, results.runs([name])):
+        yield alert
+
+
+def _graphs_and_cards(
+    results: ResultIndex, name: str, percentile: str, compared_settings: Mapping[str, Any]
+) -> Iterator[Any]:
+    """Yield the graphs of a folder and the cards with its facts, most of them in one grid."""
     latency_graphs = list(findings_latency.layout(results, name, percentile))
     main_graphs = results.cached("findings", [name], lambda: list(_main_graphs(results, name)))
-    if findings.plot:
+    if results.findings(name).plot:
         # The finding's own figure may have several panels. So it comes first, and outside the grid.
         yield from main_graphs
         yield from latency_graphs
@@ -123,10 +144,6 @@ def _page(results: ResultIndex, names: list[str], name: str, percentile: str) ->
     if cards := _cards(results, name, compared_settings):
         grid.append(html.Div(cards, className="facts"))
     yield html.Div(grid, className="findings")
-
-    warnings = _warnings(results, name, findings.comparison)
-    if alert := warnings_alert(warnings, results.runs([name])):
-        yield alert
 
 
 def _headline(findings: Findings, href: str) -> Any:
@@ -141,7 +158,10 @@ def _headline(findings: Findings, href: str) -> Any:
 
 
 def _warnings(results: ResultIndex, name: str, comparison: Comparison | None) -> pd.DataFrame:
-    """Return the warnings about the compared runs. Others would seem to doubt the headline."""
+    """Return the warnings about the compared runs, or about all runs if there is no comparison.
+
+    A warning about a run that the headline does not rest on would seem to cast doubt on it.
+    """
     warnings = results.warnings([name])
     if comparison is None:
         return warnings
@@ -153,7 +173,7 @@ def _main_graphs(results: ResultIndex, name: str) -> Iterator[Any]:
     """Yield the graphs of the main finding of a folder."""
     findings = results.findings(name)
     folder = results.path(name)
-    for plot, drawn in figures.of_headline(folder, results.runs([name]), findings):
+    for plot, drawn in figures.draw_headline(folder, results.runs([name]), findings):
         graph_name = _GRAPH_NAMES.get(plot, "findings")
         yield explained_graph(graph_name, plot, drawn, figure_code({folder: ""}, plot.__name__))
 
@@ -184,17 +204,18 @@ def _claims_card(results: ResultIndex) -> Any | None:
     if not scores:
         return None
     reproduced = sum(score["verdict"] == "reproduced" for score in scores)
-    main = scores[0]
-    text = f"{main['claim']}. Paxoscope measured {main['ours']}. {main.get('caveat', '')}".strip()
+    main_claim = scores[0]
+    caveat = main_claim.get("caveat", "")
+    text = f"{main_claim['claim']}. Paxoscope measured {main_claim['ours']}. {caveat}".strip()
     fact = Fact("Published claims", f"{reproduced} of {len(scores)} reproduced", text, {})
     return _card(fact, f"/paper?{urlencode({'folder': names[0]})}")
 
 
-def _button(text: str, href: str, variant: str = "filled") -> Any:
+def _link_button(text: str, href: str, variant: str = "filled") -> Any:
     """Return a link that looks like a button. The keyboard stops only at the link."""
     label = {"whiteSpace": "normal", "lineHeight": 1.2}  # On a phone, long texts need two lines.
-    wraps: Any = {"h": "auto", "mih": 32, "py": 6, "styles": {"label": label}}
-    return dcc.Link(dmc.Button(text, variant=variant, tabIndex=-1, **wraps), href=href)
+    wrapping_props: Any = {"h": "auto", "mih": 32, "py": 6, "styles": {"label": label}}
+    return dcc.Link(dmc.Button(text, variant=variant, tabIndex=-1, **wrapping_props), href=href)
 
 
 def _card(fact: Fact, href: str) -> Any:
@@ -205,17 +226,21 @@ def _card(fact: Fact, href: str) -> Any:
 
 
 def _compared_settings(points: pd.DataFrame, comparison: Comparison | None) -> dict[str, Any]:
-    """Return the settings that select the compared points, among all points of the folder."""
+    """Return the settings that vary among a folder's `points`, but that both compared points share.
+
+    As filters of the page "Runs", they leave only the curves of the comparison.
+    """
     if comparison is None:
         return {}
     varied = distinguishing_settings(points, KEYS)
     slower = comparison.slower
     faster = comparison.faster
-    # A search chooses settings for each protocol. A filter by them would hide the other one.
+    # `tuned` lists the settings that a search for the peak has chosen. The search chooses them for
+    # each protocol separately, so a filter by them could hide one of the protocols.
     searched = {*slower["tuned"].split(), *faster["tuned"].split()}
-    left_open = {PROTOCOL, comparison.along, *searched}
+    unfiltered = {PROTOCOL, comparison.along, *searched}
     shared = [
-        key for key in varied if key not in left_open and cell(slower, key) == cell(faster, key)
+        key for key in varied if key not in unfiltered and cell(slower, key) == cell(faster, key)
     ]
     return {key: cell(slower, key) for key in shared}
 
@@ -230,11 +255,11 @@ def _watch_button(comparison: Comparison | None) -> Any:
     """Return a link to a lesson with the compared protocols, if the playground has both."""
     text = "Watch it happen"
     if comparison is None:
-        return _button(text, f"/playground?lesson={_LESSON_ON_LOAD}")
+        return _link_button(text, f"/playground?lesson={_LESSON_ON_LOAD}")
     pair = protocols_of(comparison)
     if any(protocol not in theme.PROTOCOLS for protocol in pair):
         return None
     if comparison.slower["request_bytes"] != REQUEST_BYTES:
         text += f", with requests of {REQUEST_BYTES:,} bytes"
     lesson = _LESSON_ON_CRASH if comparison.slower["faults"] else _LESSON_ON_LOAD
-    return _button(text, f"/playground?lesson={lesson}&protocols={','.join(pair)}")
+    return _link_button(text, f"/playground?lesson={lesson}&protocols={','.join(pair)}")

@@ -1,4 +1,9 @@
-"""Shows latency against throughput on the page Findings, with a choice of the percentile."""
+"""The graph of latency against throughput on the page "Findings", with a choice of the percentile.
+
+`layout` draws the graph when the page opens, and `connect` redraws it for another percentile.
+Throughout, `name` is the name of a result folder. A *point* is one combination of settings in that
+folder, and its *runs* are the repeated measurements with those settings.
+"""
 
 from collections.abc import Iterator
 from functools import partial
@@ -25,7 +30,7 @@ from dashboards.style import theme
 from experiments.results.points import is_valid
 
 GRAPH = "latency"
-"""The name of its graph. Each point has the id of its row on the page Runs."""
+"""The name of the graph. Each of its markers carries the id of its row on the page "Runs"."""
 
 _CURVES_MAX = 12
 """More lines cannot be told apart."""
@@ -36,7 +41,7 @@ def layout(results: ResultIndex, name: str, percentile: str) -> Iterator[Any]:
 
     An unknown `percentile` is replaced by the default.
     """
-    if _runs(results, name).empty:
+    if _runs_to_draw(results, name).empty:
         return
     if percentile not in PERCENTILES:
         percentile = DEFAULT_PERCENTILE
@@ -49,7 +54,7 @@ def layout(results: ResultIndex, name: str, percentile: str) -> Iterator[Any]:
         id="findings-percentile", data=list(PERCENTILES), value=percentile, size="xs", p=2, **label
     )
     tools = [dcc.Store(id="findings-link"), choice, figure_help(latency_under_load)]
-    yield graph(GRAPH, drawn, _code(results, name, percentile), tools=tools)
+    yield graph(GRAPH, drawn, _python_code(results, name, percentile), tools=tools)
 
 
 def connect(app: Dash, results: ResultIndex, folder_select: str) -> None:
@@ -74,30 +79,31 @@ def connect(app: Dash, results: ResultIndex, folder_select: str) -> None:
         State(folder_select, "value"),
         prevent_initial_call=True,
     )
-    def choose(percentile: str, name: str) -> tuple[go.Figure, str]:
+    def redraw(percentile: str, name: str) -> tuple[go.Figure, str]:
         if percentile not in PERCENTILES or name not in results.readable():
             raise PreventUpdate
         drawn = _draw(results, name, percentile)
         if isinstance(drawn, Failure):
             drawn = theme.figure(drawn.heading, height=120)
-        return drawn, _code(results, name, percentile)
+        return drawn, _python_code(results, name, percentile)
 
 
-def _runs(results: ResultIndex, name: str) -> pd.DataFrame:
-    """Return the valid runs to draw, named by their points; none if the figure does not suit."""
+def _runs_to_draw(results: ResultIndex, name: str) -> pd.DataFrame:
+    """Return the valid runs of the points to draw, with the id of their point as the index."""
 
-    def choose() -> pd.DataFrame:
+    def select_runs() -> pd.DataFrame:
         runs = results.runs([name])
-        chosen = runs[is_valid(runs) & runs["point"].isin(_point_ids(results, name))]
+        chosen = runs[is_valid(runs) & runs["point"].isin(_point_ids_to_draw(results, name))]
         return chosen.set_index("point").drop(columns="folder")
 
-    return results.cached("findings-latency-runs", [name], choose)
+    return results.cached("findings-latency-runs", [name], select_runs)
 
 
-def _point_ids(results: ResultIndex, name: str) -> list[str]:
+def _point_ids_to_draw(results: ResultIndex, name: str) -> list[str]:
     """Return the points that the headline compares or, without a comparison, all of them.
 
-    Return none if the figure would be of no use.
+    Return an empty list if the figure would be of no use: there are no latencies, there are too
+    many curves, or a finding with its own figure has only single points.
     """
     findings = results.findings(name)
     points = results.points([name])
@@ -118,13 +124,15 @@ def _point_ids(results: ResultIndex, name: str) -> list[str]:
 
 def _draw(results: ResultIndex, name: str, percentile: str) -> go.Figure | Failure:
     entry = entry_of(latency_under_load)
-    draw = partial(entry.draw, results.path(name), _runs(results, name), percentile=percentile)
+    folder = results.path(name)
+    draw = partial(entry.draw, folder, _runs_to_draw(results, name), percentile=percentile)
     key = ("findings-latency", percentile)
     return results.cached(key, [name], lambda: attempt(latency_under_load, draw))
 
 
-def _code(results: ResultIndex, name: str, percentile: str) -> str:
-    run_ids = _runs(results, name)["run_id"].tolist()
+def _python_code(results: ResultIndex, name: str, percentile: str) -> str:
+    """Return a program that draws the same figure, for the graph's menu "Share"."""
+    run_ids = _runs_to_draw(results, name)["run_id"].tolist()
     if len(run_ids) == is_valid(results.runs([name])).sum():
         run_ids = []  # The program need not list them all.
     folders = {results.path(name): ""}

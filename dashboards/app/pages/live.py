@@ -1,4 +1,11 @@
-"""Shows one command: its current run, and below it a figure of the runs that have finished."""
+"""The page "Live", which watches one running `paxoscope` command.
+
+At the top, `status` shows the current run of the command, or how the command has ended. Below it is
+a figure of the finished runs, which a callback redraws after each run.
+
+A command is identified by the `folder` into which it writes. For a single suite, that is the result
+folder. A reproduction runs several suites, and has a result folder for each inside its `folder`.
+"""
 
 from collections.abc import Sequence
 from pathlib import PurePosixPath
@@ -66,21 +73,21 @@ def status(results: ResultIndex, running: Sequence[RunningCommand], folder: str)
     failure = results.background.failure
     if failure and failure.task.folder == folder:
         alert = error_alert(f"{failure.task.title} has failed", failure.reason)
-        return (
-            dmc.Stack([alert, _stopped_alert(results, running, folder)]) if is_unfinished else alert
-        )
+        if is_unfinished:
+            return dmc.Stack([alert, _stopped_alert(results, running, folder)])
+        return alert
     if is_unfinished:
         return _stopped_alert(results, running, folder)
-    others = link("Start a sweep", start.PATH)
+    start_link = link("Start a sweep", start.PATH)
     if folder and _shown_folder(results, folder):
-        return dmc.Alert(others, title=f"{folder} is no longer running", color="teal")
-    return dmc.Alert(others, title="Nothing is running here", color="blue")
+        return dmc.Alert(start_link, title=f"{folder} is no longer running", color="teal")
+    return dmc.Alert(start_link, title="Nothing is running here", color="blue")
 
 
 def _stopped_alert(results: ResultIndex, running: Sequence[RunningCommand], folder: str) -> Any:
     text = dmc.Text("Its finished runs are saved. The same command runs the others.", size="sm")
-    parts = dmc.Group([text, *start_button(results, running, folder, "Resume")])
-    return dmc.Alert(parts, title=f"{folder} was stopped", color="yellow")
+    content = dmc.Group([text, *start_button(results, running, folder, "Resume")])
+    return dmc.Alert(content, title=f"{folder} was stopped", color="yellow")
 
 
 def _running_view(command: RunningCommand) -> Any:
@@ -111,7 +118,7 @@ def _finished_runs(results: ResultIndex, folder: str) -> list[Any]:
 
 
 def _figure(results: ResultIndex, name: str) -> list[Any]:
-    """Return the figure that the page Runs opens with, if any run is valid."""
+    """Return a list with the default figure of the page "Runs"; empty if no run is valid."""
     state = RunsState(folders=(name,))
     points = results.points([name])
     if points.empty:

@@ -1,4 +1,13 @@
-"""Shows each claim of a reproduction as a card with its verdict and figure, group by group."""
+"""The page that shows which claims of a paper a reproduction has confirmed.
+
+A *reproduction* is a folder that `paxoscope reproduce` writes. It has a result folder for each
+suite of runs, and a scorecard with a `Score` for each claim: the claimed number, our number, a
+verdict, and the *evidence*, which is the data of a small figure.
+
+Each claim gets a card, and the cards are listed by the `Group` of their claims. A callback draws
+the figure of a card when the reader scrolls to it. Throughout, `name` is the name of the
+reproduction's folder.
+"""
 
 from collections.abc import Sequence
 from functools import partial
@@ -55,14 +64,15 @@ def layout(results: ResultIndex, query: str) -> Any:
     requested = parse_qs(query).get("folder", [""])[-1]
     name = requested if requested in names else names[0]
     folders = {folder: folder for folder in names}
-    choice = select("paper-folder", "Reproduction", folders, name, size="xs")
+    folder_choice = select("paper-folder", "Reproduction", folders, name, size="xs")
     notes = [*missing_folders([requested], names), *preliminary(results, name)]
-    return dmc.Stack([*notes, *_page(results, name, choice)])
+    return dmc.Stack([*notes, *_page(results, name, folder_choice)])
 
 
 def connect(app: Dash, results: ResultIndex) -> None:
     """Open another reproduction when it is chosen, and draw the figures that can be seen."""
     open_chosen_folder(app, "paper-folder", "/paper")
+    # When the place of a figure comes into view, this puts the claim's id into its store "seen".
     app.clientside_callback(
         ClientsideFunction("paxoscope", "noteWhatIsSeen"),
         Output("claims", "className"),  # Without an output, Dash ignores new pages.
@@ -79,34 +89,41 @@ def connect(app: Dash, results: ResultIndex) -> None:
         return _figure(results, name, claim_id)
 
 
-def _page(results: ResultIndex, name: str, choice: Any) -> list[Any]:
-    """Return the parts of the page for a reproduction. `choice` is the control to open another."""
+def _page(results: ResultIndex, name: str, folder_choice: Any) -> list[Any]:
+    """Return the parts of the page for a reproduction. `folder_choice` opens another one."""
     try:
         folder = results.reproduction(name)
         scores = read_scores(folder)
     except ResultsError as error:
-        return [choice, error_alert("This reproduction cannot be shown", str(error))]
+        return [folder_choice, error_alert("This reproduction cannot be shown", str(error))]
     evaluation = evaluation_of(folder)
     head = [dmc.Title(evaluation.title, order=1, fz={"base": 20, "sm": 24}), report_link(name)]
     if is_quick(folder):
         head.append(dmc.Badge("quick: fewer and shorter runs", variant="light"))
-    page = [dmc.Group([dmc.Group(head), choice], justify="space-between", align="flex-end")]
+    page = [dmc.Group([dmc.Group(head), folder_choice], justify="space-between", align="flex-end")]
     command = missing_results_command(folder)
     if outdated := reproduction_report.outdated_note(scores):
         page.append(empty_state("These verdicts are out of date", outdated, command))
     available = {figure.figure_id for figure in reproduction_report.available_figures(folder)}
-    sections = []
-    for group, of_group in in_groups(scores).items():
-        cards = [_card(results, name, score, group, available) for score in of_group]
-        grid = dmc.SimpleGrid(cards, cols={"base": 1, "sm": 2, "lg": 3})
-        sections.append(dmc.Stack([_heading(group, of_group), grid], gap="xs"))
-    if not sections:
-        sections.append(note("No claim is judged yet."))
-    page.append(dmc.Stack(sections, id="claims", gap="xl"))
+    page.append(_claims_by_group(results, name, scores, available))
     if not available.issuperset(evaluation.figures_for(quick=is_quick(folder))):
         title = "Some figures have no results here yet"
         page.append(empty_state(title, "This command measures all that is missing:", command))
     return page
+
+
+def _claims_by_group(
+    results: ResultIndex, name: str, scores: list[Score], available: set[str]
+) -> Any:
+    """Return a heading and a grid of cards for each group. `available` is passed to `_card`."""
+    sections = []
+    for group, group_scores in in_groups(scores).items():
+        cards = [_card(results, name, score, group, available) for score in group_scores]
+        grid = dmc.SimpleGrid(cards, cols={"base": 1, "sm": 2, "lg": 3})
+        sections.append(dmc.Stack([_heading(group, group_scores), grid], gap="xs"))
+    if not sections:
+        sections.append(note("No claim is judged yet."))
+    return dmc.Stack(sections, id="claims", gap="xl")
 
 
 def _heading(group: Group, scores: Sequence[Score]) -> Any:
@@ -130,8 +147,8 @@ def _card(results: ResultIndex, name: str, score: Score, group: Group, available
     badges = [verdict, *warning_badge(_warnings(results, name, claim))]
     reason: list[Any] = [score["reason"]]
     if claim and claim.suites:
-        runs = RunsState(folders=tuple(_folders(name, claim.suites))).to_query()
-        reason.append(link("See the runs", f"/runs{runs}"))
+        runs_query = RunsState(folders=tuple(_suite_folders(name, claim.suites))).to_query()
+        reason.append(link("See the runs", f"/runs{runs_query}"))
     numbers = [
         dmc.Box([note(group.claimant), dmc.Text(score["paper"])], maw="40%"),
         dmc.Box([note("Here"), dmc.Text(score["ours"], fw=650)], flex=1),
@@ -141,13 +158,13 @@ def _card(results: ResultIndex, name: str, score: Score, group: Group, available
         dmc.Text(score["claim"], fw=650),
         dmc.Group(numbers, gap="lg", align="flex-start", wrap="nowrap"),
     ]
-    if score["verdict"] not in TESTED:  # The reason is all there is to know about these.
+    if score["verdict"] not in TESTED:  # Say on the card why the claim was not tested.
         lines.append(note(score["reason"]))
     if caveat := score.get("caveat"):
         lines.append(note(caveat))
     if score.get("evidence") or _substitute_figure(score) in available:
-        place = {"minHeight": _FIGURE_PIXELS, "marginTop": "auto"}
-        lines.append(html.Div(id={"claim": score["id"], "part": "figure"}, style=place))
+        placeholder_style = {"minHeight": _FIGURE_PIXELS, "marginTop": "auto"}
+        lines.append(html.Div(id={"claim": score["id"], "part": "figure"}, style=placeholder_style))
         lines.append(dcc.Store(id={"claim": score["id"], "part": "seen"}))
     label: Any = {"aria-label": score["id"]}
     return dmc.Paper(dmc.Stack(lines, gap=6, h="100%"), withBorder=True, p="sm", **label)
@@ -162,7 +179,7 @@ def _substitute_figure(score: Score) -> str:
     return claim.figure if claim and "evidence" not in score else ""
 
 
-def _folders(name: str, suites: Sequence[str]) -> list[str]:
+def _suite_folders(name: str, suites: Sequence[str]) -> list[str]:
     """Return the names of the result folders of some suites of the reproduction `name`."""
     return [str(PurePosixPath(name, suite)) for suite in suites]
 
@@ -172,9 +189,11 @@ def _figure(results: ResultIndex, name: str, claim_id: str) -> Any:
     try:
         scores = {score["id"]: score for score in read_scores(results.reproduction(name))}
         score = scores.get(claim_id)
-        if score and (evidence := score.get("evidence")):
+        if score is None:
+            return None
+        if evidence := score.get("evidence"):
             return graph(claim_id, draw_evidence(evidence))
-        if score and (figure_id := _substitute_figure(score)):
+        if figure_id := _substitute_figure(score):
             return _figure_of_suites(results, name, claim_id, FIGURES[figure_id])
     except ResultsError as error:
         return error_alert("This figure cannot be shown", str(error))
@@ -182,9 +201,9 @@ def _figure(results: ResultIndex, name: str, claim_id: str) -> Any:
 
 
 def _figure_of_suites(results: ResultIndex, name: str, claim_id: str, figure: Figure) -> Any:
-    """Return a figure of the evaluation in place of that of a claim. Raises ResultsError."""
+    """Return the graph of a substitute figure, drawn from its suites. Raises ResultsError."""
     folder = results.reproduction(name)
-    suites = _folders(name, figure.suites)
+    suites = _suite_folders(name, figure.suites)
     drawn = results.cached(figure.figure_id, suites, partial(_draw_for_card, folder, figure))
     if drawn is None:
         return error_alert("Nothing to draw", "No run of this figure is valid.")
@@ -208,7 +227,7 @@ def _draw_for_card(folder: Path, figure: Figure) -> go.Figure | None:
 
 def _warnings(results: ResultIndex, name: str, claim: Claim | None) -> pd.DataFrame:
     """Return the warnings about the numbers that decide whether a claim is reproduced."""
-    folders = _folders(name, claim.suites) if claim else []
+    folders = _suite_folders(name, claim.suites) if claim else []
     runs = results.runs(folders)
     warnings = results.warnings(folders)
     if claim is None or warnings.empty:
@@ -217,5 +236,5 @@ def _warnings(results: ResultIndex, name: str, claim: Claim | None) -> pd.DataFr
     warnings = warnings[warnings["point"].isin(deciding_runs["point"])]
     if not any(column in PERCENTILES for column in claim.columns):
         warnings = warnings[warnings["rule"] != TOO_SHORT]  # It concerns only percentiles.
-    about = [warnings_for_column(warnings, column) for column in claim.columns]
-    return pd.concat(about).drop_duplicates()
+    by_column = [warnings_for_column(warnings, column) for column in claim.columns]
+    return pd.concat(by_column).drop_duplicates()

@@ -51,9 +51,9 @@ def layout(_results: ResultIndex, query: str) -> Any:
 
 def connect(app: Dash, _results: ResultIndex) -> None:
     """Serve the plays and the JavaScript, and start the playground when the page opens."""
-    app.server.add_url_rule(PLAYS, view_func=_plays)
-    app.server.add_url_rule(PLAYER, view_func=_player)
-    app.server.add_url_rule(f"{SCRIPTS}/<name>", view_func=_script)
+    app.server.add_url_rule(PLAYS, view_func=_serve_plays)
+    app.server.add_url_rule(PLAYER, view_func=_serve_player)
+    app.server.add_url_rule(f"{SCRIPTS}/<name>", view_func=_serve_script)
     app.clientside_callback(
         ClientsideFunction("playground", "open"),
         Output("playground", "className"),
@@ -61,15 +61,15 @@ def connect(app: Dash, _results: ResultIndex) -> None:
     )
 
 
-def _script(name: str) -> Response:
+def _serve_script(name: str) -> Response:
     return send_from_directory(str(player.SCRIPTS), name)
 
 
-def _player() -> Response:
+def _serve_player() -> Response:
     return Response(player.script(), mimetype="text/javascript")
 
 
-def _plays() -> Response:
+def _serve_plays() -> Response:
     answer = answer_plays(request.query_string.decode())
     is_error = answer.startswith("{")  # Plays are a JSON array, and an error is an object.
     status = 400 if is_error else 200

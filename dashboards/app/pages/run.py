@@ -1,4 +1,12 @@
-"""Shows one run: its bottleneck, metrics, plots and configuration."""
+"""The page "Run", which shows everything about one measurement.
+
+From top to bottom, `_page` yields a heading, links to related runs, what limited the throughput (or
+why the run does not count), a tile for each main measure, figures, and tables of the settings.
+
+A `run` is a row of the result folder's table of runs, with its settings and its results. Runs with
+the same settings are the *repeats* of one *point*. `measured` holds the detailed `_TABLES` of the
+run, by name.
+"""
 
 import html
 from collections.abc import Iterator, Mapping, Sequence
@@ -54,11 +62,13 @@ _TILES = (THROUGHPUT, "latency_ms_p50", "latency_ms_p99", "latency_ms_p999", _CP
 _TILES_OF_FAULTS = (WAIT, "recovery_s", "catch_up_s")
 """The measures at the top of the page: for every run, and in addition for a run with faults."""
 
-_VERDICT = (
+_TILES_IN_ONE_ROW_MAX = 6
+
+_VERDICT_COLUMNS = (
     "outcome", "safety", "linearizability_checked",
     "retried", "unavailability_s", "recovery_s", "lag_ms",
 )  # fmt: skip
-_PROVENANCE = ("started_at", "wall_s", "backend", "seed", "run_id", "suite", "commit")
+_PROVENANCE_COLUMNS = ("started_at", "wall_s", "backend", "seed", "run_id", "suite", "commit")
 """The columns in two of the tables at the bottom of the page."""
 
 
@@ -84,31 +94,31 @@ def run_link(folder: str, run_id: str) -> str:
 def _page(results: ResultIndex, folder: str, run_id: str) -> Iterator[Any]:
     path = results.path(folder)
     runs = store.runs(path)
-    found = runs[runs["run_id"] == run_id]  # Some functions need it as a table with one row.
-    if found.empty:
+    one_run = runs[runs["run_id"] == run_id]  # Some functions need a table, not a row.
+    if one_run.empty:
         raise ResultsError(f"{folder}: no run {run_id}")
-    run = found.iloc[0]
-    yield _head(run, folder)
+    run = one_run.iloc[0]
+    yield _heading(run, folder)
     yield _links(runs, run, folder)
     measured: Mapping[str, pd.DataFrame] = {}
     try:
         measured = {name: getattr(store, name)(path, [run_id]) for name in _TABLES}
     except ResultsError as error:
         yield error_alert("The measurements over time cannot be read", str(error))
-    yield from _verdict(found, measured)
+    yield from _bottleneck_or_failure(one_run, measured)
     warnings = results.cached(
         "run-warnings", [folder], lambda: check_results(results.runs([folder]))
     )
-    yield from _numbers(as_run(run), warnings[warnings["run_id"] == run_id])
+    yield from _tiles_and_warnings(as_run(run), warnings[warnings["run_id"] == run_id])
     if measured:
-        yield from _figures(path, found, measured)
+        yield from _figures(path, one_run, measured)
     yield _configuration(run)
 
 
 # --- Heading and links --------------------------------------------------------------------------
 
 
-def _head(run: "pd.Series[Any]", folder: str) -> Any:
+def _heading(run: "pd.Series[Any]", folder: str) -> Any:
     case = f"{run['case']}, " if run["case"] else ""
     where = BACKENDS.get(run["backend"], run["backend"])
     about = dmc.Text(f"{case}{repeat_name(run['repeat'])}, {where}, of {folder}", c="dimmed")
@@ -136,9 +146,9 @@ def _neighbouring_repeats(runs: pd.DataFrame, run: "pd.Series[Any]") -> Iterator
 def _other_protocols(runs: pd.DataFrame, run: "pd.Series[Any]") -> Iterator[tuple[str, str]]:
     """Yield the text of a link and the id of the nearest repeat, for each other protocol."""
     other_settings = [key for key in POINT if key != "protocol"]
-    alike = matching(runs, run.to_frame().T, other_settings)
-    distance = (alike["repeat"] - run["repeat"]).abs()
-    nearest_first = alike.assign(distance=distance).sort_values("distance")
+    same_settings = matching(runs, run.to_frame().T, other_settings)
+    distance = (same_settings["repeat"] - run["repeat"]).abs()
+    nearest_first = same_settings.assign(distance=distance).sort_values("distance")
     for protocol, rows in nearest_first.astype({"protocol": str}).groupby("protocol"):
         if protocol != run["protocol"]:
             yield f"Same point with {theme.protocol_name(str(protocol))}", rows["run_id"].iloc[0]
@@ -147,10 +157,12 @@ def _other_protocols(runs: pd.DataFrame, run: "pd.Series[Any]") -> Iterator[tupl
 # --- Bottleneck and metrics ---------------------------------------------------------------------
 
 
-def _verdict(found: pd.DataFrame, measured: Mapping[str, pd.DataFrame]) -> Iterator[Any]:
+def _bottleneck_or_failure(
+    one_run: pd.DataFrame, measured: Mapping[str, pd.DataFrame]
+) -> Iterator[Any]:
     """Yield the reason why a run is not valid or, if it is, what limited its throughput."""
-    run = found.iloc[0]
-    if not is_valid(found).iloc[0]:
+    run = one_run.iloc[0]
+    if not is_valid(one_run).iloc[0]:
         failed = run["outcome"] != "ok"
         lines = [run["outcome"] if failed else f"It violated a guarantee: {run['safety']}."]
         if not measured or measured["timeline"].empty:
@@ -163,19 +175,21 @@ def _verdict(found: pd.DataFrame, measured: Mapping[str, pd.DataFrame]) -> Itera
         yield dmc.Alert(line, color="blue", variant="light", py="xs")
 
 
-def _numbers(run: Run, warnings: pd.DataFrame) -> Iterator[Any]:
+def _tiles_and_warnings(run: Run, warnings: pd.DataFrame) -> Iterator[Any]:
     """Yield a tile for each main measure and one for safety, and then the warnings."""
     measures: list[str] = list(_TILES)
     if run["faults"]:
         measures += _TILES_OF_FAULTS
-    if run["retry_wait_s"] >= 0:  # It is nan if the wait was not split into parts.
+    has_wait_parts = run["retry_wait_s"] >= 0  # False for nan: the wait was not split into parts.
+    if has_wait_parts:
         measures += WAIT_PARTS
     tiles = []
     for measure in measures:
         text = cpu_per_request(run) if measure == _CPU else in_words(run, measure)
         tiles.append(tile(MEASURES[measure].label, text, *_badge(warnings, measure)))
     tiles.append(tile("Safety", _safety_in_words(run)))
-    columns = {"base": 2, "sm": 3, "lg": len(tiles) if len(tiles) <= 6 else 4}
+    columns_if_wide = len(tiles) if len(tiles) <= _TILES_IN_ONE_ROW_MAX else 4
+    columns = {"base": 2, "sm": 3, "lg": columns_if_wide}  # By the width of the screen.
     yield dmc.SimpleGrid(tiles, cols=columns, spacing="sm")
     if alert := warnings_alert(at_percentile(warnings)):
         yield alert
@@ -201,13 +215,15 @@ def _badge(warnings: pd.DataFrame, column: str) -> Iterator[Any]:
 # --- Figures ------------------------------------------------------------------------------------
 
 
-def _figures(path: Path, found: pd.DataFrame, tables: Mapping[str, pd.DataFrame]) -> Iterator[Any]:
-    """Yield the figures for which a run has data. `found` is a table with only that run."""
-    run = found.iloc[0]
-    timeline = tables["timeline"]
-    latency = tables["latency"]
-    counters = tables["counters"]
-    events = tables["events"]
+def _figures(
+    path: Path, one_run: pd.DataFrame, measured: Mapping[str, pd.DataFrame]
+) -> Iterator[Any]:
+    """Yield the figures for which a run has data. `one_run` is a table with only it."""
+    run = one_run.iloc[0]
+    timeline = measured["timeline"]
+    latency = measured["latency"]
+    counters = measured["counters"]
+    events = measured["events"]
 
     def graph_of(name: str, plot: theme.Plot[...], *arguments: object) -> Any:
         code = figure_code({path: ""}, plot.__name__, [run["run_id"]])
@@ -215,10 +231,10 @@ def _figures(path: Path, found: pd.DataFrame, tables: Mapping[str, pd.DataFrame]
 
     if len(timeline):
         yield graph_of("over-time", run_over_time, run, timeline, latency, counters, events)
-        if has_faults(found).any():
+        if has_faults(one_run).any():
             yield _events_table(run, events)
-    if len(usage_by_run(found, counters)):
-        yield graph_of("hosts", usage_of_hosts, found, counters)
+    if len(usage_by_run(one_run, counters)):
+        yield graph_of("hosts", usage_of_hosts, one_run, counters)
     if len(latency):
         yield graph_of("distribution", latency_distribution, run, latency, timeline)
 
@@ -238,11 +254,11 @@ def _events_table(run: "pd.Series[Any]", events: pd.DataFrame) -> Any:
 def _configuration(run: "pd.Series[Any]") -> Any:
     """Return folded tables with the settings of a run, and with all that it has recorded."""
     changed = []
-    others = []
+    unchanged = []
     for key, default in msgspec.structs.asdict(RunConfig()).items():
         value = format_value(run[key])
         if run[key] == default:
-            others.append([key, value, DECLARED[key].description])
+            unchanged.append([key, value, DECLARED[key].description])
         else:
             changed.append([key, value, format_value(default), DECLARED[key].description])
     versions = [key for key in run.index if str(key).endswith("_version")]
@@ -250,11 +266,13 @@ def _configuration(run: "pd.Series[Any]") -> Any:
     tables = {
         open_title: table(["setting", "value", "default", "description"], changed),
         "Configuration: settings with their default values": table(
-            ["setting", "value", "description"], others
+            ["setting", "value", "description"], unchanged
         ),
-        "Verdict": _facts(run, [key for key in _VERDICT if key in run]),
-        "Provenance": _facts(run, [*_PROVENANCE, *store.MACHINE_COLUMNS, *versions]),
-        "Everything that was recorded": _facts(run, list(run.index)),
+        "Verdict": _columns_table(run, [key for key in _VERDICT_COLUMNS if key in run]),
+        "Provenance": _columns_table(
+            run, [*_PROVENANCE_COLUMNS, *store.MACHINE_COLUMNS, *versions]
+        ),
+        "Everything that was recorded": _columns_table(run, list(run.index)),
     }
     items = [
         dmc.AccordionItem([dmc.AccordionControl(title), dmc.AccordionPanel(body)], value=title)
@@ -263,7 +281,7 @@ def _configuration(run: "pd.Series[Any]") -> Any:
     return dmc.Accordion(items, multiple=True, value=[open_title])
 
 
-def _facts(run: "pd.Series[Any]", keys: Sequence[str]) -> Any:
+def _columns_table(run: "pd.Series[Any]", keys: Sequence[str]) -> Any:
     """Return a table with the names and the values of some columns of a run."""
     rows = []
     for key in keys:

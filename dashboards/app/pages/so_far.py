@@ -1,4 +1,11 @@
-"""Shows the findings and the claims or, before there are any, the welcome or a running command."""
+"""Chooses what the pages "Findings" and "S-Paxos paper" show, given the results that exist so far.
+
+If there are results, `findings` and `paper` lay out these pages. Before that, a page shows the
+state of the command that will produce its results or, if there is none, offers to start one.
+
+The page of the paper needs a *reproduction*: a folder in which `paxoscope reproduce` runs several
+suites, and stores its verdicts on the claims of the paper.
+"""
 
 import os
 from collections.abc import Sequence
@@ -20,7 +27,7 @@ def findings_layout(results: ResultIndex, query: str) -> Any:
     running = activity.running_commands(results)
     if running:
         title = "The findings appear when a run has finished"
-        return _waiting(results, running, running[0].folder, title)
+        return _waiting_page(results, running, running[0].folder, title)
     return start.welcome(results, running)
 
 
@@ -29,13 +36,18 @@ def paper_layout(results: ResultIndex, query: str) -> Any:
     with_verdicts = results.reproductions()
     requested = following.requested_folder(query)
     running = activity.running_commands(results)
-    under_way = [command.folder for command in running if _is_reproduction(results, command)]
-    if requested or not with_verdicts:  # Otherwise a stopped reproduction would hide finished ones.
+    incomplete = [command.folder for command in running if _is_reproduction(results, command)]
+    # A stopped reproduction must not hide a finished one. So it is considered only if the link
+    # names a folder, or if no reproduction has verdicts.
+    if requested or not with_verdicts:
         stopped = activity.unfinished_folders(results, running)
-        under_way += [folder for folder in stopped if _has_options(results, folder)]
-    for folder in under_way:
-        if folder not in with_verdicts and requested in ("", folder):
-            return _waiting(results, running, folder, "The verdicts appear as the suites finish")
+        incomplete += [folder for folder in stopped if _has_options(results, folder)]
+    for folder in incomplete:
+        is_wanted = not requested or folder == requested
+        if is_wanted and folder not in with_verdicts:
+            return _waiting_page(
+                results, running, folder, "The verdicts appear as the suites finish"
+            )
     page = paper.layout(results, query)
     if not with_verdicts:
         return dmc.Stack([page, start.reproduction_card(results, running)], maw=720, mx="auto")
@@ -46,7 +58,8 @@ def _is_reproduction(results: ResultIndex, command: RunningCommand) -> bool:
     """Return whether a command is a reproduction, also if its options are not stored yet."""
     if command.is_ours:
         return command.folder == tasks.REPRODUCTION
-    # The options of a followed job arrive at its end. Only a reproduction has folders of suites.
+    # If the command runs as a job on a cluster, its file of options arrives only at the end. But
+    # its progress tells: only a reproduction runs its suites in subfolders.
     has_suites = command.progress is not None and command.progress.sweep_folder != "."
     return has_suites or _has_options(results, command.folder)
 
@@ -56,7 +69,7 @@ def _has_options(results: ResultIndex, folder: str) -> bool:
     return os.path.isfile(results.root / folder / OPTIONS_FILE)
 
 
-def _waiting(
+def _waiting_page(
     results: ResultIndex, running: Sequence[RunningCommand], folder: str, title: str
 ) -> Any:
     """Return a page without results, which shows the state of the command that writes `folder`."""

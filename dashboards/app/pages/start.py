@@ -1,4 +1,9 @@
-"""Welcomes a new user, and offers to start the demo, the reproduction or any shipped suite."""
+"""Two pages from which a reader starts measurements: the welcome, and the page "Start".
+
+`welcome` is the first page of a dashboard without results. `layout` is the page "Start", which also
+offers every suite (a set of runs) that ships with Paxoscope. Both consist of cards. The card of a
+*task*, a command that the dashboard can run, has its duration, a button and its command line.
+"""
 
 from collections.abc import Sequence
 from typing import Any
@@ -145,7 +150,7 @@ def _task_card(
     """Return a card with the duration of a task, its button and its command."""
     task = tasks.task_named(name)
     if conflict := tasks.conflict(task, results.root):
-        # Its command is left out as well, since it would write into the same folder.
+        # The task's folder holds other results, so offer neither the button nor the command line.
         return _card(title, text, note(f"{conflict}."))
     duration = f"It takes about {format_duration(tasks.expected_s(task))}"
     if (results.root / task.folder).is_dir():
@@ -173,6 +178,7 @@ def _card(title: str, text: str, *controls: Any) -> Any:
 
 
 def _why_no_buttons(results: ResultIndex) -> list[Any]:
+    """Return a list with a note on why this dashboard cannot start suites; empty if it can."""
     if activity.can_start_suites(results):
         return []
     if results.background.accepts_suites:

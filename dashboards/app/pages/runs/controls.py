@@ -1,4 +1,9 @@
-"""The controls above the figure of runs: which figure, which percentile and which axes."""
+"""The drop-down lists above the figure of the page "Runs": which figure, percentile and axes.
+
+Each list sets one field of `RunsState`, the reader's choices. What it offers depends on the
+*points* of the chosen result folders, which have one row for each combination of settings. The
+lists of axes are visible only for the figure `CUSTOM`.
+"""
 
 from collections.abc import Mapping
 from typing import Any
@@ -24,16 +29,16 @@ def layout(results: ResultIndex, state: RunsState) -> list[Any]:
     if points.empty:  # The callbacks need the controls even if these have nothing to offer.
         return [*(_select(key, "", {}, "") for key in CHOICES), dmc.Box(id="runs-axes")]
     offered = options(results, state)
-    shown = select_plot(state, points)
+    shown_figure = select_plot(state, points)
     axes = [
         _select("y", "Vertical axis", offered["y"], state.y),
         _select("x", "Horizontal axis", offered["x"], state.x or usual_x(points)),
         _select("facet", "Split by", offered["facet"], state.facet),
     ]
     return [
-        _select("figure", "Figure", offered["figure"], shown, width=340),
+        _select("figure", "Figure", offered["figure"], shown_figure, width=340),
         _select("percentile", "Latency percentile", offered["percentile"], state.percentile),
-        dmc.Group(axes, id="runs-axes", align="end", style=axes_style(shown)),
+        dmc.Group(axes, id="runs-axes", align="end", style=axes_style(shown_figure)),
         dmc.Box(report_link(state.folders[0]), pb=6),
     ]
 
@@ -47,18 +52,18 @@ def options(results: ResultIndex, state: RunsState) -> dict[str, dict[str, str]]
     varied = varying_settings(points, KEYS)
     x = state.x or usual_x(points)
     settings = {key: axis.title for key, axis in SETTINGS.items() if key in varied or key == x}
-    metrics = {key: metric.title for key, metric in METRICS.items()} | settings
+    axes = {key: metric.title for key, metric in METRICS.items()} | settings
     return {
         "figure": figures,
         "percentile": {name: name for name in LATENCIES},
-        "y": metrics,
-        "x": metrics,
+        "y": axes,
+        "x": axes,
         "facet": {"": "(nothing)"} | {key: key for key in varied},
     }
 
 
 def folder_options(results: ResultIndex) -> list[dict[str, str]]:
-    """Return the options of the choice of folders. The root itself has its own name."""
+    """Return the options of the list of folders. The folder "." is labelled with its real name."""
     root = results.root.absolute().name
     return [{"value": name, "label": root if name == "." else name} for name in results.readable()]
 

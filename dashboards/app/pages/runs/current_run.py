@@ -1,7 +1,11 @@
-"""Shows the current run of a sweep, beside the table of runs.
+"""Shows the progress of a sweep, which executes a set of runs, and the metrics of its current run.
 
-The view follows the poll of all pages. It receives only new data, so that it hardly disturbs a run
-on the same machine. A whole figure is sent only for a new run or a new event.
+`view` returns empty components: a head with texts, and a figure. A callback fills them whenever the
+sweep reports progress. A run `is_live` if it runs in real time. Only then does it have `moments`,
+the samples of its throughput and latency so far.
+
+The callback sends only new samples, so that it hardly disturbs a run on the same machine. It sends
+a whole figure only for a new run or a new event, such as a crash.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -43,7 +47,8 @@ def view(folder: str) -> Any:
 
 def connect(app: Dash, results: ResultIndex) -> None:
     """Update the view while its sweep runs."""
-    # Plotly cannot draw a hidden figure. So one update unhides it, and this asks for the next.
+    # Plotly cannot draw a hidden figure. So one call of `update_view` only unhides the figure, and
+    # this callback requests a second call, which draws it.
     app.clientside_callback(
         "_ => { dash_clientside.activity.fireAgain('current-clock'); }",
         Input("current-run", "hidden"),
@@ -65,7 +70,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
         },
         running=following.one_at_a_time("current-clock"),
     )
-    def follow(
+    def update_view(
         _ticks: int, folder: str, drawn: Mapping[str, Any], *, is_hidden: bool
     ) -> dict[str, Any]:
         keys = ("head", "is_hidden", "drawn", "figure", "added")
@@ -76,10 +81,11 @@ def connect(app: Dash, results: ResultIndex) -> None:
             return {**answer, "head": dmc.Alert(text, title="The sweep has ended", color="teal")}
         answer["head"] = _head(sweep)
         run = sweep.progress.run
-        if run is None:  # Between two runs, the last one stays.
+        if run is None:  # Between two runs, the figure of the previous one stays.
             return answer
         shall_hide = not run.is_live
-        if shall_hide != is_hidden:  # Even an equal value would ask for the next update at once.
+        # Setting `hidden`, even to the same value, triggers another call, and so an endless loop.
+        if shall_hide != is_hidden:
             answer["is_hidden"] = shall_hide
         if not is_hidden:
             answer |= _figure_updates(run, drawn)
@@ -92,26 +98,26 @@ def _figure_updates(run: CurrentRun, drawn: Mapping[str, Any]) -> dict[str, Any]
     `drawn` says what the figure shows: its run, its number of events, and its last sample.
     """
     samples = [_sample_key(moment) for moment in run.moments]
-    now = {
+    latest = {
         "run_id": run.run_id,
         "events": len(run.events),
         "last": samples[-1] if samples else None,
     }
-    if drawn == now:
+    if drawn == latest:
         return {}
     # A run that starts again has the same id, which depends only on its settings. So its samples
     # must match, too.
     can_extend = (
         drawn.get("last") in samples
-        and drawn["run_id"] == now["run_id"]
-        and drawn["events"] == now["events"]
+        and drawn["run_id"] == latest["run_id"]
+        and drawn["events"] == latest["events"]
     )
     if not can_extend:
-        return {"figure": run_in_progress(run), "drawn": now}
+        return {"figure": run_in_progress(run), "drawn": latest}
     first_new = samples.index(drawn["last"]) + 1
     added = new_data(run, run.moments[first_new:])
     trace_numbers = list(range(len(added["y"])))
-    return {"added": [added, trace_numbers], "drawn": now}
+    return {"added": [added, trace_numbers], "drawn": latest}
 
 
 def _sample_key(moment: ProgressSample) -> list[float | None]:
@@ -129,8 +135,8 @@ def describe(sweep: WatchedSweep) -> str:
     if sweep.was_killed:
         return f"{progress.title} has stopped. To continue, run the same command again."
     done = f"{progress.ended} of {progress.runs} runs"
-    left = format_duration(progress.remaining_s)
-    return f"{progress.title} is running: {done}, about {left} left"
+    time_left = format_duration(progress.remaining_s)
+    return f"{progress.title} is running: {done}, about {time_left} left"
 
 
 def _head(sweep: WatchedSweep) -> Any:
@@ -145,17 +151,18 @@ def _head(sweep: WatchedSweep) -> Any:
     )
     failed = [dmc.Badge(f"{progress.failed} failed", color="red")] if progress.failed else []
     return dmc.Stack(
-        [dmc.Group([dmc.Text(describe(sweep)), *failed]), bar, *_current(progress)], gap="sm"
+        [dmc.Group([dmc.Text(describe(sweep)), *failed]), bar, *_current_run_details(progress)],
+        gap="sm",
     )
 
 
-def _current(progress: Progress) -> Iterator[Any]:
+def _current_run_details(progress: Progress) -> Iterator[Any]:
     """Yield the name of the current run and, if it has any, its latest metrics and events."""
     run = progress.run
     if run is None:
         return
-    others = f" and {progress.other_running} more" if progress.other_running else ""
-    yield dmc.Text([dmc.Text("Now: ", span=True, c="dimmed"), run.name + others])
+    more_runs = f" and {progress.other_running} more" if progress.other_running else ""
+    yield dmc.Text([dmc.Text("Now: ", span=True, c="dimmed"), run.name + more_runs])
     if not run.is_live:
         yield note("A simulated run shows its results when it has ended.")
     elif not run.moments:
@@ -177,8 +184,8 @@ def _tiles(run: CurrentRun, last: ProgressSample) -> Sequence[Any]:
 def _recent_events(run: CurrentRun) -> Iterator[Any]:
     """Yield a list of the latest events."""
     events = fault_events(run)
-    earlier = len(events) - EVENTS_LISTED
-    words = [f"{earlier} earlier"] if earlier > 0 else []
+    unlisted_count = len(events) - EVENTS_LISTED
+    words = [f"{unlisted_count} earlier"] if unlisted_count > 0 else []
     words += [f"{event.time_s:.1f} s {unescape(event.text)}" for event in events[-EVENTS_LISTED:]]
     if words:
         yield dmc.Text(f"Events: {'; '.join(words)}", size="sm")

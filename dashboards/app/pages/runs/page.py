@@ -1,4 +1,13 @@
-"""Lays out the page of runs, and connects its table, figure and controls."""
+"""Lays out the page "Runs", and connects its table, figure and controls.
+
+The table has a row for each *point* of the chosen result folders: one combination of settings, with
+all runs that repeat it. The figure shows the ticked rows or, if none is ticked, all rows that pass
+the table's filters. A click on a row or a marker opens a run in a drawer.
+
+The browser keeps the ids of those rows in the store `runs-shown`. When that store or a control
+changes, a callback redraws the figure, and writes the reader's choices, a `RunsState`, into the
+address of the page.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -41,15 +50,25 @@ from experiments.results.points import is_valid
 
 def layout(results: ResultIndex, query: str) -> Any:
     """Return the page for the query of a link."""
-    # These come first, so that no change is missed.
+    # These record the state of the results before they are read, so that no change is missed.
     marker = following.page_marker(results, following.Change.RUNS, "")
-    followers = updates.components(results)
+    update_triggers = updates.components(results)
     folders = results.folders()
     names = [folder.name for folder in folders if not folder.problem]
     if not names:
         return dmc.Stack([_wait_for_results(results), *_unreadable_folders(folders), marker])
     requested = RunsState.from_query(query)
-    state = _existing_part(results, requested, names)
+    state = _without_missing(results, requested, names)
+    content = _content(results, state, update_triggers)
+    return dmc.Stack(
+        [*missing_folders(requested.folders, names), *content, *_unreadable_folders(folders)],
+        gap="xs",
+        className="runs",
+    )
+
+
+def _content(results: ResultIndex, state: RunsState, update_triggers: list[Any]) -> list[Any]:
+    """Return the hidden components, the controls, the figure, the table and the drawer."""
     folder_choice = _folder_choice(results, state)
     figure_choices = dmc.Group(controls.layout(results, state), id="runs-controls", align="end")
     rows = table.table_rows(results, state.folders)
@@ -62,37 +81,29 @@ def layout(results: ResultIndex, query: str) -> Any:
     # With filters, the table later reports the rows that pass them, and the figure is redrawn.
     view = selection_view.parts(Selection.of(results, state, state.ticked or shown["rows"]))
     description = dmc.Text(view["description"], id="runs-see", size="sm")
-    return dmc.Stack(
-        [
-            *missing_folders(requested.folders, names),
-            dcc.Store(id="runs-link"),
-            dcc.Store(id="runs-shown", data=None if state.filters else shown),
-            *followers,
-            dcc.Store(id="runs-clicked"),
-            html.Div(preliminary(results, *state.folders), id="runs-preliminary"),
-            dmc.Group([folder_choice, figure_choices], align="end"),
-            dmc.Text(view["notice"], id="runs-notice", fw=600, size="sm"),
-            graph(
-                "runs", view["figure"], view["code"], tools=[help_button("the figure", description)]
-            ),
-            _toolbar(view["conditions"], view["command"]),
-            html.Div(view["comparison"], id="runs-comparison"),
-            html.Div(table.grid(results, state, rows), id="runs-rows"),
-            html.Div(view["warnings"], id="runs-warnings"),
-            dmc.Drawer(
-                id="runs-beside",
-                position="right",
-                size="min(100%, 68rem)",
-                closeButtonProps={"aria-label": "Close"},
-            ),
-            *_unreadable_folders(folders),
-        ],
-        gap="xs",
-        className="runs",
-    )
+    return [
+        dcc.Store(id="runs-link"),
+        dcc.Store(id="runs-shown", data=None if state.filters else shown),
+        *update_triggers,
+        dcc.Store(id="runs-clicked"),
+        html.Div(preliminary(results, *state.folders), id="runs-preliminary"),
+        dmc.Group([folder_choice, figure_choices], align="end"),
+        dmc.Text(view["notice"], id="runs-notice", fw=600, size="sm"),
+        graph("runs", view["figure"], view["code"], tools=[help_button("the figure", description)]),
+        _toolbar(view["conditions"], view["command"]),
+        html.Div(view["comparison"], id="runs-comparison"),
+        html.Div(table.grid(results, state, rows), id="runs-rows"),
+        html.Div(view["warnings"], id="runs-warnings"),
+        dmc.Drawer(
+            id="runs-beside",
+            position="right",
+            size="min(100%, 68rem)",
+            closeButtonProps={"aria-label": "Close"},
+        ),
+    ]
 
 
-def _existing_part(results: ResultIndex, requested: RunsState, names: Sequence[str]) -> RunsState:
+def _without_missing(results: ResultIndex, requested: RunsState, names: Sequence[str]) -> RunsState:
     """Return the state of a link without the folders and points that do not exist.
 
     `names` are the readable folders. The first one is shown if the link names none of them.
@@ -142,7 +153,7 @@ def _connect_folders(app: Dash, results: ResultIndex) -> None:
         Input("runs-folders", "value"),
         prevent_initial_call=True,
     )
-    def choose(folders: list[str]) -> tuple[Any, Any]:
+    def show_folders(folders: list[str]) -> tuple[Any, Any]:
         state = RunsState(folders=tuple(folders))
         rows = table.table_rows(results, state.folders)
         return controls.layout(results, state), table.grid(results, state, rows)
@@ -213,15 +224,18 @@ def _connect_drawer(app: Dash, results: ResultIndex) -> None:
         prevent_initial_call=True,
     )
     def open_run(name: str | None, folders: list[str]) -> tuple[Any, Any]:
-        """Show a run beside the table. The row of a running sweep shows the current run."""
+        """Return the title and the content of the drawer for the id of a clicked row or marker.
+
+        The id of the row of a running sweep is its folder. `_find_run` explains the other ids.
+        """
         if name is None:
             raise PreventUpdate
         if results.progress(name) is not None:
             return "Running now", current_run.view(name)
-        found = _find_run(results, folders, name)
-        if found is None:
+        folder_and_run_id = _find_run(results, folders, name)
+        if folder_and_run_id is None:
             return "No valid run", "The runs of this point have failed, or were removed."
-        address = run.run_link(*found)
+        address = run.run_link(*folder_and_run_id)
         _, _, query = address.partition("?")
         return link("Open as a page", address, loads=True), run.layout(results, query)
 
@@ -238,10 +252,10 @@ def _find_run(results: ResultIndex, folders: Sequence[str], name: str) -> tuple[
     runs = results.runs(folders)
     if runs.empty:
         return None
-    of_point = runs[is_valid(runs) & (runs["point"] == name)]
-    if of_point.empty:
+    valid_runs = runs[is_valid(runs) & (runs["point"] == name)]
+    if valid_runs.empty:
         return None
-    return of_point["folder"].iloc[0], of_point["run_id"].iloc[0]
+    return valid_runs["folder"].iloc[0], valid_runs["run_id"].iloc[0]
 
 
 def _connect_export(app: Dash, results: ResultIndex) -> None:
@@ -288,13 +302,17 @@ def _toolbar(conditions_text: str, command: str) -> Any:
         "Filter with the menu of a column.",
         "Numbers are medians, with the range of the repeats or their 95% confidence interval.",
     )
-    look: dict[str, Any] = {"variant": "default", "size": "compact-xs"}
+    button_style: dict[str, Any] = {"variant": "default", "size": "compact-xs"}
     buttons = [
         dmc.CopyButton(
-            "Copy the command", id="runs-command", value=command, copiedChildren="Copied", **look
+            "Copy the command",
+            id="runs-command",
+            value=command,
+            copiedChildren="Copied",
+            **button_style,
         ),
-        dmc.Button("CSV", id={"export": "csv"}, **look),
-        dmc.Button("LaTeX", id={"export": "tex"}, **look),
+        dmc.Button("CSV", id={"export": "csv"}, **button_style),
+        dmc.Button("LaTeX", id={"export": "tex"}, **button_style),
         dcc.Download(id="runs-file"),
         help_button("the table", *explanations),
     ]

@@ -1,4 +1,9 @@
-"""Offers the figures of the catalogue for the chosen points, each with its Python code."""
+"""Chooses and draws the figure of the page "Runs", and writes Python code that draws the same.
+
+`CATALOGUE` has all figures by name. They are drawn from a `Selection` of *points*, each of which is
+one combination of settings with all runs that repeat it. The page calls `select_plot` to choose a
+figure, `limit_lines` to keep it readable, and then `draw` and `code`.
+"""
 
 import math
 from collections.abc import Collection
@@ -62,22 +67,23 @@ def limit_lines(chosen: Selection, figure: str) -> tuple[Selection, str]:
     A combination of settings keeps either all its protocols or none.
     """
     points = chosen.points
-    along = CATALOGUE[figure].along
+    along = CATALOGUE[figure].along  # The setting that varies along each line.
     if figure == CUSTOM:
         along = chosen.state.x if chosen.state.x in NUMBERS else usual_x(points)
     if not along:  # The figure has no lines.
         return chosen, ""
+    # There is a line for each protocol and each combination of the other settings that vary.
     keys = [key for key in varying_settings(points, KEYS) if key not in {PROTOCOL, along}]
     combinations = rows_of(points, keys)
     lines = set(zip(points[PROTOCOL], combinations, strict=True))
     if len(lines) <= LINES_MAX:
         return chosen, ""
     combinations_max = max(1, LINES_MAX // points[PROTOCOL].nunique())
-    kept = list(dict.fromkeys(combinations))[:combinations_max]
-    drawn_count = sum(combination in kept for _, combination in lines)
+    drawn_combinations = list(dict.fromkeys(combinations))[:combinations_max]
+    drawn_count = sum(combination in drawn_combinations for _protocol, combination in lines)
     hint = f"{drawn_count} of {len(lines)} lines are drawn. Filter or tick rows to choose which."
-    is_kept = [combination in kept for combination in combinations]
-    return replace(chosen, points=points[is_kept]), hint
+    is_drawn = [combination in drawn_combinations for combination in combinations]
+    return replace(chosen, points=points[is_drawn]), hint
 
 
 def can_draw(name: str, points: pd.DataFrame) -> bool:
@@ -100,10 +106,10 @@ def select_plot(state: RunsState, points: pd.DataFrame) -> str:
 
 
 def _is_overview(name: str) -> bool:
-    """Return whether the page may open with a figure.
+    """Return whether a figure is general enough to be shown when the reader has chosen none.
 
-    It may with the main figures of the findings' questions. It also may with figures that need only
-    the points, unless a question has them as an aside.
+    Each of the `QUESTIONS` that results can answer has main figures, which qualify, and asides,
+    which do not. Any other figure qualifies if it can be drawn from the points alone.
     """
     entry = CATALOGUE[name]
     if any(entry.plot in question.figures for question in QUESTIONS):
@@ -142,7 +148,11 @@ def missing(chosen: Selection) -> list[str]:
 
 
 def _options(chosen: Selection, name: str) -> dict[str, Any]:
-    """Return those choices of the reader, and the latency bound of `tune`, that a figure takes."""
+    """Return the keyword arguments for a figure: those of its options whose values are known.
+
+    Values come from the reader's choices. If `paxoscope tune` has written the folder, the highest
+    p99 latency that it accepted is known, too.
+    """
     known = asdict(chosen.state)
     if not varies(chosen.points["folder"]):
         bound_ms = accepted_p99_ms(chosen.path)

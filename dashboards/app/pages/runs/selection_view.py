@@ -1,4 +1,8 @@
-"""The parts of the page Runs that depend on the selected rows: their figure, and texts about it."""
+"""The parts of the page "Runs" that depend on the selected rows: their figure, and texts about it.
+
+Each row is a *point*: one combination of settings, with all runs that repeat it. A `Selection` has
+the selected points, the reader's choices (`state`), and the index of all `results`.
+"""
 
 import json
 import shlex
@@ -34,18 +38,19 @@ def parts(chosen: Selection) -> dict[str, Any]:
     if chosen.points.empty:
         return _without_figure("No valid run passes these filters. Remove one of them.")
     name = select_plot(chosen.state, chosen.points)
-    drawn, hint = plot_catalog.limit_lines(chosen, name)
-    figure = attempt(CATALOGUE[name].plot, lambda: plot_catalog.draw(drawn, name))
+    limited, hint = plot_catalog.limit_lines(chosen, name)
+    figure = attempt(CATALOGUE[name].plot, lambda: plot_catalog.draw(limited, name))
     if isinstance(figure, Failure):
         return _without_figure(f"{figure.heading}. {figure.reason}")
     if figure.layout.height == theme.HEIGHT_PIXELS:
         figure.update_layout(height=_FIGURE_PIXELS)
-    lacking = plot_catalog.missing(drawn) if name == CUSTOM else []
+    missing_data_notes = plot_catalog.missing(limited) if name == CUSTOM else []
     all_runs = chosen.results.runs(chosen.state.folders)
     return {
         "figure": figure,
-        "code": plot_catalog.code(drawn, name),
-        "notice": " ".join([*lacking, hint]),  # A text, because components are slow to replace.
+        "code": plot_catalog.code(limited, name),
+        # One text, because components are slow to replace.
+        "notice": " ".join([*missing_data_notes, hint]),
         "description": CATALOGUE[name].plot.description,
         "conditions": conditions(chosen.points),
         "axes": controls.axes_style(name),
@@ -65,17 +70,17 @@ def _without_figure(reason: str) -> dict[str, Any]:
 
 
 def _comparison(chosen: Selection) -> Any:
-    """Compare two ticked points; return None for any other number."""
+    """Return a table that compares two ticked points, or None unless exactly two are ticked."""
     if len(chosen.state.ticked) != 2 or len(chosen.points) != 2:
         return None
     points = points_in(chosen.points.loc[list(chosen.state.ticked)])
     all_points = chosen.results.points(chosen.state.folders)
     differing = varying_settings(chosen.points, distinguishing_settings(all_points, KEYS))
-    names = []
+    headings = []
     for point in points:
         labels = [unescape(label(key, cell(point, key))) for key in differing]
-        names.append(", ".join(text for text in labels if text))
-    return components.table(["", *names, "second relative to first"], table.compare(*points))
+        headings.append(", ".join(text for text in labels if text))
+    return components.table(["", *headings, "second relative to first"], table.compare(*points))
 
 
 def _command(chosen: Selection) -> str:
@@ -95,5 +100,5 @@ def _command(chosen: Selection) -> str:
 def _warnings(chosen: Selection) -> pd.DataFrame:
     """Return the warnings about the chosen points, for the chosen percentile."""
     column = PERCENTILES.get(chosen.state.percentile, PERCENTILE)
-    found = chosen.results.warnings(chosen.state.folders, column)
-    return found[found["point"].isin(chosen.points.index)]
+    warnings = chosen.results.warnings(chosen.state.folders, column)
+    return warnings[warnings["point"].isin(chosen.points.index)]

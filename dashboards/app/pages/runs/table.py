@@ -1,4 +1,14 @@
-"""The table of runs: a row for each point, with all its repeats, and for each invalid run."""
+"""The table of the page "Runs", as an AG Grid, and its export as CSV or LaTeX.
+
+There are three kinds of rows:
+
+- A *point*: one combination of settings, with the medians over the valid runs that repeat it.
+- A run that is not valid, with the reason.
+- A sweep (a set of runs being executed), pinned to the top, with the metrics of its current run.
+
+A row is a dict, and `columns` says which of its fields are shown. A *measure* is a measured number,
+such as the throughput.
+"""
 
 import math
 from collections.abc import Mapping, Sequence
@@ -24,7 +34,7 @@ from experiments.results.points import is_valid
 from experiments.results.rows import RunOrPoint, as_run, cell, points_in, runs_in
 from experiments.results.tables import failure_reason
 
-_SHOWN = [column for column, measure in MEASURES.items() if measure.heading]
+_SHOWN_MEASURES = [column for column, measure in MEASURES.items() if measure.heading]
 """The measures in a row.
 
 Each also has the fields `<column>_low` and `<column>_high` with the ends of its interval, and
@@ -71,7 +81,8 @@ def grid(results: ResultIndex, state: RunsState, rows: Sequence[Mapping[str, Any
 
 def table_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]]:
     """Return the points of folders, then the runs that are not valid."""
-    runs, points = results.runs(folders), results.points(folders)
+    runs = results.runs(folders)
+    points = results.points(folders)
     if runs.empty:
         return []
     keys = _setting_keys(runs)
@@ -80,8 +91,8 @@ def table_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, A
     points = points.sort_values(keys)
     rows = [
         {
-            **_settings(point, keys),
-            **_measured(point),
+            **_setting_fields(point, keys),
+            **_measure_fields(point),
             "id": point_id,
             "repeats": int(point["repeats"]),
             "limited_by": limit_name(point),
@@ -91,7 +102,7 @@ def table_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, A
     ]
     for run in runs_in(runs[~valid]):
         name = f"{cell(run, 'folder')}/{run['run_id']}"
-        rows.append({**_settings(run, keys), "id": name, "note": failure_reason(run)})
+        rows.append({**_setting_fields(run, keys), "id": name, "note": failure_reason(run)})
     return rows
 
 
@@ -117,16 +128,16 @@ def running_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str,
 
 def running_row(folder: str, sweep: WatchedSweep) -> dict[str, Any]:
     """Return the row of a running sweep, with the latest metrics of its current run."""
-    about = {"id": folder, "folder": folder, "note": describe(sweep)}
+    sweep_fields = {"id": folder, "folder": folder, "note": describe(sweep)}
     run = sweep.progress.run
     if run is None:
-        return about
-    now = msgspec.structs.asdict(run.moments[-1]) if run.moments else {}
+        return sweep_fields
+    latest_sample = msgspec.structs.asdict(run.moments[-1]) if run.moments else {}
     settings = msgspec.structs.asdict(run.config)
     return {
-        **{key: now[key] for key in _SHOWN if key in now},
-        **_settings(as_run({**settings, "folder": folder}), list(settings)),
-        **about,
+        **{key: latest_sample[key] for key in _SHOWN_MEASURES if key in latest_sample},
+        **_setting_fields(as_run({**settings, "folder": folder}), list(settings)),
+        **sweep_fields,
     }
 
 
@@ -164,7 +175,7 @@ def _setting_keys(runs: pd.DataFrame) -> list[str]:
     return list(dict.fromkeys([PROTOCOL, "clients", *distinguishing]))
 
 
-def _settings(row: RunOrPoint, keys: Sequence[str]) -> dict[str, Any]:
+def _setting_fields(row: RunOrPoint, keys: Sequence[str]) -> dict[str, Any]:
     """Return the folder, the protocol and the settings `keys` of a point or run."""
     protocol = theme.protocol_name(str(cell(row, PROTOCOL)))
     return {
@@ -174,13 +185,13 @@ def _settings(row: RunOrPoint, keys: Sequence[str]) -> dict[str, Any]:
     }
 
 
-def _measured(point: RunOrPoint) -> dict[str, float | str | None]:
+def _measure_fields(point: RunOrPoint) -> dict[str, float | str | None]:
     """Return each measure, the ends of its interval, and all three as text."""
     fields: dict[str, float | str | None] = {}
-    for key in _number_fields(_SHOWN):
+    for key in _number_fields(_SHOWN_MEASURES):
         value = cell(point, key)
         fields[key] = value if math.isfinite(value) else None  # JSON has no nan.
-    for key in _SHOWN:
+    for key in _SHOWN_MEASURES:
         fields[f"{key}_text"] = theme.measured(point, key).replace(" (", "\n(")
     return fields
 
@@ -217,23 +228,28 @@ def as_text(
     """
     frame = pd.DataFrame(list(rows))
     titles = {column["field"]: column.get("headerName") or column["field"] for column in shown}
-    measures = [key for key in titles if key in _SHOWN]
+    measures = [key for key in titles if key in _SHOWN_MEASURES]
     numbers = frame.reindex(columns=_number_fields(measures)).astype(float)  # None becomes nan.
     estimates = {measure: intervals(numbers, measure) for measure in measures}
     if kind == "tex":
         # Notes are sentences, too wide for a paper.
         shown_keys = [key for key in titles if key in frame and key != "note"]
-        return to_latex(frame.assign(**estimates)[shown_keys].rename(columns=titles))
+        with_intervals = frame.assign(**estimates)
+        return to_latex(with_intervals[shown_keys].rename(columns=titles))
     for measure, column in estimates.items():
         are_bounds = [estimate.is_lower_bound for estimate in column]
         if any(are_bounds):
             frame[f"{measure}_is_lower_bound"] = are_bounds
-    csv_titles = {
-        key + ending: title + title_ending
-        for key, title in titles.items()
-        for ending, title_ending in _CSV_SUFFIXES.items()
-        if key + ending in frame
-    }
+    return _as_csv(frame, titles)
+
+
+def _as_csv(frame: pd.DataFrame, titles: Mapping[str, str]) -> str:
+    """Return the fields that have `titles` as CSV, each followed by those of its interval."""
+    csv_titles = {}
+    for key, title in titles.items():
+        for ending, title_ending in _CSV_SUFFIXES.items():
+            if key + ending in frame:
+                csv_titles[key + ending] = title + title_ending
     return to_csv(frame[list(csv_titles)].rename(columns=csv_titles))
 
 

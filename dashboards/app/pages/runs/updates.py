@@ -1,4 +1,8 @@
-"""Keeps the page of runs up to date: the rows of running sweeps, and those of finished runs.
+"""Keeps the page "Runs" up to date while runs are being executed.
+
+One callback updates the rows with the progress of running sweeps. The other updates the rows of
+finished runs. For that, the page stores the *stamp* of each result folder: the time and the size of
+its table of runs. A folder whose stamp has changed has new runs.
 
 The page is not laid out again, because the reader would lose the order and position of the table.
 """
@@ -73,9 +77,9 @@ def connect(app: Dash, results: ResultIndex) -> None:
 
 
 def run_stamps(results: ResultIndex) -> dict[str, str]:
-    """Return a text for each result folder, which differs after a run was written."""
+    """Return the stamp of each readable result folder, as text."""
     stamps = results.stamps(RUNS_FILE)
-    # A browser would round the nanoseconds of a number.
+    # As a number, the time in nanoseconds would be rounded by the browser.
     return {name: repr(stamps[name]) for name in results.readable() if name in stamps}
 
 
@@ -86,7 +90,7 @@ def changed_parts(
     choices: Mapping[str, str | None],
     offered: Mapping[str, Sequence[Mapping[str, str]]],
 ) -> dict[str, Any]:
-    """Return the parts of a page that are out of date. Raise PreventUpdate if none is.
+    """Return the outputs of the callback `show_new_runs`. Raise PreventUpdate if nothing is new.
 
     The page shows `folders` as they were at the `known` stamps. Its controls have the values
     `choices` and the options `offered`.
@@ -94,24 +98,28 @@ def changed_parts(
     stamps = run_stamps(results)
     if stamps == known:
         raise PreventUpdate
-    parts: dict[str, Any] = dict.fromkeys(
+    outputs: dict[str, Any] = dict.fromkeys(
         ("chosen_stamps", "rows", "columns", "controls"), no_update
     )
-    parts["stamps"] = stamps
-    parts["folders"] = controls.folder_options(results)
+    outputs["stamps"] = stamps
+    outputs["folders"] = controls.folder_options(results)
     if all(stamps.get(name) == known.get(name) for name in folders):
-        return parts
-    parts["chosen_stamps"] = [stamps.get(name) for name in folders]
-    parts["rows"] = table.table_rows(results, folders)
-    parts["columns"] = table.columns(results, folders)
+        return outputs
+    outputs["chosen_stamps"] = [stamps.get(name) for name in folders]
+    outputs["rows"] = table.table_rows(results, folders)
+    outputs["columns"] = table.columns(results, folders)
     chosen: dict[str, Any] = {key: value for key, value in choices.items() if value}
     # The custom figure may have been shown only because there were too few runs for any other.
     if chosen.get("figure") == CUSTOM:
         del chosen["figure"]
     state = RunsState(tuple(folders), **chosen)
-    before = {key: {option["value"] for option in offered[key]} for key in CHOICES}
-    now = {key: set(values) for key, values in controls.options(results, state).items()}
+    old_options = {key: _values(offered[key]) for key in CHOICES}
+    new_options = {key: set(values) for key, values in controls.options(results, state).items()}
     # Replace the controls only if necessary, since that undoes what the reader chooses meanwhile.
-    if now != before:
-        parts["controls"] = controls.layout(results, state)
-    return parts
+    if new_options != old_options:
+        outputs["controls"] = controls.layout(results, state)
+    return outputs
+
+
+def _values(options: Sequence[Mapping[str, str]]) -> set[str]:
+    return {option["value"] for option in options}

@@ -22,11 +22,11 @@ class RunsState:
     y: str = "throughput_rps"
     percentile: str = "p99"
     facet: str = ""
-    """The setting that has a panel for each value."""
+    """The setting by which the figure is split, with a panel for each of its values."""
     filters: str = ""
     """The filters of the table's columns, as JSON."""
     ticked: tuple[str, ...] = ()
-    """Points that are ticked. Then only these are drawn."""
+    """The ids of the ticked rows of the table. If there are any, only these are drawn."""
 
     def to_query(self) -> str:
         """Return the query of a link, from `?` on. It holds the choices that are not defaults."""
@@ -38,7 +38,7 @@ class RunsState:
     def from_query(cls, query: str) -> "RunsState":
         """Return the state that a link describes. Defaults replace invalid values."""
         try:
-            found = parse_qs(query.removeprefix("?"), max_num_fields=1000)
+            parameters = parse_qs(query.removeprefix("?"), max_num_fields=1000)
         except ValueError:  # More fields than any state has.
             return cls()
         allowed = {
@@ -48,7 +48,7 @@ class RunsState:
             "facet": set(KEYS),
         }
         choices: dict[str, Any] = {}
-        for key, values in found.items():
+        for key, values in parameters.items():
             if key in ("folders", "ticked"):
                 choices[key] = tuple(dict.fromkeys(values))
             elif key in ("figure", "filters") or values[-1] in allowed.get(key, ()):
@@ -57,7 +57,7 @@ class RunsState:
 
     @property
     def filter_model(self) -> dict[str, Any]:
-        """The filters in the format of the table."""
+        """The filters as the table, an AG Grid, takes them. Empty if they are no JSON object."""
         try:
             model = json.loads(self.filters or "{}")
         except ValueError:
