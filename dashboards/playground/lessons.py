@@ -1,9 +1,16 @@
 """The lessons of the playground: questions, each with a short simulation that answers it.
 
-A *script* has the settings and the faults of that simulation, and a *play* is its recording.
-`experiments.teaching.narrator` derives the answer from what happens in the play, so it stays right
-when a reader changes the script. Links of earlier releases name a lesson by its key, and repeat the
-script that it had then.
+The playground is a web page that animates a protocol message by message. A *script* has the
+settings and the faults of a simulation, and a *play* is its recording. The answer to a question is
+not stored here. `experiments.teaching.narrator` derives it from the play, so that it stays right
+when a reader changes the script.
+
+`faults` in a script is a list of "<time> <action>", separated by semicolons. A time without a unit
+is in seconds. "cut" disconnects a host, "heal" reconnects all, and "suspect replica 1" makes that
+replica suspect the leader, so that it tries to lead.
+
+A link of an earlier release has the key of a lesson, and the script that the lesson had then. It
+must still show the same play, which is what `Lesson.added` and `Lesson.renumbered` are for.
 """
 
 from collections.abc import Mapping
@@ -56,14 +63,14 @@ _ONE_REQUEST = {"hosts": 5, "leader": 1, "one_request": True}
 _RAFT = {"protocols": "raft", "clients": 1}
 
 _DUEL = [f"{10 + 0.8 * turn:.1f}ms suspect replica {1 + turn % 2}" for turn in range(9)]
-"""Faults that make hosts 1 and 2 run phase 1 in turn.
+"""Faults that make hosts 1 and 2 run phase 1 in turn, every 0.8 ms from 10 ms on.
 
 Each `Prepare` reaches the other candidate before that one has a quorum of promises.
 """
 
 
 def _lose_majority(hosts: int) -> dict[str, str]:
-    """Return faults that crash one host too many, and restart the last one of them."""
+    """Return faults that crash hosts until no majority is left, and then restart the last one."""
     survivors = hosts // 2  # One fewer than a majority.
     crashed = list(reversed(range(survivors, hosts)))
     kills = [f"{0.01 * turn:g} kill host {host}" for turn, host in enumerate(crashed, 1)]

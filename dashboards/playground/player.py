@@ -1,6 +1,8 @@
-"""Prepares the playground for a page: its lessons, its JavaScript as one file, and recordings.
+"""Provides what an HTML page needs to embed the playground, which animates protocols.
 
-With these, a report or a saved file can show a lesson without a server.
+`script` and `style` return its JavaScript and its CSS, each as one text. `setup` returns its
+lessons and protocols. `record` simulates a lesson in advance, so that a report can show it without
+a server. The recording of one protocol is called a *play*.
 """
 
 import re

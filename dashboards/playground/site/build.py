@@ -1,4 +1,14 @@
-"""Writes the playground, with its editor and reports, as a folder for any web server."""
+"""Writes the playground, which animates protocols, as a static site for any web server.
+
+The site needs no Python on the server. It simulates in the browser with Pyodide, a build of Python
+for browsers, and has an editor for exercises, which uses CodeMirror. `write` collects these files:
+
+    index.html, *.js, *.css    the page and its scripts
+    paxoscope.tar.xz           our Python modules, which Pyodide imports
+    plays/                     a recording of each lesson, which can be shown without Python
+    reports/                   the reports of any result folders
+    pyodide/, codemirror/      only in an offline site; others load them from a CDN
+"""
 
 import ast
 import gzip
@@ -36,7 +46,7 @@ def write(folder: Path, *, results: Iterable[Path] = (), offline: bool = False) 
     An `offline` site includes Pyodide and CodeMirror, so that it needs no other host. Raises
     InputError if two result folders have the same name, or if a file cannot be read.
     """
-    reports = _by_name(results)
+    reports = _by_report_name(results)
     lock = downloads.lock(offline=offline)
     pyodide = downloads.pyodide(lock) if offline else {}
     code_mirror, code_mirror_links = _code_mirror(offline=offline)
@@ -45,7 +55,7 @@ def write(folder: Path, *, results: Iterable[Path] = (), offline: bool = False) 
         **player.setup(),
         "player": "player.js",
         "python": _python_setup(code, lock, pyodide),
-        "files": [_editable(file) for file in FILES.values()],
+        "files": [_exercise_for_editor(file) for file in FILES.values()],
         "codeMirror": code_mirror_links,
     }
     scripts = _scripts()
@@ -64,7 +74,7 @@ def write(folder: Path, *, results: Iterable[Path] = (), offline: bool = False) 
     return sum(len(content) for content in files.values())
 
 
-def _by_name(folders: Iterable[Path]) -> dict[str, Path]:
+def _by_report_name(folders: Iterable[Path]) -> dict[str, Path]:
     """Return result folders by the names of their reports. Raises InputError for equal names."""
     by_name: dict[str, Path] = {}
     for path in folders:
@@ -88,7 +98,8 @@ def _python_setup(
 ) -> dict[str, Any]:
     """Return what the page needs to start Python with our `code`.
 
-    `pyodide` has the files of Pyodide if the site includes them, and is empty otherwise.
+    `lock` is Pyodide's list of packages. `pyodide` has the files of Pyodide if the site includes
+    them, and is empty otherwise.
     """
     if pyodide:
         runtime = "pyodide/"
@@ -99,6 +110,7 @@ def _python_setup(
     return {
         # The address changes with the code, because browsers cache files for a while.
         "code": (f"{_ARCHIVE}?{_digest(code)}", downloads.integrity(code)),
+        # The name under which the browser stores a snapshot of Python, for faster later starts.
         "image": _digest(downloads.PYODIDE.encode(), *pyodide.values(), code),
         "runtime": runtime,
         "lock": lock,
@@ -123,15 +135,15 @@ def _write_files(folder: Path, files: Mapping[str, bytes]) -> None:
     replace_files(paths, folder)
 
 
-def _editable(file: Exercise) -> dict[str, Any]:
+def _exercise_for_editor(file: Exercise) -> dict[str, Any]:
     """Return what the editor needs of an exercise, with its source split after the docstring."""
     is_tutorial = file is TUTORIAL
     lines = file.source.splitlines(keepends=True)
     docstring = ast.parse(file.source).body[0]
     head_lines = (docstring.end_lineno or 0) + 1  # With the empty line after it.
-    (look,) = player.looks([file.name])
+    (name_and_colour,) = player.looks([file.name])
     return {
-        **look,
+        **name_and_colour,
         "label": "Your code",
         "title": "A protocol of your own" if is_tutorial else file.title,
         "task": f"{file.title}. Change the code, then play it." if is_tutorial else file.task,

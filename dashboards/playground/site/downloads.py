@@ -1,7 +1,10 @@
-"""Finds the third-party files that a site needs, and checks their hashes.
+"""Fetches the third-party files that the playground's static site needs, and checks their hashes.
 
-Pyodide is Python for browsers. CodeMirror colours the code in the editor. Hashes are written as in
-the attribute `integrity` of HTML, because browsers check them once more.
+Pyodide is Python for browsers. Its *lock* is a JSON file that lists its packages, each with its
+file name and hash. CodeMirror colours the code in the editor. An ordinary site only links to both.
+An *offline* site includes their files, which come from a CDN or from a local folder.
+
+Hashes are written as in the attribute `integrity` of HTML, because browsers check them once more.
 """
 
 import gzip
@@ -64,10 +67,10 @@ def lock(*, offline: bool) -> dict[str, Any]:
     else:
         content = (resources.files(__package__) / _LOCK).read_bytes()
     try:
-        whole = json.loads(content)
+        full_lock = json.loads(content)
         needed = {
-            "info": whole["info"],
-            "packages": {name: whole["packages"][name] for name in _PACKAGES},
+            "info": full_lock["info"],
+            "packages": {name: full_lock["packages"][name] for name in _PACKAGES},
         }
         hashes(needed)  # This fails if a package lacks its file name or its hash.
     except (ValueError, LookupError, TypeError) as error:

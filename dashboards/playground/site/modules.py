@@ -1,4 +1,8 @@
-"""Finds and packs those of our modules that the playground needs to simulate in a browser."""
+"""Finds and packs those of our modules that the playground needs to simulate in a browser.
+
+`needed` starts at `_ENTRIES` and `_FOUND_BY_NAME`, and follows the import statements in their
+source. `archive` packs the result, which the browser's Python unpacks and imports.
+"""
 
 import ast
 import io
@@ -11,9 +15,10 @@ from importlib.util import find_spec
 from pathlib import Path
 
 _ENTRIES = ("experiments.teaching.play_requests", "paxoscope.protocol")
+"""The modules that the page, and the code that a reader writes in it, import directly."""
 _FOUND_BY_NAME = ("actors.protocols", "actors.services", "experiments.teaching.exercises.files")
 """Packages whose modules are imported by their names, not by a statement."""
-_OURS = ("actors", "experiments", "paxoscope")
+_OUR_PACKAGES = ("actors", "experiments", "paxoscope")
 
 
 def archive() -> bytes:
@@ -34,32 +39,33 @@ def archive() -> bytes:
 
 
 def needed() -> dict[str, Path]:
-    """Return the files of the modules by name, with their packages."""
-    found: dict[str, Path] = {}
-    waiting = list(_ENTRIES)
+    """Return the file of each needed module and of each package above it, by dotted name."""
+    paths: dict[str, Path] = {}
+    to_visit = list(_ENTRIES)
     for package in map(import_module, _FOUND_BY_NAME):
         prefix = f"{package.__name__}."
-        waiting += [module.name for module in pkgutil.walk_packages(package.__path__, prefix)]
-    while waiting:
-        name = waiting.pop()
-        if name in found:
+        to_visit += [module.name for module in pkgutil.walk_packages(package.__path__, prefix)]
+    while to_visit:
+        name = to_visit.pop()
+        if name in paths:
             continue
         path = _path(name)
         if path is not None:
-            found[name] = path
+            paths[name] = path
             parent, _, _ = name.rpartition(".")
-            waiting += [parent, *_imports(path)]
-    # Code in released links imports the exercises through the package that they were in.
-    former = _path("experiments.analysis")
-    assert former is not None
-    return found | {"experiments.analysis": former}
+            to_visit += [parent, *_imports(path)]
+    # A link can hold a reader's code. In old links, that code imports
+    # `experiments.analysis.exercises`, an alias that works only if its parent package exists.
+    parent_of_alias = _path("experiments.analysis")
+    assert parent_of_alias is not None
+    return paths | {"experiments.analysis": parent_of_alias}
 
 
 def _path(name: str) -> Path | None:
     """Return the file of one of our modules, or None for any other name."""
     spec = None
-    if name.partition(".")[0] in _OURS:
-        with suppress(ModuleNotFoundError):  # The name of something in a module.
+    if name.partition(".")[0] in _OUR_PACKAGES:
+        with suppress(ModuleNotFoundError):  # The name may be that of a class or a function.
             spec = find_spec(name)
     return Path(spec.origin) if spec and spec.origin else None
 
