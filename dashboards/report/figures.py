@@ -1,4 +1,11 @@
-"""Draws the figures of the catalogue that suit a result folder."""
+"""Finds the figures that can be drawn from a result folder, and draws them.
+
+`CATALOGUE` has all figures, each as a `Plot`: a function that draws it. A figure *suits* a folder
+if its runs have what the figure needs, such as several loads. The folder's *main finding*, or
+headline, is the one sentence that sums up its runs, and has one or two figures.
+
+`names` and `figure` serve `Results`, the public API. Reports use `draw_headline` and `draw`.
+"""
 
 from collections.abc import Iterator, Mapping
 from functools import partial
@@ -31,7 +38,7 @@ def names(folder: Path, runs: pd.DataFrame | None = None) -> list[str]:
     """
     if runs is None:
         runs = store.runs(folder)
-    return list(_suitable(folder, runs))
+    return list(_suitable_figures(folder, runs))
 
 
 def figure(
@@ -43,12 +50,13 @@ def figure(
     """
     if runs is None:
         runs = store.runs(folder)
-    suitable = _suitable(folder, runs)
+    suitable = _suitable_figures(folder, runs)
     if not suitable:
         raise InputError(f"{folder}: no run is valid, so there is nothing to draw")
     if name in BY_NAME_ONLY:
         suitable = {name: (CATALOGUE[name].plot, runs)}
-    name = current_name(name, suitable) or next(iter(suitable))
+    default_name = next(iter(suitable))
+    name = current_name(name, suitable) or default_name  # `name` may be from an earlier release.
     if name not in suitable:
         raise InputError(f"{folder}: figure {name!r}: {one_of(name, suitable)}")
     plot, runs_to_draw = suitable[name]
@@ -59,37 +67,37 @@ def figure(
     return entry.draw(folder, runs_to_draw, **options)
 
 
-def _suitable(
+def _suitable_figures(
     folder: Path, runs: pd.DataFrame
 ) -> Mapping[str, tuple[theme.Plot[...], pd.DataFrame]]:
-    """Return the figures by name, each with the runs to draw."""
+    """Return the plot of each suitable figure and the runs to draw it from, by its name."""
     points = aggregate_repeats(runs)
     if points.empty:
         return {}
-    found = find(runs, points, folder)
-    compared = runs if found.runs is None else found.runs
+    findings = find(runs, points, folder)
+    compared = runs if findings.runs is None else findings.runs
     other_plots = [
         *of_report(points, accepted_p99_ms(folder)),
         *(entry.plot for entry in CATALOGUE.values() if entry.suits(points)),
     ]
-    main = {plot.__name__: (plot, compared) for plot in _plots_of_finding(found)}
-    others = {plot.__name__: (plot, runs) for plot in other_plots}
-    return main | others
+    main_figures = {plot.__name__: (plot, compared) for plot in _plots_of_finding(findings)}
+    other_figures = {plot.__name__: (plot, runs) for plot in other_plots}
+    return main_figures | other_figures
 
 
-def _plots_of_finding(found: Findings) -> list[theme.Plot[...]]:
+def _plots_of_finding(findings: Findings) -> list[theme.Plot[...]]:
     """Return the plots that show the main finding."""
-    if found.plot:
-        return [found.plot]
-    if found.comparison:
+    if findings.plot:
+        return [findings.plot]
+    if findings.comparison:
         return [headline.throughput, headline.host_usage]
     return []
 
 
-def of_headline(
+def draw_headline(
     folder: Path, runs: pd.DataFrame, found: Findings
 ) -> Iterator[tuple[theme.Plot[...], go.Figure | Failure]]:
-    """Yield the figures of a finding, or for each the reason why it cannot be drawn."""
+    """Yield each plot of the main finding, with its figure or the reason why that has failed."""
     comparison = found.comparison
     if found.plot:
         compared = runs if found.runs is None else found.runs
@@ -106,8 +114,8 @@ def draw(
 ) -> go.Figure:
     """Draw a figure from some runs of a result folder.
 
-    `regions` is the result of `read_regions`, if the caller has it. Raises ResultsError if another
-    table that the figure needs cannot be read.
+    `regions` is the table of the latency in each region, if the caller has already read it. Raises
+    ResultsError if another table that the figure needs cannot be read.
     """
     entry = entry_of(plot)
     if entry.read is read_by_region and regions is not None:

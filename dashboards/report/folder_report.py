@@ -1,4 +1,12 @@
-"""Writes the report of any folder: of a suite, a reproduction, a calibration or the validation."""
+"""Writes the HTML report of a folder, whichever command has produced that folder.
+
+`render` recognises the kind of folder by its files:
+
+- a calibration, which fits our model of hosts to a real system;
+- the validation, which compares the model's predictions with measurements;
+- a reproduction, which judges the claims of a paper;
+- otherwise the results of a suite, which is a set of runs.
+"""
 
 from pathlib import Path
 
@@ -34,9 +42,9 @@ def update(folder: Path) -> None:
 def render(folder: Path, warnings: pd.DataFrame | None = None) -> str:
     """Return the report of a folder. Raises ResultsError."""
     if (folder / CALIBRATION_FILE).is_file():
-        return model_reports.of_calibration(folder)
+        return model_reports.render_calibration(folder)
     if (folder / VALIDATION_FILE).is_file():
-        return model_reports.of_validation(folder)
+        return model_reports.render_validation(folder)
     if (folder / SCORECARD).exists():
         return reproduction_report.render(folder, reproduction_report.available_figures(folder))
     return suite_report.render_folder(folder, warnings)

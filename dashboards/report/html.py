@@ -23,9 +23,9 @@ PLOTLY_CONFIG = {
 
 def embed_figure(figure: go.Figure) -> Markup:
     """Return a figure as HTML, without its title, because pages have headings."""
-    top = figure.layout.margin.t or figure.layout.template.layout.margin.t
-    untitled = go.Figure(figure).update_layout(title=None, margin_t=top - theme.TITLE_PIXELS)
-    untitled.update_traces(customdata=None)  # Row names, which only the app uses.
+    top_margin = figure.layout.margin.t or figure.layout.template.layout.margin.t
+    untitled = go.Figure(figure).update_layout(title=None, margin_t=top_margin - theme.TITLE_PIXELS)
+    untitled.update_traces(customdata=None)  # Ids of rows, which only the dashboard needs.
     html = plotly.io.to_html(
         untitled, full_html=False, include_plotlyjs=False, config=PLOTLY_CONFIG
     )

@@ -1,4 +1,8 @@
-"""Figures of the model's peaks beside measured ones."""
+"""Figures that compare the peak throughputs that our model predicts with those of real systems.
+
+A `Point` is one configuration of a real system, with the model's peak (`model_rps`) and, if it was
+measured, the real one (`measured_rps`). A `Calibration` is a model that was fitted to one system.
+"""
 
 from collections.abc import Mapping, Sequence
 
@@ -21,7 +25,9 @@ def predicted_against_measured(groups: Mapping[str, Sequence[Point]]) -> go.Figu
     Points that do not test the model, such as those that it was fitted to, are hollow.
     """
     points = [point for group in groups.values() for point in group]
-    rates = [rate for point in points for rate in (point.model_rps, point.measured_rps) if rate]
+    rates: list[float] = []
+    for point in points:
+        rates += [rate for rate in (point.model_rps, point.measured_rps) if rate]
     figure = theme.figure(
         "Predicted against measured",
         xaxis=theme.log_axis("Measured peak (requests/s)", rates),
@@ -79,7 +85,10 @@ def _markers(name: str, rank: int, points: Sequence[Point], *, is_hollow: bool) 
 
 
 def peaks_by_hosts(calibration: Calibration) -> go.Figure:
-    """Plot the peaks of the main point's workload against the number of hosts."""
+    """Plot the model's peaks as lines, and the measured ones as markers, by the number of hosts.
+
+    Only the points with the same conditions as the calibration's `main` point are drawn.
+    """
     main = next(point for point in calibration.points if point.name == calibration.main)
     points = [point for point in calibration.points if point.conditions == main.conditions]
     points.sort(key=lambda point: point.replicas)

@@ -1,4 +1,8 @@
-"""Renders the reports of a calibration and of the validation of the model."""
+"""Renders the two HTML reports that compare our model of hosts with real systems.
+
+The *validation* sets the peak throughputs that the model predicts beside measured ones. A
+*calibration* fits the model's costs, such as the CPU time of a request, to one real system.
+"""
 
 from pathlib import Path
 
@@ -11,7 +15,7 @@ from experiments.results.calibration_file import ADVICE_FOLDER, CALIBRATION_FILE
 from experiments.results.model_errors import CLOSE_SHARE, VALIDATION_FILE, Validation, format_error
 
 
-def of_validation(folder: Path) -> str:
+def render_validation(folder: Path) -> str:
     """Return the report of a folder with `VALIDATION_FILE`. Raise ResultsError."""
     validation = model_errors.read(folder / VALIDATION_FILE, Validation)
     points_by_study = {study.name: study.points for study in validation.studies}
@@ -25,21 +29,21 @@ def of_validation(folder: Path) -> str:
     )
 
 
-def of_calibration(folder: Path) -> str:
+def render_calibration(folder: Path) -> str:
     """Return the report of a folder with `CALIBRATION_FILE`. Raise ResultsError."""
     calibration = model_errors.read(folder / CALIBRATION_FILE, Calibration)
-    costs = [
+    cost_rows = [
         [setting, theme.format_significant(cost.value), _format_range(cost)]
         for setting, cost in calibration.costs.items()
     ]
-    usage = [
+    usage_rows = [
         [
             row.point,
             row.host,
             row.resource,
             theme.format_significant(row.measured),
             theme.format_significant(row.model),
-            format_error(row.model / row.measured - 1),
+            format_error(row.model / row.measured - 1),  # The relative error of the model.
         ]
         for row in calibration.usage
     ]
@@ -52,8 +56,8 @@ def of_calibration(folder: Path) -> str:
         figure=peaks_by_hosts(calibration),
         measured=[point for point in calibration.points if point.measured_rps],
         predicted=[point for point in calibration.points if not point.measured_rps],
-        costs=costs,
-        usage=usage,
+        costs=cost_rows,
+        usage=usage_rows,
         error=format_error,
     )
 

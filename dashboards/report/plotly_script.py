@@ -22,17 +22,20 @@ _BRACKETS = {
     'this, () => {\n"use strict";': 'this, (() => {\n"use strict";',
     "return Plotly;\n}));": "return Plotly;\n})));",
 }
-"""Replacements that put Plotly's function in brackets, to compile it in the background."""
+"""Replacements that put Plotly's outermost function in parentheses.
 
-_REGISTERED_LIST = re.compile(r"\.register\(\[((?:[\w$]+\(\),?){20,})\]\)")
-"""Matches the registration of the trace types. Its group is the list of imports."""
+Browsers take those as a hint to compile the function at once, in the background.
+"""
 
-_REEXPORT = re.compile(r"[^{]*\{\"use strict\";[\w$]+\.exports=([\w$]+)\(\)")
-"""Matches a module that only exports another one. Its group is the name of the other."""
+_REGISTERED_LIST = re.compile(r"\.register\(\[(?P<imports>(?:[\w$]+\(\),?){20,})\]\)")
+"""Matches the registration of the trace types, which is told from others by its long list."""
 
-_MODULE_START = re.compile(r"(?<=\}\);)var ([\w$]+)=W\(")
+_REEXPORT = re.compile(r"[^{]*\{\"use strict\";[\w$]+\.exports=(?P<module>[\w$]+)\(\)")
+"""Matches a module that only exports another `module`."""
+
+_MODULE_START = re.compile(r"(?<=\}\);)var (?P<module>[\w$]+)=W\(")
 _IMPORT = re.compile(r"([\w$]+)\(\)")
-_TRACE_NAME = re.compile(r"\bname[:=]\"(\w+)\"")
+_TRACE_NAME = re.compile(r"\bname[:=]\"(?P<type>\w+)\"")
 
 
 @cache
@@ -47,10 +50,12 @@ def strip_unused_traces(script: str) -> str:
     registered = _REGISTERED_LIST.search(script)
     if registered is None or any(script.count(old) != 1 for old in _BRACKETS):
         return script
-    kept = [call for call in registered[1].split(",") if _trace_type(script, call) in TRACES]
-    if len(kept) != len(TRACES):
+    imports = registered["imports"].split(",")
+    needed_imports = [call for call in imports if _trace_type(script, call) in TRACES]
+    if len(needed_imports) != len(TRACES):
         return script
-    script = script[: registered.start(1)] + ",".join(kept) + script[registered.end(1) :]
+    start, end = registered.span("imports")
+    script = script[:start] + ",".join(needed_imports) + script[end:]
     script = _drop_unused_modules(script)
     for old, new in _BRACKETS.items():
         script = script.replace(old, new)
@@ -78,7 +83,7 @@ def _split_into_modules(script: str) -> dict[str, str]:
     start = 0
     for next_module in _MODULE_START.finditer(script):
         modules[name] = script[start : next_module.start()]
-        name = next_module[1]
+        name = next_module["module"]
         start = next_module.start()
     modules[name] = script[start:]
     return modules
@@ -86,13 +91,14 @@ def _split_into_modules(script: str) -> dict[str, str]:
 
 def _trace_type(script: str, call: str) -> str | None:
     """Return the trace type that an import such as `ab()` yields, or None if it is no trace."""
+    # The imported module only re-exports the one that declares the name of the trace type.
     reexport = _REEXPORT.match(script, _module_position(script, call.removesuffix("()")))
     if reexport is None:
         return None
-    start = _module_position(script, reexport[1])
+    start = _module_position(script, reexport["module"])
     end = script.find("});var ", start)
-    name = _TRACE_NAME.search(script, start, end)
-    return name[1] if name else None
+    declaration = _TRACE_NAME.search(script, start, end)
+    return declaration["type"] if declaration else None
 
 
 def _module_position(script: str, name: str) -> int:

@@ -1,4 +1,9 @@
-"""Describes how a reproduction was made: fitted costs, excluded runs, durations, commands."""
+"""Computes the part of a reproduction's report that says how its runs were made.
+
+A reproduction repeats the evaluation of a paper on modelled hosts. A *profile* has the CPU costs
+and the network limits of such a host. Each public function returns one item of the report.
+Its argument `runs` is a table with a row for each run, and a column for each setting and result.
+"""
 
 from collections.abc import Sequence
 from pathlib import Path
@@ -25,6 +30,7 @@ BACKENDS = {
 
 _LIMITS = ("egress_mbit_s", "ingress_mbit_s", "network_delay_ms", "modelled_cores")
 _FITTED_PROFILE = "srds12"
+"""The hosts of the S-Paxos paper (SRDS 2012), with CPU costs that were fitted to its results."""
 
 
 class Fit(NamedTuple):
@@ -37,11 +43,11 @@ class Fit(NamedTuple):
 
 def fit(runs: pd.DataFrame) -> Fit | None:
     """Return the fitted CPU time, or None if no run has the fitted profile."""
-    of_profile = runs[runs["profile"] == _FITTED_PROFILE]
-    if of_profile.empty:
+    fitted_runs = runs[runs["profile"] == _FITTED_PROFILE]
+    if fitted_runs.empty:
         return None
-    client_us = of_profile["cpu_us_per_client_request"]
-    execution_us = of_profile["cpu_us_per_executed_request"]
+    client_us = fitted_runs["cpu_us_per_client_request"]
+    execution_us = fitted_runs["cpu_us_per_executed_request"]
     leader_us = (client_us + execution_us).round(3)
     return Fit(
         leader_us=f"{_most_common(leader_us):.3g}",
@@ -56,7 +62,7 @@ def limits(runs: pd.DataFrame, profiles: Sequence[str]) -> list[list[str]]:
     runs_by_profile = [runs[runs["profile"] == profile] for profile in profiles]
     rows = []
     for key in (*_LIMITS, *costs):
-        values = [_describe_setting(of_profile, key) for of_profile in runs_by_profile]
+        values = [_describe_setting(profile_runs, key) for profile_runs in runs_by_profile]
         rows.append([title(key), *values])
     return rows
 
@@ -106,10 +112,10 @@ def _run_name(run: Run) -> str:
 
 def durations(runs: pd.DataFrame) -> list[tuple[str, str, int, str]]:
     """Return one row per suite and a total: suite, backends, number of runs, time."""
-    rows = [
-        (str(suite), backends(of_suite), len(of_suite), format_duration(of_suite["wall_s"].sum()))
-        for suite, of_suite in runs.groupby("suite", sort=False)
-    ]
+    rows = []
+    for suite, suite_runs in runs.groupby("suite", sort=False):
+        duration = format_duration(suite_runs["wall_s"].sum())
+        rows.append((str(suite), backends(suite_runs), len(suite_runs), duration))
     return [*rows, ("all", "", len(runs), format_duration(runs["wall_s"].sum()))]
 
 

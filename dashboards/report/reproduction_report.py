@@ -1,10 +1,14 @@
-"""Renders the report of a reproduction.
+"""Renders the HTML report of a reproduction, which repeats the evaluation of a paper.
+
+An `Evaluation` lists the figures to reproduce, and each `Figure` names the suites (sets of runs)
+that it is drawn from. A `Score` is our verdict on one claim. `render` collects all these for the
+template. The dashboard uses the other public functions, too.
 
 A reproduction is a folder with one result folder per suite, and these files:
 
-    scorecard.json             the claims with their verdicts and the data of their figures
+    scorecard.json             the scores, with the data of their figures
     commands.txt               the commands that made the results
-    messages/counts.parquet    messages per request: `message_counts.MessageCount`, formula_text
+    messages/counts.parquet    the messages per request of each protocol, counted and as a formula
 """
 
 import json
@@ -100,7 +104,7 @@ def render(folder: Path, figures: Sequence[Figure]) -> str:
     suites = list(dict.fromkeys(suite for figure in figures for suite in figure.suites))
     evaluation = evaluation_of(folder)
     fastest = ""
-    if "family" in suites:  # That suite compares all protocols.
+    if "family" in suites:  # The suite of this name compares all protocols.
         fastest = findings.fastest(aggregate_repeats(store.runs(folder / "family")))
     scores = read_scores(folder)
     main_finding = _main_finding(folder / suites[0]) if suites else {"found": None}
@@ -155,12 +159,12 @@ def _warnings(runs: pd.DataFrame) -> pd.DataFrame:
     Each suite is checked separately. Another section lists the runs that do not count.
     """
     valid = runs[points.is_valid(runs)]
-    parts = [
+    by_suite = [
         at_percentile(check_results(rows)).assign(suite=suite)
         for suite, rows in valid.groupby("suite", sort=False)
     ]
     no_warnings = check_results(valid.head(0))  # It has the columns even if no run is valid.
-    return pd.concat([no_warnings, *parts], ignore_index=True)
+    return pd.concat([no_warnings, *by_suite], ignore_index=True)
 
 
 # --- The scorecard ------------------------------------------------------------------------------
@@ -237,5 +241,5 @@ def _messages_section(folder: Path, figure: Figure) -> Mapping[str, Any]:
     """Return the values for the table of messages per request, and for an animation of them."""
     counts = to_pandas(read_table(folder / COUNTS, folder)).to_dict("records")
     one_request = next(lesson for lesson in LESSONS if lesson.key == "1")
-    played = player.record(one_request, ["jpaxos", "spaxos"])
-    return {**figure._asdict(), "counts": counts, "played": played, "description": ""}
+    recording = player.record(one_request, ["jpaxos", "spaxos"])
+    return {**figure._asdict(), "counts": counts, "played": recording, "description": ""}

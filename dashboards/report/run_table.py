@@ -1,4 +1,9 @@
-"""Tables of the runs with their results, warnings, settings and environment."""
+"""Builds the tables of a report, as text: results, constant settings, and machines and versions.
+
+`runs` has a row for each measurement, with its settings and its results. Runs with equal settings
+are the repeats of one *point*, and share a row of `run_table`. `warnings` has a row for each run
+and each rule by which its numbers may mislead.
+"""
 
 from collections.abc import Sequence
 from typing import Any, NamedTuple
@@ -57,7 +62,7 @@ def run_table(runs: pd.DataFrame, warnings: pd.DataFrame, shown: Sequence[str] =
         columns[heading] = [theme.measured(row, measure) for row in rows]
     columns["repeats"] = [f"{row['repeats']:.0f}" for row in rows]
     if points["limited_by"].any():
-        columns["limited by"] = [*map(limit_name, rows)]
+        columns["limited by"] = [limit_name(row) for row in rows]
     if points["rule"].any():
         columns["warnings"] = list(points["rule"])
 
@@ -79,12 +84,16 @@ def _summarise_points(
     results = medians(runs[is_valid(runs)], settings, measures)
     warned = runs[["run_id", *settings]].merge(at_percentile(warnings), on="run_id")
     rules = warned.groupby(settings)["rule"].agg(lambda names: ", ".join(names.unique()))
-    points = runs[settings].drop_duplicates().merge(results, "left").join(rules, on=settings)
+    combinations = runs[settings].drop_duplicates()
+    points = combinations.merge(results, "left").join(rules, on=settings)
     return points.fillna({"repeats": 0, "rule": "", "limited_by": ""}).sort_values(settings)
 
 
 def peak_table(runs: pd.DataFrame, warnings: pd.DataFrame) -> RunTable | None:
-    """Return the table of the runs at peaks, with the settings that were chosen; None if none."""
+    """Return the table of the runs at which a search has found the peak throughput, or None.
+
+    It has a column for the clients, and for other settings that the search has changed.
+    """
     at_peaks = runs[runs["peak_role"] == AT]
     if at_peaks.empty:
         return None
@@ -96,9 +105,10 @@ def peak_table(runs: pd.DataFrame, warnings: pd.DataFrame) -> RunTable | None:
 def constant_settings(runs: pd.DataFrame) -> list[tuple[str, str]]:
     """Return the settings that are equal in all runs, with their values."""
     constant = [key for key in _SETTINGS if runs[key].nunique() == 1]
-    if are_real(runs).all():  # The defaults of protocols and of the model mean nothing.
-        of_our_protocols = set(SYSTEM_SETTINGS) - _SETTINGS_OF_REAL_SYSTEMS
-        unused = {key for key in of_our_protocols if _is_default(runs, key)}
+    # A real system, such as etcd, ignores the settings of our protocols and of our model of hosts.
+    if are_real(runs).all():
+        our_settings = set(SYSTEM_SETTINGS) - _SETTINGS_OF_REAL_SYSTEMS
+        unused = {key for key in our_settings if _is_default(runs, key)}
         constant = [key for key in constant if key not in unused]
     return [(key, _distinct_values(key, runs[key])) for key in constant]
 
@@ -113,8 +123,8 @@ def environment(runs: pd.DataFrame) -> list[tuple[str, str]]:
     versions = [key for key in runs.columns if key.endswith("_version") and key != _SYSTEM_VERSION]
     keys = [*MACHINE_COLUMNS, "commit", *versions]
     facts = [(key, _distinct_values(key, runs[key])) for key in keys]
-    for system, of_system in runs[are_real(runs)].groupby("protocol"):
-        version = _distinct_values(_SYSTEM_VERSION, of_system[_SYSTEM_VERSION])
+    for system, system_runs in runs[are_real(runs)].groupby("protocol"):
+        version = _distinct_values(_SYSTEM_VERSION, system_runs[_SYSTEM_VERSION])
         facts.append((f"{system}_version", version))
     return facts
 

@@ -1,4 +1,9 @@
-"""Renders the report of a result folder."""
+"""Renders the HTML report of the result folder of a suite, which is a set of runs.
+
+`render_folder` collects all that the template `suite.html` shows: the main finding, which sums up
+the runs in a sentence, then notes, warnings, figures and tables. `runs` has a row for each
+measurement. `points` has a row for each combination of settings, with the medians of its runs.
+"""
 
 from collections.abc import Iterator
 from functools import partial
@@ -16,7 +21,7 @@ from dashboards.paper.tables import intervals, to_latex
 from dashboards.plots.world_map import place_name
 from dashboards.report import html
 from dashboards.report.failures import Failure, attempt
-from dashboards.report.figures import draw, of_headline
+from dashboards.report.figures import draw, draw_headline
 from dashboards.report.run_table import (
     constant_settings,
     environment,
@@ -44,8 +49,8 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
     runs = store.runs(folder)
     points = aggregate_repeats(runs)
     main_finding = summary(folder, runs, points)
-    found: Findings = main_finding["found"]
-    advice = None
+    findings: Findings = main_finding["found"]
+    advice = None  # A recommended design, if the runs were made to choose one.
     description = ""
     read_error = ""
     try:
@@ -53,7 +58,8 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
         description = str(store.read_suite(folder).get("description", ""))
     except ResultsError as error:
         read_error = str(error)
-    figures, failures = _draw_figures(folder, runs, points, found)
+    figures, failures = _draw_figures(folder, runs, points, findings)
+    _summary, introduction = split_description(description)
     if warnings is None:
         warnings = check_results(runs)
     return html.render(
@@ -61,8 +67,8 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
         title=f"Paxoscope: {runs['suite'].iloc[0]}",
         period=_period(runs),
         **main_finding,
-        introduction=split_description(description)[1],
-        notes=[*_predictions(runs), *_places(runs)],
+        introduction=introduction,
+        notes=[*_notes_on_predictions(runs), *_notes_on_regions(runs)],
         unread=read_error,
         failures=failures,
         warnings=group_by_rule(at_percentile(warnings), runs),
@@ -72,7 +78,7 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
         peaks=peak_table(runs, warnings),
         runs=run_table(runs, warnings),
         methods="" if points.empty else methods(runs, PLAIN, folder),
-        latex=_latency_in_latex(found.regions),
+        latex=_latency_in_latex(findings.regions),
         settings=constant_settings(runs),
         environment=environment(runs),
     )
@@ -80,18 +86,20 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
 
 def summary(folder: Path, runs: pd.DataFrame, points: pd.DataFrame) -> dict[str, Any]:
     """Return the main finding and its figures, as arguments of the templates' macro `headline`."""
-    found = find(runs, points, folder)
-    if found.plot:  # That figure has its own section.
-        return {"found": found, "headline": []}
-    return {"found": found, "headline": [drawn for _, drawn in of_headline(folder, runs, found)]}
+    findings = find(runs, points, folder)
+    if findings.plot:  # That figure has its own section.
+        return {"found": findings, "headline": []}
+    figures = [figure for _plot, figure in draw_headline(folder, runs, findings)]
+    return {"found": findings, "headline": figures}
 
 
 def _draw_figures(
-    folder: Path, runs: pd.DataFrame, points: pd.DataFrame, found: Findings
+    folder: Path, runs: pd.DataFrame, points: pd.DataFrame, findings: Findings
 ) -> tuple[list[tuple[theme.Plot[...], go.Figure]], list[Failure]]:
     """Return the figures of the report with their plots, and those that could not be drawn."""
-    # The finding has already read the latency by region. That is of use if it is about all runs.
-    regions = found.regions if found.runs is None else None
+    # The finding may have read the latency by region. Reuse that table unless the finding covers
+    # only some of the runs, which it then has in `runs`.
+    regions = findings.regions if findings.runs is None else None
     figures = []
     failures = []
     for plot in of_report(points, accepted_p99_ms(folder)):
@@ -111,8 +119,11 @@ def _period(runs: pd.DataFrame) -> str:
     return f"{days[0]} to {days[-1]}"
 
 
-def _predictions(runs: pd.DataFrame) -> Iterator[str]:
-    """Say which runs are predictions of a calibrated profile, and what error it has shown."""
+def _notes_on_predictions(runs: pd.DataFrame) -> Iterator[str]:
+    """Yield a sentence for each calibrated profile of the runs, with its largest known error.
+
+    Such a profile is a user's file with the costs of hosts, fitted to a real system.
+    """
     for setting in filter(is_own, runs["profile"].unique()):
         try:
             profile = Profile.of(setting)
@@ -126,10 +137,11 @@ def _predictions(runs: pd.DataFrame) -> Iterator[str]:
             )
 
 
-def _places(runs: pd.DataFrame) -> Iterator[str]:
-    """Name the region of each host, once for each value of the setting `regions`."""
-    of_regions = runs[runs["regions"] != ""].groupby("regions")
-    for setting, replicas in of_regions["replicas"].max().items():
+def _notes_on_regions(runs: pd.DataFrame) -> Iterator[str]:
+    """Yield a sentence that says where the hosts are, for each value of the setting `regions`."""
+    runs_in_regions = runs[runs["regions"] != ""]
+    most_replicas = runs_in_regions.groupby("regions")["replicas"].max()
+    for setting, replicas in most_replicas.items():
         names = map(place_name, placement(str(setting), replicas, 0).hosts)
         which = f" (regions = {shorten(str(setting))})" if runs["regions"].nunique() > 1 else ""
         yield f"Hosts 0 to {replicas - 1} are in {listed(names)}, in this order{which}."
