@@ -1,6 +1,8 @@
-"""Writes plain text, such as the names that users choose, in the languages of figures and papers.
+"""Escapes plain text, such as the names that users choose, for Plotly, LaTeX and Markdown.
 
-Each language has one function. HTML pages need none, because their templates escape all texts.
+`figure_text`, `latex_text` and `markdown_text` each escape for one language. HTML pages need none,
+because their templates escape all texts. `plain_text` and `plain_values` read texts back from a
+figure. `shorten` and `listed` format plain text.
 """
 
 import base64
@@ -22,7 +24,7 @@ _RIGHT_TO_LEFT = {"R", "AL", "RLE", "RLO"}
 _IN_LATEX = str.maketrans(
     {
         **{character: f"\\{character}" for character in "#$%&_{}"},
-        # After the end of a row, LaTeX would read these as its options.
+        # After the `\\` that ends a row of a table, LaTeX would read these as options of `\\`.
         **{character: f"{{{character}}}" for character in "[*"},
         "\\": r"\textbackslash{}",
         "~": r"\textasciitilde{}",
@@ -51,7 +53,7 @@ def figure_text(text: str) -> str:
     """
     if any(bidirectional(character) in _RIGHT_TO_LEFT for character in text):
         text = f"{_ISOLATE_START}{text}{_ISOLATE_END}"
-    # Plotly knows few named references. `&quot;` is not one of them.
+    # Quotes stay, because Plotly does not know `&quot;`. `$` starts TeX, and `%{` a template.
     return escape(text, quote=False).replace("$", "&#36;").replace("%{", "&#37;{")
 
 

@@ -1,4 +1,8 @@
-"""The noun phrases in which findings, captions and methods describe a setup."""
+"""Short phrases, such as "3 or 5 replicas", that describe the settings of a set of runs.
+
+Most functions take all values that one setting has in those runs. Headlines, captions and the
+methods paragraph of a paper are built from these phrases.
+"""
 
 import math
 from collections.abc import Collection, Iterable, Sequence
@@ -61,7 +65,9 @@ def either(words: Iterable[str]) -> str:
 def kind_of_intervals(points: pd.DataFrame) -> str:
     """Name the interval around a median of repeats, or return "" if no point was repeated.
 
-    The phrase continues a sentence about the median ("its") of the repeats ("their").
+    `points` has a row for each combination of settings. The phrase completes a sentence such as
+    "We report the median of the repeats and ...". A point with a `precision` was repeated to narrow
+    its confidence interval.
     """
     repeats = points.loc[points["repeats"] > 1, "repeats"]
     if repeats.empty:

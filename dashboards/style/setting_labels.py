@@ -1,4 +1,9 @@
-"""Formats settings for legends, panel titles and hover labels."""
+"""Formats the settings of runs for legends, panel titles and hover labels.
+
+`key` is the name of a setting, a field of `RunConfig`. A *point* is one combination of settings,
+and its runs are its repeats. `label` and `format_html` return the HTML that Plotly accepts in
+figures. The other texts are plain.
+"""
 
 from collections.abc import Iterable, Mapping
 from functools import cache
@@ -86,7 +91,8 @@ def point_name(run: RunOrPoint) -> str:
 
 def non_default_settings(row: RunOrPoint) -> dict[str, str]:
     """Return the settings of a point that differ from their defaults, by name."""
-    default = defaults(*(str(cell(row, key)) for key in IMPLIED))
+    preset_names = [str(cell(row, key)) for key in IMPLIED]
+    default = defaults(*preset_names)
     keys = (key for key in CONFIGURATION_COLUMNS if key not in ("tuned", "peak_role"))
     return {key: format_value(cell(row, key)) for key in keys if cell(row, key) != default[key]}
 
@@ -109,10 +115,11 @@ def hover_lines(row: RunOrPoint) -> dict[str, str]:
 
 @cache
 def defaults(*names: str) -> Mapping[str, Any]:
-    """Return the settings of a run for which only a profile, a workload and so on were chosen.
+    """Return the default of each setting, given the names of a profile, a workload and a disk.
 
-    `names` are the values of the settings in `IMPLIED`, in that order; the last ones may be left
-    out. Those settings themselves keep their global defaults, so that they count as changed.
+    These three settings, `IMPLIED`, are presets: each changes the defaults of several others.
+    `names` has their values in that order, and the last ones may be left out. In the result, the
+    presets themselves keep their global defaults, so that a chosen preset counts as a change.
     """
     chosen: dict[str, Any] = dict(zip(IMPLIED, names, strict=False))
     try:

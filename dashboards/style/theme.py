@@ -1,5 +1,9 @@
 """Defines what all figures share: colours, fonts, axes, number formats and templates.
 
+A function that draws a figure is decorated with `plot`. It starts from `figure` or `panels`, and
+takes its axes, lines and markers from the functions here, which return dicts for Plotly. Where a
+function takes a `protocol`, that may also name a `Variant`: a protocol that runs as several groups.
+
 There is a light and a dark template. Colours that a figure sets itself are visible on both:
 see `colour`, `with_opacity`, `MUTED` and `NEUTRAL_BACKGROUND`.
 """
@@ -168,6 +172,7 @@ def colour(protocol: str) -> str:
     """Return the colour of a protocol. It is the same in every figure and every process."""
     if chosen := presentations.find(protocol).colour:
         return chosen
+    # Otherwise a hash of the name picks a spare colour. Unlike `hash`, CRC32 is equal everywhere.
     variant = Variant.named(protocol)
     index = zlib.crc32(variant.protocol.encode())
     if variant.groups != 1:
@@ -181,7 +186,7 @@ def with_opacity(protocol: str, strength: float) -> str:
     opaque = colour(protocol)
     if strength == 1:
         return opaque
-    red, green, blue = (int(opaque[start : start + 2], 16) for start in (1, 3, 5))
+    red, green, blue = (int(opaque[start : start + 2], 16) for start in (1, 3, 5))  # "#rrggbb"
     return f"rgba({red}, {green}, {blue}, {strength:g})"
 
 
@@ -282,7 +287,8 @@ def panels(title: str, **grid: Any) -> go.Figure:
 
 
 def _layout(title: str) -> dict[str, Any]:
-    # With a height from the template, a figure would keep the height of the one that it replaces.
+    # The height is set here and not in the template. Otherwise a figure that replaces another one
+    # on a page would keep the height of the old one.
     return {"height": HEIGHT_PIXELS, "template": TEMPLATES["light"], "title": {"text": title}}
 
 
@@ -321,7 +327,7 @@ def log_axis(title: str, values: ArrayLike, ticks: str = SI_TICKS) -> dict[str, 
     elif span <= _SPAN_OF_CLOSE_TICKS:
         dtick = "D2"  # Plotly's name for labels at 1, 2 and 5.
     else:
-        dtick = 1
+        dtick = 1  # One label for each power of ten.
     return {"title": {"text": title}, "type": "log", "dtick": dtick, "tickformat": ticks}
 
 
@@ -346,9 +352,11 @@ def padded_log_axis(title: str, values: ArrayLike, ticks: str = SI_TICKS) -> dic
     ends = _LABELLED_VALUES[[first, last]]
     axis["range"] = np.log10(ends).tolist()
     if last == first + 1:  # There would be only two labels, so add round ones between them.
-        is_from_2_to_5 = ends[1] > 2.1 * ends[0]
-        steps = 3 if is_from_2_to_5 else 5
-        axis["tickvals"] = np.linspace(ends[0], ends[1], steps + 1).tolist()
+        low, high = ends
+        # Neighbouring labels differ by a factor of 2, except that 2 and 5 differ by 2.5.
+        is_from_2_to_5 = high > 2.1 * low
+        steps = 3 if is_from_2_to_5 else 5  # As in 2, 3, 4, 5, or in 5, 6, ..., 10.
+        axis["tickvals"] = np.linspace(low, high, steps + 1).tolist()
     return axis
 
 
@@ -386,7 +394,7 @@ def deduplicate_legend(figure: go.Figure) -> None:
 
 
 def interval(rows: pd.DataFrame, measure: str) -> dict[str, Any]:
-    """Return the error bars of a measure of `experiments.results.points.aggregate_repeats`."""
+    """Return error bars around the column `measure`, from `<measure>_low` to `<measure>_high`."""
     middle = rows[measure].to_numpy()
     low = rows[f"{measure}_low"].to_numpy()
     high = rows[f"{measure}_high"].to_numpy()
