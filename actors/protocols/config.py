@@ -619,6 +619,7 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     @property
     def value_bytes_max(self) -> int:
         """Size of the largest payload of a request, or value of the kv service."""
-        return (
-            self.request_bytes * {"fixed": 1, "uniform": 2, "exponential": 37}[self.kv_value_sizes]
-        )
+        # The largest size as a multiple of the mean. An exponential size is -ln(1 - q) times the
+        # mean, and a float q below 1 keeps that under 53 ln 2 < 37.
+        factors = {"fixed": 1, "uniform": 2, "exponential": 37}
+        return self.request_bytes * factors[self.kv_value_sizes]

@@ -1,9 +1,10 @@
 """How a protocol shows its own log and messages in the playground. See docs/guides/display.md.
 
-Each part is optional, and only used while a play is recorded:
+The playground is the page that animates a simulated run. Each of these parts is optional, and only
+used while such a run is recorded:
 
-- The replica's `show_slot(instance)` returns a `Slot`. It is asked from the first instance that it
-  has not learned on, and must not raise for one that it has dropped or does not know.
+- The replica's `show_slot(instance)` returns a `Slot`. The calls begin with the first instance that
+  the replica has not learned. It must not raise for one that it has dropped or does not know.
 - The replica's `show_state()` returns a few words that stand below the name of its host.
 - A message's class attribute `caption` says what its sender does: "suggests {value} in {instance}".
 """

@@ -38,7 +38,9 @@ class Paper(msgspec.Struct, frozen=True, omit_defaults=True):
         """Raise ValueError if BibTeX cannot represent this paper."""
         if not self.title.strip():
             _refuse("paper.title", self.title, "a title")
-        if not self.authors or any(not a.strip(", ") or a.count(",") > 2 for a in self.authors):
+        if not self.authors or any(
+            not author.strip(", ") or author.count(",") > 2 for author in self.authors
+        ):
             _refuse("paper.authors", self.authors, 'names such as ("Lamport, Leslie",)')
         for field in ("doi", "arxiv", "url"):  # BibTeX has no escapes in these.
             if not _LINK.fullmatch(value := getattr(self, field)):

@@ -92,7 +92,9 @@ class Grid:
         numbers = range(height * width)
         self.columns: list[Sequence[ReplicaId]] = [numbers[first::width] for first in range(width)]
         """The replicas in each column. Each column is a phase 2 quorum."""
-        rows: list[Sequence[ReplicaId]] = [numbers[i : i + width] for i in numbers[::width]]
+        rows: list[Sequence[ReplicaId]] = [
+            numbers[start : start + width] for start in numbers[::width]
+        ]
         self.crashes_tolerated = height - 1
         if replicas == 3:
             self.columns = rows = [(0, 1), (1, 2), (2, 0)]

@@ -265,15 +265,16 @@ def select_options(text: str, options: type[msgspec.Struct]) -> str:
 
 
 def _check(protocol: Protocol) -> None:
+    """Raise ValueError if the declaration of a protocol is invalid."""
     presentation_of(protocol)
     if protocol.clients not in (None, *get_args(Clients)):
         raise ValueError(f"clients = {protocol.clients!r}: must be one of {get_args(Clients)}")
     models = get_args(CrashModel)
-    if not protocol.crash_models or any(each not in models for each in protocol.crash_models):
+    if not protocol.crash_models or any(model not in models for model in protocol.crash_models):
         raise ValueError(f"crash_models = {protocol.crash_models!r}: must be some of {models}")
     assert protocol.quorums(3).crashes_tolerated >= 0
     tags = {message.__struct_config__.tag for message in (*SHARED_MESSAGES, *GROUP_MESSAGES)}
-    for message in [each for each in protocol.messages if each not in SHARED_MESSAGES]:
+    for message in [kind for kind in protocol.messages if kind not in SHARED_MESSAGES]:
         tag = message.__struct_config__.tag
         if tag is None or tag in tags:
             raise ValueError(f"{message.__name__} needs a tag of its own, from 90 on")

@@ -4,6 +4,8 @@ count | size | clients[count] | sequences[count] | (sizes[count]) | bytes
 
 All numbers are little-endian u32. If payloads differ in size, `size` is `VARIABLE_SIZE` and `sizes`
 holds their lengths. Batches of one request are common, and have a fast path in most functions.
+
+`RequestBatch` is such a batch in memory, and `ByteStringArray` is its column of payloads.
 """
 
 import struct
@@ -32,7 +34,7 @@ class LastOccurrence:
         if len(clients) > len(self._numbers):
             self._numbers = np.arange(2 * len(clients), dtype=np.int32)
         rows = self._numbers[: len(clients)]
-        self._row_of[clients] = rows
+        self._row_of[clients] = rows  # If a client is repeated, its last assignment stays.
         is_last: NDArray[np.bool_] = self._row_of[clients] == rows
         return is_last
 
@@ -128,8 +130,9 @@ class ByteStringArray:
         padded = np.concatenate((self.buffer, np.zeros(size, np.uint8)))
         # Overlapping windows: one begins at each byte.
         windows: NDArray[np.void] = np.ndarray(len(padded) - size + 1, f"V{size}", padded, 0, (1,))
-        found = windows[starts].view(np.uint8).reshape(-1, size)
-        return found * (np.arange(size) < lengths[:, None])
+        leading_bytes = windows[starts].view(np.uint8).reshape(-1, size)
+        # Zero what belongs to the next string.
+        return leading_bytes * (np.arange(size) < lengths[:, None])
 
     def slice(self, start: int, stop: int) -> "ByteStringArray":
         """Return the strings in [start, stop) without copying them."""
@@ -210,8 +213,8 @@ class RequestBatch:
         """
         count, size = cls.header(buffer)
         has_sizes = size == VARIABLE_SIZE
-        fixed = HEADER_BYTES + count * (REQUEST_HEADER_BYTES + (4 if has_sizes else size))
-        if len(buffer) < fixed or (not has_sizes and len(buffer) != fixed):
+        fixed_bytes = HEADER_BYTES + count * (REQUEST_HEADER_BYTES + (4 if has_sizes else size))
+        if len(buffer) < fixed_bytes or (not has_sizes and len(buffer) != fixed_bytes):
             raise RemoteProtocolError(
                 f"a batch of {count} requests cannot have {len(buffer)} bytes"
             )
@@ -223,12 +226,12 @@ class RequestBatch:
             )
             return cls(clients, sequences, ByteStringArray(count, size, None, flat))
         sizes = np.frombuffer(buffer, U32, count, HEADER_BYTES + REQUEST_HEADER_BYTES * count)
-        total = int(sizes.sum(dtype=np.uint64))
-        if len(buffer) != fixed + total:
+        payload_bytes = int(sizes.sum(dtype=np.uint64))
+        if len(buffer) != fixed_bytes + payload_bytes:
             raise RemoteProtocolError(
-                f"payloads of {total} bytes do not fit a batch of {len(buffer)} bytes"
+                f"payloads of {payload_bytes} bytes do not fit a batch of {len(buffer)} bytes"
             )
-        flat = np.frombuffer(buffer, np.uint8, total, fixed)
+        flat = np.frombuffer(buffer, np.uint8, payload_bytes, fixed_bytes)
         return cls(clients, sequences, ByteStringArray(count, VARIABLE_SIZE, sizes, flat))
 
     @staticmethod
@@ -251,7 +254,8 @@ class RequestBatch:
         """
         count, size = cls.header(buffer)
         if count == 1 and len(buffer) == HEADER_BYTES + REQUEST_HEADER_BYTES + size:
-            if int.from_bytes(buffer[8:12], "little") >= clients_max:
+            client = int.from_bytes(buffer[8:12], "little")  # The u32 after the header.
+            if client >= clients_max:
                 raise RemoteProtocolError(f"a client id is above {clients_max - 1}")
             return
         columns = cls.decode(buffer)
@@ -281,6 +285,7 @@ class RequestBatch:
 
     @classmethod
     def _from_single_rows(cls, matrix: Bytes) -> "RequestBatch":
+        """Decode a matrix in which each row is an encoded batch of one request."""
         numbers = np.ascontiguousarray(
             matrix[:, HEADER_BYTES : HEADER_BYTES + REQUEST_HEADER_BYTES]
         ).view(U32)

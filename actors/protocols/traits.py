@@ -51,15 +51,15 @@ class Declared(NamedTuple):
 @cache
 def declared(settings: type) -> dict[str, Declared]:
     """Return what each field of a class of settings declares, by its name and in order."""
-    found = {}
+    declarations = {}
     for key, annotation in get_type_hints(settings, include_extras=True).items():
         marks = {type(mark): mark for mark in annotation.__metadata__}
         words = marks.get(InWords, InWords("")).template
         meta, traits = marks[Meta], marks.get(Trait, Trait.NONE)
-        found[key] = Declared(traits, meta.title or key, meta.description, words)
-    return found
+        declarations[key] = Declared(traits, meta.title or key, meta.description, words)
+    return declarations
 
 
 def settings_with(traits: Trait, settings: type) -> tuple[str, ...]:
     """Return the names of the fields of a class of settings that have any of these traits."""
-    return tuple(key for key, each in declared(settings).items() if each.traits & traits)
+    return tuple(key for key, setting in declared(settings).items() if setting.traits & traits)

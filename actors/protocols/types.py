@@ -104,10 +104,12 @@ def format_error(error: BaseException) -> str:
 def describe_error(error: BaseException, file: str = "") -> str:
     """Return an exception in one line, with the place in the code that raised it.
 
-    If code of `file` is to blame, which called it, the place is there.
+    If the traceback passes a file with the name `file`, the place is the last one in that file.
     """
     places = traceback.extract_tb(error.__traceback__)
-    own = [each for each in places if file and each.filename.rpartition("/")[2] == file]
-    place = (own or places)[-1]
+    places_in_file = [
+        frame for frame in places if file and frame.filename.rpartition("/")[2] == file
+    ]
+    place = (places_in_file or places)[-1]
     name = place.filename.rpartition("/")[2]
     return f"{format_error(error)} ({name}:{place.lineno}, in {place.name})"

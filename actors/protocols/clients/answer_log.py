@@ -1,4 +1,9 @@
-"""Keeps the answered requests of a client actor, to check the replies when the run has ended."""
+"""Keeps the answered requests of a client actor, to check the replies when the run has ended.
+
+A client actor is a process that runs many clients. Its memory is bounded: if the requests become
+too many, it keeps only those on half of the keys, then on a quarter, and so on. Linearizability is
+checked key by key, so the remaining keys can still be checked.
+"""
 
 from collections import deque
 from typing import NamedTuple
@@ -57,8 +62,10 @@ def sample(rows: Rows, workload: CheckedWorkload, halvings: int) -> Rows:
     if not halvings:
         return rows
     keys = workload.accesses(rows["client"], rows["sequence"], rows["reply"]).keys
-    kept: Rows = rows[(keys + 1) * _GOLDEN_RATIO >> 64 - halvings == 0]
-    return kept
+    # A key remains if the highest `halvings` bits of its 64-bit hash are zero.
+    is_kept = ((keys + 1) * _GOLDEN_RATIO) >> (64 - halvings) == 0
+    kept_rows: Rows = rows[is_kept]
+    return kept_rows
 
 
 _GOLDEN_RATIO = 0x9E37_79B9_7F4A_7C15
@@ -79,7 +86,7 @@ class AnswerLog:
         self._count = 0
         self._answered = 0
         self._halvings = 0
-        self._blocks_to_halve = 0  # The first ones.
+        self._blocks_to_halve = 0  # So many leading blocks predate the latest halving.
         # Many small batches are stored at once, which takes a tenth of the time.
         self._pending: list[tuple[RequestBatch, Floats, float, Hosts]] = []
         self._pending_rows = self._pending_bytes = 0
@@ -93,6 +100,7 @@ class AnswerLog:
             self._store()
 
     def _store(self) -> None:
+        """Turn the pending replies into one block of rows."""
         batches, sent_s, replied_s, hosts = zip(*self._pending, strict=True)
         self._pending.clear()
         self._pending_rows = self._pending_bytes = 0
@@ -108,7 +116,7 @@ class AnswerLog:
         """Add a block of requests, at best of `PENDING_ROWS`."""
         self._answered += len(rows)
         self._append(rows)
-        for _ in range(2):  # Faster than blocks arrive.
+        for _ in range(2):  # Two for each new block, so that halving outpaces the arrivals.
             if self._count > self._count_max:
                 self._halve_first()
 
@@ -117,6 +125,7 @@ class AnswerLog:
         self._count += len(self._blocks[-1])
 
     def _halve_first(self) -> None:
+        """Drop rows of the first block, and move it to the end. Begin a halving if none runs."""
         if not self._blocks_to_halve:
             self._halvings += 1
             self._blocks_to_halve = len(self._blocks)

@@ -19,6 +19,7 @@ MIN_POLL_INTERVAL_S = 0.000_05
 """The shortest time between two polls for arrivals; much shorter than any latency."""
 
 PREFETCH = 4096
+"""How many arrival times are sampled at once."""
 
 
 class ReadyClients(NamedTuple):
@@ -109,15 +110,15 @@ class OpenLoop:
 
     def _take(self, count: int) -> U32s:
         """Return the clients that have been free for the longest time."""
-        parts: list[U32s] = []
+        taken: list[U32s] = []
         self._free_count -= count
         while count:
-            part = self._free.popleft()
-            parts.append(part[:count])
-            if len(part) > count:
-                self._free.appendleft(part[count:])
-            count -= len(parts[-1])
-        return np.concatenate(parts) if parts else np.empty(0, U32)
+            oldest = self._free.popleft()
+            taken.append(oldest[:count])
+            if len(oldest) > count:
+                self._free.appendleft(oldest[count:])
+            count -= len(taken[-1])
+        return np.concatenate(taken) if taken else np.empty(0, U32)
 
 
 ArrivalProcess = ClosedLoop | OpenLoop

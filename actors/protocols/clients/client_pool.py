@@ -3,6 +3,9 @@
 `clients.arrivals` decides when they send. Latency starts when a request arrives: in a closed loop
 this is when it is first sent. State is kept in arrays indexed by client id.
 A `Router` sends their requests to hosts, and retransmits them.
+
+A client actor is a process that runs many clients. `Load` is what the clients of our protocols
+share with those of real systems such as etcd. `ClientPool` is the node that runs the former.
 """
 
 from abc import ABC, abstractmethod
@@ -40,7 +43,7 @@ def client_range(config: WorkloadConfig, client_actor: int) -> range:
 
 def client_actors(config: WorkloadConfig) -> NDArray[np.int16]:
     """Return the client actor of each client."""
-    sizes = [len(client_range(config, each)) for each in range(config.client_actors)]
+    sizes = [len(client_range(config, actor)) for actor in range(config.client_actors)]
     return np.repeat(np.arange(config.client_actors, dtype=np.int16), sizes)
 
 
@@ -87,6 +90,7 @@ class Load(ABC):
     @property
     def loaded_share(self) -> float:
         """The share of these clients' requests to load a store that have ended; 1 without any."""
+        # Client c sends the loading requests c, c + clients, ... So it needs this many, rounded up.
         from_first = loading_requests(self._workload) - self._ids.astype(np.int64)
         needed = np.maximum(0, -(-from_first // self._config.clients))
         answered = np.minimum(self.completed_per_client(), needed)
@@ -201,19 +205,21 @@ class ClientPool(Load):
         self._arrived.clear()
         if not replies.count:
             return
-        rows, found = replies.clients, index_of(replies.clients)
-        self._outstanding[found] = False
+        clients, index = replies.clients, index_of(replies.clients)
+        self._outstanding[index] = False
         if self._splits_reads:
-            self._reads_completed[found] += self._is_read[found]
-        self._router.record_completed(rows, self._now)
-        self._completed += len(rows)
+            self._reads_completed[index] += self._is_read[index]
+        self._router.record_completed(clients, self._now)
+        self._completed += len(clients)
         if self._answer_log is not None:
-            self._answer_log.add(replies, self._sent_at[rows], self._now, self._answered_by[rows])
-        self._response_times_s = self._now - self._arrived_at[found]
+            self._answer_log.add(
+                replies, self._sent_at[clients], self._now, self._answered_by[clients]
+            )
+        self._response_times_s = self._now - self._arrived_at[index]
         if self._is_open_loop:
-            self._service_times_s = self._now - self._sent_at[found]
+            self._service_times_s = self._now - self._sent_at[index]
         if self.is_running:
-            self._arrival_process.release(rows)
+            self._arrival_process.release(clients)
             self._has_ready_clients = True
 
     def _select_awaited(self, replies: RequestBatch) -> RequestBatch:
@@ -261,21 +267,22 @@ class ClientPool(Load):
         return self._out.drain()
 
     def _send_due(self) -> None:
+        """Send the next request of each client that is ready, and wake up for the next arrival."""
         self._has_ready_clients = False
-        rows, since = self._arrival_process.take_ready(self._now)
-        if len(rows):
-            found = index_of(rows)
-            if len(rows) == 1:
-                self._sequence_of[rows.item()] += 1
+        clients, arrived_at = self._arrival_process.take_ready(self._now)
+        if len(clients):
+            index = index_of(clients)
+            if len(clients) == 1:
+                self._sequence_of[clients.item()] += 1
             else:
-                self._sequences[rows] += U32.type(1)
-            self._outstanding[found] = True
-            self._arrived_at[found] = since
-            self._sent_at[found] = self._now
+                self._sequences[clients] += U32.type(1)
+            self._outstanding[index] = True
+            self._arrived_at[index] = arrived_at
+            self._sent_at[index] = self._now
             if self._splits_reads:
-                commands = self._workload.commands(rows, self._sequences[found])
-                self._is_read[found] = cast(ReadableWorkload, self._workload).reads(commands)
-            self._router.send_new(rows, self._now)
+                commands = self._workload.commands(clients, self._sequences[index])
+                self._is_read[index] = cast(ReadableWorkload, self._workload).reads(commands)
+            self._router.send_new(clients, self._now)
         self._out.wake_by(ARRIVAL, self._arrival_process.next_arrival_at)
 
     def _record_latencies(self, responses_s: Floats) -> None:

@@ -52,15 +52,19 @@ class HostChoice:
         """
         for host in self._failed:
             self._failed[host] += 1
+        # A power of two has a single bit.
         return [
-            host for host, n in self._failed.items() if n.bit_count() == 1 or not n % BACKOFF_MAX
+            host
+            for host, calls in self._failed.items()
+            if calls.bit_count() == 1 or not calls % BACKOFF_MAX
         ]
 
     def leave(self, clients: U32s, since: float, retried: NDArray[np.bool_]) -> None:
-        """Have clients use the next host if theirs has not replied to anyone since.
+        """Move late clients to the next host, if theirs has replied to nobody after `since`.
 
-        Clients that have already `retried` in vain leave it in any case. But if they have returned
-        from another host, they retry here first. Otherwise they would only ever ask the other one.
+        Clients that have already `retried` in vain leave their host in any case. But if they have
+        just returned from another host, they retry here first. Otherwise they would only ever ask
+        the other one.
         """
         hosts = self.of_client[clients]
         has_returned = retried & (self._last_retried_host[clients] != hosts)
@@ -82,4 +86,4 @@ class HostChoice:
     def alternatives(self, host: int) -> list[int]:
         """Return the hosts that have not failed, from the one after `host` on; all if all have."""
         following = [(host + step) % self._hosts for step in range(1, self._hosts + 1)]
-        return [each for each in following if each not in self._failed] or following
+        return [other for other in following if other not in self._failed] or following

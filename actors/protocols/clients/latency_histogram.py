@@ -17,6 +17,7 @@ _BUCKETS_PER_DECADE = 128
 BUCKETS = 11 * _BUCKETS_PER_DECADE
 
 _BUCKETS_PER_E = _BUCKETS_PER_DECADE / float(np.log(10))
+"""Buckets for each factor of e. A latency's bucket is its logarithm times this, minus `_FIRST`."""
 BUCKET_WIDTH = 1 / _BUCKETS_PER_E
 """Width of a bucket, as a logarithm: the precision of a ratio of percentiles."""
 
@@ -83,6 +84,8 @@ class LatencyTable(NamedTuple):
 
 
 class _Bin(NamedTuple):
+    """The latencies of one interval of time: the buckets that are not empty, and their counts."""
+
     number: int
     latency_sum_s: float
     buckets: NDArray[np.int32]
@@ -112,19 +115,22 @@ class LatencyTimeline:
         bins = [*self._finished, self._finish_bin()]
         completed = np.zeros(bins[-1].number + 1, np.int64)
         latency_sum_s = np.zeros(len(completed))
-        for each in bins:
-            completed[each.number] = each.counts.sum()
-            latency_sum_s[each.number] = each.latency_sum_s
-        rows = [len(each.buckets) for each in bins]
+        for time_bin in bins:
+            completed[time_bin.number] = time_bin.counts.sum()
+            latency_sum_s[time_bin.number] = time_bin.latency_sum_s
+        rows_per_bin = [len(time_bin.buckets) for time_bin in bins]
         return LatencyTable(
-            bins=np.repeat(np.array([each.number for each in bins], np.int32), rows),
-            buckets=np.concatenate([each.buckets for each in bins]),
-            counts=np.concatenate([each.counts for each in bins]),
+            bins=np.repeat(
+                np.array([time_bin.number for time_bin in bins], np.int32), rows_per_bin
+            ),
+            buckets=np.concatenate([time_bin.buckets for time_bin in bins]),
+            counts=np.concatenate([time_bin.counts for time_bin in bins]),
             completed=completed,
             latency_sum_s=latency_sum_s,
         )
 
     def _open(self, number: int) -> None:
+        """Finish the open bin, and continue with the bin of this number."""
         assert number > self._open_number, (number, self._open_number)
         finished = self._finish_bin()
         self._finished.append(finished)

@@ -1,16 +1,18 @@
-"""The host that all clients use, if only the leader replies.
+"""The host that all clients of a client actor use, if only the leader replies.
 
-Clients switch together when it redirects them, times out or is disconnected. At first only a few
-send their requests to the next host, and the others when it replies. So a slow leader that is
-falsely suspected does not receive all requests again.
+The clients switch together when that host redirects them, times out or is disconnected. At first
+only a few send their requests to the next host, and the others when it replies. So a slow leader
+that is falsely suspected does not receive all requests again.
 
-They ignore redirects to a host that they left since the last retry timer, or that failed less than
-twice `client_timeout_ms` ago. In that case one client retransmits its request at each retry timer,
-and after `client_timeout_ms` all switch to the next host. A reply takes its host off the list of
-ignored hosts, and all others, too, if all clients use it.
+Redirects may name a dead leader. So a host is *blocked*, and redirects to it are ignored, if the
+clients left it since the last retry timer, or if it failed less than twice `client_timeout_ms` ago.
 
-If redirects still name a host that has been silent for `suspect_timeout_ms`, it may have restarted
-and lead again. So that one client also sends its request there, while the others keep away.
+- After an ignored redirect, one client *probes*: it retransmits its request at each retry timer.
+  After `client_timeout_ms`, all clients switch to the next host.
+- A reply unblocks its host. A reply of the host that all clients use unblocks all others, too.
+- If redirects still name a host that has been silent for `suspect_timeout_ms`, it may have
+  restarted and lead again. So the probing client also sends its request there, while the others
+  keep away.
 """
 
 import numpy as np
@@ -20,7 +22,7 @@ from actors.protocols.config import WorkloadConfig
 from actors.protocols.types import ReplicaId
 
 LOST = -1
-"""In place of a host: the last one has dropped the request."""
+"""In place of a host in `of_client`: the host that had the request has dropped it."""
 
 
 class LeaderChoice:
@@ -37,7 +39,7 @@ class LeaderChoice:
         """When the clients last switched hosts."""
         self._timeout_s = config.client_timeout_ms / 1e3
         self._blocked_until: dict[ReplicaId, float] = {}  # Redirects to these hosts are ignored.
-        self._ignored_redirect: ReplicaId | None = None  # The host that it has named.
+        self._ignored_redirect: ReplicaId | None = None  # The blocked host that was named.
         self._suspect_s = config.suspect_timeout_ms / 1e3
 
     def switch_to(self, host: ReplicaId, now: float) -> None:
@@ -72,10 +74,10 @@ class LeaderChoice:
             self._blocked_until.clear()
             self._ignored_redirect = None
             return False
-        is_news = not self._blocked_until.keys().isdisjoint(hosts)
+        unblocks_a_host = not self._blocked_until.keys().isdisjoint(hosts)
         for host in hosts:
             self._blocked_until.pop(host, None)
-        return is_news and self._ignored_redirect is not None
+        return unblocks_a_host and self._ignored_redirect is not None
 
     def on_disconnect(self, host: ReplicaId, now: float) -> bool:
         """Return whether the leader has failed, because the connection to `host` has broken."""
@@ -94,7 +96,7 @@ class LeaderChoice:
         self._blocked_until[self.leader] = now + 2 * self._timeout_s
 
     def is_probing(self, now: float) -> bool:
-        """Return whether one client asks whether the leader knows a better one by now."""
+        """Return whether one client should repeat its request, to get a newer redirect."""
         return self._ignored_redirect is not None and now - self.switched_at < self._timeout_s
 
     def returned_host(self, now: float, replied_at: NDArray[np.float64]) -> ReplicaId | None:

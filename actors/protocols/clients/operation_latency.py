@@ -1,7 +1,8 @@
-"""Latencies of reads and of writes, from the requests that a client actor has kept.
+"""Histograms of the latencies of reads and of writes, by time.
 
-So clients do not spend time on it while they run. If they have kept the requests of some keys only,
-these are a fair sample.
+They are computed afterwards, from the requests that a client actor has kept (`answer_log`), so that
+clients spend no time on them while they run. If only the requests of some keys were kept, these are
+a fair sample.
 """
 
 from typing import NamedTuple
@@ -13,12 +14,13 @@ from actors.protocols.clients.latency_histogram import BUCKETS, Counts, buckets_
 from actors.protocols.execution.service import OUTCOMES, ClassifiedWorkload, Workload
 
 _ROWS_AT_ONCE = 1 << 18
+"""How many requests are counted in one step, which bounds the memory of temporary arrays."""
 
 
 class OperationLatencies(NamedTuple):
-    """Histograms: how many requests there are in a bin, of an operation and in a bucket.
+    """Sparse histograms. A row counts the requests of one time bin, operation and latency bucket.
 
-    There may be several rows of the same.
+    Several rows may have the same bin, operation and bucket. Their counts add up.
     """
 
     bins: Counts
@@ -37,15 +39,16 @@ def operation_latencies(
     for start in range(0, len(answers.rows), _ROWS_AT_ONCE):
         if not isinstance(workload, ClassifiedWorkload):
             break
-        some = answers.rows[start : start + _ROWS_AT_ONCE]
-        outcomes = workload.outcomes(some["client"], some["sequence"], some["reply"])
-        bins = ((some["replied_s"] - started_s) / bin_s).astype(np.int64)
-        operations = bins * len(OUTCOMES) + outcomes
-        buckets = buckets_of(some["replied_s"] - some["sent_s"])
-        distinct, repeated = np.unique(operations * BUCKETS + buckets, return_counts=True)
-        cells.append(distinct)
-        counts.append(repeated)
-    operations, buckets = np.divmod(np.concatenate(cells), BUCKETS)
+        rows = answers.rows[start : start + _ROWS_AT_ONCE]
+        outcomes = workload.outcomes(rows["client"], rows["sequence"], rows["reply"])
+        bins = ((rows["replied_s"] - started_s) / bin_s).astype(np.int64)
+        bin_and_outcome = bins * len(OUTCOMES) + outcomes
+        buckets = buckets_of(rows["replied_s"] - rows["sent_s"])
+        # A cell packs bin, outcome and bucket into one integer, so that `unique` can count them.
+        new_cells, new_counts = np.unique(bin_and_outcome * BUCKETS + buckets, return_counts=True)
+        cells.append(new_cells)
+        counts.append(new_counts)
+    bin_and_outcome, buckets = np.divmod(np.concatenate(cells), BUCKETS)
     return OperationLatencies(
-        *np.divmod(operations, len(OUTCOMES)), buckets, np.concatenate(counts)
+        *np.divmod(bin_and_outcome, len(OUTCOMES)), buckets, np.concatenate(counts)
     )

@@ -31,6 +31,7 @@ _SEPARATORS = " \t\r\n,;"
 _ROUND_TRIP = re.compile(
     rf"([^\s,;]+)[\s,;]+([^\s,;]+)[\s,;]+({NUMBER}\s*(?:ms|s)?)(?![^\s,;])", re.IGNORECASE
 )
+"""One entry of a table: two regions and a number, which may have a unit."""
 
 
 class Regions:
@@ -76,19 +77,21 @@ def parse(text: str) -> Regions:
     if not rest:
         return Regions([""], {})
     round_trips: dict[frozenset[str], float] = {}
-    names: dict[str, None] = {}
+    names: dict[str, None] = {}  # An ordered set.
     while rest:
         match = _ROUND_TRIP.match(rest)
         if not match or match[1] == match[2]:
-            wrong = rest.splitlines()[0][:60]
-            right = "two regions, a word each, and a round trip in ms, as in paris tokyo 220.5"
-            raise ValueError(f"{wrong!r} must be {right}, or {', '.join(TABLES)}, or a CSV file")
+            bad_entry = rest.splitlines()[0][:60]
+            expected = "two regions, a word each, and a round trip in ms, as in paris tokyo 220.5"
+            raise ValueError(
+                f"{bad_entry!r} must be {expected}, or {', '.join(TABLES)}, or a CSV file"
+            )
         one, other, number = match.groups()
-        ends = frozenset({one, other})
-        if ends in round_trips:
+        pair = frozenset({one, other})
+        if pair in round_trips:
             raise ValueError(f"{one} and {other} have two round trips")
-        round_trips[ends] = parse_number(number, "ms")
-        if not 0 < round_trips[ends] <= ROUND_TRIP_MS_MAX:
+        round_trips[pair] = parse_number(number, "ms")
+        if not 0 < round_trips[pair] <= ROUND_TRIP_MS_MAX:
             raise ValueError(f"{number} must be a round trip from 0 to {ROUND_TRIP_MS_MAX:,} ms")
         names |= {one: None, other: None}
         rest = rest[match.end() :].strip(_SEPARATORS)

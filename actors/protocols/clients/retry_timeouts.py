@@ -29,7 +29,7 @@ class RetryTimeouts:
         self.shortest_s = config.client_timeout_ms / 1e3
         self.sent_at = np.zeros(config.clients)
         """When each client has last sent its request."""
-        self._factors = np.ones(config.clients, np.int8)
+        self._factors = np.ones(config.clients, np.int8)  # The backoff of each client: 1, 2, 4, ...
         self._reply_s = 0.0  # How long replies take on average.
         self._replies = 0  # Since the last retry timer.
 
@@ -45,7 +45,7 @@ class RetryTimeouts:
 
     def record_replies(self, count: int, reply_s: float) -> None:
         """Record how many requests were answered, and how long one of them took."""
-        # Otherwise a single outage would count as slow replies.
+        # A moving average. The sample is capped, or a single outage would count as slow replies.
         self._reply_s += 0.1 * (min(reply_s, self.timeout_s) - self._reply_s)
         self._replies += count
 

@@ -133,23 +133,23 @@ class Router:
         self._clients = config.clients
         self._timeouts = RetryTimeouts(config)
         self._rows_per_frame = config.requests_per_frame
-        self._aligns_frames = config.is_limited and requests.client_actor > 0  # At first.
+        self._aligns_frames = config.is_limited and requests.client_actor > 0  # Until a reply.
         self._splits_reads = config.reads_from != "log"
         self._reads_elsewhere = self._follows_leader and config.reads_from == "any_replica"
         self._own_hosts = HostChoice(requests.client_actor, config, hosts)
         self._leader_choice = LeaderChoice(config)
-        chosen = self._leader_choice if self._follows_leader else self._own_hosts
-        self._target_host = chosen.of_client
+        host_choice = self._leader_choice if self._follows_leader else self._own_hosts
+        self._target_host = host_choice.of_client
         self._read_host = self._own_hosts.of_client if self._reads_elsewhere else self._target_host
         self._repliers: set[int] = set()  # Hosts that have replied lately.
         self._now = 0.0
 
     def send_new(self, clients: U32s, now: float) -> None:
         """Send the new requests of these clients."""
-        found = index_of(clients)
-        self._timeouts.start(found, now)
+        index = index_of(clients)
+        self._timeouts.start(index, now)
         if not self._leader_choice.has_all:
-            self._target_host[found] = self._leader_choice.leader
+            self._target_host[index] = self._leader_choice.leader
         if self._follows_keys:
             workload, sequences = self._requests.workload, self._requests.sequences[clients]
             self._own_hosts.prefer(clients, partition(workload, clients, sequences, self._hosts))
@@ -182,7 +182,7 @@ class Router:
         return None
 
     def _answers_read(self, message: Replies) -> bool:
-        """Return whether these are replies to reads. They share no frame with others."""
+        """Return whether these are replies to reads, which never share a frame with others."""
         clients = RequestBatch.decode(message.replies).clients
         return bool(self._requests.is_read[clients[:1]].any())
 
@@ -239,7 +239,8 @@ class Router:
     def ask_again(self, hosts: Iterable[int]) -> None:
         """Have the client that sent last repeat its request at each of these hosts.
 
-        Only then may the reply arrive before its next request, which makes a host ignore this one.
+        A host ignores the request once its client has sent a newer one. The client that sent last
+        has the best chance of a reply before that.
         """
         requests = self._requests
         candidates = requests.share.start + np.flatnonzero(self._is_in_group()[requests.share])
@@ -252,20 +253,25 @@ class Router:
             self._repeat(candidates[np.argmax(sent_at)], host)
 
     def _repeat(self, client: int, host: int) -> None:
+        """Send the last request of one client to `host` again."""
         is_read = self._requests.is_read[client]
         receiver = NodeId("replica" if is_read else self._client_facing_role, host)
         kind = Reads if is_read else Requests
         self._send_to(receiver, kind, np.array([client], U32), are_copies=True)
 
     def _find_leader(self, *, is_late: bool) -> None:
+        """Probe with one client's request, or switch to the next host, as `leader_choice` decides.
+
+        `is_late` says whether the presumed leader is silent and requests have timed out.
+        """
         choice = self._leader_choice
         has_had_time = self._now - choice.switched_at >= self._timeouts.timeout_s
-        probe = _clients(self._waits_for_leader)[:1]
-        returned = choice.returned_host(self._now, self._own_hosts.replied_at)
-        if returned is not None and len(probe):
-            self._repeat(probe.item(), returned)
+        probing_client = _clients(self._waits_for_leader)[:1]
+        returned_host = choice.returned_host(self._now, self._own_hosts.replied_at)
+        if returned_host is not None and len(probing_client):
+            self._repeat(probing_client.item(), returned_host)
         if choice.is_probing(self._now):
-            self._resend(probe)
+            self._resend(probing_client)
         elif choice.has_failed(self._now, is_silent=is_late and has_had_time):
             self._switch_to((choice.leader + 1) % self._hosts)
 
@@ -313,12 +319,12 @@ class Router:
     def _send(self, rows: U32s, *, are_copies: bool = False) -> None:
         if self._splits_reads:
             is_read = self._requests.is_read[rows]
-            for host, part in _split_by_host(rows[is_read], self._read_host):
-                self._send_to(NodeId("replica", host), Reads, part)
+            for host, clients in _split_by_host(rows[is_read], self._read_host):
+                self._send_to(NodeId("replica", host), Reads, clients)
             rows = rows[~is_read]
-        for host, part in _split_by_host(rows, self._target_host):
+        for host, clients in _split_by_host(rows, self._target_host):
             receiver = NodeId(self._client_facing_role, host)
-            self._send_to(receiver, Requests, part, are_copies=are_copies)
+            self._send_to(receiver, Requests, clients, are_copies=are_copies)
 
     def _send_to(
         self,
@@ -330,14 +336,15 @@ class Router:
     ) -> None:
         sequences = self._requests.sequences[index_of(rows)]
         requests = RequestBatch(rows, sequences, self._requests.workload.commands(rows, sequences))
-        parts: Sequence[RequestBatch] = (requests,)
+        batches: Sequence[RequestBatch] = (requests,)
         if self._aligns_frames:
-            # Cut them where a single client actor would, so that hosts form the same pieces.
+            # A modelled host serves requests in pieces of up to one frame. Cut the first frame
+            # where a single client actor would, so that the pieces do not depend on their number.
             hosts = self._read_host if kind is Reads else self._target_host
-            before = int(np.count_nonzero(hosts[: rows.item(0)] == receiver.number))
-            parts = requests.split(min(len(rows), -before % self._rows_per_frame))
-        for part in filter(len, parts):
-            for frame in part.encode_chunks(self._rows_per_frame):
+            earlier_clients = int(np.count_nonzero(hosts[: rows.item(0)] == receiver.number))
+            batches = requests.split(min(len(rows), -earlier_clients % self._rows_per_frame))
+        for batch in filter(len, batches):
+            for frame in batch.encode_chunks(self._rows_per_frame):
                 message = Reads(frame) if kind is Reads else Requests(frame, are_copies)
                 self._send_message(receiver, message)
 
@@ -350,12 +357,12 @@ def _split_by_host(rows: U32s, host_of: NDArray[np.int16]) -> Iterator[tuple[int
     hosts = host_of[rows]
     while len(rows):
         host = int(hosts[0])
-        chosen = hosts == host
-        if chosen.all():
+        uses_host = hosts == host
+        if uses_host.all():
             yield host, rows
             return
-        yield host, rows[chosen]
-        rows, hosts = rows[~chosen], hosts[~chosen]
+        yield host, rows[uses_host]
+        rows, hosts = rows[~uses_host], hosts[~uses_host]
 
 
 def _clients(mask: NDArray[np.bool_]) -> U32s:

@@ -30,7 +30,10 @@ class Admission(ClientSessions):
         return requests
 
     def due_batches(self, has_room: Callable[[], bool], now: float) -> Iterator[RequestBatch]:
-        """Yield the batches that are due while the window `has_room`. Wake up for the next one."""
+        """Yield the batches that are due, as long as `has_room` says that the window allows one.
+
+        Set a timer if the next batch is due later.
+        """
         while (due_at := self.batcher.due_at) is not None and due_at <= now and has_room():
             yield self.batcher.take()
         if due_at is not None and due_at > now:

@@ -43,10 +43,10 @@ class Batcher:
         """When the next batch is due, or None if no request is queued."""
         if not self.queued_requests:
             return None
-        full = self._bytes >= self._bytes_max or (
+        is_full = self._bytes >= self._bytes_max or (
             self._requests_max and self.queued_requests >= self._requests_max
         )
-        return self._oldest_at if full else self._oldest_at + self._delay_s
+        return self._oldest_at if is_full else self._oldest_at + self._delay_s
 
     def is_due(self, now: float) -> bool:
         """Return whether the next batch is due."""

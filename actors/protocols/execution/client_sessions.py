@@ -84,6 +84,7 @@ class ClientSessions:
         return requests if requests.count else None
 
     def _admit_one(self, request: RequestBatch) -> RequestBatch:
+        """Admit a single request unless it is pending or outdated. This is faster than arrays."""
         client, sequence = request.only
         self._client_actor_of[client] = self._arrived[0][0]
         last_admitted = self._sequence_of[client]
@@ -94,9 +95,10 @@ class ClientSessions:
         return request
 
     def _client_actors_of_arrived(self) -> NDArray[np.int16] | int:
-        first = self._arrived[0][0]
-        if all(client_actor == first for client_actor, _ in self._arrived):
-            return first
+        """Return the client actor of each arrived request, or one number if all have the same."""
+        first_actor = self._arrived[0][0]
+        if all(client_actor == first_actor for client_actor, _ in self._arrived):
+            return first_actor
         counts = [RequestBatch.header(buffer)[0] for _, buffer in self._arrived]
         return np.repeat(
             np.array([client_actor for client_actor, _ in self._arrived], np.int16), counts
@@ -153,16 +155,17 @@ class ClientSessions:
         if not replies.count:
             return
         client_actors = self.client_actors[replies.clients]
-        first = int(client_actors[0])
-        if (client_actors == first).all():
-            yield first, replies
+        first_actor = int(client_actors[0])
+        if (client_actors == first_actor).all():
+            yield first_actor, replies
             return
-        # On modelled hosts, the order of pieces must not depend on client actors.
+        # A modelled host sends replies in pieces of a fixed size. Split by piece first, so that the
+        # order of the replies does not depend on how clients are spread over client actors.
         for start in range(0, replies.count, self._rows_per_piece):
             piece = replies.slice(start, min(start + self._rows_per_piece, replies.count))
-            of_piece = client_actors[start : start + self._rows_per_piece]
-            for client_actor in np.unique(of_piece).tolist():
-                yield client_actor, piece.where(of_piece == client_actor)
+            actors_of_piece = client_actors[start : start + self._rows_per_piece]
+            for client_actor in np.unique(actors_of_piece).tolist():
+                yield client_actor, piece.where(actors_of_piece == client_actor)
 
     def _send(self, client_actor: int, replies: RequestBatch) -> None:
         receiver = NodeId("client_actor", client_actor)
@@ -188,6 +191,7 @@ class ClientSessions:
         self._throttle()
 
     def _throttle(self) -> None:
+        """Apply backpressure to clients if too many requests are pending, or release it."""
         # Resume at half of the limit, so that not every request switches the throttle.
         limit = (self._pending_max + 1) // 2 if self._throttled else self._pending_max
         if (self.pending >= limit) != self._throttled:

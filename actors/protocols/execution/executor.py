@@ -160,10 +160,10 @@ class Executor:
             self.last_sequence[clients] = requests.sequences
             self.execution_count[clients] += U32.type(1)
         self.requests += requests.count
-        cells = self._service.execute(requests.payloads)
-        assert cells.count == requests.count, "a service gives one reply per command"
-        self._replies.store(clients, cells)
-        return RequestBatch(clients, requests.sequences, cells)
+        replies = self._service.execute(requests.payloads)
+        assert replies.count == requests.count, "a service gives one reply per command"
+        self._replies.store(clients, replies)
+        return RequestBatch(clients, requests.sequences, replies)
 
     def _execute_with_duplicates(self, requests: RequestBatch) -> RequestBatch:
         """Execute a batch that contains duplicates, of earlier requests or within the batch."""

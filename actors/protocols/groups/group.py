@@ -1,5 +1,7 @@
 """A group and its hosts, and the translation between the numbers of members and of hosts.
 
+A group is one of several independent logs on the same hosts, each with a share of the keys.
+
 Group k is on the hosts k, k + 1, ... (mod n). These are its *members* 0, 1, ... Every protocol
 starts with replica 0 as its leader, so the first leaders are spread over the hosts. After a fault,
 the leadership returns there. The replicas of a group see only a system of its members.
@@ -25,26 +27,29 @@ class Group:
 
     def __init__(self, number: int, config: WorkloadConfig) -> None:
         self.number = number
-        self.hosts = tuple((number + each) % config.replicas for each in range(config.group_size))
+        self.hosts = tuple((number + step) % config.replicas for step in range(config.group_size))
         """The host of each member."""
         self._config = config
-        self._hosts = {NodeId("replica", m): NodeId("replica", h) for m, h in enumerate(self.hosts)}
+        self._hosts = {
+            NodeId("replica", member): NodeId("replica", host)
+            for member, host in enumerate(self.hosts)
+        }
         self._members = {host: member for member, host in self._hosts.items()}
 
     def member_config(self) -> WorkloadConfig:
         """Return the settings of the group as a system of its own.
 
-        It gets its share of the limits on a host's memory and journal.
+        It gets its share, rounded up, of the limits on a host's memory and journal.
         """
-        config, sharing = self._config, self._config.groups_per_host
+        config, groups_per_host = self._config, self._config.groups_per_host
         return replace(
             config,
             groups=1,
             group_replicas=0,
             replicas=len(self.hosts),
             regions=self._member_regions(),
-            retained_log_bytes_max=-(-config.retained_log_bytes_max // sharing),
-            journal_bytes_max=-(-config.journal_bytes_max // sharing),
+            retained_log_bytes_max=-(-config.retained_log_bytes_max // groups_per_host),
+            journal_bytes_max=-(-config.journal_bytes_max // groups_per_host),
             seed=(config.seed + self.number * _SEED_STEP) % (1 << 63),
         )
 

@@ -42,20 +42,25 @@ class SharedJournal:
     def __init__(self, entries: Sequence[bytes]) -> None:
         self._recovered = _valid_by_group(entries)
         self._valid_bytes = Counter(
-            {group: sum(map(len, own)) for group, own in self._recovered.items()}
+            {group: sum(map(len, valid)) for group, valid in self._recovered.items()}
         )
         self._cancelled_bytes = sum(map(len, entries)) - self._valid_bytes.total()
 
     def records_of(self, group: int) -> list[bytes]:
         """Return the former records of a group. They are released at the first write."""
-        return [record for each in self._recovered[group] for record in decode_entry(each).records]
+        return [
+            record for encoded in self._recovered[group] for record in decode_entry(encoded).records
+        ]
 
     def store(self, group: int, effect: Store) -> Store:
         """Return the write that appends a record of a group."""
         return Store(self._add(Entry(group, (effect.record,), replace=False)), effect.lazy)
 
     def replace(self, group: int, effect: ReplaceRecords) -> Store | ReplaceRecords:
-        """Return the write that replaces the records of a group."""
+        """Return the write that replaces the records of a group.
+
+        That is an append, or a compaction of the file once most of its bytes are cancelled.
+        """
         self._cancelled_bytes += self._valid_bytes.pop(group, 0)
         kept_bytes = self._valid_bytes.total()
         encoded = self._add(Entry(group, effect.records, replace=True))

@@ -1,4 +1,9 @@
-"""Creates the nodes of a system, with groups or without. One group has nothing in between."""
+"""Creates the replica of a host and the router of its clients, for one group or for several.
+
+A group is an independent log with a share of the keys. With several, a `GroupedReplica` wraps the
+replicas of a host. With one, the protocol's replica is used directly. The other functions let the
+checks after a run treat both cases alike.
+"""
 
 from collections.abc import Callable, Mapping
 from typing import cast
@@ -31,11 +36,11 @@ def create_replica(
     if config.group_count == 1:
         return create(host, config, service(0), records)
 
-    def create_member(group: Group, own: Records) -> ReplicaNode:
+    def create_member(group: Group, group_records: Records) -> ReplicaNode:
         member = group.hosts.index(host)
-        replica = create(member, group.member_config(), service(group.number), own)
-        is_stand_in = member != LEADER and config.group_leaders == "balanced"
-        if is_stand_in and isinstance(log := log_of(replica), LeaderLog):
+        replica = create(member, group.member_config(), service(group.number), group_records)
+        hands_back_leadership = member != LEADER and config.group_leaders == "balanced"
+        if hands_back_leadership and isinstance(log := log_of(replica), LeaderLog):
             log.prefer_leader(LEADER)
         return replica
 
@@ -52,18 +57,21 @@ def replicas_by_group(replica: object) -> Mapping[int, ReplicaNode]:
 def execution_summaries(host: ReplicaId, replica: ReplicaNode) -> list[ExecutionSummary]:
     """Return what the safety check needs to know of each group on a host."""
     replicas = replicas_by_group(replica).items()
-    return [ExecutionSummary.of(host, each.executor, group) for group, each in replicas]
+    return [ExecutionSummary.of(host, member.executor, group) for group, member in replicas]
 
 
 def read_back(
     replica: ReplicaNode, of: ExecutionSummary, groups: int, workload: Workload, requests: Rows
 ) -> Rows:
-    """Return those of `Histories.to_read_back` that a group has, with the replies of a replica."""
+    """Read the keys of `requests` from a replica's state after the run, to find lost writes.
+
+    `requests` come from `Histories.to_read_back`. Return those that belong to the group of the
+    summary `of`, with the replica's replies.
+    """
     if not isinstance(workload, ReadBackWorkload):
         return requests
-    rows: Rows = requests[
-        partition(workload, requests["client"], requests["sequence"], groups) == of.group
-    ]
+    group_of_request = partition(workload, requests["client"], requests["sequence"], groups)
+    rows: Rows = requests[group_of_request == of.group]
     commands = workload.read_back().commands(rows["client"], rows["sequence"])
     replies = replicas_by_group(replica)[of.group].executor.inspect(commands)
     rows["reply"], rows["host"] = replies.prefixes(REPLY_PREFIX_BYTES), of.host

@@ -53,7 +53,7 @@ class GroupedReplica:
         }
         """By the number of their group."""
         self.executor = _Executors(self.replicas.values())
-        self._undrained: dict[int, None] = {}  # An ordered set.
+        self._undrained: dict[int, None] = {}  # An ordered set of the groups that had an event.
         self._await_heartbeat: set[int] = set()
         self._alive: defaultdict[NodeId, list[tuple[int, Alive]]] = defaultdict(list)
         self._throttled: set[int] = set()
@@ -115,13 +115,15 @@ class GroupedReplica:
         effects: list[Effect] = []
         while self._undrained and not effects:
             for group in list(self._undrained):
-                own = self.replicas[group].drain()
-                if not own:
+                group_effects = self.replicas[group].drain()
+                if not group_effects:
                     del self._undrained[group]
-                for effect in own:
+                for effect in group_effects:
                     effects += self._translate(group, effect)
             if self._alive:
-                effects += (Send((peer,), Heartbeats(each)) for peer, each in self._alive.items())
+                effects += (
+                    Send((peer,), Heartbeats(alives)) for peer, alives in self._alive.items()
+                )
                 self._alive.clear()
         return effects
 
@@ -140,6 +142,7 @@ class GroupedReplica:
                 return self._throttle(group, on=effect.on)
 
     def _send(self, group: int, effect: Send) -> Sequence[Effect]:
+        """Return the message marked with its group. Keep an `Alive` back for `Heartbeats`."""
         to = tuple(map(self._groups[group].to_host, effect.to))
         if type(effect.message) is not Alive:
             return (Send(to, InGroup(group, effect.message)),)
@@ -148,7 +151,8 @@ class GroupedReplica:
         return ()
 
     def _set_timer(self, group: int, timer: SetTimer) -> Sequence[Effect]:
-        # Other protocols may mean something else by that name.
+        """Return the timer with its group in its name. All groups share one heartbeat timer."""
+        # A protocol without the shared log may mean something else by the name HEARTBEAT.
         if timer.name != HEARTBEAT or log_of(self.replicas[group]) is None:
             return (SetTimer(f"{group} {timer.name}", timer.at),)
         is_set = bool(self._await_heartbeat)  # A group that has just recovered is a little early.
@@ -165,10 +169,12 @@ class GroupedReplica:
     def status(self) -> Status:
         """Return the leader and view of group 0, if the host is in it, and the progress of all."""
         all_groups = [*map(status_of, self.replicas.values())]
-        first = all_groups[0]._replace(leader=self._leader_of(0)) if 0 in self._groups else Status()
-        return first._replace(
-            is_recovering=any(each.is_recovering for each in all_groups),
-            decided=sum(each.decided for each in all_groups),
+        first_group = (
+            all_groups[0]._replace(leader=self._leader_of(0)) if 0 in self._groups else Status()
+        )
+        return first_group._replace(
+            is_recovering=any(status.is_recovering for status in all_groups),
+            decided=sum(status.decided for status in all_groups),
         )
 
     def _leader_of(self, group: int) -> int | None:
@@ -177,11 +183,14 @@ class GroupedReplica:
 
     def gauges(self) -> dict[str, float]:
         """Return how many groups this host leads, and other gauges of all its groups."""
-        values: defaultdict[str, list[float]] = defaultdict(list)
+        values_by_name: defaultdict[str, list[float]] = defaultdict(list)
         for replica in self.replicas.values():
             for name, value in replica.gauges().items():
-                values[name].append(value)
-        return {name: (sum if name in _ADDED_GAUGES else max)(of) for name, of in values.items()}
+                values_by_name[name].append(value)
+        return {
+            name: (sum if name in _ADDED_GAUGES else max)(values)
+            for name, values in values_by_name.items()
+        }
 
     def counts(self) -> dict[str, float]:
         """Return the sums of the counts of all groups."""

@@ -53,8 +53,8 @@ class GroupRouter:
         """Send the new requests of these clients to their groups."""
         requests = self._requests
         requests.groups[clients] = self._choose_groups(clients)
-        for router, part in self._by_group(clients):
-            router.send_new(part, now)
+        for router, group_clients in self._by_group(clients):
+            router.send_new(group_clients, now)
 
     def _choose_groups(self, clients: U32s) -> U32s:
         workload, sequences = self._requests.workload, self._requests.sequences[clients]
@@ -62,10 +62,11 @@ class GroupRouter:
 
     def record_completed(self, clients: U32s, now: float) -> None:
         """Record that these clients have received their replies."""
-        for router, part in self._by_group(clients):
-            router.record_completed(part, now)
+        for router, group_clients in self._by_group(clients):
+            router.record_completed(group_clients, now)
 
     def _by_group(self, clients: U32s) -> Iterator[tuple[Router, U32s]]:
+        """Yield the router of each group with those `clients` whose last request belongs to it."""
         groups = self._requests.groups[clients]
         if len(clients) == 1:
             yield self._routers[groups.item()], clients

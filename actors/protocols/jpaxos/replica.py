@@ -71,8 +71,8 @@ class JPaxosReplica(LogReplica):
         self._admitted_under = 0, LEADER  # The view and leader when requests were last admitted.
 
     def _create_quorums(self, config: Config) -> Quorums:
-        own = type(self)._quorums
-        return own(config.replicas) if own else quorums_of(config)
+        create_quorums = type(self)._quorums
+        return create_quorums(config.replicas) if create_quorums else quorums_of(config)
 
     # --- Routes that a protocol may choose ---
 
@@ -129,6 +129,7 @@ class JPaxosReplica(LogReplica):
         return ()
 
     def _take_step(self) -> Sequence[Effect]:
+        """Do the work that is possible now, and return its effects before they are routed."""
         if self.ordering.take_restored():
             self._reply_after_restore(self.executor.last_replies())
         if self._sessions.has_arrivals or self.ordering.view_and_leader != self._admitted_under:
@@ -170,6 +171,7 @@ class JPaxosReplica(LogReplica):
         self._send_due(replies)
 
     def _send_due(self, replies: RequestBatch) -> None:
+        """Send replies to the clients that wait here, if this replica may reply."""
         # With a lease only the leader replies, or its reads could miss an acknowledged write. A
         # candidate replies once it leads: the request is still in its queue, and is ordered again.
         if self._sessions.pending and (not self._has_lease or self.ordering.is_leader):

@@ -10,6 +10,9 @@ to the replicated log:
 - A relayed proposal is no evidence that the link to the leader works.
 - Votes go to the leader, whatever `accept_to` says.
 - Raft's `AppendEntries` travels as a proposal, and its `AppendOk` as a vote.
+
+`Routes` is the default. `IndirectRoutes` intercepts the proposals and votes that the log sends, and
+is the base of relays and proxies. `OwnRoutes` passes them to the methods of a user's replica.
 """
 
 from collections.abc import Sequence
@@ -50,6 +53,7 @@ class PassedPropose(RoutedPropose, frozen=True, kw_only=True):
 
 
 Proposal = tuple[View, Instance]
+"""Identifies a proposal. A leader's later proposals compare as greater."""
 
 
 class Routes:
@@ -98,9 +102,10 @@ class IndirectRoutes(Routes):
         self._first_routed: Proposal | None = None
         """The first proposal that has taken these routes since they last failed."""
         self._pause = RetransmissionTimeout(self._peers.suspect_s + self._peers.busy_s)
+        """How long proposals go directly after these routes have failed. It has a backoff."""
         self._paused_until = 0.0
         self._received: dict[Proposal, tuple[NodeId, RoutedPropose]] = {}
-        """How proposals have come for which this replica has not sent its vote."""
+        """The sender and message of each routed proposal that this replica has not voted for."""
         self._received_max = config.window + config.replicas
 
     def replicate(self, proposal: Propose, now: float) -> bool:
@@ -140,9 +145,12 @@ class IndirectRoutes(Routes):
     def on_timer(self, name: str, now: float) -> None:  # noqa: ARG002 - at each heartbeat.
         """Forget the routes of proposals that the log has refused, or need not vote for."""
         if name == HEARTBEAT:
-            view, first = self._log.view, self._log.log.first_undecided
-            received = self._received.items()
-            self._received = {k: v for k, v in received if k[0] == view and k[1] >= first}
+            current_view, first_undecided = self._log.view, self._log.log.first_undecided
+            self._received = {
+                (view, instance): route
+                for (view, instance), route in self._received.items()
+                if view == current_view and instance >= first_undecided
+            }
 
     def on_vote(self, voter: NodeId, vote: Accept, now: float) -> None:
         """Count a vote."""
@@ -156,6 +164,7 @@ class IndirectRoutes(Routes):
         self._count(sender.number, message, now)
 
     def _count(self, sender: ReplicaId, votes: Votes, now: float) -> None:
+        """Pass collected votes to the log, as if each voter had sent its own."""
         vote = Accept(votes.view, votes.instance)
         for voter in votes.voters:
             if voter != self._me:
@@ -172,7 +181,7 @@ class IndirectRoutes(Routes):
                 case Send(to, Propose() | AppendEntries() as proposal) if self._route_proposal(
                     cast(Propose, proposal), to, now
                 ):
-                    pass
+                    pass  # `_route_proposal` has sent it.
                 case Send(_, Accept(view, instance) | AppendOk(view, instance)) if (
                     route := self._received.pop((view, instance), None)
                 ):
@@ -183,7 +192,10 @@ class IndirectRoutes(Routes):
         return routed
 
     def _route_proposal(self, proposal: Propose, to: Sequence[NodeId], now: float) -> bool:
-        """Send a proposal by these routes if it is new and they work. Return if it is sent."""
+        """Send a proposal by these routes if it is new and they work. Return whether it is sent.
+
+        If the log retransmits a proposal that was routed, the routes have failed and are paused.
+        """
         key = proposal.view, proposal.instance
         if key <= self._last_proposal:
             sent = self._log.proposals.unanswered.get(proposal.instance)
@@ -207,7 +219,9 @@ class OwnRoutes(IndirectRoutes):
         """Have the replica send a proposal to those that answer, or to all if these are too few."""
         usable = self._usable(now)
         is_enough = self._log.quorums.can_decide(usable)
-        self._replica.others = [r for r in self._others if usable >> r.number & 1 or not is_enough]
+        self._replica.others = [
+            other for other in self._others if usable >> other.number & 1 or not is_enough
+        ]
         self._replica.replicate(proposal)
         if not self._out:
             raise LocalProtocolError("`replicate` sends the proposal to nobody")

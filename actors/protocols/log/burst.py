@@ -23,8 +23,8 @@ RESPONSES_MAX = 128
 
 def responses_max(config: Config) -> int:
     """Return the length of the longest burst. It fills at most half of a send queue."""
-    fitting = config.queue_bytes_max // 2 // max(1, config.response_bytes_max)
-    return max(1, min(RESPONSES_MAX, fitting))
+    responses_fitting = config.queue_bytes_max // 2 // max(1, config.response_bytes_max)
+    return max(1, min(RESPONSES_MAX, responses_fitting))
 
 
 class Burst:
@@ -47,7 +47,8 @@ class Burst:
             return
         elapsed_s = now - self._began_at
         self._began_at = None
-        # A single response measures anew: a late copy may have ended an earlier burst too soon.
+        # A burst of one response replaces the quickest time, even if it is slower. That time may be
+        # too short, because a late duplicate may have ended its burst early.
         if self.responses == 1 or elapsed_s < self._quickest_s:
             self._quickest_s = elapsed_s
         growth: float = ROUND_TRIPS

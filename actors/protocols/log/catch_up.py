@@ -39,6 +39,7 @@ class CatchUp(Part):
             self._wait(now)
 
     def _wait(self, now: float) -> None:
+        """Begin the delay before a query again, or end it if no replica has decided more."""
         self._missing = self._log.first_undecided
         self._target = max(peer.undecided for peer in self._peers)
         self._queries.cancel(CATCH_UP)
@@ -54,17 +55,21 @@ class CatchUp(Part):
         for _, late in self._queries.due(now):
             ahead = self._ahead(leader)
             # If only a busy replica has the decisions, its response would join the same queue.
-            if self._queries.is_queried(CATCH_UP) or any(each in late for each in ahead):
+            if self._queries.is_queried(CATCH_UP) or any(peer in late for peer in ahead):
                 self._burst.reset()
                 self._request(ahead, now)
 
     def _ahead(self, leader: ReplicaId) -> list[ReplicaId]:
-        """Return the replicas that know more, in the order of the ring, but the leader last."""
+        """Return the replicas that have decided more, in ring order, but the leader last."""
         peers = self._peers
-        ahead = [r for r, peer in enumerate(peers) if peer.undecided > self._log.first_undecided]
-        return sorted(ahead, key=lambda r: (r == leader, (r - peers.me) % len(peers)))
+        undecided = self._log.first_undecided
+        ahead = [number for number, peer in enumerate(peers) if peer.undecided > undecided]
+        return sorted(
+            ahead, key=lambda number: (number == leader, (number - peers.me) % len(peers))
+        )
 
     def _request(self, holders: list[ReplicaId], now: float) -> None:
+        """Request a burst of the missing decisions from one of the `holders`."""
         self._missing = self._log.first_undecided
         receiver = self._queries.choose_receiver(CATCH_UP, holders, now)
         last = self._peers[receiver.number].undecided
@@ -108,9 +113,10 @@ class CatchUp(Part):
         self, sender: ReplicaId, message: CatchUpResponse, leader: ReplicaId, now: float
     ) -> None:
         """Record the decisions. After a burst, request more if the sender knows more."""
-        before = self._log.first_undecided
-        if message.first > before:
-            # Raft's log may have no gap. Without a query, a former incarnation has requested them.
+        undecided_before = self._log.first_undecided
+        if message.first > undecided_before:
+            # The response has overtaken another one. It must wait, because Raft's log allows no
+            # gap. If no query is in flight, it was meant for a former incarnation and is dropped.
             if self._queries.is_queried(CATCH_UP) and len(self._early) < self._burst.responses:
                 self._early[message.first] = message
             return
@@ -122,7 +128,7 @@ class CatchUp(Part):
         if message.is_continued and is_queried and self._ahead(leader):
             self._missing = self._log.first_undecided
             self._queries.record_part(CATCH_UP, now)
-        elif before < self._log.first_undecided:
+        elif undecided_before < self._log.first_undecided:
             if is_queried:
                 self._queries.complete(CATCH_UP, now)
                 self._burst.end(now)
@@ -145,6 +151,7 @@ class CatchUp(Part):
         """Continue at once if this replica is still behind. `sender` has sent the last response."""
         self._queries.cancel(CATCH_UP)
         if self._log.first_undecided < self._target:
-            self._request(sorted(self._ahead(leader), key=lambda each: each != sender), now)
+            sender_first = sorted(self._ahead(leader), key=lambda replica: replica != sender)
+            self._request(sender_first, now)
         else:
             self._wait(now)

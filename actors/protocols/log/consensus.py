@@ -107,8 +107,8 @@ class Consensus(Part):
         """Return the values of the instances that this leader has opened, in order."""
         return [
             entry.value
-            for i in range(self._log.first_undecided, self._next)
-            if (entry := self._log.find(i)) is not None
+            for instance in range(self._log.first_undecided, self._next)
+            if (entry := self._log.find(instance)) is not None
         ]
 
     def propose(self, value: bytes, now: float) -> None:
@@ -125,7 +125,8 @@ class Consensus(Part):
     def broadcast_commit(self) -> None:
         """Announce new decisions, if the other replicas do not count the votes.
 
-        Reads at followers wait for them. While instances are open, the next proposal will do.
+        Without `announce_at_once`, this is only needed if reads at followers wait for decisions,
+        and no instance is open. Otherwise a later proposal or heartbeat announces them.
         """
         if not self.is_leader or self._log.first_undecided <= self._announced:
             return
@@ -138,14 +139,20 @@ class Consensus(Part):
     ) -> None:
         if receivers:
             self._out.broadcast(
-                [each for each in self._others if each.number in receivers], message
+                [other for other in self._others if other.number in receivers], message
             )
             self.retransmitter.record_resent(instance, receivers, now)
 
     # --- Followers ---
 
     def is_too_far_ahead(self, instance: Instance, value: bytes) -> bool:
-        """Return whether the values up to this instance might not fit a promise."""
+        """Return whether a follower must not accept `value` in `instance` yet.
+
+        A promise contains all undecided values that its sender has accepted, and should fill at
+        most half a frame. An instance within the window is never too far ahead.
+        """
         self._value_bytes_max = max(self._value_bytes_max, len(value))
-        fitting = self._config.frame_bytes_max // 2 // (self._value_bytes_max + ACCEPTED_BYTES)
-        return instance >= self._log.first_undecided + max(self._config.window, fitting)
+        instances_fitting = (
+            self._config.frame_bytes_max // 2 // (self._value_bytes_max + ACCEPTED_BYTES)
+        )
+        return instance >= self._log.first_undecided + max(self._config.window, instances_fitting)

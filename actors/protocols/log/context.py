@@ -1,4 +1,8 @@
-"""What all parts of a replicated log have in common."""
+"""What all parts of a replicated log have in common.
+
+The log of one replica consists of parts, such as its consensus rules, its catch-up and its failure
+detector. They share one `Context`, which the base class `Part` unpacks into attributes.
+"""
 
 from collections.abc import Callable
 from typing import Any, NamedTuple

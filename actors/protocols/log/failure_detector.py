@@ -34,7 +34,7 @@ class FailureDetector(Part):
         super().__init__(context)
         self._suspect_s = context.peers.suspect_s
         self._turn: tuple[View, float] = (-1, 0.0)
-        """When this replica may replace the leader of a view."""
+        """A view, and the time from which this replica may replace the leader of that view."""
 
     def start(self, now: float) -> None:
         """Start the timers."""
@@ -57,9 +57,9 @@ class FailureDetector(Part):
     def record_report(
         self, replica: ReplicaId, view: View, silent: Iterable[ReplicaId], *, has_leader: bool
     ) -> bool:
-        """Record whom a replica suspects, and if it has a leader. Return whether it is new.
+        """Record whom a replica suspects, and whether it has a leader in `view`.
 
-        The replica may be this one.
+        The replica may be this one. Return whether the report differs from its last one.
         """
         peer = self._peers[replica]
         leaderless_in = -1 if has_leader else view
@@ -106,14 +106,16 @@ class FailureDetector(Part):
         is_lost = self._quorums.can_promise(bits(self.leaderless(view)) & links)
         if not (is_lost and self._quorums.can_decide(links)):
             return False
-        if self._turn[0] != view:
+        turn_view, turn_at = self._turn
+        if turn_view != view:
             rank = (self._me - view - 1) % self._replicas  # The owner of the next view has rank 0.
             if is_behind:
                 rank += self._replicas
             # The square root leaves the most time to the first ranks, which nearly always succeed.
             wait_s = LAST_TURN * self._suspect_s * (rank / self._replicas) ** 0.5
-            self._turn = view, now + wait_s
-        if now < self._turn[1] - EARLY_S:
-            self._out.set_timer(SUSPECT, self._turn[1])
+            turn_at = now + wait_s
+            self._turn = view, turn_at
+        if now < turn_at - EARLY_S:
+            self._out.set_timer(SUSPECT, turn_at)
             return False
         return True

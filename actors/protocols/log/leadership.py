@@ -1,6 +1,6 @@
-"""What every rule for elections does: it sends the heartbeats, and decides when to campaign.
+"""The base of all rules for elections: it sends the heartbeats, and decides when to campaign.
 
-`rotation` is the rule of Paxos. Raft has two of its own.
+`rotation.Rotation` is the rule of Paxos. Raft has two: `raft.elections` and `raft.helped`.
 """
 
 from collections.abc import Callable, Sequence
@@ -15,7 +15,11 @@ from actors.protocols.types import NodeId, ReplicaId
 
 
 class Leadership(Part):
-    """Whether there is a leader, as far as this replica knows. Heartbeats report on `learner`."""
+    """Tracks whether there is a leader, as far as this replica knows.
+
+    Its heartbeats (`Alive`) also report how far `learner`, the replica's log, has decided and
+    executed.
+    """
 
     can_split_votes = False
     """Whether several candidates may compete in one view."""

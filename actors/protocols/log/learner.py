@@ -99,7 +99,7 @@ class Learner:
 
     @property
     def leader(self) -> ReplicaId:
-        """The replica that catch-up asks last. Without a leader that is this one, so nobody."""
+        """The leader, which catch-up asks last. A log without one names this replica instead."""
         return self._me
 
     @property
@@ -179,20 +179,23 @@ class Learner:
 
     def _on_snapshot_query(self, sender: ReplicaId, message: SnapshotQuery, now: float) -> None:
         start = self.log.first_retained
-        sent = self._snapshots.on_query(
+        sent_snapshot = self._snapshots.on_query(
             sender, message, self._take_snapshot, self.view, start, is_leader=self._leads_view()
         )
         snapshot_bytes = self._snapshots.outgoing_bytes(sender)
         self._log_retention.reserve(sender, snapshot_bytes, self.executed, now)
-        if sent is not None:
-            self._on_snapshot_sent(sender, sent.instance)
+        if sent_snapshot is not None:
+            self._on_snapshot_sent(sender, sent_snapshot.instance)
 
     def _leads_view(self) -> bool:
         """Return whether this replica is the elected leader of the current view."""
         return False
 
     def _on_snapshot_sent(self, receiver: ReplicaId, instance: Instance) -> None:
-        """Continue with a replica that will next need `instance`. By default it asks for that."""
+        """Handle the sending of a snapshot's last chunk. The receiver will next need `instance`.
+
+        By default nothing happens, because the receiver requests that instance itself.
+        """
 
     def _on_snapshot_chunk(self, sender: ReplicaId, message: SnapshotChunk, now: float) -> None:
         self._snapshots.abandon(self.executed)

@@ -105,8 +105,8 @@ class Log:
     def entries_from(self, first: Instance) -> list[tuple[Instance, Entry]]:
         """Return the entries from `first` on, in order."""
         return sorted(
-            ((i, entry) for i, entry in self._entries.items() if i >= first),
-            key=lambda each: each[0],
+            ((instance, entry) for instance, entry in self._entries.items() if instance >= first),
+            key=lambda instance_and_entry: instance_and_entry[0],
         )
 
     def accepted_from(self, first: Instance) -> list[Accepted]:
@@ -174,8 +174,8 @@ class Log:
 
     def skip_to(self, instance: Instance) -> None:
         """Continue at `instance`: a snapshot covers all instances below it."""
-        for passed in [i for i in self._entries if i < instance]:
-            entry = self._entries.pop(passed)
+        for covered in [number for number in self._entries if number < instance]:
+            entry = self._entries.pop(covered)
             if entry.decided:
                 self._decided_bytes -= len(entry.value) + ENTRY_BYTES
         self.first_retained = instance

@@ -1,6 +1,6 @@
 """All that a replica knows of the others: last contact, progress and round trip.
 
-Failure detection, retransmission, routes, catch-up and fetching keep no second opinion.
+Failure detection, retransmission, routes, catch-up and fetching all use this one table, `Peers`.
 
 - A replica *suspects* a peer from which it has received nothing for `suspect_timeout_ms`, and lists
   its suspects in each heartbeat.
@@ -97,18 +97,19 @@ class Peers(list[Peer]):
 
     def record_suspects(self, replica: ReplicaId, suspects: Iterable[ReplicaId]) -> bool:
         """Record whom a replica suspects. Return whether that has changed."""
-        reported = bits(each for each in {*suspects} if 0 <= each < len(self))
+        reported = bits(suspect for suspect in {*suspects} if 0 <= suspect < len(self))
         if changed := reported ^ self[replica].suspects:
             self[replica].suspects = reported
             for number, peer in enumerate(self):
+                # If the suspicion of this peer has changed, flip the bit of the reporting replica.
                 peer.suspected_by ^= (changed >> number & 1) << replica
         return bool(changed)
 
     def suspects(self, now: float) -> list[ReplicaId]:
         """Return the replicas that this one suspects."""
         self[self.me].heard_at = now
-        late = now - self.suspect_s + EARLY_S
-        return [replica for replica, peer in enumerate(self) if peer.heard_at <= late]
+        silent_since = now - self.suspect_s + EARLY_S
+        return [replica for replica, peer in enumerate(self) if peer.heard_at <= silent_since]
 
     def connected(self, now: float) -> int:
         """Return the replicas that this one is connected to, and itself."""
@@ -123,4 +124,5 @@ class Peers(list[Peer]):
     def connected_to(self, replica: ReplicaId) -> int:
         """Return the replicas that a peer is connected to by the latest reports, and itself."""
         peer = self[replica]
-        return (1 << len(self)) - 1 & ~(peer.suspects | peer.suspected_by)
+        all_replicas = (1 << len(self)) - 1
+        return all_replicas & ~(peer.suspects | peer.suspected_by)

@@ -3,11 +3,14 @@
 A read must see every write that was acknowledged before the read was sent. So a replica executes it
 as soon as it has executed all instances below a certain one, the read index:
 
-- With "any_replica", it asks the others where their logs end. Every decided value is known to one
-  of a quorum. These are the quorum reads of Charapko et al. (HotStorage 2019).
+- With "any_replica", the read index is the highest end of the log among a quorum of replicas. Every
+  decided value is known to one of them. These are the quorum reads of Charapko et al. (HotStorage
+  2019).
 - With "leader", only the leader reads, and knows the index by itself. A lease makes sure that
   nobody else leads. At each heartbeat the leader requests it. A replica that grants it promises no
   higher view until the lease has expired.
+
+`LeaderLease` requests and grants the lease. `LocalReads` keeps the reads until it can answer them.
 
 A lease needs clocks of about equal speed that never stop. Linux's monotonic clock stops while its
 machine sleeps, which breaks a lease. Quorum reads need no clocks.
@@ -30,13 +33,13 @@ from actors.protocols.request_batch import U32, LastOccurrence, RequestBatch
 from actors.protocols.types import Instance, NodeId, RemoteProtocolError, ReplicaId
 
 LEASE_HEARTBEATS = 3
-"""Length of a lease, unless `suspect_timeout_ms` is shorter."""
+"""The length of a lease in heartbeat intervals, unless `suspect_timeout_ms` is shorter."""
 
 USABLE = 0.8
 """The share of a lease that the leader relies on. So another clock may be a quarter faster."""
 
 Frames = list[tuple[NodeId, bytes]]
-"""Requests of client actors, which arrived together."""
+"""Messages with reads: each is the client actor that sent it, and an encoded `RequestBatch`."""
 
 
 def lease_length_s(config: Config) -> float:
@@ -51,7 +54,8 @@ class LeaderLease(Part):
         super().__init__(context)
         self._is_used = context.config.reads_from == "leader"
         self._lease_s = lease_length_s(context.config)
-        self._requested_at = [-inf] * self._replicas  # The latest request granted.
+        self._requested_at = [-inf] * self._replicas
+        """For each replica: when this leader sent the latest request that the replica granted."""
         self._requested_view = -1
         self.granted_until = -inf
         """Until then this replica promises no higher view."""
@@ -90,16 +94,23 @@ class LeaderLease(Part):
         return now < self.granted_until
 
     def is_held(self, at: float) -> bool:
-        """Return whether nobody else can have led at this time."""
-        since = at - USABLE * self._lease_s
-        granted = bits(
-            replica for replica, asked_at in enumerate(self._requested_at) if asked_at > since
+        """Return whether a quorum's grants cover the time `at`, so nobody else led then."""
+        valid_since = at - USABLE * self._lease_s
+        grantors = bits(
+            replica
+            for replica, requested_at in enumerate(self._requested_at)
+            if requested_at > valid_since
         )
-        return self._quorums.can_decide(granted | 1 << self._me)
+        return self._quorums.can_decide(grantors | 1 << self._me)
 
 
 class LocalReads(Part):
-    """The reads that wait at one replica."""
+    """The reads that wait at one replica. Each passes three queues, in this order.
+
+    1. `_arrived`, until this replica begins to determine its read index.
+    2. `_asking`, until a quorum has answered the query for the index, or has granted the lease.
+    3. `_waiting`, until this replica has executed all instances below the index.
+    """
 
     def __init__(
         self,
@@ -115,15 +126,18 @@ class LocalReads(Part):
         self._last_rows = LastOccurrence(context.config.clients)
         self._rows_per_frame = context.config.requests_per_frame
         self._arrived: Frames = []
-        # The reads whose index is being determined, by query `_query` or by the lease at
-        # `_asked_at`.
         self._asking: Frames = []
         self._asked_at = 0.0
-        # Answers to queries of a former incarnation must not count.
+        """When the leader moved the reads to `_asking`. Its lease must cover this time."""
+        # The incarnation is in the high bits, so that answers to a former one do not count.
         self._query = context.journal.epoch << 32
-        self._answered = 0  # One bit per replica.
+        """The number of the latest `ReadIndexQuery`."""
+        self._answered = 0
+        """The replicas that have answered the latest query, with one bit for each."""
         self._index: Instance = 0
+        """The highest end of a log among these answers."""
         self._waiting: deque[tuple[Instance, Frames]] = deque()
+        """Each read index with the reads that wait for it, from the oldest to the newest."""
 
     def on_reads(self, sender: NodeId, message: Reads) -> None:
         """Store requests of clients until `finish_step`."""
@@ -149,9 +163,11 @@ class LocalReads(Part):
     @property
     def pending(self) -> int:
         """The number of reads that wait here."""
-        return sum(RequestBatch.header(frame)[0] for _, frame in chain(*self._queues()))
+        headers = (RequestBatch.header(frame) for _, frame in chain(*self._queues()))
+        return sum(count for count, _ in headers)
 
     def _ask_others(self) -> None:
+        """Ask all replicas where their logs end, to find the index of the newly arrived reads."""
         self._asking, self._arrived = self._arrived, []
         self._query += 1
         self._answered = 1 << self._me
@@ -168,9 +184,10 @@ class LocalReads(Part):
         self._waiting.clear()
 
     def _read_at_leader(self, now: float) -> None:
-        """Find the index of reads that arrived while the lease was held.
+        """Give reads their index, once a quorum has granted a lease that covers `_asked_at`.
 
-        By the time that this is known, the lease may have expired: a round trip may take longer.
+        The lease need not be valid any longer when the grants arrive, because a round trip may take
+        longer than a lease lasts.
         """
         while self._consensus.is_leader and (self._asking or self._arrived):
             if not self._asking:
@@ -179,8 +196,8 @@ class LocalReads(Part):
             if not self._lease.is_held(self._asked_at):
                 return
             # Only leaders reply to writes, so this one knows of all that were acknowledged.
-            index = max(self._consensus.first_of_view, self._log.first_undecided)
-            self._waiting.append((index, self._asking))
+            read_index = max(self._consensus.first_of_view, self._log.first_undecided)
+            self._waiting.append((read_index, self._asking))
             self._asking = []
 
     def on_query(self, sender: ReplicaId, message: ReadIndexQuery, now: float) -> None:
@@ -196,15 +213,16 @@ class LocalReads(Part):
             self._conclude()
 
     def _conclude(self) -> None:
+        """End the query if a quorum has answered. Its reads then wait for the highest answer."""
         if self._quorums.can_promise(self._answered):
             self._waiting.append((self._index, self._asking))
             self._asking = []
 
     def on_heartbeat(self, now: float) -> None:
-        """Ask again, because messages may have been lost.
+        """Repeat the query for the read index, because messages may have been lost.
 
-        An instance that is known but not decided may have been given up by its leader. If reads
-        wait for one, the present leader has to fill it.
+        A former leader may have left an instance undecided. If reads wait for such an instance, the
+        present leader has to fill it with a no-op. So the query names the highest awaited index.
         """
         if any(self._queues()):
             self._drop_retries()
@@ -215,30 +233,31 @@ class LocalReads(Part):
 
     def _drop_retries(self) -> None:
         """Keep the first copy of each client's latest read. Without a quorum, retries pile up."""
-        latest = np.zeros(self._config.clients, U32)  # By client; 0 once its read is kept.
+        latest_sequence = np.zeros(self._config.clients, U32)  # By client.
         for _, frame in chain(*self._queues()):
             reads = RequestBatch.decode(frame)
-            np.maximum.at(latest, reads.clients, reads.sequences)
+            np.maximum.at(latest_sequence, reads.clients, reads.sequences)
         for frames in self._queues():
-            kept: Frames = []
+            kept_frames: Frames = []
             for sender, frame in frames:
                 reads = RequestBatch.decode(frame)
-                if reads := reads.where(reads.sequences == latest[reads.clients]):
-                    latest[reads.clients] = 0
-                    kept.append((sender, reads.encode()))
-            frames[:] = kept
+                if reads := reads.where(reads.sequences == latest_sequence[reads.clients]):
+                    latest_sequence[reads.clients] = 0  # So that no later copy matches.
+                    kept_frames.append((sender, reads.encode()))
+            frames[:] = kept_frames
         self._waiting = deque((index, frames) for index, frames in self._waiting if frames)
 
     def answer(self, executed: Instance) -> None:
         """Answer the reads that waited for the instances below `executed`."""
-        while self._waiting and self._waiting[0][0] <= executed:
+        while self._waiting and self._waiting[0][0] <= executed:  # The oldest read index.
             _, frames = self._waiting.popleft()
             by_client_actor: defaultdict[NodeId, list[bytes]] = defaultdict(list)
             for sender, frame in frames:
                 by_client_actor[sender].append(frame)
-            for client_actor, arrived in by_client_actor.items():
-                requests = RequestBatch.decode_many(arrived)
-                requests = requests.where(self._last_rows.mask(requests.clients))  # No retries.
+            for client_actor, encoded_requests in by_client_actor.items():
+                requests = RequestBatch.decode_many(encoded_requests)
+                is_last_of_client = self._last_rows.mask(requests.clients)
+                requests = requests.where(is_last_of_client)  # A retry gets no second reply.
                 replies = self._executor.read(requests)
                 for encoded in replies.encode_chunks(self._rows_per_frame):
                     self._out.send(client_actor, Replies(encoded))

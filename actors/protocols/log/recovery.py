@@ -105,30 +105,31 @@ class Recovery:
         """
         if message.epoch != self._epoch or not self.in_progress:
             return
-        known = self._responses.get(sender)
-        has_restarted = known is not None and message.epochs[sender] != known.epochs[sender]
-        if known is None or message.view > known.view or has_restarted:
+        earlier = self._responses.get(sender)
+        has_restarted = earlier is not None and message.epochs[sender] != earlier.epochs[sender]
+        if earlier is None or message.view > earlier.view or has_restarted:
             self._responses[sender] = message
 
     def rejoin_condition(self) -> tuple[View, Instance, list[int]] | None:
         """Return the conditions to rejoin, or None if they are not known yet.
 
         These are the view to join, the first instance that need not be executed, and per origin the
-        sequence up to which all batches must be stored.
+        sequence up to which all batches must be stored. Only protocols that disseminate batches
+        have origins: an origin is the coordinator that has created and numbered a batch.
         """
         if not self.in_progress or len(self._responses) < self._majority:
             return None
-        messages = self._responses.values()
-        view = max(message.view for message in messages)
-        leader = self._responses.get(leader_of(view, self._replicas))
-        if leader is None or leader.view != view:
+        responses = self._responses.values()
+        view = max(response.view for response in responses)
+        leader_response = self._responses.get(leader_of(view, self._replicas))
+        if leader_response is None or leader_response.view != view:
             return None
-        origins = max(len(message.held) for message in messages)
+        origins = max(len(response.held) for response in responses)
         held = [
-            max(message.held[origin] for message in messages if origin < len(message.held))
+            max(response.held[origin] for response in responses if origin < len(response.held))
             for origin in range(origins)
         ]
-        return view, leader.next, held
+        return view, leader_response.next, held
 
     def finish(self, executed: Instance, held: list[int]) -> View | None:
         """Return the view to rejoin, if this replica has executed and stores enough by now."""
@@ -143,7 +144,10 @@ class Recovery:
         return view
 
     def _holds_all(self, wanted: list[int], held: list[int]) -> bool:
-        return all(here >= there for here, there in zip_longest(held, wanted, fillvalue=0))
+        """Return whether, for each origin, the stored batches reach the `wanted` sequence."""
+        return all(
+            stored >= required for stored, required in zip_longest(held, wanted, fillvalue=0)
+        )
 
     # --- The other replicas' side ---
 

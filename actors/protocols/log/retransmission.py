@@ -37,7 +37,8 @@ BACKOFF_MAX = 8
 RELAY_HOPS = 4
 """To a relay, to its group, and back. Each hop may be queued as long as a probe was."""
 
-_GOLDEN_RATIO = (1 + 5**0.5) / 2  # Its multiples repeat with no period.
+_GOLDEN_RATIO = (1 + 5**0.5) / 2
+"""The fractional parts of its multiples have no period. They make the probes irregular."""
 
 Key = TypeVar("Key")
 
@@ -156,7 +157,9 @@ class Retransmitter(Generic[Key]):
         """Return the messages to send again, each with its receivers, and probe late receivers."""
         due = []
         for key, message in self.unanswered.items():
-            late = [each for each in message.sent_at if self._is_due(message, each, now)]
+            late = [
+                receiver for receiver in message.sent_at if self._is_due(message, receiver, now)
+            ]
             if late and (not message.is_routed or len(late) >= len(message.sent_at) - 1):
                 due.append((key, late))
         return due
@@ -165,14 +168,17 @@ class Retransmitter(Generic[Key]):
         return self.routed if message.is_routed else self.direct
 
     def _is_due(self, message: Unanswered, receiver: ReplicaId, now: float) -> bool:
-        """Apply the rules above to one receiver, and set the timer for when they may change."""
+        """Return whether to send a message again to `receiver`, by the module's rules 1 to 4.
+
+        Also probe the receiver if it is late, and set the timer for when the answer may change.
+        """
         peer, sent_at = self._peers[receiver], message.sent_at[receiver]
         base_s = self._timeout(message).base_s
         due_at = sent_at + message.timeout_s
         probe_at = sent_at if message.retransmissions else min(due_at, sent_at + base_s)
         if peer.confirmed_at > sent_at and not message.is_routed:  # Rule 2.
             due_at = now
-        elif peer.confirmed_at > sent_at:
+        elif peer.confirmed_at > sent_at:  # The probe may have overtaken the routed message.
             queued_s = min(RELAY_HOPS * peer.probe_s, BACKOFF_MAX * base_s)
             message.timeout_s = max(message.timeout_s, queued_s)
             due_at = sent_at + message.timeout_s
@@ -181,24 +187,28 @@ class Retransmitter(Generic[Key]):
             probe_at = self.probe(receiver, now)
             if peer.heard_at > sent_at and self._peers.is_connected(receiver, now):  # Rule 3.
                 due_at = max(due_at, peer.heard_at + self._peers.busy_s)
-        later = [at for at in (due_at, probe_at) if at > now]
-        self._out.wake_by(self._timer, min(later, default=now + base_s))
+        future_times = [time for time in (due_at, probe_at) if time > now]
+        self._out.wake_by(self._timer, min(future_times, default=now + base_s))
         return now >= due_at
 
     def probe(self, receiver: ReplicaId, now: float) -> float:
-        """Send a probe behind all earlier messages, unless one has just left. Return when next."""
+        """Send a probe behind all earlier messages, unless one has just left.
+
+        Return when the next probe may be sent to this receiver.
+        """
         peer = self._peers[receiver]
         if now >= peer.next_probe_at:
             self._out.send(NodeId("replica", receiver), Probe(now))
             peer.probes += 1
-            peer.next_probe_at = now + self._probe_s * (1 - peer.probes * _GOLDEN_RATIO % 1 / 2)
+            irregular = peer.probes * _GOLDEN_RATIO % 1  # From 0 to 1.
+            peer.next_probe_at = now + self._probe_s * (1 - irregular / 2)
         return peer.next_probe_at
 
     # --- Queries for what should have arrived without one ---
 
     def expect(self, key: Key, now: float) -> None:
         """Wait for data that may be on its way through any peer, as for a routed message."""
-        others = (each for each in range(len(self._peers)) if each != self._peers.me)
+        others = (number for number in range(len(self._peers)) if number != self._peers.me)
         self.record_sent(key, others, now, is_routed=True)
 
     def is_queried(self, key: Key) -> bool:
@@ -208,13 +218,13 @@ class Retransmitter(Generic[Key]):
     def choose_receiver(self, key: Key, holders: Sequence[ReplicaId], now: float) -> NodeId:
         """Record a query, and return its receiver: the next of the `holders` that may be up."""
         suspects = self._peers.suspects(now)
-        holders = [each for each in holders if each not in suspects] or holders
+        holders = [holder for holder in holders if holder not in suspects] or holders
         if not self.is_queried(key):
             self.record_sent(key, holders[:1], now)
             return NodeId("replica", holders[0])
-        last = self.unanswered[key]
-        receiver = holders[(last.retransmissions + 1) % len(holders)]
-        last.sent_at.clear()
+        query = self.unanswered[key]
+        receiver = holders[(query.retransmissions + 1) % len(holders)]
+        query.sent_at.clear()
         self.record_resent(key, (receiver,), now)
         return NodeId("replica", receiver)
 

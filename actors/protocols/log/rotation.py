@@ -94,13 +94,13 @@ class Rotation(Leadership):
             self._send_alive(self._others, now)
         if self.has_leader:
             return
-        is_behind = self._learner.executed + self._config.window < max(
-            peer.executed for peer in self._peers
-        )
+        most_executed = max(peer.executed for peer in self._peers)
+        is_behind = self._learner.executed + self._config.window < most_executed
         if self._failure_detector.should_start_view(view, now, is_behind=is_behind):
             self.suspect_leader(now)
 
     def _finds_leader(self, now: float) -> bool:
+        """Return whether the view has a leader or candidate that need not be replaced."""
         if self.lease.is_granted(now):
             return True  # This replica may not promise another view yet.
         if self._consensus.leader != self._me:

@@ -52,7 +52,7 @@ class SnapshotTransfer:
         self._outgoing: dict[ReplicaId, StateSnapshot] = {}
         self._sent_last_chunk: set[ReplicaId] = set()
         self._source: ReplicaId | None = None
-        self._incoming_id = 0  # Number of its batches; 0 = any snapshot.
+        self._incoming_id = 0  # A snapshot's id is its number of batches; 0 = any snapshot.
         self._incoming_instance: Instance = 0
         self._parts: list[bytes] = []
         self._early: dict[int, bytes] = {}  # Chunks that have overtaken others, by offset.
@@ -63,9 +63,10 @@ class SnapshotTransfer:
         self._ignores_others_until = -inf
         self._executed_at_last_offer: Instance = 0
         self._queries = Retransmitter[str](SNAPSHOT, config.retransmit_timeout_ms, peers, out)
-        # Peers suspect a recovering replica. So only backoff keeps copies from filling its link.
+        # Peers suspect a recovering replica, so its queries count as lost as soon as they time out.
+        # Only a long backoff then keeps retransmitted chunks from filling its link.
         self._queries.direct.longest_s *= BACKOFF_MAX
-        self._queried: set[ReplicaId] = set()  # Since the last snapshot.
+        self._queried: set[ReplicaId] = set()  # The sources asked since the last snapshot.
 
     # --- Source ---
 
@@ -96,15 +97,15 @@ class SnapshotTransfer:
         if message.batches == snapshot.batches:
             offset = message.offset
             chunks = min(message.chunks, self._chunks_max)
-        whole = snapshot.state
+        state = snapshot.state
         for _ in range(chunks):
-            part = whole[offset : offset + self._chunk_bytes_max]
+            part = state[offset : offset + self._chunk_bytes_max]
             chunk = SnapshotChunk(
-                view, snapshot.batches, snapshot.instance, offset, len(whole), part, is_leader
+                view, snapshot.batches, snapshot.instance, offset, len(state), part, is_leader
             )
             self._out.send(NodeId("replica", sender), chunk)
             offset += len(part)
-            if offset >= len(whole):
+            if offset >= len(state):
                 if sender not in self._sent_last_chunk:
                     self._sent_last_chunk.add(sender)
                     self.sent_count += 1
@@ -149,6 +150,7 @@ class SnapshotTransfer:
         return True
 
     def _rely_on(self, source: ReplicaId | None, executed: Instance, now: float) -> None:
+        """Ignore the offers of all replicas but `source` for one `suspect_timeout_ms`."""
         self._last_source = source
         self._executed_at_last_offer = executed
         self._ignores_others_until = now + self._peers.suspect_s
@@ -225,6 +227,7 @@ class SnapshotTransfer:
         self._out.send(self._queries.choose_receiver(SNAPSHOT, [source], now), query)
 
     def _reset(self, batches: int) -> None:
+        """Drop the received chunks, and expect the snapshot with this number of batches."""
         self._incoming_id = batches
         self._parts.clear()
         self._early.clear()
@@ -232,10 +235,12 @@ class SnapshotTransfer:
         self._received_bytes = 0
 
     def _finish(self) -> None:
+        """End the transfer, and ignore late answers to its queries."""
         self._queried.clear()
         self._stop()
 
     def _stop(self) -> None:
+        """Give up the current source. A late first chunk may still begin a transfer."""
         self._source = None
         self._burst.reset()
         self._queries.cancel(SNAPSHOT)

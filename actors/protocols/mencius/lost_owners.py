@@ -1,5 +1,8 @@
 """Decides from the table of peers which owners are lost, and who revokes them.
 
+In Mencius each host *owns* every nth instance of the log. If it fails, another host *revokes* it:
+it fills those instances by a round of Paxos, so that the log goes on.
+
 - Each heartbeat lists the suspects of its sender, and says whether it is connected to a quorum.
   Only such a replica can decide anything. Changes are reported at once.
 - An owner is *lost* if it reports that it has no quorum, or if nobody who has one receives its
@@ -33,13 +36,17 @@ class LostOwners(Part):
         self._detector.start(now)
 
     def on_heartbeat(self, now: float) -> None:
-        """Report to the others. Wake up earlier than the next time if a timeout expires."""
+        """Report to the others. Set a timer if a peer will time out before the next heartbeat."""
         self.check(now, is_heartbeat=True)
         self._detector.schedule_heartbeat(now)
         timeouts = (peer.heard_at + self._peers.suspect_s for peer in self._peers)
-        soon = [at for at in timeouts if now < at < now + self._peers.heartbeat_s]
-        if soon:
-            self._out.set_timer(SUSPECT, min(soon))
+        early_timeouts = [
+            timeout_at
+            for timeout_at in timeouts
+            if now < timeout_at < now + self._peers.heartbeat_s
+        ]
+        if early_timeouts:
+            self._out.set_timer(SUSPECT, min(early_timeouts))
 
     def on_alive(self, sender: ReplicaId, message: Alive, now: float) -> None:
         """Record whom another replica suspects, and whether it has a quorum."""
@@ -63,9 +70,9 @@ class LostOwners(Part):
             undecided, executed = self._learner.log.first_undecided, self._learner.executed
             self._out.broadcast(self._others, Alive(VIEW, undecided, executed, has_quorum, silent))
         without_quorum = self._detector.leaderless(VIEW)
-        able = peers.connected(now) & ~bits(without_quorum)
+        with_quorum = peers.connected(now) & ~bits(without_quorum)
         doubtful = sorted({*silent, *without_quorum}) if has_quorum else []
-        self.to_revoke = [owner for owner in doubtful if self._is_revoker(owner, able)]
+        self.to_revoke = [owner for owner in doubtful if self._is_revoker(owner, with_quorum)]
 
     def _is_revoker(self, owner: ReplicaId, able: int) -> bool:
         """Return whether to revoke an owner that this replica suspects, or that has no quorum.
@@ -74,6 +81,7 @@ class LostOwners(Part):
         suspect the owner know best whether it is lost.
         """
         replicas = len(self._peers)
-        candidates = able & ~self._peers[owner].suspected_by or able
+        candidates = (able & ~self._peers[owner].suspected_by) or able
         ring = ((owner + step) % replicas for step in range(1, replicas))
-        return next(each for each in ring if candidates >> each & 1) == self._peers.me
+        revoker = next(replica for replica in ring if candidates >> replica & 1)
+        return revoker == self._peers.me

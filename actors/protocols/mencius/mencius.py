@@ -176,8 +176,8 @@ class Mencius(Part):
         """Return whether to postpone a message whose sender has decided up to `undecided`."""
         if undecided <= self._log.first_undecided:
             return False  # Catch-up could not replace its message.
-        fitting = self._backlog_bytes_max // (self._value_bytes_max + ENTRY_BYTES)
-        return self._log.backlog > max(2 * self._replicas * self._config.window, fitting)
+        entries_fitting = self._backlog_bytes_max // (self._value_bytes_max + ENTRY_BYTES)
+        return self._log.backlog > max(2 * self._replicas * self._config.window, entries_fitting)
 
     def handle_postponed(self, now: float) -> None:
         """Handle the messages that came too early, as far as this replica has caught up."""
@@ -208,6 +208,7 @@ class Mencius(Part):
         self._log.extend(instance)
 
     def _learn_skips(self, owner: ReplicaId, first: Instance, below: Instance) -> None:
+        """Record that `owner` has skipped its instances from `first` up to `below`."""
         if first % self._replicas != owner:
             raise RemoteProtocolError(f"replica {owner} skips instance {first} of another owner")
         if first < below:
@@ -218,7 +219,7 @@ class Mencius(Part):
         if not self._log.reaches(max([message.log_end, *(end for _, end in message.ranges)])):
             return
         for first, end in message.ranges:
-            self._log.owner_of(first, end)
+            self._log.owner_of(first, end)  # Raises if the range is invalid.
         if self._is_too_far_behind(message.undecided):
             self._postponed.add((sender, message))
         else:
@@ -241,7 +242,7 @@ class Mencius(Part):
         self._announce_skips(self._others)
 
     def _announce_skips(self, to: Sequence[NodeId]) -> None:
-        receivers = [each for each in to if self._announced[each.number] < self.next]
+        receivers = [other for other in to if self._announced[other.number] < self.next]
         ranges = [(self._skipped_from, self.next)]
         self._out.broadcast(receivers, Skip(ranges, self._log.end, self._log.first_undecided))
         self._record_announced(receivers)
@@ -257,7 +258,9 @@ class Mencius(Part):
         other's skips, it would advance by one instance at a time.
         """
         self._log.drop_decided_ranges()
-        ranges = [each for turns in self._log.turns for each in islice(turns.no_ops, 1)]
+        ranges = [
+            first_range for turns in self._log.turns for first_range in islice(turns.no_ops, 1)
+        ]
         self._out.broadcast(to, Skip(ranges, self._log.end, self._log.first_undecided))
 
     # --- Lost messages and restarts ---
@@ -265,12 +268,12 @@ class Mencius(Part):
     def on_retransmit(self, now: float) -> None:
         """Send suggestions again to the replicas for which they are due."""
         due = self._retransmitter.due(now)
-        messages = {each.instance: each for each in self._open} if due else {}
+        messages = {message.instance: message for message in self._open} if due else {}
         for instance, receivers in due:
             if instance not in messages or instance < self._log.turns[self._me].promised_end:
                 self._retransmitter.cancel(instance)  # It is decided, or a revocation will do that.
             else:
-                to = [each for each in self._others if each.number in receivers]
+                to = [other for other in self._others if other.number in receivers]
                 self._out.broadcast(to, messages[instance])
                 self._retransmitter.record_resent(instance, receivers, now)
 

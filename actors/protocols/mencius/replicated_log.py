@@ -99,7 +99,7 @@ class MenciusLog(Learner):
     def suspect_owner(self, now: float) -> None:
         """Revoke the next other owner that the log waits for, as if it had timed out."""
         if self._others:
-            waited_for = min(self.log.first_undecided_of(each.number) for each in self._others)
+            waited_for = min(self.log.first_undecided_of(other.number) for other in self._others)
             self.revocation.revoke_ahead(waited_for % len(self.peers), now)
 
     def finish_step(self, now: float) -> None:

@@ -63,6 +63,7 @@ class Revocation(Part):
         # Each open suggestion may advance the log by a turn of all owners.
         open_max = min(config.replicas * config.window, config.clients)
         self._lead = min(LEAD_MAX, ROUND_TRIPS * open_max * config.replicas)
+        """How many instances beyond the end of the log a lost owner must stay revoked."""
         self._values_bytes_max = config.frame_bytes_max // 2
         self._rival_until = [-inf] * config.replicas  # By owner: how long another revoker may take.
         self._log = log
@@ -95,7 +96,8 @@ class Revocation(Part):
 
     def _revoke(self, owner: ReplicaId, end: Instance, now: float) -> None:
         """Phase 1a, with a ballot above all that this replica knows for that owner."""
-        ballot = (self._log.turns[owner].promised // self._replicas + 1) * self._replicas + self._me
+        next_round = self._log.turns[owner].promised // self._replicas + 1
+        ballot = next_round * self._replicas + self._me  # Ballot b belongs to replica b mod n.
         message = Revoke(ballot, min(self._log.first_undecided_of(owner), end), end)
         self.started += 1
         self._promise(ballot, end, now)
@@ -110,7 +112,7 @@ class Revocation(Part):
             # A restart may undo decisions that this revoker waits for. So it keeps the promise that
             # needs the fewest, and asks again until it has them.
             earlier = attempt.promises.get(sender, message)
-            attempt.promises[sender] = min(earlier, message, key=lambda each: each.undecided)
+            attempt.promises[sender] = min(earlier, message, key=lambda promise: promise.undecided)
             if message.undecided <= self._log.first_undecided_of(owner):
                 self._retransmitter.record_answer(owner, sender, now)
             self._try_fill(owner, now)
@@ -121,7 +123,11 @@ class Revocation(Part):
         if type(attempt.message) is not Revoke:
             return
         first = self._log.first_undecided_of(owner)
-        promises = {r: each for r, each in attempt.promises.items() if each.undecided <= first}
+        promises = {
+            replica: promise
+            for replica, promise in attempt.promises.items()
+            if promise.undecided <= first
+        }
         if not self._quorums.can_promise(bits(promises)):
             return
         self._retransmitter.complete(owner, now)
@@ -140,14 +146,17 @@ class Revocation(Part):
     ) -> list[Accepted]:
         """Return the suggestions that have a vote in a higher ballot than the no-op, in order."""
         no_ops = [vote for promise in promises for vote in promise.no_ops]
-        kept = {
+        by_instance = {
             vote.instance: vote
             for promise in promises
             for vote in promise.accepted
             if first <= vote.instance < end
-            and not any(v.first <= vote.instance < v.end and v.ballot > vote.view for v in no_ops)
+            and not any(
+                no_op.first <= vote.instance < no_op.end and no_op.ballot > vote.view
+                for no_op in no_ops
+            )
         }
-        return [kept[instance] for instance in sorted(kept)]
+        return [by_instance[instance] for instance in sorted(by_instance)]
 
     def on_fill_ok(self, sender: ReplicaId, message: FillOk, now: float) -> None:
         """Count the vote, and announce the decision."""
@@ -166,12 +175,12 @@ class Revocation(Part):
 
     def _send(self, owner: ReplicaId, now: float) -> None:
         self._out.broadcast(self._others, self.attempts[owner].message)
-        self._retransmitter.record_sent(owner, (each.number for each in self._others), now)
+        self._retransmitter.record_sent(owner, (other.number for other in self._others), now)
 
     def on_retransmit(self, now: float) -> None:
         """Send the message of each attempt again to the replicas for which it is due."""
         for owner, receivers in self._retransmitter.due(now):
-            to = [each for each in self._others if each.number in receivers]
+            to = [other for other in self._others if other.number in receivers]
             self._out.broadcast(to, self.attempts[owner].message)
             self._retransmitter.record_resent(owner, receivers, now)
 
@@ -209,7 +218,7 @@ class Revocation(Part):
         """Raise the promise to an owner's revokers. It may cover more than they have asked for."""
         owner, turns = end % self._replicas, self._log.turns_at(end)
         if ballot > turns.promised and ballot % self._replicas != self._me:
-            self._rival_until[owner] = now + self._peers.suspect_s  # Or both outbid each other.
+            self._rival_until[owner] = now + self._peers.suspect_s  # Otherwise revokers would duel.
             self.attempts.pop(owner, None)
             self._retransmitter.cancel(owner)
         if ballot > turns.promised or end > turns.promised_end:
@@ -223,6 +232,7 @@ class Revocation(Part):
         turns.promised_end = max(turns.promised_end, end)
 
     def _votes(self, message: Revoke) -> RevokeOk:
+        """Return this replica's promise, with as many of its votes in the range as fit."""
         first = max(message.first, self._log.first_undecided)
         accepted = [
             vote
@@ -236,10 +246,10 @@ class Revocation(Part):
 
     def _fitting(self, votes: list[Accepted], end: Instance) -> tuple[list[Accepted], Instance]:
         """Return as many votes as fit a message, at least one, and the end of their range."""
-        size = 0
+        size_bytes = 0
         for count, vote in enumerate(votes):
-            size += len(vote.value) + ACCEPTED_BYTES
-            if count and size > self._values_bytes_max:
+            size_bytes += len(vote.value) + ACCEPTED_BYTES
+            if count and size_bytes > self._values_bytes_max:
                 return votes[:count], vote.instance
         return votes, end
 
@@ -255,14 +265,16 @@ class Revocation(Part):
     def restore_vote(self, vote: AcceptedNoOps) -> None:
         """Record a vote for no-ops in memory. It replaces those that it covers."""
         turns = self._log.turns_at(vote.first)
-        others = (v for v in turns.accepted_no_ops if v.first < vote.first or v.end > vote.end)
-        turns.accepted_no_ops = [*others, vote]
+        uncovered = (
+            old for old in turns.accepted_no_ops if old.first < vote.first or old.end > vote.end
+        )
+        turns.accepted_no_ops = [*uncovered, vote]
 
     def _no_op_ranges(self, fill: Fill) -> Iterator[Range]:
         """Yield the ranges between the kept suggestions."""
         first = fill.first
         for end in [*(vote.instance for vote in fill.kept), fill.end]:
-            self._log.owner_of(min(first, end), end)
+            self._log.owner_of(min(first, end), end)  # Raises if the range is invalid.
             if first < end:
                 yield first, end
             first = end + self._replicas
@@ -271,7 +283,7 @@ class Revocation(Part):
 
     def on_filled(self, _sender: ReplicaId, message: Filled, now: float) -> None:
         """Record the decisions. An owner that has missed the rest learns where to continue."""
-        self._log.owner_of(message.first, message.end)
+        self._log.owner_of(message.first, message.end)  # Raises if the range is invalid.
         if self._log.reaches(message.end):
             self._promise(message.ballot, message.end, now)
             self._learn(message)

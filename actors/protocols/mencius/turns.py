@@ -25,7 +25,9 @@ class Ranges:
     """A set of instances, stored as disjoint ranges in ascending order."""
 
     def __init__(self) -> None:
-        self._bounds: list[Instance] = []  # The first and the end of each range.
+        # The first and the end of each range, in turn. So an instance is in the set if an odd
+        # number of bounds are at or below it.
+        self._bounds: list[Instance] = []
 
     def __contains__(self, instance: Instance) -> bool:
         return bisect_right(self._bounds, instance) % 2 == 1
@@ -111,14 +113,14 @@ class TurnLog(Log):
         entry = self.find(instance)
         if instance in turns.no_ops or (entry and entry.decided and entry.value == NO_OP):
             return Slot(NO_OP, is_learned=True, owner=owner)
-        filled = [
+        no_op_ballots = [
             vote.ballot for vote in turns.accepted_no_ops if vote.first <= instance < vote.end
         ]
         ballot = entry.accepted_view if entry else -1
         if entry and entry.decided:
             return Slot(entry.value, True, ballot if ballot >= 0 else None, owner=owner)
-        if filled and max(filled) > ballot:
-            return Slot(NO_OP, ballot=max(filled), owner=owner)
+        if no_op_ballots and max(no_op_ballots) > ballot:
+            return Slot(NO_OP, ballot=max(no_op_ballots), owner=owner)
         if entry and ballot >= 0:
             return Slot(entry.value, False, ballot, entry.voters if owner == me else 0, owner)
         return Slot(is_learned=instance < self.first_undecided, owner=owner)

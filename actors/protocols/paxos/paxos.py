@@ -105,12 +105,14 @@ class Paxos(Consensus):
         if self._promises is None:
             return
         promises = self._promises = {
-            r: promise
-            for r, promise in self._promises.items()
-            if not self._is_stale_promise(r, promise)
+            replica: promise
+            for replica, promise in self._promises.items()
+            if not self._is_stale_promise(replica, promise)
         }
-        known = bits(r for r, promise in promises.items() if self._has_decisions_of(promise))
-        if not self._quorums.can_promise(known):
+        usable_promises = bits(
+            replica for replica, promise in promises.items() if self._has_decisions_of(promise)
+        )
+        if not self._quorums.can_promise(usable_promises):
             return
         self._promises = None
         self.retransmitter.cancel(PHASE_1)
@@ -130,20 +132,27 @@ class Paxos(Consensus):
     def _take_over(self, promises: Mapping[ReplicaId, PrepareOk], now: float) -> None:
         """Propose again, as a new leader, what earlier views may have decided."""
         self._next = self._log.first_undecided
-        learned = self._merge_accepted(promises)
-        for instance in range(self._log.first_undecided, max(learned, default=-1) + 1):
-            accepted = learned.get(instance)
+        highest = self._merge_accepted(promises)
+        for instance in range(self._log.first_undecided, max(highest, default=-1) + 1):
+            accepted = highest.get(instance)
             self._propose(instance, accepted.value if accepted else NO_OP, now)
 
     def _merge_accepted(self, promises: Mapping[ReplicaId, PrepareOk]) -> dict[Instance, Accepted]:
-        own = self._log.accepted_from(self._log.first_undecided)
-        learned: dict[Instance, Accepted] = {accepted.instance: accepted for accepted in own}
+        """Return for each undecided instance the value that was accepted in the highest view."""
+        accepted_here = self._log.accepted_from(self._log.first_undecided)
+        highest: dict[Instance, Accepted] = {
+            accepted.instance: accepted for accepted in accepted_here
+        }
         for promise in promises.values():
             for accepted in promise.accepted:
-                best = learned.get(accepted.instance)
+                best = highest.get(accepted.instance)
                 if best is None or accepted.view > best.view:
-                    learned[accepted.instance] = accepted
-        return {i: accepted for i, accepted in learned.items() if i >= self._log.first_undecided}
+                    highest[accepted.instance] = accepted
+        return {
+            instance: accepted
+            for instance, accepted in highest.items()
+            if instance >= self._log.first_undecided
+        }
 
     def transfer_leadership(self, successor: ReplicaId) -> None:
         """Have another replica start phase 1. The promises bring it all that it lacks."""
@@ -177,7 +186,8 @@ class Paxos(Consensus):
         self._record_votes(message.instance, message.view, (sender, self._me), now)
         decide = self._last_decide
         if decide.view == message.view and message.instance < decide.undecided:
-            self.learn_decided_below(decide.view, decide.undecided)  # It has overtaken a relay.
+            # The decision has overtaken this proposal, which came through a relay.
+            self.learn_decided_below(decide.view, decide.undecided)
 
     def _postpone(self, proposal: Propose) -> None:
         """Keep a proposal that is too far ahead, unless it is a copy or was overtaken."""
@@ -278,8 +288,14 @@ class Paxos(Consensus):
             entry = self._log.find(instance)
             if instance == PHASE_1 and self._promises is not None:
                 # A restart may undo decisions that this candidate waits for. Then it asks again.
-                enough = {r for r, each in self._promises.items() if self._has_decisions_of(each)}
-                self._resend(instance, Prepare(self.view, undecided), {*receivers} - enough, now)
+                have_promised = {
+                    replica
+                    for replica, promise in self._promises.items()
+                    if self._has_decisions_of(promise)
+                }
+                self._resend(
+                    instance, Prepare(self.view, undecided), {*receivers} - have_promised, now
+                )
             elif entry is not None and not entry.decided:
                 proposal = Propose(self.view, instance, entry.value, undecided)
                 self._resend(instance, proposal, receivers, now)

@@ -72,7 +72,9 @@ class Elections(Leadership):
         raft.observe_term(message.term, sender)
         # 2. If votedFor is null or candidateId, and the log is at least as up to date, grant vote.
         if self._may_vote_for(sender) and self._is_up_to_date(message):
-            if raft.voted_for is None:  # A deaf candidate that asks again must not delay others.
+            # Only the first vote resets the timer. Otherwise a candidate that receives no answers,
+            # and keeps asking, would delay all other elections.
+            if raft.voted_for is None:
                 raft.vote_for(sender)
                 self._reset_timer(now)
             self._out.send(candidate, VoteGranted(raft.current_term))
@@ -109,6 +111,7 @@ class Elections(Leadership):
         self._peers.record_suspects(sender, message.silent)
 
     def _finds_leader(self, now: float) -> bool:
+        """Return whether this replica leads, or has recently had a message of its leader."""
         raft = self._raft
         is_recent = raft.knows_leader and now < raft.leader_heard_at + self._timeout_min_s
         return raft.role == "leader" or is_recent
@@ -141,7 +144,10 @@ class Elections(Leadership):
                 raft.become_leader(now)
 
     def _elects(self, voters: int) -> bool:
-        """Return whether voters are a majority. Of other quorums, two rows would not intersect."""
+        """Return whether these voters elect a leader: by default, whether they are a majority.
+
+        With grid quorums, a row would not do, because two candidates could win different rows.
+        """
         return self._quorums.can_promise(voters) and self._quorums.can_decide(voters)
 
     def on_vote_refused(self, sender: ReplicaId, message: VoteRefused, _now: float) -> None:
@@ -178,7 +184,7 @@ class Elections(Leadership):
                 raft.convert_to_follower()
         elif is_heartbeat and raft.role == "candidate" and self._are_votes_overdue(now):
             answered = raft.votes | self._refusals
-            silent = [each for each in self._others if not answered >> each.number & 1]
+            silent = [other for other in self._others if not answered >> other.number & 1]
             self._out.broadcast(silent, self._request)
         self.has_leader = self._finds_leader(now)
         if is_heartbeat:

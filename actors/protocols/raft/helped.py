@@ -45,7 +45,9 @@ class HelpedElections(Rotation):
         raft.vote_for(sender)
         is_newer = self._log.last > (message.last_log_term, message.last_log_index)
         uncommitted = self._log.accepted_from(raft.commit_index + 1) if is_newer else []
-        vote = VoteWithEntries(message.term, raft.commit_index, [e.value for e in uncommitted])
+        vote = VoteWithEntries(
+            message.term, raft.commit_index, [accepted.value for accepted in uncommitted]
+        )
         self._out.send(NodeId("replica", sender), vote)
 
     def on_alive(self, sender: ReplicaId, message: Alive, now: float) -> None:
@@ -55,6 +57,7 @@ class HelpedElections(Rotation):
         super().on_alive(sender, message, now)
 
     def _fetch(self, sender: ReplicaId, commit_index: Instance, now: float) -> None:
+        """Fetch what `sender` has committed, if this replica is a candidate or has no leader."""
         if self._raft.is_candidate or not self.has_leader:
             self._learner.catch_up.record_peer_progress(sender, commit_index + 1, now)
             self.catch_up_now(sender, now)
@@ -73,10 +76,11 @@ class HelpedElections(Rotation):
     # --- Candidates ---
 
     def _start_election(self, now: float) -> None:
+        """Become a candidate in the next term that belongs to this replica."""
         raft, term = self._raft, self._raft.current_term + 1
         raft.become_candidate(term + (self._me - term) % self._replicas)
         self._out.broadcast(self._others, self._request())
-        self._requests.record_sent(CAMPAIGN, (each.number for each in self._others), now)
+        self._requests.record_sent(CAMPAIGN, (other.number for other in self._others), now)
         self._votes = {self._me: VoteWithEntries(raft.current_term, raft.commit_index, [])}
         self.on_decisions(now)
 
@@ -99,7 +103,11 @@ class HelpedElections(Rotation):
 
     def _counted(self) -> dict[ReplicaId, VoteWithEntries]:
         """Return the votes of the replicas that have committed no more than this one."""
-        return {r: v for r, v in self._votes.items() if v.commit_index <= self._raft.commit_index}
+        return {
+            voter: vote
+            for voter, vote in self._votes.items()
+            if vote.commit_index <= self._raft.commit_index
+        }
 
     def _try_become_leader(self, now: float) -> None:
         if self._raft.is_candidate and self._quorums.can_promise(bits(votes := self._counted())):
@@ -121,7 +129,7 @@ class HelpedElections(Rotation):
             self._votes.clear()
         for _, late in self._requests.due(now):
             if asked := sorted({*late} - self._counted().keys()):
-                self._out.broadcast([NodeId("replica", each) for each in asked], self._request())
+                self._out.broadcast([NodeId("replica", voter) for voter in asked], self._request())
                 self._requests.record_resent(CAMPAIGN, asked, now)
 
 

@@ -141,9 +141,9 @@ class RaftLog(LeaderLog):
 
         Acknowledge a complete snapshot, so that the leader continues after it.
         """
-        raft, before = self._consensus, self._consensus.commit_index
+        raft, commit_before = self._consensus, self._consensus.commit_index
         if message.is_from_leader:
             raft.follow(sender, message.view, now)
         super()._on_snapshot_chunk(sender, message, now)
-        if raft.commit_index > before and sender == self.leader_of(raft.view):
+        if raft.commit_index > commit_before and sender == self.leader_of(raft.view):
             self._out.send(NodeId("replica", sender), AppendOk(raft.view, raft.commit_index))

@@ -84,29 +84,37 @@ class ProxyRoutes(RelayRoutes):
         super().__init__(replica, config, out)
         self.repliers: dict[Instance, ReplicaId] = {}
         """The proxies that answer the requests of instances which are not executed here."""
-        self._columns = [(bits(each), each) for each in _grid(config).columns]
-        nearest = parse(config.regions).by_distance(self._me, (r.number for r in self._others))
-        self._proxies = [NodeId("replica", each) for each in nearest]
+        self._columns = [(bits(column), column) for column in _grid(config).columns]
+        """Each column of the grid: as a set with one bit for each member, and as a list."""
+        others = (other.number for other in self._others)
+        nearest = parse(config.regions).by_distance(self._me, others)
+        self._proxies = [NodeId("replica", number) for number in nearest]
         heartbeats = math.ceil(config.suspect_timeout_ms / config.heartbeat_interval_ms)
         self._executed_before = deque([0], maxlen=heartbeats + 1)
-        """What was executed here at each heartbeat of a timeout. Who lags more would reply late."""
+        """How far this replica had executed at each heartbeat of the last `suspect_timeout_ms`.
+
+        A proxy that has not reached the oldest of these would reply late, and is avoided.
+        """
 
     def replicate(self, proposal: Propose, now: float) -> bool:
         """Send a new proposal to the next proxy, for a column whose members answer."""
         usable, fast = self._usable(now), ~self._slow(now)
         proxies = usable & self._connected_to_all(self._proxies, usable)
-        columns = [each for each in self._columns if not each[0] & ~usable]
+        columns = [(mask, column) for mask, column in self._columns if not mask & ~usable]
         if not (proxies and columns):
             return False
         self._turn += 1
-        columns = [each for each in columns if not each[0] & ~fast] or columns
-        # Each proxy gets another column in its next turn.
-        _, column = columns[sum(divmod(self._turn, len(self._others))) % len(columns)]
-        old = self._executed_before[0]
-        current = bits(number for number, peer in enumerate(self._peers) if peer.executed >= old)
-        proxy = self._next_of(self._proxies, proxies, fast, current)
-        members = [each for each in column if each not in (self._me, proxy.number)]
-        # Some votes of a column are of no use. So the proxy waits longer than the leader.
+        columns = [(mask, column) for mask, column in columns if not mask & ~fast] or columns
+        # Adding the number of the cycle gives each proxy another column in its next turn.
+        cycle, place_in_cycle = divmod(self._turn, len(self._others))
+        _, column = columns[(cycle + place_in_cycle) % len(columns)]
+        executed_min = self._executed_before[0]
+        up_to_date = bits(
+            number for number, peer in enumerate(self._peers) if peer.executed >= executed_min
+        )
+        proxy = self._next_of(self._proxies, proxies, fast, up_to_date)
+        members = [member for member in column if member not in (self._me, proxy.number)]
+        # Only a whole column decides. So the proxy waits for it longer than the leader does.
         wait_s = self._log.proposals.routed.current_s + self._peers.suspect_s
         self._out.send(proxy, Relay(proposal, members, wait_s))
         return True
@@ -136,7 +144,7 @@ class ProxyRoutes(RelayRoutes):
             self._set_replier(message.instance, sender.number)
 
     def is_complete(self, vote: Accept, collection: Collection) -> bool:  # noqa: ARG002 - any vote.
-        """Return whether the whole column has voted. It has no replica too many."""
+        """Return whether the whole column has voted. A column has no vote to spare."""
         return not collection.missing
 
     def report(self, vote: Accept, collection: Collection, now: float) -> None:
@@ -147,16 +155,18 @@ class ProxyRoutes(RelayRoutes):
         votes = Votes(vote.view, vote.instance, collection.voters)
         self._count(self._me, votes, now)
         informed = {self._log.leader_of(vote.view), *collection.voters}
-        others = [each for each in self._others if each.number not in informed]
-        self._out.broadcast([each for each in self._others if each.number in informed], votes)
-        self._out.broadcast(others, Decision(vote.view, vote.instance, collection.value))
+        uninformed = [other for other in self._others if other.number not in informed]
+        self._out.broadcast([other for other in self._others if other.number in informed], votes)
+        self._out.broadcast(uninformed, Decision(vote.view, vote.instance, collection.value))
 
     def on_timer(self, name: str, now: float) -> None:
         """Handle a timer."""
         super().on_timer(name, now)
         if name == HEARTBEAT:
             executed = self._log.executed
-            self.repliers = {i: each for i, each in self.repliers.items() if i >= executed}
+            self.repliers = {
+                instance: proxy for instance, proxy in self.repliers.items() if instance >= executed
+            }
             self._executed_before.append(executed)
 
     def _set_replier(self, instance: Instance, proxy: ReplicaId) -> None:
@@ -188,7 +198,9 @@ class CompartmentalizedReplica(JPaxosReplica):
         if peer.role == "replica":
             routes = self._routes
             routes.repliers = {
-                i: each for i, each in routes.repliers.items() if each != peer.number
+                instance: proxy
+                for instance, proxy in routes.repliers.items()
+                if proxy != peer.number
             }
             replies = self.executor.last_replies()
             self._sessions.answer(replies.take(self._answered_by[replies.clients] == peer.number))
@@ -225,15 +237,15 @@ def _cost(round_: Round, config: WorkloadConfig) -> None:
         for number, column in enumerate(columns):
             is_leaders_turn = (proxy * len(columns) + number) % config.replicas == 0
             round_.serve(LEADER, batch, LEADER if is_leaders_turn else proxy)
-            members = [each for each in column if each not in (LEADER, proxy)]
+            members = [host for host in column if host not in (LEADER, proxy)]
             round_.send(LEADER, Relay(proposal, members, 0.0), proxy)
             for member in members:
                 round_.send(proxy, RelayedPropose(proposal), member)
                 round_.send(member, vote, proxy)
             votes = Votes(0, NUMBER, [proxy, *members])
             for other in {LEADER, *followers} - {proxy}:
-                knows = other == LEADER or other in members
-                round_.send(proxy, votes if knows else Decision(0, NUMBER, batch), other)
+                has_value = other == LEADER or other in members
+                round_.send(proxy, votes if has_value else Decision(0, NUMBER, batch), other)
             round_.execute(batch)
 
 

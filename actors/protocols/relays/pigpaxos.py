@@ -79,15 +79,15 @@ def split(leader: ReplicaId, config: Config, groups: int) -> list[Sequence[NodeI
     """
     others, regions = other_replicas(leader, config.replicas), parse(config.regions)
     groups = min(groups, max(1, len(others) // 2))
-    in_turns: list[Sequence[NodeId]] = [others[first::groups] for first in range(groups)]
+    round_robin: list[Sequence[NodeId]] = [others[first::groups] for first in range(groups)]
     if not (config.regions and others):
-        return in_turns
-    left = regions.by_distance(leader, (each.number for each in others))
+        return round_robin
+    unassigned = regions.by_distance(leader, (other.number for other in others))
     nearby: list[Sequence[NodeId]] = []
-    for size in map(len, in_turns):
-        group = _fastest_group(leader, left, size, regions)
-        nearby.append([NodeId("replica", each) for each in left if each in group])
-        left = [each for each in left if each not in group]
+    for size in map(len, round_robin):
+        group = _fastest_group(leader, unassigned, size, regions)
+        nearby.append([NodeId("replica", host) for host in unassigned if host in group])
+        unassigned = [host for host in unassigned if host not in group]
     return nearby
 
 
@@ -98,12 +98,14 @@ def _fastest_group(
 
     def total_delay_ms(group: Sequence[ReplicaId]) -> float:
         return math.fsum(
-            regions.delay_ms(leader, relay) + max(regions.delay_ms(relay, each) for each in group)
+            regions.delay_ms(leader, relay)
+            + max(regions.delay_ms(relay, member) for member in group)
             for relay in group
         )
 
-    centres = {regions.name(host): host for host in hosts}.values()
-    return min((regions.by_distance(each, hosts)[:size] for each in centres), key=total_delay_ms)
+    centres = {regions.name(host): host for host in hosts}.values()  # One host of each region.
+    groups = (regions.by_distance(centre, hosts)[:size] for centre in centres)
+    return min(groups, key=total_delay_ms)
 
 
 @dataclass(slots=True)
@@ -140,33 +142,47 @@ class RelayRoutes(IndirectRoutes):
         self._turn += 1
         usable, fast = self._usable(now), ~self._slow(now)
         for group in self._groups:
-            needed = usable & bits(each.number for each in group)
+            needed = usable & bits(node.number for node in group)
             relay = self._next_of(group, usable, self._connected_to_all(group, needed), fast)
             unreached = needed & ~self._peers.connected_to(relay.number)
-            members = [r.number for r in group if r != relay and not unreached >> r.number & 1]
+            members = [
+                node.number for node in group if node != relay and not unreached >> node.number & 1
+            ]
             self._out.send(relay, self.relay_type(proposal, members, self._wait_s))
-            self._out.broadcast([r for r in group if unreached >> r.number & 1], proposal)
+            self._out.broadcast([node for node in group if unreached >> node.number & 1], proposal)
         return bool(self._groups)
 
     def _connected_to_all(self, candidates: Sequence[NodeId], needed: int) -> int:
+        """Return the candidates that are connected to all `needed` replicas, a bit for each."""
         return bits(
-            r.number for r in candidates if not needed & ~self._peers.connected_to(r.number)
+            node.number
+            for node in candidates
+            if not needed & ~self._peers.connected_to(node.number)
         )
 
     def _next_of(self, candidates: Sequence[NodeId], *preferred: int) -> NodeId:
-        """Return the candidate whose turn it is, of those in as many `preferred` sets as can be."""
-        for each in preferred:
-            candidates = [r for r in candidates if each >> r.number & 1] or candidates
+        """Return the candidate whose turn it is.
+
+        Each `preferred` set of replicas, in order, narrows the candidates, unless it leaves none.
+        """
+        for replicas in preferred:
+            candidates = [node for node in candidates if replicas >> node.number & 1] or candidates
         return candidates[self._turn % len(candidates)]
 
     def _slow(self, now: float) -> int:
         """Return the replicas whose votes were slow lately, or whose probes still are."""
         since = now - BACKOFF_MAX * self._peers.suspect_s
-        times = {r: p.round_trip_s for r, p in enumerate(self._peers) if p.measured_at > since}
-        slow_s, slow = SLOW * min(times.values(), default=math.inf), 0
+        round_trips_s = {
+            number: peer.round_trip_s
+            for number, peer in enumerate(self._peers)
+            if peer.measured_at > since
+        }
+        slow_s = SLOW * min(round_trips_s.values(), default=math.inf)
+        slow = 0
         for number, peer in enumerate(self._peers):
-            if max(times.get(number, 0.0), peer.probe_s) > slow_s:
-                self._log.proposals.probe(number, now)  # A proposal would delay clients.
+            if max(round_trips_s.get(number, 0.0), peer.probe_s) > slow_s:
+                # Measure it again by a probe. Trying it with a proposal would delay clients.
+                self._log.proposals.probe(number, now)
                 slow |= 1 << number
         return slow
 
@@ -183,7 +199,7 @@ class RelayRoutes(IndirectRoutes):
             addresses = [NodeId("replica", number) for number in members]
             self._out.broadcast(addresses, self.relayed_type(proposal))
             usable = self._usable(now)
-            expected = {each for each in (self._me, *members) if usable >> each & 1}
+            expected = {voter for voter in (self._me, *members) if usable >> voter & 1}
             collection = Collection(expected, now + message.wait_s, proposal.value)
             self._collections[proposal.view, proposal.instance] = collection
             self._out.wake_by(COLLECT, collection.due_at)
@@ -261,7 +277,7 @@ def _cost(round_: Round, config: WorkloadConfig) -> None:
     for turn in range(len(groups[0])):
         round_.serve(LEADER, batch)
         for group in groups:
-            relay, *members = (each.number for each in (*group[turn:], *group[:turn]))
+            relay, *members = (node.number for node in (*group[turn:], *group[:turn]))
             proposal, vote = Propose(0, NUMBER, batch, NUMBER), Accept(0, NUMBER)
             round_.send(LEADER, Relay(proposal, members, 0.0), relay)
             for member in members:

@@ -1,4 +1,8 @@
-"""Ids of S-Paxos batches: their encoding, and sets of sequences."""
+"""Ids of S-Paxos batches: their encoding, and sets of sequences.
+
+An id consists of an *origin*, the coordinator that has created the batch, and a *sequence*, its
+number there, from 1. The log orders such ids in place of the requests.
+"""
 
 import struct
 from collections.abc import Iterator
@@ -72,4 +76,8 @@ class SequenceSet:
 
     def missing(self, last: int) -> Iterator[int]:
         """Yield the sequences up to `last` that are not in the set."""
-        return (s for s in range(self.contiguous_up_to + 1, last + 1) if s not in self._sparse)
+        return (
+            sequence
+            for sequence in range(self.contiguous_up_to + 1, last + 1)
+            if sequence not in self._sparse
+        )

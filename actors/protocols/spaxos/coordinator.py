@@ -1,7 +1,8 @@
 """The coordinator of an S-Paxos host: receives requests, disseminates them and replies.
 
-It sends each batch to every replica. Until the batch is stable, it retransmits it to the replica of
-its host, from which the others fetch what they lack. It closes a batch when fewer than
+Each host runs a coordinator beside its replica. The coordinator sends each batch to every replica.
+A batch is *stable* once f + 1 replicas store it. Until then, the coordinator retransmits it to the
+replica of its host, from which the others fetch what they lack. It closes a batch when fewer than
 `dissemination_window` of its batches are unstable. The replica of its host executes the batch and
 returns the replies.
 """
@@ -52,9 +53,10 @@ class SPaxosCoordinator:
         self._stability_quorum = config.stability_quorum
         self._window = config.dissemination_window
         self._retransmit_s = config.retransmit_timeout_ms / 1e3
-        self._sequence = 0
-        self._stable = 0
-        self._unstable: dict[int, tuple[BatchPayload, float]] = {}  # By sequence, with when due.
+        self._sequence = 0  # The number of the last batch sent.
+        self._stable = 0  # All batches up to this number are stable.
+        self._unstable: dict[int, tuple[BatchPayload, float]] = {}
+        """Each unstable batch and the time from which it is retransmitted, by sequence."""
         self._now = 0.0
 
     def start(self, now: float) -> None:

@@ -8,6 +8,8 @@
    has acknowledged it (`fetching`).
 
 So the payload of an ordered id survives f crashes. Heartbeats repeat all acknowledgements.
+
+The id of a batch is its *origin*, one incarnation of a coordinator, and its *sequence* from 1.
 """
 
 from collections.abc import Iterator, Sequence
@@ -142,8 +144,8 @@ class Dissemination:
     @property
     def has_news(self) -> bool:
         """Whether `send_pending_acks` has anything to do."""
-        is_stabler = self.stability.stable[self._own_origin] != self._reported_stable
-        return is_stabler or self._is_status_due or self._ack_since is not None
+        has_stability_changed = self.stability.stable[self._own_origin] != self._reported_stable
+        return has_stability_changed or self._is_status_due or self._ack_since is not None
 
     def _acknowledge(self) -> None:
         """Send the other replicas what this one stores."""

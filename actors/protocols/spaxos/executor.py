@@ -1,4 +1,7 @@
-"""Executes the batches of S-Paxos."""
+"""Executes the batches of S-Paxos, where one instance of the log orders the ids of many batches.
+
+An id consists of an origin, the coordinator that has created the batch, and a sequence number.
+"""
 
 import msgspec
 
@@ -23,8 +26,10 @@ class BatchExecutor(Executor):
     def snapshot(self) -> bytes:
         """Return the state, and which batches are executed."""
         executed = [sequences.to_ranges() for sequences in self._dissemination.executed_by_origin()]
+        # Drop the last origins if nothing of them is executed. Replicas may know more or fewer of
+        # these, but must take equal snapshots after equal batches.
         while executed and executed[-1] == (0, []):
-            executed.pop()  # Replicas that have executed the same may know more or fewer origins.
+            executed.pop()
         return msgspec.msgpack.encode((super().snapshot(), executed))
 
     def restore(self, snapshot: bytes) -> None:
@@ -35,5 +40,5 @@ class BatchExecutor(Executor):
             )
         except msgspec.DecodeError as error:
             raise RemoteProtocolError(f"not a snapshot: {error}") from error
-        self._dissemination.restore([SequenceSet.from_ranges(*each) for each in executed])
+        self._dissemination.restore([SequenceSet.from_ranges(*ranges) for ranges in executed])
         super().restore(state)

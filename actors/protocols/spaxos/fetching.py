@@ -1,8 +1,11 @@
 """Fetches the payloads that a replica lacks from replicas that store them.
 
+A payload is the requests of a batch. The coordinator that has created the batch is its *origin*,
+and numbers its batches by a *sequence* from 1.
+
 A replica first waits for `fetch_delay_ms`, and while the payloads may be in flight. It does not
-wait if it is not connected to their coordinator's host. Each origin has at most one `burst` of
-queries in flight.
+wait if it is not connected to their coordinator's host. For each origin, at most one `burst` of
+queries is in flight.
 """
 
 from collections import defaultdict
@@ -96,6 +99,7 @@ class Fetcher:
             self._fetch(origin, self._known[origin], now)
 
     def _wait(self, origin: int, now: float) -> None:
+        """Wait for the missing batches of an origin. Fetch them if its host is not connected."""
         self._queries.cancel(origin)
         self._gaps.pop(origin, None)
         self._bursts.pop(origin, None)
@@ -116,21 +120,28 @@ class Fetcher:
         held = self._stability.holders(origin)
         replicas = len(self._peers)
         ring = [(origin + step) % replicas for step in range(1, replicas + 1)]
-        others = sorted((r for r in ring if r != self._peers.me), key=lambda each: each != first)
-        holders = [each for each in others if held[each] >= start] or others
+        others = sorted(
+            (replica for replica in ring if replica != self._peers.me),
+            key=lambda replica: replica != first,
+        )
+        holders = [replica for replica in others if held[replica] >= start] or others
         receiver = self._queries.choose_receiver(origin, holders, now)
-        fitting = self._response_bytes_max // self._payloads.last_bytes
-        per_query = max(1, min(fitting, FETCH_BATCHES_MAX))
+        batches_fitting = self._response_bytes_max // self._payloads.last_bytes
+        per_query = max(1, min(batches_fitting, FETCH_BATCHES_MAX))
         available = min(last, held[receiver.number]) if held[receiver.number] >= start else last
         burst = self._bursts[origin]
         end = min(available, start + burst.responses * per_query - 1)
-        sequences = [each for each in range(start, end + 1) if not self._payloads.has(origin, each)]
+        sequences = [
+            sequence
+            for sequence in range(start, end + 1)
+            if not self._payloads.has(origin, sequence)
+        ]
         assert sequences[0] == start, (origin, start, sequences)
         self._gaps[origin] = Gap(sequences[-1], last)
         self.fetched += len(sequences)
         burst.begin(now)
-        for at in range(0, len(sequences), per_query):
-            self._out.send(receiver, BatchQuery(origin, sequences[at : at + per_query]))
+        for offset in range(0, len(sequences), per_query):
+            self._out.send(receiver, BatchQuery(origin, sequences[offset : offset + per_query]))
 
     def on_query(self, sender: ReplicaId, message: BatchQuery) -> bool:
         """Send the requested payloads that this replica stores, up to the size of a frame.

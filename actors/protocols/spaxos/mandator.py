@@ -44,7 +44,7 @@ from actors.protocols.types import (
 class LaneDissemination(Dissemination):
     """The payloads of one replica.
 
-    Who stores the batches of a lane, only its host and the leader know at once.
+    Only the host of a lane and the leader learn at once which replicas store its batches.
     """
 
     def __init__(
@@ -140,11 +140,13 @@ class MandatorReplica(SPaxosReplica):
         """Return, lane by lane, the batches that a cut adds."""
         cut, ordered = decode_ids(value), self._ordered
         self._repeated += sum(last in ordered[origin] for origin, last in cut)
-        new = [
-            BatchId(origin, each) for origin, last in cut for each in ordered[origin].missing(last)
+        new_batches = [
+            BatchId(origin, sequence)
+            for origin, last in cut
+            for sequence in ordered[origin].missing(last)
         ]
         _add_cut(ordered, cut)
-        return new
+        return new_batches
 
 
 def _add_cut(lanes: defaultdict[int, SequenceSet], cut: Iterable[BatchId]) -> None:

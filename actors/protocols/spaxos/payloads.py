@@ -1,8 +1,10 @@
-"""The payloads that a replica stores.
+"""The payloads that a replica of S-Paxos stores: the requests of each batch, by its id.
 
-It keeps a payload until it has executed it, and then until all replicas store it. It also drops
-executed payloads that exceed `retained_log_bytes_max`. Lagging replicas then fetch a snapshot.
-While it sends one, it keeps more (`log.retention`).
+An id consists of an origin, the coordinator that has created the batch, and a sequence number.
+
+A replica keeps a payload until it has executed it, and then until all replicas store it. It also
+drops executed payloads that exceed `retained_log_bytes_max`. Lagging replicas then fetch a
+snapshot. While a replica sends one, it keeps more (`log.retention`).
 """
 
 from collections import defaultdict, deque
@@ -78,6 +80,8 @@ class Payloads:
         """Drop the payloads that a snapshot covers. It names the executed batches by origin."""
         for origin, sequences in enumerate(executed):
             self.executed[origin].update(sequences)
-        self._entries = {(each.origin, each.sequence): each.requests for each in self.unexecuted()}
+        self._entries = {
+            (record.origin, record.sequence): record.requests for record in self.unexecuted()
+        }
         self._executed_payloads.clear()
         self._kept_bytes = 0

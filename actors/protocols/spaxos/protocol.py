@@ -1,4 +1,8 @@
-"""S-Paxos: the nodes that it consists of, and its messages for each request."""
+"""The declaration of S-Paxos: its nodes, and the cost model from which its capacity is computed.
+
+A cost model lists the messages of one `Round` of full batches. `NUMBER` stands for any instance or
+sequence in them, because only the size of a message matters.
+"""
 
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.messages import Decide
@@ -35,9 +39,9 @@ def disseminate(round_: Round, config: WorkloadConfig, host: ReplicaId) -> None:
 def order_ids(round_: Round, config: WorkloadConfig, per_host: int) -> None:
     """Order so many ids of each host, and announce the decisions."""
     ids = [BatchId(host, NUMBER) for host in range(config.replicas)] * per_host
-    most = max(1, config.batch_bytes_max // ID_BYTES)
-    for first in range(0, len(ids), most):
-        order(round_, config, encode_ids(ids[first : first + most]))
+    ids_per_instance = max(1, config.batch_bytes_max // ID_BYTES)
+    for first in range(0, len(ids), ids_per_instance):
+        order(round_, config, encode_ids(ids[first : first + ids_per_instance]))
         if config.accept_to == "leader":
             round_.send(LEADER, Decide(0, NUMBER))
 

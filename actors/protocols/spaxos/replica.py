@@ -1,5 +1,8 @@
 """The S-Paxos replica: stores batches, orders their ids and executes them.
 
+An id consists of an *origin*, the coordinator that has created the batch, and a sequence number. A
+batch is *stable* once f + 1 replicas store it.
+
 - The leader proposes only ids of stable batches, in sequence for each origin. A value holds many
   ids.
 - Batches are executed in decided order. Execution waits for missing payloads, but ordering does
@@ -88,10 +91,10 @@ class SPaxosReplica(LogReplica):
         self._proposed_or_ordered: defaultdict[int, SequenceSet] | None = None  # Leader only.
         # Decided batches to execute; None marks the end of an instance.
         self._queue: deque[tuple[Instance, BatchId | None]] = deque()
-        self._first_origin = 0  # The leader starts with its batches.
+        self._first_origin = 0  # The next proposal begins with the batches of this origin.
         self._ids_max = max(1, config.batch_bytes_max // ID_BYTES)
         self._backlog_max = config.execution_backlog_max
-        self._broadcasts = 0
+        self._broadcasts = 0  # `_out.broadcasts` at the last drain.
 
     def on_message(self, sender: NodeId, message: Message, now: float) -> None:
         """Handle a message of a replica or a coordinator, or reads of clients."""
@@ -176,6 +179,7 @@ class SPaxosReplica(LogReplica):
         return proposed
 
     def _next_to_propose(self, proposed: defaultdict[int, SequenceSet]) -> list[BatchId]:
+        """Return as many stable, unproposed ids as fit a value, and add them to `proposed`."""
         batches: list[BatchId] = []
         for batch in self._iter_stable_unproposed(proposed):
             if len(batches) == self._ids_max:
@@ -221,9 +225,9 @@ class SPaxosReplica(LogReplica):
     def _newly_ordered(self, value: bytes) -> list[BatchId]:
         """Return the batches of a decided value that no earlier one has ordered."""
         ids = decode_ids(value)
-        new = [batch for batch in ids if self._ordered[batch.origin].add(batch.sequence)]
-        self._repeated += len(ids) - len(new)
-        return new
+        new_batches = [batch for batch in ids if self._ordered[batch.origin].add(batch.sequence)]
+        self._repeated += len(ids) - len(new_batches)
+        return new_batches
 
     def _execute(self) -> None:
         """Execute queued batches in order, up to the first missing payload."""

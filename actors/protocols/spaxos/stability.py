@@ -1,5 +1,7 @@
 """Which replicas store which batches, and which batches are stable.
 
+The *origin* of a batch is the coordinator that has created it, and its *sequence* is its number.
+
 - A replica acknowledges, for each origin, the sequence up to which it stores all batches. So lost,
   repeated and late acknowledgements do no harm.
 - A batch is stable when f + 1 replicas store it, because one of them survives any f crashes.
@@ -37,9 +39,9 @@ class Stability:
         if origin >= len(self.stable):
             if origin >= len(self.held) * MAX_RESTARTS:
                 raise RemoteProtocolError(f"invalid origin {origin}")
-            more = [0] * (origin + 1 - len(self.stable))
-            for each in (self.stable, self._ahead_of_stable, *self.held):
-                each.extend(more)
+            zeros = [0] * (origin + 1 - len(self.stable))
+            for by_origin in (self.stable, self._ahead_of_stable, *self.held):
+                by_origin.extend(zeros)
 
     def record(self, replica: ReplicaId, origin: int, sequence: int) -> None:
         """Record that a replica stores more batches of an origin: all up to `sequence`."""

@@ -194,10 +194,10 @@ class Histories:
             # A log halves its keys when it grows too long. Only the keys that all logs kept count.
             logs = [history.operations for history in histories]
             self._halvings = max(log.halvings for log in logs)
-            parts = [sample(log.rows, workload, self._halvings) for log in logs]
-            clock_of_part = [number for number, clock in enumerate(clocks) for _ in clock]
-            self._clock_of_row = np.repeat(clock_of_part, [len(part) for part in parts])
-            self._rows = np.concatenate(parts)
+            sampled_logs = [sample(log.rows, workload, self._halvings) for log in logs]
+            clock_of_log = [number for number, clock in enumerate(clocks) for _ in clock]
+            self._clock_of_row = np.repeat(clock_of_log, [len(rows) for rows in sampled_logs])
+            self._rows = np.concatenate(sampled_logs)
             self._operations, self._repeats_values = _operations(workload, self._rows)
 
     def to_read_back(self) -> Rows:
@@ -252,23 +252,27 @@ class Histories:
 
     def _by_clock(self, clock: int, read_back: Rows) -> Operations:
         """Return the operations as one clock has timed them, and then the reads after the load."""
-        own = self._operations
+        operations = self._operations
         is_timed = self._clock_of_row == clock
         # A reply has taken time. So it precedes a request that is sent when it arrives.
-        sent_s = np.fmin(np.nextafter(own.sent_s, np.inf), own.replied_s)
+        sent_s = np.fmin(np.nextafter(operations.sent_s, np.inf), operations.replied_s)
         # By this clock, the operations of other machines may have happened at any time.
-        own = own._replace(
+        operations = operations._replace(
             sent_s=np.where(is_timed, sent_s, -np.inf),
-            replied_s=np.where(is_timed | np.isnan(own.replied_s), own.replied_s, UNKNOWN_S),
+            replied_s=np.where(
+                is_timed | np.isnan(operations.replied_s), operations.replied_s, UNKNOWN_S
+            ),
         )
         if not len(read_back):
-            return own
-        times_s = np.append(own.sent_s, own.replied_s)
+            return operations
+        times_s = np.append(operations.sent_s, operations.replied_s)
         read_back = read_back.copy()
         read_back["sent_s"] = read_back["replied_s"] = times_s[np.isfinite(times_s)].max() + 1
-        last, _ = _operations(cast(ReadBackWorkload, self._workload).read_back(), read_back)
-        last.clients[:] = READER
-        return Operations(*map(np.concatenate, zip(own.columns, last.columns, strict=True)))
+        final_reads, _ = _operations(cast(ReadBackWorkload, self._workload).read_back(), read_back)
+        final_reads.clients[:] = READER
+        return Operations(
+            *map(np.concatenate, zip(operations.columns, final_reads.columns, strict=True))
+        )
 
 
 def judge_histories(

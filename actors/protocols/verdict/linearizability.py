@@ -9,7 +9,7 @@ it. Two values of a key cannot be current at the same time. And no two requests 
 value.
 
 That is exact for reads and writes. If values repeat, or a request both reads and writes, `search`
-decides.
+decides. It splits the history of a key into independent *pieces*, and tries orders within each.
 """
 
 from typing import NamedTuple
@@ -59,12 +59,17 @@ def can_search(operations: Operations, *, is_complete: bool) -> bool:
 def find_violation(
     accesses: Accesses, sent_s: Times, replied_s: Times, *, is_complete: bool = True
 ) -> str:
-    """Return why no order explains some replies, or nothing: for programs of 0.1.0."""
+    """Return why no order explains some replies, or "" if the check finds no violation.
+
+    Programs that were written for release 0.1.0 call this.
+    """
     nobody = np.zeros(len(sent_s), np.int64)
     nothing = np.full(len(sent_s), NOTHING, np.uint64)
     operations = Operations(*accesses[:3], nothing, sent_s, replied_s, nobody, nobody)
-    found, _ = decide(operations, repeats_values=accesses.repeats_values, is_complete=is_complete)
-    return Wording().reason(found, operations) if found else ""
+    violation, _ = decide(
+        operations, repeats_values=accesses.repeats_values, is_complete=is_complete
+    )
+    return Wording().reason(violation, operations) if violation else ""
 
 
 def _by_search(operations: Operations) -> Decision:
@@ -167,11 +172,11 @@ def _two_at_once(keys: Numbers, first_reply_s: Times, last_sent_s: Times) -> lis
     lasts = (first_reply_s < last_sent_s)[order]
     # For each value, the one before it that lasts. As soon as two overlap, neighbours do.
     rows = np.arange(len(keys))
-    before = np.maximum.accumulate(np.where(lasts, rows, -1))
-    before = np.concatenate(([-1], before[:-1]))
-    overlap = (before >= 0) & (keys[before] == keys) & (starts_s < ends_s[before])
-    overlap &= lasts | ((starts_s[before] < starts_s) & (ends_s < ends_s[before]))
+    previous = np.maximum.accumulate(np.where(lasts, rows, -1))
+    previous = np.concatenate(([-1], previous[:-1]))
+    overlap = (previous >= 0) & (keys[previous] == keys) & (starts_s < ends_s[previous])
+    overlap &= lasts | ((starts_s[previous] < starts_s) & (ends_s < ends_s[previous]))
     if not overlap.any():
         return []
     row = overlap.argmax()
-    return [order[before[row]], order[row]]
+    return [order[previous[row]], order[row]]

@@ -1,4 +1,10 @@
-"""The verdict on a run of a protocol: the safety of its replicas, and its clients' histories."""
+"""The verdict on a run of a protocol: the safety of its replicas, and its clients' histories.
+
+`safety_check` compares what the replicas have executed, and `history_verdict` checks that the
+replies are linearizable. In all functions here, `clocks` holds the answered requests of each client
+actor, grouped by the clock that has timed them. `reads` counts for each client its requests that
+were answered without the log.
+"""
 
 from collections.abc import Sequence
 
@@ -23,7 +29,7 @@ def histories_of(
 ) -> Histories:
     """Return the histories of the client actors that share each clock.
 
-    They are complete if they have all that the replicas have executed, and the local `reads`.
+    They are complete if as many requests were answered as were executed or read locally.
     """
     ordered = sum(replica.requests for replica in most_advanced(replicas).values())
     return _histories(workload, clocks, executed=ordered + int(reads.sum()))
@@ -42,7 +48,10 @@ def check_run(
     workload: Workload,
     clocks: Sequence[Sequence[Answers]],
 ) -> tuple[str, float]:
-    """Return "ok" or all problems, and the share that was checked: for programs of 0.1.0."""
+    """Return "ok" or all problems, and the share of the operations that were checked.
+
+    Programs that were written for release 0.1.0 call this.
+    """
     verdict = histories_of(replicas, reads, workload, clocks).judge()
     safety = check_safety(replicas, acknowledged, reads)
     return join_problems(safety, verdict.safety), verdict.checked
@@ -51,7 +60,10 @@ def check_run(
 def check_answers(
     workload: Workload, clocks: Sequence[Sequence[Answers]], executed: int
 ) -> tuple[str, float]:
-    """Return the violation or nothing, and the share that was checked: for programs of 0.1.0."""
+    """Return the violation of linearizability or "", and the share of operations that were checked.
+
+    Programs that were written for release 0.1.0 call this.
+    """
     verdict = _histories(workload, clocks, executed).judge()
     violation = "" if verdict.safety == OK else verdict.safety
     return violation, verdict.checked

@@ -139,9 +139,9 @@ def _too_far_behind(replicas: Sequence[ExecutionSummary]) -> str:
 
 def _different_requests(replicas: Sequence[ExecutionSummary]) -> str:
     """Compare the requests of replicas that have executed equally many batches."""
-    first: dict[int, ExecutionSummary] = {}
+    first_with_count: dict[int, ExecutionSummary] = {}
     for replica in replicas:
-        other = first.setdefault(replica.batches, replica)
+        other = first_with_count.setdefault(replica.batches, replica)
         if (replica.executions != other.executions).any() or (replica.last != other.last).any():
             return (
                 f"hosts {other.host} and {replica.host} executed different requests "
@@ -155,10 +155,10 @@ def _check_exactly_once(
     acknowledged: NDArray[np.uint32],
     reads: NDArray[np.uint32] | int,
 ) -> str:
-    most = max((replica.batches for replica in replicas), default=0)
+    batches_max = max((replica.batches for replica in replicas), default=0)
     for replica in replicas:
         lost = np.count_nonzero(replica.executions + reads < acknowledged)
-        if lost and replica.batches == most:
+        if lost and replica.batches == batches_max:
             return f"{lost} clients have an acknowledged request that host {replica.host} skipped"
         executions = replica.executions.astype(np.int64)
         # The array counts a client once per batch, even if the batch repeats it.
