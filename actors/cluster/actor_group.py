@@ -1,4 +1,9 @@
-"""The actors of a run, and calls to them, which fail the run if one of them dies."""
+"""The Ray actors of one run, as a group that the main process calls and watches.
+
+An actor may end in two ways. If it dies unexpectedly, the whole run fails with ClusterError. If a
+fault kills it on purpose, it is first removed from `ActorGroup.members`. Calls to it then raise
+`ActorRemoved`, which does not fail the run.
+"""
 
 import asyncio
 import re
@@ -45,9 +50,9 @@ class Member:
     ray_node: str
     """The id of the Ray node that it runs on."""
     process: int = 0
-    """Its process id there; 0 before it listens."""
+    """The id of its process on that node; 0 until the actor listens."""
     endpoint: TransportAddress | None = None
-    """None before it listens."""
+    """Where its peers can connect to it; None until the actor listens."""
     is_paused: bool = False
     """Whether its process is suspended, so that it cannot answer."""
 
@@ -63,13 +68,14 @@ class ActorGroup:
     async def run_supervised(self) -> AsyncIterator[None]:
         """Raise ClusterError, and cancel the work inside, if a watched actor or Ray itself dies.
 
-        The same goes for any error of a task that was started by `spawn`.
+        An error of a task that `spawn` has started also cancels the work, and is raised here.
         """
         try:
             async with asyncio.TaskGroup() as self._tasks:
                 self.spawn(ray_nodes.watch_ray)
                 yield
-                # A task group waits for its tasks, unless an exception makes it cancel them.
+                # The work is done, but the task group would wait for the watchers for ever. Only
+                # an exception makes it cancel them, so raise one that is ignored below.
                 raise ActorRemoved
         except BaseExceptionGroup as failures:
             if not isinstance(failures.exceptions[0], ActorRemoved):
@@ -125,7 +131,7 @@ class ActorGroup:
         timeout_s = CALL_TIMEOUT_S + work_s
         answers: dict[NodeId, Any] = {}
 
-        async def collect(address: NodeId) -> None:
+        async def collect_answer(address: NodeId) -> None:
             member = self.members.get(address)
             if member is not None and member.is_paused:
                 getattr(member.handle, method).remote(*arguments)
@@ -135,7 +141,7 @@ class ActorGroup:
 
         try:
             async with asyncio.timeout(timeout_s):
-                await asyncio.gather(*map(collect, addresses))
+                await asyncio.gather(*map(collect_answer, addresses))
         except TimeoutError:
             unanswered = [address for address in addresses if address not in answers]
             reason = f"{method} timed out after {timeout_s:g} s"
@@ -163,6 +169,7 @@ class ActorGroup:
             raise ClusterError(f"{address} cannot be reached") from error
 
     async def _call(self, address: NodeId, method: str, *arguments: object) -> Any:
+        """Call one actor as `call` does, but leave ActorUnavailableError to the caller."""
         member = self.members.get(address)
         if member is None:
             raise ActorRemoved
@@ -198,7 +205,7 @@ def wait_for_exit(calls: list[Any]) -> None:
 
 
 def failure_reason(error: RayError) -> str:
-    """Return the reason for an error of Ray in one line, without its advice."""
+    """Return the reason for an error of Ray in one line, without the advice that Ray appends."""
     if isinstance(error, OutOfMemoryError):
         return "its machine ran out of memory"
     if isinstance(error, WorkerCrashedError) or "Worker unexpectedly exits" in str(error):

@@ -1,4 +1,7 @@
-"""The lifecycle of the actors of a run: created, connected, started; killed and restarted.
+"""Creates, connects and starts the Ray actors of a run, and kills, pauses and restarts them.
+
+`ActorLifecycle` asks `PlacementGroups` for the Ray node of each actor, and keeps the actors in an
+`ActorGroup`. It signals their processes through the *node agents*, one helper actor on each node.
 
 A kill is a SIGKILL to the process of an actor, which loses its memory. A restarted actor runs on
 the same Ray node in a new process, restores what it had stored there, and has a new endpoint.
@@ -83,9 +86,9 @@ class ActorLifecycle:
         everyone = addresses(self._config)
         await self.placement.reserve_bundles()
         await self.create(everyone)
-        start_s = _start_timeout_s(everyone)
-        arguments = self._endpoints(everyone), start_s
-        await self.group.call_all(everyone, "connect", *arguments, work_s=start_s)
+        timeout_s = _start_timeout_s(everyone)
+        endpoints = self._endpoints(everyone)
+        await self.group.call_all(everyone, "connect", endpoints, timeout_s, work_s=timeout_s)
         hosts = self.group.with_role("replica", "coordinator")
         await self.group.call_all(hosts, "start")
 
@@ -108,7 +111,7 @@ class ActorLifecycle:
             ray_node = self.placement.node_of_actor(address)
             kind = ActorKind.of(self._classes[address.role], ray_node, len(dialled) + len(dialling))
             self._kinds[address] = kind
-            arguments = await self._arguments(address, ray_node)
+            arguments = await self._constructor_arguments(address, ray_node)
             handle = None if pool is None else await pool.take(kind)
             if handle is None:
                 handle = kind.create(*arguments)
@@ -125,7 +128,7 @@ class ActorLifecycle:
             member.process, member.endpoint = launched[address]
         return alive
 
-    async def _arguments(self, address: NodeId, ray_node: str) -> tuple[object, ...]:
+    async def _constructor_arguments(self, address: NodeId, ray_node: str) -> tuple[object, ...]:
         """Return the arguments of the constructor of an actor."""
         directory = None
         needs_directory = self._config.is_limited or self._config.crash_model != "crash_stop"
@@ -134,15 +137,15 @@ class ActorLifecycle:
         return address.number, self._config, self._secret, directory, self._run_id
 
     async def join_run(self, addresses: Collection[NodeId], ago_s: float) -> None:
-        """Have restarted actors rejoin a run that began so long ago."""
-        dilation = self._config.dilation
+        """Have restarted actors rejoin a run that began `ago_s` seconds ago."""
+        dilation = self._config.dilation  # Real seconds for each second of the run.
         began_at = time.monotonic() - ago_s * dilation
         restarted = self._endpoints(addresses)
         endpoints = self._endpoints(self.group.members)
         for peer in endpoints.keys() - restarted.keys():
             self.group.members[peer].handle.reconnect.remote(restarted, RECONNECT_TIMEOUT_S)
         await self.group.call_all(restarted, "reconnect", endpoints, RECONNECT_TIMEOUT_S)
-        ago_s = (time.monotonic() - began_at) / dilation
+        ago_s = (time.monotonic() - began_at) / dilation  # Reconnecting has taken time, too.
         await self.group.call_all(addresses, "start_measuring", ago_s)
         await self.group.call_all(addresses, "start")
 
@@ -153,8 +156,9 @@ class ActorLifecycle:
     # --- Faults ---
 
     async def prepare_faults(self) -> None:
-        """Start an agent on each node, so that faults happen when they are due."""
+        """Start the agent of each node in advance, so that its start does not delay a fault."""
         nodes = {member.ray_node for member in self.group.members.values()}
+        # Any call starts an agent, and this one changes nothing.
         await asyncio.gather(*(self._agents.call(node, "run_directory") for node in nodes))
 
     async def kill(self, addresses: Iterable[NodeId]) -> bool:
@@ -198,15 +202,15 @@ class ActorLifecycle:
         running = [self.group.members[address] for address in self.group.running(addresses)]
         changed = [member for member in running if member.is_paused != is_paused]
         for member in changed:
-            member.is_paused = True  # Until the signal has arrived, it may be either.
+            member.is_paused = True  # It counts as paused while the signal is under way.
         await self._signal(changed, signal.SIGSTOP if is_paused else signal.SIGCONT)
         for member in changed:
             member.is_paused = is_paused
         return bool(changed)
 
-    async def _signal(self, members: Iterable[Member], number: signal.Signals) -> None:
+    async def _signal(self, members: Iterable[Member], signal_number: signal.Signals) -> None:
         calls = [
-            self._agents.call(member.ray_node, "signal", member.process, number)
+            self._agents.call(member.ray_node, "signal", member.process, signal_number)
             for member in members
             if member.process
         ]
@@ -226,13 +230,13 @@ class ActorLifecycle:
     def close(self) -> None:
         """Kill all remaining actors, wait until they are gone, and remove their files."""
         if ray_nodes.is_ray_gone():
-            return  # Its actors are gone, too, and calls to Ray would end this process.
+            return  # The actors have ended with Ray, and a call to Ray would end this process.
         for member in self.group.members.values():
             if member.is_paused:  # Ray asks a process to end, which a paused one ignores.
                 self._agents.call_nowait(member.ray_node, "signal", member.process, signal.SIGKILL)
-        with ExitStack() as last:  # Ctrl-C may interrupt each step.
-            last.callback(self.placement.release)
-            last.callback(self._agents.clean_up_run)
+        with ExitStack() as clean_up:  # Ctrl-C may interrupt each step.
+            clean_up.callback(self.placement.release)
+            clean_up.callback(self._agents.clean_up_run)
             self.group.stop()
 
 

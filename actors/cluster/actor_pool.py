@@ -48,9 +48,9 @@ class ActorKind(NamedTuple):
 
     def create(self, *arguments: object) -> Any:
         """Create an actor in a new process, and return its handle."""
-        there = NodeAffinitySchedulingStrategy(self.ray_node, soft=False)
+        on_its_node = NodeAffinitySchedulingStrategy(self.ray_node, soft=False)
         return self.actor_class.options(
-            scheduling_strategy=there, num_cpus=0, max_concurrency=self.max_concurrency
+            scheduling_strategy=on_its_node, num_cpus=0, max_concurrency=self.max_concurrency
         ).remote(*arguments)
 
 

@@ -22,10 +22,13 @@ SILENCE_S_MAX = 60.0
 """After so long without a new report, the autoscaler is taken to have ended."""
 
 QUIET_ROUNDS = 3
-"""Reports in a row that must show no pending node. Two may lack a node that was just requested."""
+"""How many reports of the autoscaler in a row must be *quiet*, that is, show no pending node.
+
+A node that was just requested may be missing from two reports.
+"""
 
 QUIET_ROUNDS_AFTER_REQUEST = QUIET_ROUNDS + 2
-"""Quiet reports after a request for nodes. The first two may not know of the request yet."""
+"""Quiet reports that are needed after our own request, which the first two may not reflect yet."""
 
 POLL_S = 0.5
 
@@ -34,7 +37,7 @@ BUNDLE = {"CPU": 0.01}
 
 _log = logging.getLogger(__name__)
 
-_settled: set[tuple[frozenset[str], tuple[NodeSelector, ...]]] = set()
+_finished_waits: set[tuple[frozenset[str], tuple[NodeSelector, ...]]] = set()
 """What earlier waits ended with: the nodes of the cluster, and the hosts still without a node.
 
 A command connects once for each suite, but should wait only once.
@@ -42,26 +45,31 @@ A command connects once for each suite, but should wait only once.
 
 
 def wait_for_nodes(hosts: Sequence[NodeSelector]) -> None:
-    """Return once no more nodes are coming, after asking for one for each of these selectors.
+    """Request one node for each selector in `hosts`, and wait until no node is pending.
 
-    The cluster may have fewer then. Without an autoscaler, this returns at once.
+    The cluster may still have fewer nodes afterwards. Without an autoscaler, return at once.
     """
     nodes = ray_nodes.usable_nodes()
-    matched = _count_with_own_node(hosts, nodes)
+    matched = _count_placeable_hosts(hosts, nodes)
     missing = tuple(hosts[matched:])
-    if (frozenset(nodes), missing) in _settled:
+    if (frozenset(nodes), missing) in _finished_waits:
         return
     if cluster_status.autoscaler_report() is None:
         return
-    with _requesting(hosts, matched):
+    with _request_nodes(hosts, matched):
         _wait_until_quiet(QUIET_ROUNDS_AFTER_REQUEST if missing else QUIET_ROUNDS)
     nodes = ray_nodes.usable_nodes()
-    missing = tuple(hosts[_count_with_own_node(hosts, nodes) :])
-    _settled.add((frozenset(nodes), missing))
+    missing = tuple(hosts[_count_placeable_hosts(hosts, nodes) :])
+    _finished_waits.add((frozenset(nodes), missing))
 
 
-def _count_with_own_node(hosts: Sequence[NodeSelector], nodes: dict[str, ray_nodes.RayNode]) -> int:
-    """Return how many of the first hosts find a node each, if each takes the first that matches."""
+def _count_placeable_hosts(
+    hosts: Sequence[NodeSelector], nodes: dict[str, ray_nodes.RayNode]
+) -> int:
+    """Return how many hosts, counted from the first, get a node of their own.
+
+    The hosts choose in order, and each takes the first free node that matches its selector.
+    """
     free = list(nodes.values())
     for count, selector in enumerate(hosts):
         node = next((node for node in free if selector.matches(node.labels)), None)
@@ -72,11 +80,11 @@ def _count_with_own_node(hosts: Sequence[NodeSelector], nodes: dict[str, ray_nod
 
 
 @contextmanager
-def _requesting(hosts: Sequence[NodeSelector], matched: int) -> Iterator[None]:
+def _request_nodes(hosts: Sequence[NodeSelector], matched: int) -> Iterator[None]:
     """Show the autoscaler a demand for more than `matched` nodes, up to one for each host.
 
-    Only placement groups can ask for distinct nodes. The autoscaler may ignore a group that exceeds
-    its `max_workers`, so there is one of each size.
+    The demand lasts for the `with` block. Only placement groups can ask for distinct nodes. The
+    autoscaler may ignore a group that exceeds its `max_workers`, so there is a group of each size.
     """
     groups = []
     try:
@@ -91,7 +99,7 @@ def _requesting(hosts: Sequence[NodeSelector], matched: int) -> Iterator[None]:
 
 
 def _wait_until_quiet(rounds: int) -> None:
-    """Wait until so many reports in a row show no pending node, for a limited time."""
+    """Wait until `rounds` reports in a row show no pending node, for a limited time."""
     began_s = reported_s = time.monotonic()
     latest_round = None
     quiet_rounds = 0

@@ -1,7 +1,13 @@
 """One run on a Ray cluster: start the actors, load them, check and measure them, stop them.
 
-Ray carries the control plane only: data goes over sockets. The driver owns the actors, so Ray ends
-them if the driver dies.
+Entering a `Cluster` starts the actors. `run` has the clients send requests, injects the faults, and
+waits until the replicas have caught up. `measurements` then collects the metrics and checks safety.
+
+The *driver*, which is the process that runs this code, controls the actors by Ray calls. By
+default, their messages to each other go over sockets. Ray ends the actors if the driver dies.
+
+Durations are in seconds of the run. Each takes `config.dilation` real seconds, because a run may be
+slowed down so that the machine can model its hosts.
 """
 
 import asyncio
@@ -78,24 +84,26 @@ class Cluster:
         self._results: dict[NodeId, ClientResults] = {}
         self._events: list[EventRow] = []
         self._postponed_start_s = math.nan
+        """When the measurement window began, if loading the store has postponed it."""
         self._unanswered: list[NodeId] = []
         """The client actors that still had outstanding requests some time after the load."""
         self._faults_ended_at = -math.inf
 
     async def __aenter__(self) -> Self:
-        async with AsyncExitStack() as starting:
-            starting.callback(self._own_agents.shut_down)
-            starting.callback(self._lifecycle.close)
-            starting.push_async_exit(self._keep_actors)
-            await starting.enter_async_context(self._group.run_supervised())
+        async with AsyncExitStack() as clean_up:
+            clean_up.callback(self._own_agents.shut_down)
+            clean_up.callback(self._lifecycle.close)
+            clean_up.push_async_exit(self._keep_actors)
+            await clean_up.enter_async_context(self._group.run_supervised())
             await self._lifecycle.start_all()
-            self._running = starting.pop_all()
+            self._clean_up = clean_up.pop_all()
         return self
 
     async def __aexit__(self, *failure: object) -> None:
-        await self._running.__aexit__(*failure)  # type: ignore[arg-type]
+        await self._clean_up.__aexit__(*failure)  # type: ignore[arg-type]
 
     async def _keep_actors(self, failure: object, *_: object) -> None:
+        """Return the actors to the pool, unless the run ends with an exception."""
         if failure is None:
             await self._lifecycle.keep_actors()
 
@@ -111,11 +119,16 @@ class Cluster:
     ) -> None:
         """Load the system for `load_s` seconds, and wait until every request is answered.
 
-        The load ends earlier if `is_enough` says so. The times of `faults` count from
-        `window_start_s` seconds after the load begins. With `load_store_first`, the window, its
-        faults and the end of the load are postponed until the workload has loaded its store. `live`
-        receives the metrics of the run while it runs. Raise ClusterError if loading is too slow, a
-        request is not answered, or a replica still lags in the end.
+        The load ends earlier if `is_enough` says so. The measurement window begins `window_start_s`
+        seconds into the load, and the times of `faults` count from then. `live` receives the
+        metrics of the run while it runs.
+
+        The first requests of some workloads *load the store*: they insert its keys. With
+        `load_store_first`, the window waits until they are answered, and its faults and the end of
+        the load are postponed with it.
+
+        Raise ClusterError if loading the store is too slow, a request is not answered, or a replica
+        still lags in the end.
         """
         if live is not None:
             live.events = self._events
@@ -124,18 +137,19 @@ class Cluster:
         if faults:
             await self._lifecycle.prepare_faults()
         self._cpu_used_before = cpu_used()
-        # At the same time as the load, so that the clocks of hosts and clients start together.
+        # The hosts start to measure together with the clients, so that their times are comparable.
         hosts = self._group.with_role("replica", "coordinator")
         work: list[Coroutine[Any, Any, object]] = [self._group.call_all(hosts, "start_measuring")]
         loaded_s = 0.0
         if load_store_first and loading_requests(self._workload()):
-            hosts_start_measuring = work.pop()  # The load begins here already.
+            hosts_start_measuring = work.pop()  # The clients start in `_load_store` already.
             _, loaded_s = await asyncio.gather(hosts_start_measuring, self._load_store())
-        if end_of_bin_s(loaded_s) > window_start_s:
-            self._postponed_start_s = end_of_bin_s(loaded_s)
+        earliest_window_s = end_of_bin_s(loaded_s)  # Metrics are sampled in whole bins of time.
+        if earliest_window_s > window_start_s:
+            self._postponed_start_s = earliest_window_s
             load_s += self._postponed_start_s - window_start_s
             window_start_s = self._postponed_start_s
-        work.append(self._load(load_s, is_enough, end_of_bin_s(loaded_s)))
+        work.append(self._run_clients(load_s, is_enough, earliest_window_s))
         if faults:
             injector = FaultInjector(
                 self._lifecycle,
@@ -183,7 +197,7 @@ class Cluster:
             by_clock[results.clock].append(results.answers)
         acknowledged, reads = self._answered_per_client(summaries)
         histories = histories_of(summaries, reads, self._workload(), list(by_clock.values()))
-        keys = histories.to_read_back()
+        keys = histories.to_read_back()  # The final values of these keys reveal lost writes.
         final_values = [keys[:0]]  # An empty array of the right type.
         if len(keys):
             for summary in most_advanced(summaries).values():
@@ -195,7 +209,7 @@ class Cluster:
     async def _execution_summaries(self) -> list[ExecutionSummary]:
         replicas = self._group.with_role("replica")
         answers = await self._group.call_all(replicas, "execution_summaries")
-        return [summary for of_host in answers.values() for summary in of_host]
+        return [summary for host_summaries in answers.values() for summary in host_summaries]
 
     def _workload(self) -> Workload:
         return SERVICES.find(self._config.service).workload(self._config)
@@ -209,17 +223,20 @@ class Cluster:
         loaded_s = await self._group.call_all(clients, "load_store", work_s=work_s)
         return float(max(loaded_s.values()))
 
-    async def _load(self, load_s: float, is_enough: EnoughRule | None, loaded_s: float) -> None:
+    async def _run_clients(
+        self, load_s: float, is_enough: EnoughRule | None, loaded_s: float
+    ) -> None:
+        """Run the clients until the load ends, and note the client actors that lack replies."""
         run_s = (load_s + drain_timeout_s(self._config)) * self._config.dilation
         clients = self._group.with_role("client_actor")
-        judging = None
+        early_end = None
         if is_enough is not None:
-            judging = asyncio.ensure_future(self._end_load_when(is_enough, loaded_s))
+            early_end = asyncio.ensure_future(self._end_load_when(is_enough, loaded_s))
         try:
             answered = await self._group.call_all(clients, "run", load_s, work_s=run_s)
         finally:
-            if judging:
-                judging.cancel()
+            if early_end:
+                early_end.cancel()
         self._unanswered = [client for client, is_answered in answered.items() if not is_answered]
 
     async def _inject_faults(self, injector: FaultInjector, load_s: float, loaded_s: float) -> None:
@@ -245,6 +262,7 @@ class Cluster:
                 raise ClusterError(f"the service never recovered: {reason}")
 
     async def _end_load_when(self, is_enough: EnoughRule, loaded_s: float) -> None:
+        """Poll the latencies of the clients, and end the load as soon as `is_enough` says so."""
         clients = self._group.with_role("client_actor")
         tables: dict[NodeId, LatencyTable] = {}
         with suppress(ClusterError):  # Then the load fails, too.
@@ -256,17 +274,17 @@ class Cluster:
     async def _settle(self) -> None:
         """Wait until all replicas have executed the same batches, so that they can be compared."""
         replicas = self._group.with_role("replica")
-        ahead = most_advanced(await self._execution_summaries())
-        most = {group: summary.batches for group, summary in ahead.items()}
+        leading_summaries = most_advanced(await self._execution_summaries())
+        batches_by_group = {group: summary.batches for group, summary in leading_summaries.items()}
         settle_s = SETTLE_TIMEOUT_S * self._config.dilation
         settled = await self._group.call_all(
-            replicas, "wait_executed", most, settle_s, work_s=settle_s
+            replicas, "wait_executed", batches_by_group, settle_s, work_s=settle_s
         )
         for replica, in_time in settled.items():
             if not in_time:
-                late = f"within {SETTLE_TIMEOUT_S:g} s of the end of the run"
-                batches = sum(most.values())
-                raise ClusterError(f"{replica} did not execute all {batches} batches {late}")
+                deadline = f"within {SETTLE_TIMEOUT_S:g} s of the end of the run"
+                batches = sum(batches_by_group.values())
+                raise ClusterError(f"{replica} did not execute all {batches} batches {deadline}")
 
     # --- Measuring ---
 
@@ -289,21 +307,21 @@ class Cluster:
     def _answered_per_client(
         self, summaries: Iterable[ExecutionSummary]
     ) -> tuple[NDArray[np.uint32], NDArray[np.uint32]]:
-        """Return how many requests of each client were answered, and how many of them unordered.
+        """Count for each client its answered requests, and those of them that bypassed the log.
 
-        A killed client actor cannot report that. Its clients get the numbers that the replicas
-        have executed, so they always pass the check.
+        A killed client actor cannot report these counts. Those of its clients are derived from what
+        the replicas have executed, so they always pass the safety check.
         """
         completed, last_sequences, reads = np.zeros((3, self._config.clients), np.uint32)
-        for longest in most_advanced(summaries).values():
-            completed += longest.executions
-            last_sequences = np.maximum(last_sequences, longest.last)
+        for summary in most_advanced(summaries).values():
+            completed += summary.executions
+            last_sequences = np.maximum(last_sequences, summary.last)
         if self._config.reads_from != "log":  # Reads leave gaps in the executed sequences.
             reads = last_sequences - completed
             completed = last_sequences
         for client in self._group.with_role("client_actor"):
             clients = client_range(self._config, client.number)
-            share = slice(clients.start, clients.stop)
-            completed[share] = self._results[client].completed
-            reads[share] = self._results[client].reads
+            rows = slice(clients.start, clients.stop)
+            completed[rows] = self._results[client].completed
+            reads[rows] = self._results[client].reads
         return completed, reads

@@ -1,7 +1,10 @@
 """Reads what `ray status` shows: which nodes are draining, and which the autoscaler is starting.
 
-Ray has no public interface for either. If a later version lacks the private ones, no node is
-draining and there is no autoscaler.
+Ray has no public interface for either, so this module uses private ones. If a later version of Ray
+lacks them, it reports that no node is draining and that there is no autoscaler.
+
+Ray has two versions of the autoscaler. Version 1 stores its status as JSON in Ray's key-value
+store, and version 2 as a part of the cluster's status.
 """
 
 import json
@@ -15,15 +18,15 @@ from actors.cluster import ray_client
 
 RPC_TIMEOUT_S = 30
 
-_MISSING = (ImportError, AttributeError, TypeError, KeyError)
+_API_CHANGED = (ImportError, AttributeError, TypeError, KeyError)
 """What Python raises if a module, a name, a parameter or a key is gone."""
 
 _READ_ONLY_TYPES = ("node_", "ray.head.default")
-"""How the node types begin in a cluster of `ray start`. Its autoscaler can only observe."""
+"""Prefixes of the node types in a cluster made by `ray start`, whose autoscaler adds no nodes."""
 
 
 class AutoscalerReport(NamedTuple):
-    """What the autoscaler has reported after its latest round. It has one every 5 s."""
+    """What the autoscaler has reported after its latest round of decisions, one every 5 s."""
 
     round_id: float | None
     """Differs from round to round. None before the first one."""
@@ -42,13 +45,13 @@ def autoscaler_report() -> AutoscalerReport | None:
 
 
 def _read_draining_nodes() -> set[str]:
-    with suppress(*_MISSING):
+    with suppress(*_API_CHANGED):
         return set(ray._private.state.state.get_draining_nodes())
     return set()
 
 
 def _read_autoscaler_report() -> AutoscalerReport | None:
-    with suppress(*_MISSING):
+    with suppress(*_API_CHANGED):
         autoscaler_pb2 = import_module("ray.core.generated.autoscaler_pb2")
         worker: Any = ray._private.worker.global_worker  # It gets its client when it connects.
         control_plane = worker.gcs_client
@@ -66,6 +69,7 @@ def _read_autoscaler_report() -> AutoscalerReport | None:
 
 
 def _report_of_version_1(status: dict[str, Any], *, has_types: bool) -> AutoscalerReport | None:
+    """Return the report in a JSON status, or None if the autoscaler cannot add nodes."""
     report = status.get("autoscaler_report")
     if report is None:
         return AutoscalerReport(None, 0) if has_types else None

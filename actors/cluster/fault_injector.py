@@ -1,4 +1,8 @@
-"""Injects the faults of a run while it is under load.
+"""Injects the faults of a schedule into a run on Ray, while its clients send requests.
+
+`FaultInjector.run` sleeps until the next fault is due. The base class `Injector` then calls the
+method for the fault's verb, such as `_kill`, which returns whether the fault has changed anything.
+Meanwhile a task for each replica reports new leaders, because faults may be aimed at "the leader".
 
 A kill is a SIGKILL to a process or to all of a Ray node, and a pause a SIGSTOP. Actors drop and
 delay messages themselves. When the load ends, paused processes continue and links are restored, so
@@ -79,10 +83,11 @@ class FaultInjector(Injector[Awaitable[bool]]):
         due = []
         while self.schedule.next_s + self.window_start_s <= self._now_s():
             due.append(self.schedule.pop_next(self._leader, leads=leads))
-        for _, alike in groupby(due, key=lambda fault: fault.action.verb):
-            await asyncio.gather(*map(self._inject, alike))
+        for _, same_verb in groupby(due, key=lambda fault: fault.action.verb):
+            await asyncio.gather(*map(self._inject, same_verb))
 
     def _now_s(self) -> float:
+        """Return the time since the load began, in seconds of the run, which may be slowed down."""
         return (time.monotonic() - self._began_at) / self.config.dilation
 
     @property
@@ -91,7 +96,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
         return max(0.0, self._end_at - time.monotonic())
 
     async def _end(self) -> None:
-        """Undo what keeps replicas that are up from catching up."""
+        """Resume paused actors, restore links and finish restarts, so replicas can catch up."""
         for address in list(self._group.members):
             if await self.lifecycle.set_paused([address], False):
                 self._record_event("resume", str(address), LOAD_HAS_ENDED)
@@ -102,6 +107,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
             self._record_event("heal", detail=LOAD_HAS_ENDED)
 
     def _on_applied(self, fault: ScheduledFault) -> None:
+        """Let the schedule plan the event that follows this fault, and wake up `run` for it."""
         self.schedule.on_applied(fault, self._now_s() - self.window_start_s)
         self._schedule_changed.set()
 
@@ -110,12 +116,13 @@ class FaultInjector(Injector[Awaitable[bool]]):
         while self._left_s > 0:
             view = await self._group.call(replica, "wait_for_leadership", self._view, self._left_s)
             if view is not None:
-                has_groups = self.config.group_count > 1  # Only then are there transfers.
+                has_groups = self.config.group_count > 1
+                # Leaders hand over their leadership only if the hosts run several logs (groups).
                 is_successor = has_groups and await self._group.call(replica, "is_successor")
                 self._on_leads(replica.number, view, is_successor=is_successor)
 
     async def _leader_still_leads(self) -> bool:
-        """Return whether the latest leader still leads. One that is paused cannot have noticed."""
+        """Return whether the latest leader still leads. A paused one is assumed to."""
         leader = NodeId("replica", self._leader)
         answers = await self._group.call_all([leader], "is_leader")
         return bool(answers.get(leader, leader in self._group.members))
@@ -141,7 +148,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
         return await self.lifecycle.kill(self._nodes(target))
 
     async def _set_paused(self, target: Target, is_paused: bool) -> bool:
-        if is_paused:  # A paused actor may be killed.
+        if is_paused:  # If it is killed while paused, its measurements cannot be collected then.
             await self.collect(self._nodes(target))
         return await self.lifecycle.set_paused(self._nodes(target), is_paused)
 
@@ -171,6 +178,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
     # --- Links ---
 
     async def _change_links(self, action: Action) -> bool:
+        """Cut, slow down or heal links. A cut link has the infinite delay `DROP`."""
         if action.verb == "heal":
             return await self._set_delays({})
         sender, *named_receivers = (target.number for target in action.targets)

@@ -1,8 +1,17 @@
-"""The actors of a run: replicas, coordinators and client actors.
+"""The Ray actors of a run: replicas, coordinators and client actors.
 
-The classes here are plain: `actor_lifecycle` makes Ray actors of them. `RunActor` is their common
-base. `NodeActor` adds a node of a protocol and its connections, and `LoadActor` adds clients that
-start and stop. The actors of real systems use `RunActor` and `LoadActor`, too.
+A protocol's *node* is a state machine without I/O. Its actor gives it a *runner*, which connects it
+to an event loop, sockets and a journal. The async methods here are what the driver calls remotely.
+
+    RunActor                start, failure, measurements, and reuse for another run
+      LoadActor             adds clients that start and stop
+      NodeActor             adds a node and its connections
+        ReplicaActor
+        CoordinatorActor    batches and disseminates requests, in protocols such as S-Paxos
+        ClientActor         is a LoadActor, too
+
+The classes are plain: `actor_lifecycle` makes Ray actors of them. The actors of real systems use
+`RunActor` and `LoadActor`, too.
 """
 
 import asyncio
@@ -110,8 +119,8 @@ class RunActor:
         self._config = config
         self._secret = secret
         self._directory = Path(directory) if directory else None
-        self._undo = AsyncExitStack()
-        """Releases all that would outlive the run in this process."""
+        self._clean_up = AsyncExitStack()
+        """Releases what would otherwise outlive the run in this process, such as open files."""
         # If this actor is restarted during a run, the CPU of its start belongs to the run.
         self._cpu_used_before = cpu_used()._replace(process_s=0.0)
         self._restore()
@@ -121,8 +130,8 @@ class RunActor:
 
     async def close(self) -> None:
         """End the run, if there is one, and keep nothing of it."""
-        if hasattr(self, "_undo"):  # An idle actor has no attributes.
-            await self._undo.aclose()
+        if hasattr(self, "_clean_up"):  # An idle actor has no attributes.
+            await self._clean_up.aclose()
             await asyncio.sleep(2 * POLL_S)  # The calls and callbacks of the run end meanwhile.
             vars(self).clear()
             gc.collect()
@@ -139,7 +148,7 @@ class RunActor:
         """
         if code != code_digest():
             raise ClusterError(f"its code differs from that of this command; {OTHER_CODE_ADVICE}")
-        self._undo.callback(logging.setLogRecordFactory, logging.getLogRecordFactory())
+        self._clean_up.callback(logging.setLogRecordFactory, logging.getLogRecordFactory())
         configure_logs(self._run_id, self._me)
         return os.getpid(), await self.listen()
 
@@ -153,8 +162,8 @@ class RunActor:
         _log.info("%s starts", self._me)
 
     async def start_measuring(self, ago_s: float = 0.0) -> None:
-        """Start to measure, in a run that began so long ago."""
-        if not ago_s:  # It was not restarted.
+        """Start to measure, in a run that began `ago_s` seconds ago."""
+        if not ago_s:  # Only a restarted actor joins a run that has begun.
             self._cpu_used_before = self._cpu_used()
         self._runner.start_measuring(ago_s)
 
@@ -185,9 +194,9 @@ class RunActor:
             return
         allowed = sorted(operating_system.allowed_cores())
         first = self._me.number * count
-        own = {allowed[index % len(allowed)] for index in range(first, first + count)}
-        self._undo.callback(operating_system.pin_thread, allowed)
-        if not operating_system.pin_thread(own):  # This thread does all the work.
+        host_cores = {allowed[index % len(allowed)] for index in range(first, first + count)}
+        self._clean_up.callback(operating_system.pin_thread, allowed)
+        if not operating_system.pin_thread(host_cores):  # This thread does all the work.
             raise ClusterError("only Linux can pin hosts to cores; set cores_per_host=0")
 
 
@@ -200,7 +209,7 @@ class LoadActor(RunActor):
     _unsent: LatencyTable | None = None
 
     async def load_store(self) -> float:
-        """Begin the load, and return after how many seconds its store was loaded.
+        """Start the clients, and return how many seconds they took to insert the initial keys.
 
         The clients keep sending until `run` stops them. Raise ClusterError if loading is too slow.
         """
@@ -251,6 +260,7 @@ class LoadActor(RunActor):
         return self._runner.metrics.latest(), self._node.latencies.finished_counts
 
     def _now(self) -> float:
+        """Return the time in seconds of the run, each of which takes `dilation` real seconds."""
         return time.monotonic() / self._config.dilation
 
 
@@ -265,7 +275,7 @@ class NodeActor(RunActor):
         self._journal: RecordFile | None = None
         if self._directory is not None and self._config.crash_model != "crash_stop":
             self._journal = RecordFile(self._directory / str(self._me))
-            self._undo.callback(self._journal.close)
+            self._clean_up.callback(self._journal.close)
         self._node = self._build(self._journal.records if self._journal else ())
 
     def _build(self, records: Sequence[bytes]) -> Node:
@@ -286,7 +296,7 @@ class NodeActor(RunActor):
             self._runner = LimitedNodeRunner(*arguments, limits=self._create_limits())
         else:
             self._runner = NodeRunner(*arguments)
-        self._undo.push_async_callback(self._runner.close)
+        self._clean_up.push_async_callback(self._runner.close)
         self._delay_links({})
         endpoint = await self._runner.transport.listen(ip or ray.util.get_node_ip_address())
         _log.info("%s listens at %s", self._me, endpoint.host)
@@ -297,7 +307,7 @@ class NodeActor(RunActor):
         # The actors of a host share its resources by a file.
         path = self._directory / f"host-{self._me.number}{BUDGET_SUFFIX}"
         resources = HostResources(self._config, path)
-        self._undo.callback(resources.close)
+        self._clean_up.callback(resources.close)
         executor = getattr(self._node, "executor", None)  # Only a replica has one.
         return ActorLimits(self._config, resources, executor, self._clock)
 
@@ -342,15 +352,15 @@ class NodeActor(RunActor):
     def _delay_links(self, faults_ms: Mapping[Link, float]) -> None:
         """Delay messages by the distance between regions, by faults and by noise."""
         regions = parse(self._config.regions)
-        to_peers: dict[NodeId, float] = {}
+        delays_ms: dict[NodeId, float] = {}
         noise = self._noise if self._noise.is_on else None
         for peer in addresses(self._config):
             delay_ms = regions.delay_ms(self._me.number, peer.number)
             if "client_actor" not in (self._me.role, peer.role):
                 delay_ms += faults_ms.get((self._me.number, peer.number), 0.0)
             if delay_ms or (noise and not is_host_local(self._me, peer)):
-                to_peers[peer] = delay_ms
-        self._runner.transport.set_delays(to_peers, self._clock, noise)
+                delays_ms[peer] = delay_ms
+        self._runner.transport.set_delays(delays_ms, self._clock, noise)
 
 
 class ReplicaActor(NodeActor):
@@ -404,7 +414,7 @@ class ReplicaActor(NodeActor):
         return read_back(self._node, of, self._config.group_count, workload, requests)
 
     async def is_leader(self) -> bool:
-        """Return whether this replica leads. In a protocol without a leader, any may stand in."""
+        """Return whether this replica leads. In a protocol without a leader, every replica does."""
         status = status_of(self._node)
         return status.is_leader or status.leader is None
 
@@ -457,7 +467,7 @@ class ClientActor(LoadActor, NodeActor):
         )
 
 
-@cache  # Once: what is frozen is never freed.
+@cache  # Only once in a process, because frozen objects are never freed.
 def _freeze_imports() -> None:
     """Exempt imported modules from garbage collections, which would pause the node."""
     PROTOCOLS.shipped()

@@ -1,4 +1,8 @@
-"""Node agents: one actor on each Ray node, which signals processes and stores runs' files."""
+"""Node agents: one helper actor on each Ray node, which does there what the driver cannot.
+
+An agent sends signals to processes, to inject faults, and owns the directory in which the actors of
+a run store their files. `NodeAgent` is the actor, and `NodeAgents` is how the driver calls them.
+"""
 
 import asyncio
 import fcntl
@@ -45,9 +49,10 @@ class NodeAgent:
             with suppress(OSError):
                 os.close(_lock(directory))  # This fails while its agent lives.
                 shutil.rmtree(directory)
-        new = tempfile.mkdtemp(prefix=f"new-{PREFIX}")  # Other agents must not remove it yet.
-        self._lock = _lock(new)
-        self._folder = Path(new).rename(new.replace(f"new-{PREFIX}", PREFIX))
+        # Until the directory is locked it has another prefix, so that no other agent removes it.
+        unlocked = tempfile.mkdtemp(prefix=f"new-{PREFIX}")
+        self._lock = _lock(unlocked)
+        self._folder = Path(unlocked).rename(unlocked.replace(f"new-{PREFIX}", PREFIX))
 
     async def wait_for_failure(self) -> None:
         """Never return: the call fails when the agent ends."""
@@ -73,8 +78,9 @@ class NodeAgent:
             if number != signal.SIGSTOP:
                 os.kill(process, number)
                 return
-            # A process that stops while it has locked the budget of its host would stop the other
-            # actor there, too. So lock the budget until it has stopped.
+            # The actors of a modelled host share a file, its budget, and lock it briefly. A process
+            # that is suspended with that lock would block the other actor, too. So hold the lock
+            # here until the process has stopped.
             for path in {file.path for file in psutil.Process(process).open_files()}:
                 if path.endswith(BUDGET_SUFFIX):
                     fcntl.flock(locked.enter_context(Path(path).open()), fcntl.LOCK_EX)
@@ -142,10 +148,10 @@ class NodeAgents:
 
 def _lock(folder: str | Path) -> int:
     """Lock a directory; return its file descriptor. Raise OSError if it is locked already."""
-    opened = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
+    descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
     try:
-        fcntl.flock(opened, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except OSError:
-        os.close(opened)
+        os.close(descriptor)
         raise
-    return opened
+    return descriptor

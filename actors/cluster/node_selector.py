@@ -28,7 +28,7 @@ class NodeSelector(NamedTuple):
         return selector
 
     def __str__(self) -> str:
-        return ",".join(map("".join, self.conditions))
+        return ",".join(f"{key}{operator}{value}" for key, operator, value in self.conditions)
 
     def matches(self, labels: Mapping[str, str]) -> bool:
         """Return whether a node with these labels matches."""
@@ -46,7 +46,8 @@ class NodeSelector(NamedTuple):
                 required[key] = value
             else:
                 excluded[key].append(value)
-        return {key: f"!in({','.join(values)})" for key, values in excluded.items()} | required
+        not_in = {key: f"!in({','.join(values)})" for key, values in excluded.items()}
+        return not_in | required  # A required value replaces the exclusions of its key.
 
 
 def parse_for_hosts(text: str) -> tuple[NodeSelector, ...]:

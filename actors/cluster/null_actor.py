@@ -1,8 +1,9 @@
 """Clients that call an actor that does nothing, to measure the cost of Ray calls alone.
 
-No protocol that uses Ray calls can be faster. Each client calls again when its call has returned.
-Calls are measured as requests are in other runs. The null actor takes the place of a replica, so it
-is placed and watched like one.
+This is a baseline: no protocol that uses Ray calls can be faster. `NullActor` takes the place of a
+replica, so it is placed and watched like one. `CallingActor` runs the clients, each of which calls
+again when its call has returned. `Callers` holds their counts, so that calls appear in the results
+as requests do in other runs.
 """
 
 import asyncio
@@ -18,7 +19,7 @@ from actors.transport.transport import TransportAddress
 
 
 class Call:
-    """The type of message that a call counts as."""
+    """The message type under which the metrics count a call."""
 
 
 class NullActor(ReplicaActor):
@@ -31,7 +32,7 @@ class NullActor(ReplicaActor):
 
 
 class Callers(ClientPool):
-    """Clients that wait for calls instead of replies."""
+    """The counts and latencies of clients that make Ray calls instead of sending requests."""
 
     calls = 0
     returned = 0
@@ -61,10 +62,10 @@ class CallingActor(ClientActor):
         clients = client_range(self._config, self._me.number)
         await self.start_measuring()
         began_at = self._clock.now()
-        await asyncio.gather(*(self._call(began_at, load_s) for _ in clients))
+        await asyncio.gather(*(self._call_in_closed_loop(began_at, load_s) for _ in clients))
         return True
 
-    async def _call(self, began_at: float, load_s: float) -> None:
+    async def _call_in_closed_loop(self, began_at: float, load_s: float) -> None:
         while (called_s := self._clock.now() - began_at) < load_s:
             self._node.calls += 1
             await self._null_actor.noop.remote()

@@ -1,8 +1,11 @@
-"""Placement of the actors of a run on the nodes of a Ray cluster.
+"""Chooses the Ray node for each actor of a run, and reserves CPUs there.
 
-A host is one bundle of a placement group. Its replica and its coordinator run on the node of that
-bundle, also after a restart. Client actors have a placement group of their own. The groups only
-choose nodes and reserve their CPUs: an actor inside a group would end with it, after a single run.
+Ray reserves resources in *placement groups*, which consist of *bundles*, each on one node. A run
+has two groups: one with a bundle for each host, and one with a bundle for each client actor. The
+replica and the coordinator of a host run on the node of its bundle, also after a restart.
+
+The actors are not created inside these groups. Ray would end them together with the group, and they
+could not be reused for the next run.
 """
 
 import asyncio
@@ -41,7 +44,7 @@ BUNDLE = {"CPU": 1.0}
 MODELLED_ACTORS_PER_CPU = 1000
 """How many actors of a run with modelled hosts may share a CPU, if the cluster has too few.
 
-That is any number, as on one machine. If real cores fall behind the model, the run is dilated.
+In effect there is no limit. If the real cores fall behind the model, the run is slowed down.
 """
 
 
@@ -89,7 +92,7 @@ class PlacementGroups:
 
     def node_of_actor(self, address: NodeId) -> str:
         """Return the id of the Ray node of an actor."""
-        return self._nodes[_group(address)][address.number]
+        return self._nodes[_group_of(address)][address.number]
 
     @property
     def node_count(self) -> int:
@@ -123,28 +126,31 @@ class PlacementGroups:
         return await self._reserve_hosts(nodes) and await self._reserve_clients(nodes)
 
     def _choose_bundle(self, nodes: Nodes) -> Nodes:
-        """Choose what each actor reserves. Return the nodes, with `cpus` in such bundles."""
+        """Choose the size of a bundle: a whole CPU, or a tiny share if modelled hosts lack CPUs.
+
+        Return the nodes with their `cpus` converted to the number of such bundles that fit on them.
+        """
         hosts = self._placement.of_hosts(self._config.replicas)
         clients = [self._placement.client_selector] * self._config.client_actors
-        if not self._config.is_limited or not _missing(hosts + clients, nodes, "CPUs"):
+        if not self._config.is_limited or not _describe_shortage(hosts + clients, nodes, "CPUs"):
             self._bundle = BUNDLE
             return nodes
         self._bundle = {"CPU": 1 / MODELLED_ACTORS_PER_CPU}
         return {
-            name: node._replace(cpus=node.cpus * MODELLED_ACTORS_PER_CPU)
-            for name, node in nodes.items()
+            node_id: node._replace(cpus=node.cpus * MODELLED_ACTORS_PER_CPU)
+            for node_id, node in nodes.items()
         }
 
     async def _reserve_hosts(self, nodes: Nodes) -> bool:
         """Reserve a bundle for each host, on a node of its own if there are enough."""
         selectors = self._placement.of_hosts(self._config.replicas)
-        if missing_cpus := _missing(selectors, nodes, "CPUs"):
+        if missing_cpus := _describe_shortage(selectors, nodes, "CPUs"):
             raise ClusterError(f"hosts need {missing_cpus}")
-        missing_nodes = _missing(selectors, nodes, "nodes")
+        missing_nodes = _describe_shortage(selectors, nodes, "nodes")
         if missing_nodes and self._placement.spread == "strict_spread":
             raise ClusterError(f"strict_spread needs {missing_nodes}")
         strategy = "SPREAD" if missing_nodes else "STRICT_SPREAD"
-        choices = [_matching(nodes, selector) for selector in selectors]
+        choices = [_matching_nodes(nodes, selector) for selector in selectors]
         return await self._reserve("hosts", choices, strategy, RETRY_S)
 
     async def _reserve_clients(self, nodes: Nodes) -> bool:
@@ -153,16 +159,17 @@ class PlacementGroups:
         selector = self._placement.client_selector
         hosts_on = Counter(self._nodes["hosts"].values())
         free = {
-            name: node._replace(cpus=node.cpus - hosts_on[name])
-            for name, node in nodes.items()
-            if node.cpus > hosts_on[name]
+            node_id: node._replace(cpus=node.cpus - hosts_on[node_id])
+            for node_id, node in nodes.items()
+            if node.cpus > hosts_on[node_id]
         }
-        if missing := _missing([selector] * clients, free, "CPUs"):
-            raise ClusterError(f"client actors need {missing}")
-        allowed = _matching(free, selector)
-        apart = allowed - hosts_on.keys()
-        if sum(free[name].cpus for name in apart) >= clients:
-            if await self._reserve("client_actors", [apart] * clients, "SPREAD", CLIENTS_APART_S):
+        if shortage := _describe_shortage([selector] * clients, free, "CPUs"):
+            raise ClusterError(f"client actors need {shortage}")
+        allowed = _matching_nodes(free, selector)
+        without_hosts = allowed - hosts_on.keys()
+        if sum(free[node_id].cpus for node_id in without_hosts) >= clients:
+            choices = [without_hosts] * clients
+            if await self._reserve("client_actors", choices, "SPREAD", CLIENTS_APART_S):
                 return True
             remove_placement_group(self._groups.pop("client_actors"))
         return await self._reserve("client_actors", [allowed] * clients, "SPREAD", RETRY_S)
@@ -170,35 +177,38 @@ class PlacementGroups:
     async def _reserve(
         self, name: Group, choices: Sequence[frozenset[str]], strategy: str, timeout_s: float
     ) -> bool:
-        """Reserve a bundle on one node of each choice; return whether Ray could in time."""
+        """Create a placement group, and return whether Ray has placed it in time.
+
+        `choices` has, for each bundle, the ids of the nodes on which it may be.
+        """
         group = self._groups[name] = placement_group(
             [self._bundle] * len(choices),
             strategy=strategy,
             bundle_label_selector=[{"ray.io/node-id": f"in({','.join(ids)})"} for ids in choices],
         )
-        until = time.monotonic() + timeout_s
+        deadline = time.monotonic() + timeout_s
         while (table := ray.util.placement_group_table(group))["state"] != "CREATED":
-            if time.monotonic() > until:
+            if time.monotonic() > deadline:
                 return False
             await asyncio.sleep(POLL_S)
         self._nodes[name] = table["bundles_to_node_id"]
         return True
 
 
-def _group(address: NodeId) -> Group:
+def _group_of(address: NodeId) -> Group:
     return "client_actors" if address.role == "client_actor" else "hosts"
 
 
-def _matching(nodes: Nodes, *selectors: NodeSelector) -> frozenset[str]:
+def _matching_nodes(nodes: Nodes, *selectors: NodeSelector) -> frozenset[str]:
     """Return the ids of the nodes that match any of the selectors."""
     return frozenset(
-        name
-        for name, node in nodes.items()
+        node_id
+        for node_id, node in nodes.items()
         if any(selector.matches(node.labels) for selector in selectors)
     )
 
 
-def _missing(
+def _describe_shortage(
     selectors: Sequence[NodeSelector], nodes: Nodes, unit: Literal["CPUs", "nodes"]
 ) -> str:
     """Return what the cluster lacks to give each actor a CPU, or a node; "" if it lacks nothing.
@@ -209,10 +219,11 @@ def _missing(
     demands = [([selector], count) for selector, count in actors_by_selector.items()]
     # Selectors may match the same nodes, so all actors must also fit together.
     demands.append((list(actors_by_selector), len(selectors)))
-    for group, needed in demands:
-        names = _matching(nodes, *group)
-        found = sum(nodes[name].cpus for name in names) if unit == "CPUs" else len(names)
-        if found < needed:
-            where = f" with {format_selectors(group)}" if len(names) < len(nodes) else ""
-            return f"{needed} {unit}{where}, the cluster has {found}"
+    for some_selectors, needed in demands:
+        node_ids = _matching_nodes(nodes, *some_selectors)
+        available = sum(nodes[name].cpus for name in node_ids) if unit == "CPUs" else len(node_ids)
+        if available < needed:
+            excludes_nodes = len(node_ids) < len(nodes)
+            where = f" with {format_selectors(some_selectors)}" if excludes_nodes else ""
+            return f"{needed} {unit}{where}, the cluster has {available}"
     return ""

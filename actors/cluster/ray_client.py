@@ -1,4 +1,8 @@
-"""Lets a driver work alike on a node of a cluster and as a Ray client, with an address ray://."""
+"""Hides whether the driver runs on a node of the Ray cluster, or is a remote *Ray client*.
+
+A Ray client connects to an address ray://. It differs in how it waits for a call (`answer_of`), and
+it cannot reach Ray's control plane itself (`call_on_cluster`).
+"""
 
 import asyncio
 from collections.abc import Callable
@@ -37,6 +41,7 @@ def call_on_cluster(function: Callable[[], T]) -> T:
 
 
 def _copy_answer(copy: Future[Any], answered: Future[Any]) -> None:
+    """Give `copy` the result or the error of `answered`, unless `copy` was cancelled."""
     if not copy.set_running_or_notify_cancel():
         return
     error = answered.exception()

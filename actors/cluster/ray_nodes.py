@@ -1,4 +1,9 @@
-"""The nodes of the Ray cluster: which of them answer, and whether Ray itself does."""
+"""The nodes of the Ray cluster: which of them answer, and whether Ray itself does.
+
+A node is *usable* if Ray lists it as alive, it has a CPU and it is not draining. It *answers* if
+its node manager accepts a TCP connection. `watch_ray` and `is_ray_gone` detect the end of Ray
+itself.
+"""
 
 import asyncio
 import socket
@@ -33,7 +38,7 @@ class RayNode(NamedTuple):
 
 def usable_nodes() -> dict[str, RayNode]:
     """Return the nodes that have CPUs and accept work, by id."""
-    return _by_id(_usable())
+    return _nodes_by_id(_usable_records())
 
 
 async def reachable_nodes() -> dict[str, RayNode]:
@@ -42,25 +47,25 @@ async def reachable_nodes() -> dict[str, RayNode]:
     We ask them ourselves, because Ray notices a lost node late: after a minute if its link is down.
     If none answers, this process is outside of the cluster's network, and all are returned.
     """
-    usable = _usable()
-    answered = await asyncio.gather(*(asyncio.to_thread(_answers, node) for node in usable))
-    found = [node for node, answers in zip(usable, answered, strict=True) if answers]
-    return _by_id(found or usable)
+    usable = _usable_records()
+    answered = await asyncio.gather(*(asyncio.to_thread(_is_reachable, node) for node in usable))
+    reachable = [node for node, has_answered in zip(usable, answered, strict=True) if has_answered]
+    return _nodes_by_id(reachable or usable)
 
 
 async def diagnose(node_id: str) -> str:
     """Return what is wrong with a node in a few words, or nothing."""
-    node = _find(node_id)
+    node = _find_record(node_id)
     if node is None:
         return "its node is lost"
-    if await asyncio.to_thread(_answers, node):
+    if await asyncio.to_thread(_is_reachable, node):
         return ""
     return f"its node {node['NodeManagerAddress']} cannot be reached"
 
 
 def is_head(node_id: str) -> bool:
     """Return whether Ray's control plane runs on a node."""
-    node = _find(node_id)
+    node = _find_record(node_id)
     return node is not None and "node:__internal_head__" in node["Resources"]
 
 
@@ -72,10 +77,10 @@ def is_ray_there() -> bool:
         return True  # Calls of a Ray client fail by themselves when the connection is lost.
     context = ray.get_runtime_context()
     host, _, port = context.gcs_address.rpartition(":")
-    if not _listens(host.strip("[]"), int(port)):
+    if not _accepts_connection(host.strip("[]"), int(port)):
         return False
-    node = _find(context.get_node_id())
-    return node is not None and _answers(node)
+    node = _find_record(context.get_node_id())
+    return node is not None and _is_reachable(node)
 
 
 def is_ray_gone() -> bool:
@@ -98,29 +103,31 @@ async def watch_ray() -> None:
     raise ClusterError("Ray has stopped answering")
 
 
-def _usable() -> list[dict[str, Any]]:
+def _usable_records() -> list[dict[str, Any]]:
+    """Return the entries of `ray.nodes()` for the usable nodes."""
     # A draining node is alive and has free CPUs, but Ray places nothing on it.
     draining = cluster_status.draining_nodes()
     alive = [node for node in ray.nodes() if node["Alive"] and node["NodeID"] not in draining]
     return [node for node in alive if node["Resources"].get("CPU", 0) >= 1]
 
 
-def _by_id(nodes: list[dict[str, Any]]) -> dict[str, RayNode]:
+def _nodes_by_id(nodes: list[dict[str, Any]]) -> dict[str, RayNode]:
     return {
         node["NodeID"]: RayNode(node["Labels"], int(node["Resources"]["CPU"])) for node in nodes
     }
 
 
-def _find(node_id: str) -> dict[str, Any] | None:
+def _find_record(node_id: str) -> dict[str, Any] | None:
+    """Return the entry of `ray.nodes()` for a node, or None unless that node is alive."""
     alive = (node for node in ray.nodes() if node["Alive"])
     return next((node for node in alive if node["NodeID"] == node_id), None)
 
 
-def _answers(node: Mapping[str, Any]) -> bool:
-    return _listens(node["NodeManagerAddress"], node["NodeManagerPort"])
+def _is_reachable(node: Mapping[str, Any]) -> bool:
+    return _accepts_connection(node["NodeManagerAddress"], node["NodeManagerPort"])
 
 
-def _listens(host: str, port: int) -> bool:
+def _accepts_connection(host: str, port: int) -> bool:
     with suppress(OSError):
         socket.create_connection((host, port), REACH_TIMEOUT_S).close()
         return True

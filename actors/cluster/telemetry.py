@@ -1,6 +1,9 @@
-"""Live metrics of a run: the driver polls its actors for their latest sample.
+"""Metrics of a run while it is in progress, for a live display.
 
-Every poll returns the latencies of the whole run, so a missed one only leaves a gap.
+The driver polls each actor for its totals, and passes them to `LiveMetrics.record`, which turns
+them into rates. `LiveMetrics.latest` combines the actors into one `TelemetryUpdate`.
+
+Every poll returns the totals and latencies of the whole run, so a missed poll only leaves a gap.
 """
 
 from collections import defaultdict
@@ -19,10 +22,10 @@ MAX_AGE_S = 1.0
 """Older samples are left out: their actors are paused, unreachable or dead."""
 
 COUNTERS = ("completed", "cpu_s", "modelled_cpu_s", "network_bytes_in", "network_bytes_out")
-"""The counters whose growth per second an update has."""
+"""The counters that are reported as their growth per second."""
 
 GAUGES = ("view", "open_instances")
-"""The gauges whose latest values an update has."""
+"""The gauges, which are reported as their latest values."""
 
 
 class TelemetryUpdate(NamedTuple):
@@ -40,7 +43,8 @@ class TelemetryUpdate(NamedTuple):
 class LiveMetrics:
     """The latest sample of each actor of a run. The driver has one for all its runs.
 
-    `events` holds the faults and view changes of the run so far. Another thread may read both.
+    `events` holds the faults and view changes of the run so far. Another thread may read
+    `events` and call `latest`.
     """
 
     def __init__(self) -> None:
@@ -75,7 +79,7 @@ class LiveMetrics:
 
         With `models_cpu`, `cpu_cores` is that of the model, not of the machine.
         """
-        rates = sorted(self._rates.items(), key=lambda item: item[0].number)
+        rates = sorted(self._rates.items(), key=lambda item: item[0].number)  # By actor's number.
         newest_s = max((metrics["time_s"] for _, metrics in rates), default=0.0)
         recent = [
             (actor, metrics)

@@ -1,8 +1,15 @@
-"""The clients of a real system in one client actor: a coroutine each.
+"""The clients of a real system, such as etcd, in one client actor. Each client is a coroutine.
+
+`SystemClients` generates the load and records the history, and `Routes` tracks which hosts work. A
+client's work has three levels:
+
+- A *request* is what the latency measures. It performs operations until one succeeds (`_request`).
+- An *operation* is one entry of the history, with one `Outcome` (`_perform_and_record`).
+- An operation is sent to one host, and to further ones if it is redirected (`_send_operation`).
 
 A real system may not deduplicate, so a client never repeats an operation whose outcome is unknown.
-It goes on with its next operation, at another host, and that one inherits the arrival time. So the
-latency of a request covers a failover, as it does with clients that retransmit.
+It goes on with its next operation, at another host, as a part of the same request. So the latency
+of a request covers a failover, as it does with clients that retransmit.
 """
 
 import asyncio
@@ -55,6 +62,7 @@ class Routes:
         self._hosts = hosts
         self._timeout_s = timeout_s
         self._probe_at: dict[ReplicaId, float] = {}
+        """The hosts that have failed, each with the time at which one client may try it again."""
 
     def choose(self, preferred: ReplicaId, now: float) -> ReplicaId:
         """Return the first host from `preferred` on that has not failed, or is due for a probe."""
@@ -63,6 +71,7 @@ class Routes:
             if host not in self._probe_at:
                 return host
             if now >= self._probe_at[host]:
+                # The other clients keep avoiding the host until this probe has had time to end.
                 self._probe_at[host] = now + self._timeout_s + PROBE_INTERVAL_S
                 return host
         return preferred
@@ -118,7 +127,8 @@ class SystemClients(Load, SampledRunner):
         self._arrival_timer: asyncio.TimerHandle | None = None
         self._tasks: set[asyncio.Task[None]] = set()
         self._counts = dict.fromkeys(_COUNTS, 0)
-        # Arrays are slow for single values, so the latencies of a bin are recorded together.
+        # numpy is slow for single values, so the latencies of one bin of time (`BIN_S` seconds)
+        # are collected in lists and recorded together.
         self._bin = 0
         self._response_times_s: list[float] = []
         self._service_times_s: list[float] = []
@@ -137,7 +147,7 @@ class SystemClients(Load, SampledRunner):
         self.is_running = True
         if self._config.arrival_rate_rps:
             self._arrival_process.start(self._ids, self.started_at)
-            self._dispatch()
+            self._dispatch_arrivals()
         else:
             for client in self._clients.values():
                 self._spawn(self._closed_loop(client))
@@ -157,7 +167,7 @@ class SystemClients(Load, SampledRunner):
 
     def flush(self) -> None:
         """Add the latest latencies to `latencies` and `service_times`."""
-        at_s = (self._bin + 0.5) * BIN_S
+        at_s = (self._bin + 0.5) * BIN_S  # The middle of the bin.
         self.latencies.record(np.array(self._response_times_s), at_s)
         if self._config.arrival_rate_rps:
             self.service_times.record(np.array(self._service_times_s), at_s)
@@ -167,11 +177,12 @@ class SystemClients(Load, SampledRunner):
     async def read_back(self, requests: Rows) -> Rows:
         """Read the keys of `requests`. Return the rows that were answered, with their replies.
 
-        It asks the leader, and gives up if an election and a timeout pass without any reply.
+        The final values reveal lost writes. The clients ask the leader, and give up if the time
+        for an election and a client's timeout passes without any reply.
         """
         rows = requests.copy()
-        reading = cast(ReadBackWorkload, self._workload).read_back()
-        commands = reading.commands(rows["client"], rows["sequence"]).values()
+        read_workload = cast(ReadBackWorkload, self._workload).read_back()
+        commands = read_workload.commands(rows["client"], rows["sequence"]).values()
         waiting = deque(enumerate(commands))  # Each with its row.
         wait_s = self._timeout_s + 2 * self._config.suspect_timeout_ms / 1e3
         until_s = self._clock.now() + wait_s
@@ -183,7 +194,7 @@ class SystemClients(Load, SampledRunner):
                 operation = kv_operation(command, 0)
                 host = await self._reach_host(client, self.routes.leader, operation)
                 if host is not None:
-                    outcome, reply, host = await self._attempt(client, host, operation)
+                    outcome, reply, host = await self._send_operation(client, host, operation)
                     if outcome == "ok":
                         rows["host"][row] = host
                         rows["reply"][row] = list(reply.ljust(REPLY_PREFIX_BYTES, b"\0"))
@@ -211,51 +222,54 @@ class SystemClients(Load, SampledRunner):
         while self.is_running:
             await self._request(client, next(client.operations), self._clock.now())
 
-    def _dispatch(self) -> None:
+    def _dispatch_arrivals(self) -> None:
         """Give the requests that have arrived to free clients."""
         if not self.is_running:
             return
-        clients, since = self._arrival_process.take_ready(self._clock.now())
-        for client, arrived_at in zip(clients.tolist(), np.asarray(since).tolist(), strict=True):
-            self._spawn(self._open_request(self._clients[client], arrived_at))
+        clients, arrival_times = self._arrival_process.take_ready(self._clock.now())
+        arrivals = zip(clients.tolist(), np.asarray(arrival_times).tolist(), strict=True)
+        for client, arrived_at in arrivals:
+            self._spawn(self._open_loop_request(self._clients[client], arrived_at))
         if self._arrival_timer is not None:
             self._arrival_timer.cancel()
         next_at = self._arrival_process.next_arrival_at
-        self._arrival_timer = self._clock.call_at(next_at, self._dispatch)
+        self._arrival_timer = self._clock.call_at(next_at, self._dispatch_arrivals)
 
-    async def _open_request(self, client: _Client, arrived_at: float) -> None:
+    async def _open_loop_request(self, client: _Client, arrived_at: float) -> None:
         await self._request(client, next(client.operations), arrived_at)
         self._arrival_process.release(np.array([client.number], U32))
         if self._arrival_process.queued_requests:
-            self._dispatch()
+            self._dispatch_arrivals()
 
     # --- One request ---
 
     async def _request(
-        self, client: _Client, numbered: tuple[int, Operation], arrived_at: float
+        self, client: _Client, sequence_and_operation: tuple[int, Operation], arrived_at: float
     ) -> None:
         """Perform operations until one succeeds or the load ends."""
         self._outstanding += 1
         sent_at = self._clock.now()
-        while not await self._operate(client, *numbered):
+        while not await self._perform_and_record(client, *sequence_and_operation):
             if not self.is_running:
                 self._abandoned_since.append(arrived_at)
                 break
             self._counts["retried"] += 1
             await asyncio.sleep(RETRY_DELAY_S)
-            numbered = next(client.operations)
+            sequence_and_operation = next(client.operations)
         else:
             self._record_latency(arrived_at, sent_at)
         self._outstanding -= 1
 
-    async def _operate(self, client: _Client, sequence: int, operation: Operation) -> bool:
+    async def _perform_and_record(
+        self, client: _Client, sequence: int, operation: Operation
+    ) -> bool:
         """Perform one operation, and record its outcome; return whether it is ok."""
-        kind = _kind(operation)
+        kind = _read_or_write(operation)
         preferred = self._preferred_host(client, is_read=kind == "read")
         if (host := await self._reach_host(client, preferred, operation)) is None:
             return False
         self.recorder.sent(client.number, sequence, self._clock.now())
-        outcome, reply, host = await self._attempt(client, host, operation)
+        outcome, reply, host = await self._send_operation(client, host, operation)
         client.sequence = sequence
         if outcome != "ok":
             record = self.recorder.failed if outcome == "failed" else self.recorder.unknown
@@ -268,7 +282,7 @@ class SystemClients(Load, SampledRunner):
             self._counts["written_bytes"] += len(operation.value)
         return True
 
-    async def _attempt(
+    async def _send_operation(
         self, client: _Client, host: ReplicaId, operation: Operation
     ) -> tuple[Outcome, bytes, ReplicaId]:
         """Send an operation, and follow redirects. Return its outcome, reply and last host."""
@@ -278,18 +292,18 @@ class SystemClients(Load, SampledRunner):
                 while not is_sent:
                     is_sent = True
                     try:
-                        found = await client.connections[host].perform(operation)
+                        former_value = await client.connections[host].perform(operation)
                     except Redirect as redirect:
                         is_sent = False
                         host = redirect.host
-                        await self._follow(client, host)
+                        await self._follow_redirect(client, host)
         except NO_ANSWER as error:
             self._give_up_host(client, host, operation, error)
             may_have_effect = is_sent and not isinstance(error, Refused)
             outcome: Outcome = "unknown" if may_have_effect else "failed"
             return outcome, b"", host
         self.routes.record_success(host)
-        return "ok", kv_reply(operation, found), host
+        return "ok", kv_reply(operation, former_value), host
 
     def _preferred_host(self, client: _Client, is_read: bool) -> ReplicaId:
         is_spread = self._spreads_all or (is_read and self._spreads_reads)
@@ -313,7 +327,7 @@ class SystemClients(Load, SampledRunner):
             else:
                 return host
 
-    async def _follow(self, client: _Client, host: ReplicaId) -> None:
+    async def _follow_redirect(self, client: _Client, host: ReplicaId) -> None:
         """Connect a client to the host that it was redirected to."""
         if not 0 <= host < self._config.replicas:
             raise ValueError(f"redirect to host {host}, which does not exist")
@@ -330,7 +344,7 @@ class SystemClients(Load, SampledRunner):
         self, client: _Client, host: ReplicaId, operation: Operation, error: Exception
     ) -> None:
         """Count a host's error, close the client's connection, and have all clients avoid it."""
-        self._counts[f"{_kind(operation)}_errors"] += 1
+        self._counts[f"{_read_or_write(operation)}_errors"] += 1
         text = format_error(error)
         if self.outstanding and (text in self.errors or len(self.errors) < ERRORS_MAX):
             self.errors[text] += 1
@@ -340,13 +354,13 @@ class SystemClients(Load, SampledRunner):
 
     def _record_latency(self, arrived_at: float, sent_at: float) -> None:
         now = self._clock.now()
-        if (number := math.floor((now - self.started_at) / BIN_S)) != self._bin:
+        if (current_bin := math.floor((now - self.started_at) / BIN_S)) != self._bin:
             self.flush()
-            self._bin = number
+            self._bin = current_bin
         self._counts["completed"] += 1
         self._response_times_s.append(now - arrived_at)
         self._service_times_s.append(now - sent_at)
 
 
-def _kind(operation: Operation) -> str:
+def _read_or_write(operation: Operation) -> str:
     return "read" if operation.kind in ("get", "scan") else "write"

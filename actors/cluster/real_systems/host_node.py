@@ -1,4 +1,11 @@
-"""Reads the cores and the traffic of a real system's host, and cuts its links by a firewall."""
+"""What a run of a real system needs from the Ray node of a host: cores, traffic and a firewall.
+
+`block` cuts links with nftables. That is allowed only on a *test bed*, a Ray cluster on one Linux
+machine in which each host has a network namespace of its own.
+
+A host's traffic is read from its `Interface` if it has one to itself, and otherwise from the
+sockets of its process (`SocketTraffic`).
+"""
 
 import math
 import os
@@ -57,19 +64,22 @@ def block(senders: Collection[str]) -> None:
             f"add chain {_TABLE} cuts {{ type filter hook input priority 0; }}",
             f"add rule {_TABLE} cuts ip saddr {{ {', '.join(senders)} }} drop",
         ]
-    done = subprocess.run(
+    result = subprocess.run(
         ["nft", "-f", "-"],  # noqa: S607 - wherever it is installed.
         input="\n".join(script),
         capture_output=True,
         text=True,
         check=False,
     )
-    if done.returncode:
-        raise ClusterError(f"nft cannot cut links: {' '.join(done.stderr.split())}")
+    if result.returncode:
+        raise ClusterError(f"nft cannot cut links: {' '.join(result.stderr.split())}")
 
 
 class Interface:
-    """The network interface with an IP address. Offloaded packets count one header each."""
+    """The traffic of the network interface that has an IP address.
+
+    A large packet that the network card splits (segmentation offload) counts with only one header.
+    """
 
     def __init__(self, ip: str) -> None:
         self._name = _interface_with(ip)
@@ -85,54 +95,56 @@ class Interface:
         return {name: total - self._before[name] for name, total in self._totals().items()}
 
     def _totals(self) -> dict[str, float]:
-        if (found := psutil.net_io_counters(pernic=True).get(self._name)) is None:
+        if (counters := psutil.net_io_counters(pernic=True).get(self._name)) is None:
             return {}
-        return {"network_bytes_out": found.bytes_sent, "network_bytes_in": found.bytes_recv}
+        return {"network_bytes_out": counters.bytes_sent, "network_bytes_in": counters.bytes_recv}
 
 
 class SocketTraffic:
     """Counts the TCP traffic of a process, with the headers that Ethernet would add.
 
-    It serves a host that shares its interface with others. It misses what a connection carries
-    between the last sample and its end. Only Linux counts.
+    This is for a host that shares its interface with others. What a connection carries between the
+    last sample and its end is missed. On systems other than Linux there are no counts.
     """
 
     def __init__(self, process: HostProcess) -> None:
         self._process = process
-        self._known: set[int] = set()
+        self._machine_sockets: set[int] = set()
         """The sockets of the whole machine at the last search for those of the process."""
-        self._own: dict[int, TcpCounts] = {}
+        self._process_sockets: dict[int, TcpCounts] = {}
         """The sockets of the process, each with its counts at the last call."""
         self._totals = {"network_bytes_out": 0.0, "network_bytes_in": 0.0}
 
     def counts(self) -> dict[str, float]:
         """Return the bytes in each direction since the first call."""
         connections = tcp_connections()
-        if not connections.keys() <= self._known:  # The search takes long with many sockets.
+        # The search takes long with many sockets, so repeat it only if there is a new one.
+        if not connections.keys() <= self._machine_sockets:
             self._find_own_sockets(connections)
-        for socket_id in self._own.keys() & connections.keys():
-            now = connections[socket_id]
+        for socket_id in self._process_sockets.keys() & connections.keys():
+            current = connections[socket_id]
             sent, received, packets_out, packets_in = (
-                max(0, new - old) for new, old in zip(now, self._own[socket_id], strict=True)
+                max(0, new - old)
+                for new, old in zip(current, self._process_sockets[socket_id], strict=True)
             )
             self._totals["network_bytes_out"] += sent + TCP_HEADER_BYTES * packets_out
             self._totals["network_bytes_in"] += received + TCP_HEADER_BYTES * packets_in
-            self._own[socket_id] = now
-        return dict(self._totals) if self._known else {}
+            self._process_sockets[socket_id] = current
+        return dict(self._totals) if self._machine_sockets else {}
 
     def _find_own_sockets(self, connections: dict[int, TcpCounts]) -> None:
         """Update which of the machine's connections belong to the process or its descendants."""
         sockets: set[int] = set()
         for member in self._process.members:
             sockets |= socket_ids(member.pid)
-        is_first_call = not self._known
-        own = {}
+        is_first_call = not self._machine_sockets
+        process_sockets = {}
         for socket_id in sockets & connections.keys():
             # What a connection has carried before the first call does not count.
-            start = connections[socket_id] if is_first_call else TcpCounts()
-            own[socket_id] = self._own.get(socket_id, start)
-        self._own = own
-        self._known = set(connections)
+            initial_counts = connections[socket_id] if is_first_call else TcpCounts()
+            process_sockets[socket_id] = self._process_sockets.get(socket_id, initial_counts)
+        self._process_sockets = process_sockets
+        self._machine_sockets = set(connections)
 
 
 def _interface_with(ip: str) -> str:

@@ -32,8 +32,8 @@ LOG_BYTES = 1 << 20
 """How much of the end of each incarnation's log an unsafe run keeps."""
 
 # The guardian gets the folder as $0 and a further command as $1. The last line of its input is the
-# process group to kill. It runs in the background, so that it is no child of the actor: Ray kills
-# those.
+# process group to kill. It runs in the background and is orphaned, because Ray kills the children
+# of an actor together with the actor.
 _GUARDIAN = """exec 3<&0; (
     while read -r line <&3; do group=$line; done
     [ -n "$group" ] && kill -s KILL -- "-$group"
@@ -58,11 +58,11 @@ class HostProcess:
             start_new_session=True,
             bufsize=0,
         )
-        guardian.wait()
+        guardian.wait()  # The shell ends at once, and leaves the guardian in the background.
         assert guardian.stdin is not None
-        self._guardian = guardian.stdin
-        self._reserved = _reserve_ports(ip, 2 + SPARE_PORTS)
-        peer_port, client_port = (bound.getsockname()[1] for bound in self._reserved[:2])
+        self._guardian_input = guardian.stdin
+        self._port_reservations = _reserve_ports(ip, 2 + SPARE_PORTS)
+        peer_port, client_port = (bound.getsockname()[1] for bound in self._port_reservations[:2])
         self._earlier_logs = b""
         self.host = Host(number, ip, peer_port, client_port, folder)
         self.members: list[psutil.Process] = []
@@ -72,7 +72,7 @@ class HostProcess:
 
     def start(self, command: Sequence[str]) -> None:
         """Start the process in a group of its own. Raise OSError if there is no such program."""
-        for reserved in self._reserved:
+        for reserved in self._port_reservations:
             reserved.close()
         self._earlier_logs = self.logs()
         with self.host.log.open("wb") as log:
@@ -84,7 +84,7 @@ class HostProcess:
                 stderr=subprocess.STDOUT,
                 start_new_session=True,
             )
-        self._guardian.write(b"%d\n" % self._process.pid)
+        self._guardian_input.write(b"%d\n" % self._process.pid)
         self.members = [psutil.Process(self._process.pid)]
 
     def find_descendants(self) -> None:
@@ -105,7 +105,7 @@ class HostProcess:
         if self._process is not None:
             self.cpu_s()  # Remembers its CPU time, which cannot be read after its end.
             self.signal(signal.SIGKILL)
-            self._guardian.write(b"\n")  # It must forget the id, which Linux may reuse.
+            self._guardian_input.write(b"\n")  # Clears its group, whose id Linux may reuse.
             self._process.communicate()  # Closes its input, and waits.
             self._process = None
             self.members = []
@@ -113,10 +113,10 @@ class HostProcess:
     def remove(self) -> None:
         """Kill the process, and remove its folder."""
         self.kill()
-        for reserved in self._reserved:
+        for reserved in self._port_reservations:
             reserved.close()
         shutil.rmtree(self.host.folder, ignore_errors=True)
-        self._guardian.close()
+        self._guardian_input.close()
 
     def exit_reason(self) -> str:
         """Return how the process has ended by itself, or "" if it has not."""
@@ -127,22 +127,22 @@ class HostProcess:
 
     def end_of_log(self) -> str:
         """Return a clause with the last lines of the output."""
-        lines = self._end_of_log(LOG_CHARACTERS).decode(errors="replace").splitlines()
-        last = [line.strip() for line in lines if line.strip()][-LOG_LINES:]
-        return f"its log ends: {' | '.join(last)}" if last else "its log is empty"
+        lines = self._read_log_tail(LOG_CHARACTERS).decode(errors="replace").splitlines()
+        last_lines = [line.strip() for line in lines if line.strip()][-LOG_LINES:]
+        return f"its log ends: {' | '.join(last_lines)}" if last_lines else "its log is empty"
 
     def logs(self) -> bytes:
-        """Return the end of the output of each incarnation."""
-        return self._earlier_logs + self._end_of_log(LOG_BYTES)
+        """Return the end of the output of each start of the process, joined in order."""
+        return self._earlier_logs + self._read_log_tail(LOG_BYTES)
 
-    def _end_of_log(self, size: int) -> bytes:
+    def _read_log_tail(self, size: int) -> bytes:
         with suppress(OSError), self.host.log.open("rb") as log:
             log.seek(max(0, os.fstat(log.fileno()).st_size - size))
             return log.read()
         return b""
 
     def cpu_s(self) -> float:
-        """Return the CPU time of all incarnations so far."""
+        """Return the CPU time so far, including that of processes that were killed."""
         for member in self.members:
             with suppress(psutil.Error):
                 times = member.cpu_times()
@@ -160,14 +160,16 @@ class HostProcess:
 
 def _reserve_ports(ip: str, count: int) -> list[socket.socket]:
     """Return sockets that are bound to free ports in a row. Raise OSError if there are none."""
+    # The ports are divided into blocks of `count`. Try 100 random blocks.
     starts = random.SystemRandom().sample(PORTS[:-count:count], 100)
     for start in starts[:-1]:
         with suppress(OSError):
-            return _bound(ip, range(start, start + count))
-    return _bound(ip, range(starts[-1], starts[-1] + count))  # The last try may raise.
+            return _bind_all(ip, range(start, start + count))
+    return _bind_all(ip, range(starts[-1], starts[-1] + count))  # The last try may raise.
 
 
-def _bound(ip: str, ports: range) -> list[socket.socket]:
+def _bind_all(ip: str, ports: range) -> list[socket.socket]:
+    """Return a bound socket for each port. If one is taken, close all and raise OSError."""
     with ExitStack() as on_error:
         sockets = [on_error.enter_context(socket.socket()) for _ in ports]
         for unbound, port in zip(sockets, ports, strict=True):

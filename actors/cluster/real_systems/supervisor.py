@@ -1,4 +1,8 @@
-"""Supervises one host of a real system: starts it, asks it whether it leads, and samples it."""
+"""Supervises one host of a real system: starts it, asks it whether it leads, and samples it.
+
+A real system is a program such as etcd. A Python file describes it as a `System`: the command that
+starts a host, how to connect to the host, and how to ask whether it leads.
+"""
 
 import asyncio
 import math
@@ -54,8 +58,10 @@ class Supervisor(SampledRunner):
         try:
             self._process.start(command)
         except OSError as error:
-            reasons = f"{command[0]} cannot be started: {error.strerror}", self._system.installation
-            raise ClusterError("; ".join(filter(None, reasons))) from error
+            reason = f"{command[0]} cannot be started: {error.strerror}"
+            if self._system.installation:
+                reason += f"; {self._system.installation}"
+            raise ClusterError(reason) from error
         self._watching = self._loop.create_task(self._watch())
 
     def kill(self) -> None:
@@ -82,18 +88,19 @@ class Supervisor(SampledRunner):
                 term = None
                 with suppress(*NO_ANSWER):
                     async with asyncio.timeout(ASK_TIMEOUT_S):
-                        term = await self._ask()
+                        term = await self._ask_for_term()
                 self.term = term
                 await asyncio.sleep(BIN_S)
             raise ClusterError(f"{self._system.name} {reason}; {self._process.end_of_log()}")
         except Exception as error:  # The system's file may raise anything.
             self.fail(error)
 
-    async def _ask(self) -> View | None:
+    async def _ask_for_term(self) -> View | None:
         """Return the term in which the host leads, if any. First check that it accepts clients."""
         arguments = self._deployment, self._process.host
         if not self.is_ready:
-            (await self._system.connect(*arguments)).close()
+            connection = await self._system.connect(*arguments)
+            connection.close()
             self._process.find_descendants()
             self.is_ready = True
         return await self._system.leads(*arguments) if self._system.leads else None

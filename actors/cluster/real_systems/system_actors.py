@@ -1,4 +1,12 @@
-"""The actors of a run of a real system, with the same methods as replicas and client actors."""
+"""The Ray actors that run a real system, such as etcd, and its clients.
+
+A `HostActor` starts and supervises the process of one host. A `SystemClientActor` runs some of the
+clients. Both have the methods of the actors of our own protocols, so the driver can measure them
+and inject faults in the same way.
+
+The driver calls `reserve` on each host for its ports and folder, passes all hosts to `deploy` of
+every actor, starts the hosts, and then has the clients `connect`.
+"""
 
 import asyncio
 import gc
@@ -55,6 +63,7 @@ class HostActor(RunActor):
     _process: HostProcess
     """The process of the host. The attribute exists from `reserve` on."""
     _blocked: frozenset[str] = frozenset()
+    """The IP addresses whose packets the firewall drops."""
 
     async def reserve(self, version: str, is_local: bool) -> Host:
         """Return the host, with a folder and ports. Raise ClusterError unless it has `version`."""
@@ -63,12 +72,12 @@ class HostActor(RunActor):
         except NotInstalledError as error:
             raise ClusterError(str(error)) from error
         if installed != version:
-            found = f"its node has version {installed}, but this command has {version}"
-            raise ClusterError(f"{found}; install the same version on all nodes")
+            mismatch = f"its node has version {installed}, but this command has {version}"
+            raise ClusterError(f"{mismatch}; install the same version on all nodes")
         ip = LOOPBACK if is_local else ray.util.get_node_ip_address()
         # A cluster may have a single node, or several on the loopback interface of one machine.
-        if why := refusal(self._config, is_local=ip.startswith("127.")):
-            raise ClusterError(why)
+        if reason := refusal(self._config, is_local=ip.startswith("127.")):
+            raise ClusterError(reason)
         self._pin_to_cores()  # The process inherits them.
         self._process = HostProcess(self._me.number, ip, host_node.command_to_heal())
         return self._process.host
@@ -77,8 +86,8 @@ class HostActor(RunActor):
         """Learn the addresses of all hosts."""
         self._hosts = hosts
         ip = self._process.host.ip
-        is_alone = ip != LOOPBACK and [host.ip for host in hosts].count(ip) == 1
-        interface = host_node.Interface(ip) if is_alone else None
+        has_own_interface = ip != LOOPBACK and [host.ip for host in hosts].count(ip) == 1
+        interface = host_node.Interface(ip) if has_own_interface else None
         system = SYSTEMS.find(self._config.protocol)
         self._runner = Supervisor(
             system, _deployment_of(self._config, hosts), self._process, interface
@@ -105,7 +114,7 @@ class HostActor(RunActor):
         return self._process.logs()
 
     async def is_leader(self) -> bool:
-        """Return whether the host leads. In a system without a leader, any may stand in."""
+        """Return whether the host leads. In a system without a leader, every host does."""
         return self._runner.term is not None or SYSTEMS.find(self._config.protocol).leads is None
 
     async def kill(self) -> None:
@@ -117,9 +126,14 @@ class HostActor(RunActor):
         self._process.signal(signal.SIGSTOP if is_paused else signal.SIGCONT)
 
     async def set_link_delays(self, delays_ms: dict[Link, float]) -> None:
-        """Cut these links, and restore all others. The receiver drops the packets."""
+        """Cut the links in `delays_ms`, and restore all others. Real systems have no slow links.
+
+        This host's firewall drops the packets of the links that lead to it.
+        """
         me = self._me.number
-        senders = frozenset(self._hosts[sender].ip for sender, to in delays_ms if to == me)
+        senders = frozenset(
+            self._hosts[sender].ip for sender, receiver in delays_ms if receiver == me
+        )
         if senders and len({host.ip for host in self._hosts}) < len(self._hosts):
             raise ClusterError(
                 "a cut would also hit the other hosts on the same nodes; use a test bed with "
@@ -136,9 +150,9 @@ class HostActor(RunActor):
         await self.set_link_delays({})
 
     def _cpu_used(self) -> CpuUsed:
-        own = super()._cpu_used()
+        actor_cpu = super()._cpu_used()
         system_s = self._process.cpu_s() if hasattr(self, "_process") else 0.0
-        return own._replace(process_s=own.process_s + system_s)
+        return actor_cpu._replace(process_s=actor_cpu.process_s + system_s)
 
 
 class SystemClientActor(LoadActor):
@@ -166,7 +180,7 @@ class SystemClientActor(LoadActor):
                 await self._node.connect()
         except NO_ANSWER as error:
             raise ClusterError(f"not all clients could connect: {format_error(error)}") from error
-        gc.freeze()  # The connections are no garbage.
+        gc.freeze()  # The connections last for the whole run, so collections may skip them.
         gc.set_threshold(GC_OBJECTS)
 
     async def run(self, load_s: float) -> bool:

@@ -1,4 +1,8 @@
-"""One run of a real system. Its replicas cannot be inspected, so the clients' histories decide."""
+"""One run of a real system, such as etcd, on Ray.
+
+A `Cluster` compares what its replicas have executed. Those of a real system cannot be inspected, so
+safety is judged only by whether the operations that the clients recorded are linearizable.
+"""
 
 from collections import Counter, defaultdict
 
@@ -35,19 +39,20 @@ class SystemCluster(Cluster):
         )
 
     async def _verdicts(self) -> tuple[str, HistoryVerdict]:
+        """Return "ok" for the replicas, which are not checked, and the verdict on the histories."""
         clients = self._group.with_role("client_actor")
-        found: dict[NodeId, ClientHistory] = await self._group.call_all(clients, "history")
+        reports: dict[NodeId, ClientHistory] = await self._group.call_all(clients, "history")
         errors: Counter[str] = Counter()
         by_clock: defaultdict[str, list[History]] = defaultdict(list)
-        for client in found.values():
-            errors += client.errors
-            by_clock[client.clock].append(client.history)
-        error = max(errors, key=errors.__getitem__, default="")
+        for report in reports.values():
+            errors += report.errors
+            by_clock[report.clock].append(report.history)
+        error = max(errors, key=lambda text: errors[text], default="")
         self._frequent_error = error
-        if error and not any(client.history.ok for client in found.values()):
+        if error and not any(report.history.ok for report in reports.values()):
             raise ClusterError(f"no operation succeeded; the most frequent error was {error}")
-        is_complete = len(found) == self._config.client_actors  # A fault may have killed one.
+        is_complete = len(reports) == self._config.client_actors  # A fault may have killed one.
         histories = Histories(self._workload(), list(by_clock.values()), is_complete=is_complete)
-        keys = histories.to_read_back()
+        keys = histories.to_read_back()  # The final values of these keys reveal lost writes.
         answered = await self._group.call(clients[0], "read_back", keys) if len(keys) else keys
         return OK, histories.judge(answered, unanswered=len(keys) - len(answered))

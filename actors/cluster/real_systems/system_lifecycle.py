@@ -1,4 +1,9 @@
-"""Starts the hosts of a real system, and kills, pauses and restarts their processes."""
+"""Starts the hosts of a real system, and kills, pauses and restarts their processes.
+
+A real system is a program such as etcd. Each of its hosts is a process that a `HostActor`, with the
+role "replica", supervises. Unlike in `ActorLifecycle`, a fault of a host hits that process and
+leaves the actor alive.
+"""
 
 import asyncio
 import math
@@ -28,7 +33,9 @@ class SystemLifecycle(ActorLifecycle):
     """Below all terms, until a host leads."""
 
     _down: frozenset[NodeId] = frozenset()
+    """The hosts whose processes are killed."""
     _paused: frozenset[NodeId] = frozenset()
+    """The hosts whose processes are suspended."""
 
     async def start_all(self) -> None:
         """Start all hosts, wait for a leader, and connect the clients. Raise ClusterError."""
@@ -53,6 +60,7 @@ class SystemLifecycle(ActorLifecycle):
         await group.call_all(clients, "connect", START_TIMEOUT_S, work_s=START_TIMEOUT_S)
 
     async def _wait_until_ready(self, replicas: list[NodeId]) -> None:
+        """Wait until all hosts accept clients, and one leads if the system has a leader."""
         self._has_leader = asyncio.Event()
         if SYSTEMS.find(self._config.protocol).leads is None:
             self._has_leader.set()
@@ -87,7 +95,7 @@ class SystemLifecycle(ActorLifecycle):
 
     async def kill(self, addresses: Iterable[NodeId]) -> bool:
         """Kill the processes of hosts, or client actors; return whether any was up."""
-        hosts, clients = self._split(addresses)
+        hosts, clients = self._running_hosts_and_clients(addresses)
         self._down |= hosts
         self._paused -= hosts
         await self.group.call_all(hosts, "kill")
@@ -107,7 +115,7 @@ class SystemLifecycle(ActorLifecycle):
 
     async def set_paused(self, addresses: Iterable[NodeId], is_paused: bool) -> bool:
         """Suspend or continue hosts, or client actors; return whether that changed any."""
-        hosts, clients = self._split(addresses)
+        hosts, clients = self._running_hosts_and_clients(addresses)
         if is_paused:
             changed = hosts - self._paused
             self._paused |= changed
@@ -117,8 +125,10 @@ class SystemLifecycle(ActorLifecycle):
         await self.group.call_all(changed, "set_paused", is_paused)
         return await super().set_paused(clients, is_paused) or bool(changed)
 
-    def _split(self, addresses: Iterable[NodeId]) -> tuple[frozenset[NodeId], list[NodeId]]:
-        """Return those hosts that are up, and the client actors."""
+    def _running_hosts_and_clients(
+        self, addresses: Iterable[NodeId]
+    ) -> tuple[frozenset[NodeId], list[NodeId]]:
+        """Split addresses into the hosts whose processes are up, and the running client actors."""
         running = self.group.running(addresses)
         clients = [address for address in running if address.role == "client_actor"]
         return frozenset(running) - set(clients) - self._down, clients
@@ -126,7 +136,8 @@ class SystemLifecycle(ActorLifecycle):
     def close(self) -> None:
         """Remove the processes and the folders of all hosts, and then the actors."""
         try:
-            if not ray_nodes.is_ray_gone():  # Otherwise their guardians do it.
+            # If Ray is gone, the guardian shell of each `HostProcess` cleans up instead.
+            if not ray_nodes.is_ray_gone():
                 members = [self.group.members[host] for host in self.group.with_role("replica")]
                 wait_for_exit([member.handle.shut_down.remote() for member in members])
         finally:

@@ -54,7 +54,7 @@ def cloud(monkeypatch: pytest.MonkeyPatch) -> Iterator[Cloud]:
     fake = Cloud()
     clock = SimpleNamespace(monotonic=lambda: fake.now_s, sleep=fake.sleep)
     monkeypatch.setattr(autoscaler, "time", clock)
-    monkeypatch.setattr(autoscaler, "_settled", set())
+    monkeypatch.setattr(autoscaler, "_finished_waits", set())
     monkeypatch.setattr(autoscaler, "placement_group", fake.request)
     monkeypatch.setattr(autoscaler, "remove_placement_group", fake.demands.remove)
     monkeypatch.setattr(ray_nodes, "usable_nodes", fake.nodes)

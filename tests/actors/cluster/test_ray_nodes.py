@@ -35,7 +35,9 @@ def test_silent_nodes_are_left_out_unless_all_are_silent(monkeypatch: pytest.Mon
     known.append({**known[0], "NodeID": "n3", "Alive": False})
     monkeypatch.setattr(ray_nodes.ray, "nodes", lambda: known)
     for answering, found in (("n1", {"n1"}), ("", {"n1", "n2"})):
-        monkeypatch.setattr(ray_nodes, "_answers", lambda node, it=answering: node["NodeID"] == it)
+        monkeypatch.setattr(
+            ray_nodes, "_is_reachable", lambda node, it=answering: node["NodeID"] == it
+        )
         assert asyncio.run(ray_nodes.reachable_nodes()) == dict.fromkeys(
             found, ray_nodes.RayNode({"a": "b"}, 2)
         )
