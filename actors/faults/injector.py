@@ -1,8 +1,11 @@
 """The part of injecting faults that the simulator and the cluster share.
 
-It tracks the leader, and maps each verb to a method. The *leader* is the replica that has led the
-highest view so far; a mere candidate does not replace it. If it is down or no longer leads, a fault
-about the leader is skipped. In a protocol without a leader, replica 0 stands in.
+A fault has a verb and a target, as in "kill host leader". `Injector` calls the subclass's method
+for the verb, records what happened, and tracks the leader.
+
+The *leader* is the replica that has led the highest view so far; a mere candidate does not replace
+it. If that replica is down or no longer leads, a fault about the leader is skipped. In a protocol
+without a leader, such faults hit replica 0.
 """
 
 from abc import ABC, abstractmethod
@@ -16,7 +19,7 @@ from actors.protocols.registry import Protocol
 from actors.protocols.types import NodeId, ReplicaId, View
 
 Hit = TypeVar("Hit", bound=bool | Awaitable[bool])
-"""Whether a fault has changed anything. The simulator knows at once, and a cluster later."""
+"""Whether a fault has changed anything: a bool in the simulator, and an awaitable one on Ray."""
 
 
 class Injector(ABC, Generic[Hit]):
@@ -30,10 +33,10 @@ class Injector(ABC, Generic[Hit]):
         self._has_coordinators = protocol.coordinator is not None
 
     def _on_leads(self, host: ReplicaId, view: View, *, is_successor: bool) -> None:
-        """Record that a replica leads a view."""
+        """Record that a replica leads a view. A successor was handed the leadership."""
         if view > self._view:
-            how = f" {BY_TRANSFER}" if is_successor else ""
-            self._record_event("view", f"replica-{host}", self._name_view(view) + how)
+            suffix = f" {BY_TRANSFER}" if is_successor else ""
+            self._record_event("view", f"replica-{host}", self._name_view(view) + suffix)
         if view >= self._view:
             self._leader = host
             self._view = view

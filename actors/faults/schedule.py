@@ -1,10 +1,17 @@
 """The fault schedule of a run: what fails, where and when.
 
+An event is written as:
+
     TIME [every PERIOD] VERB [TARGET] [ARGUMENTS]
 
-Semicolons or new lines separate events; docs/guides/failover.md has examples. The
-simulator and the cluster each inject faults in their own way, and ask a `FaultSchedule` what comes
-next. Times are in seconds since the measurement window began.
+Semicolons or new lines separate events. For example, "2 kill host leader; +1 restart it" kills the
+leader's host after 2 s, and restarts that host 1 s after the kill. `it` means the latest target
+that was named before. Times are in seconds since the measurement window began, and a time such as
+2..3 is drawn at random. docs/guides/failover.md has more examples.
+
+`parse` turns the text into `Event`s. During a run, a `FaultSchedule` hands them out in order of
+time, as `ScheduledFault`s in which `leader`, `follower` and `it` are replaced by numbers. The
+simulator and the cluster each inject those in their own way.
 """
 
 import heapq
@@ -104,7 +111,8 @@ class Action(msgspec.Struct, frozen=True):
     delay_ms: float = 0.0
 
     def __str__(self) -> str:
-        return " ".join(filter(None, (self.verb, *map(str, self.targets[:1]), self.detail)))
+        target = str(self.targets[0]) if self.targets else ""
+        return " ".join(word for word in (self.verb, target, self.detail) if word)
 
     @property
     def target_name(self) -> str:
@@ -149,8 +157,8 @@ def parse(text: str) -> tuple[Event, ...]:
     """Return the events of a fault schedule, in the order written; raise FaultError."""
     events: list[Event] = []
     # A comma separates events, too, unless it is inside of a number.
-    for part in re.split(r"[;\n]|,(?=\s|$)", plain(text)):
-        if words := " ".join(part.split()):
+    for event_text in re.split(r"[;\n]|,(?=\s|$)", plain(text)):
+        if words := " ".join(event_text.split()):
             try:
                 events.append(_parse_event(words.lower(), events))
             except FaultError as error:
@@ -200,8 +208,9 @@ class FaultSchedule:
         self._replicas = replicas
         self._order = count()
         self._due: list[tuple[float, int, int, int | None]] = []
-        """A heap of planned events: time, order of planning, position, and the number of `it`."""
-        self._hit: dict[int | None, int] = {}  # The number that each event hit last.
+        """A heap of (time, order of planning, position in `_events`, number that `it` means)."""
+        self._last_target: dict[int | None, int] = {}
+        """By the position of an event: the number of the host or actor that it hit last."""
         self._last_due_s = math.nan
         self._leader = NOBODY  # Who led when the last event was due.
         for index, event in enumerate(events):
@@ -226,13 +235,23 @@ class FaultSchedule:
         if event.every_s is not None:
             self._plan(time_s + event.every_s, index, it)
         if it is None:
-            it = self._hit.get(_find_it(self._events[:index]))
+            it = self._last_target.get(_find_referent_of_it(self._events[:index]))
         if leads:
             self._leader = leader
         elif time_s != self._last_due_s:
             self._leader = NOBODY
         self._last_due_s = time_s
-        numbers = {"leader": self._leader, "follower": (leader + 1) % self._replicas, "it": it}
+        follower = (leader + 1) % self._replicas
+        targets = self._resolve_targets(index, follower, it)
+        if targets:
+            it = self._last_target[index] = targets[0].number
+        action = msgspec.structs.replace(event.action, targets=tuple(targets))
+        return ScheduledFault(time_s, action, index, it)
+
+    def _resolve_targets(self, index: int, follower: ReplicaId, it: int | None) -> list[Target]:
+        """Return the targets of an event, with numbers for `leader`, `follower` and `it`."""
+        event = self._events[index]
+        numbers = {"leader": self._leader, "follower": follower, "it": it}
         targets = []
         for target in event.action.targets:
             number = numbers.get(str(target.who), target.who)
@@ -242,16 +261,13 @@ class FaultSchedule:
                 )
                 raise FaultError(f"{describe_position(index, str(event))}: {reason}")
             targets.append(Target(target.part, number))
-        if targets:
-            it = self._hit[index] = targets[0].number
-        action = msgspec.structs.replace(event.action, targets=tuple(targets))
-        return ScheduledFault(time_s, action, index, it)
+        return targets
 
     def on_applied(self, fault: ScheduledFault, now: float) -> None:
         """Plan the event that follows an event that has taken effect at `now`."""
-        after = fault.event + 1
-        if after < len(self._events) and self._events[after].follows:
-            self._plan(now + self._draw_s(self._events[after]), after, fault.it)
+        next_index = fault.event + 1
+        if next_index < len(self._events) and self._events[next_index].follows:
+            self._plan(now + self._draw_s(self._events[next_index]), next_index, fault.it)
 
     def _draw_s(self, event: Event) -> float:
         """Return the time of an event, or a random one in its range."""
@@ -271,6 +287,7 @@ _TIME = rf"{NUMBER}(?: ?m?s\b)?"
 _EVENT = re.compile(
     rf"(\+?) ?({_TIME})(?: ?\.\. ?({_TIME}))?(?: every ({_TIME}))? (\S+)( .+)?", re.ASCII
 )
+"""The groups are: a leading +, the time, the end of its range, the period, verb and arguments."""
 _ARGUMENTS = {"TARGET": r"it|\S+ \S+", "OTHER": r"it|\S+ \S+", "DELAY": _DELAY}
 
 
@@ -290,7 +307,7 @@ def _parse_event(words: str, before: Sequence[Event]) -> Event:
     if follows and not before:
         raise FaultError("the first event cannot have a relative time; remove the +")
     if verb not in _SYNTAX:
-        raise FaultError(_must_be(verb, tuple(_SYNTAX)))
+        raise FaultError(_describe_unknown_word(verb, tuple(_SYNTAX)))
     action = _parse_action(cast(Verb, verb), arguments or "", before)
     return Event(time_s, action, follows, every_s, until_s)
 
@@ -301,13 +318,13 @@ def _parse_action(verb: Verb, arguments: str, before: Sequence[Event]) -> Action
     if not match:
         example = f"2 {verb} {syntax.example}".strip()
         raise FaultError(f"must be TIME {verb}{syntax.arguments}, as in {example}")
-    found = match.groupdict()
-    named = filter(None, (found.get("TARGET"), found.get("OTHER")))
-    targets = tuple(_parse_target(verb, words, before) for words in named)
+    groups = match.groupdict()
+    target_texts = filter(None, (groups.get("TARGET"), groups.get("OTHER")))
+    targets = tuple(_parse_target(verb, words, before) for words in target_texts)
     if len(set(targets)) < len(targets):
         raise FaultError("the two hosts must be different")
-    delay_ms = float(parse_number(found.get("DELAY", "0"), "ms"))
-    if "DELAY" in found and not 0 < delay_ms <= DELAY_MS_MAX:
+    delay_ms = float(parse_number(groups.get("DELAY", "0"), "ms"))
+    if "DELAY" in groups and not 0 < delay_ms <= DELAY_MS_MAX:
         raise FaultError(f"the delay must be more than 0 and at most {DELAY_MS_MAX:,} ms")
     return Action(verb, targets, arguments.endswith(" one-way"), delay_ms)
 
@@ -321,30 +338,31 @@ def _pattern_of(syntax: _Syntax) -> str:
 
 
 def _parse_target(verb: Verb, words: str, before: Sequence[Event]) -> Target:
-    parts = _SYNTAX[verb].parts
+    allowed_parts = _SYNTAX[verb].parts
     part, _, who = words.partition(" ")
     if words == "it":
-        meant = _find_it(before)
-        if meant is None:
+        referent = _find_referent_of_it(before)
+        if referent is None:
             raise FaultError("no earlier event has a target that `it` could refer to")
-        part = before[meant].action.targets[0].part
+        part = before[referent].action.targets[0].part
         who = "it"
     if part not in get_args(Part):
-        raise FaultError(_must_be(part, (*parts, "it")))
-    if part not in parts:
-        raise FaultError(f"cannot {verb} a {part}, only a {_listed(parts)}")
+        raise FaultError(_describe_unknown_word(part, (*allowed_parts, "it")))
+    if part not in allowed_parts:
+        raise FaultError(f"cannot {verb} a {part}, only a {_join_with_or(allowed_parts)}")
     if re.fullmatch(r"\d{1,9}", who, re.ASCII):
         return Target(part, int(who))
     # A leader runs, so it cannot be restarted or resumed.
     needs_number = part == "client_actor" or verb in ("restart", "resume")
     roles = () if needs_number else ("leader", "follower")
     if words != "it" and who not in roles:
-        raise FaultError(f"{part} {_shown(who)}: must be {_listed(('a number', *roles))}")
+        choices = _join_with_or(("a number", *roles))
+        raise FaultError(f"{part} {_abbreviate(who)}: must be {choices}")
     return Target(part, cast(Who, who))
 
 
-def _find_it(events: Sequence[Event]) -> int | None:
-    """Return the position of the last event that names a target: `it` in the next event."""
+def _find_referent_of_it(events: Sequence[Event]) -> int | None:
+    """Return the position of the last event that names a target, which a later `it` refers to."""
     for index in reversed(range(len(events))):
         targets = events[index].action.targets
         if targets and targets[0].who != "it":
@@ -354,19 +372,19 @@ def _find_it(events: Sequence[Event]) -> int | None:
 
 def describe_position(index: int, words: str) -> str:
     """Return the position and the words of an event, to begin an error message with."""
-    return f"event {index + 1} ({_shown(words)})"
+    return f"event {index + 1} ({_abbreviate(words)})"
 
 
-def _shown(text: str) -> str:
+def _abbreviate(text: str) -> str:
     """Return a user's text as an error quotes it: printable, and at most 60 characters long."""
     text = text if text.isprintable() else ascii(text)
     return text if len(text) <= 60 else f"{text[:57]}..."
 
 
-def _must_be(wrong: str, known: Sequence[str]) -> str:
-    return f"{_shown(wrong)} must be {_listed(known)}{did_you_mean(wrong, known)}"
+def _describe_unknown_word(wrong: str, known: Sequence[str]) -> str:
+    return f"{_abbreviate(wrong)} must be {_join_with_or(known)}{did_you_mean(wrong, known)}"
 
 
-def _listed(names: Sequence[str]) -> str:
-    *some, last = names
-    return f"{', '.join(some)} or {last}" if some else last
+def _join_with_or(names: Sequence[str]) -> str:
+    *leading, last = names
+    return f"{', '.join(leading)} or {last}" if leading else last

@@ -1,4 +1,8 @@
-"""Checks before a run whether a system can carry out a fault schedule."""
+"""Checks before a run whether a system can carry out a fault schedule.
+
+`check` first looks at each event by itself: its targets must exist, and a restart needs stable
+storage. Then it rehearses the whole schedule, to find problems that depend on order and time.
+"""
 
 from collections.abc import Iterator, Sequence
 
@@ -36,7 +40,9 @@ def check(
     }
     is_possible = True
     for index, event in enumerate(events):
-        reasons = [_unknown(target, counts[target.part]) for target in event.action.targets]
+        reasons = [
+            _why_no_such_target(target, counts[target.part]) for target in event.action.targets
+        ]
         if event.action.verb == "restart" and crash_model == "crash_stop":
             reasons.append(
                 'needs crash_model = "epoch" or "full"; under "crash_stop" a replica has no stable '
@@ -52,8 +58,8 @@ def check(
             yield str(error)
 
 
-def _unknown(target: Target, count: int) -> str:
-    """Return why there is no such target, if there is none."""
+def _why_no_such_target(target: Target, count: int) -> str:
+    """Return why a target does not exist in a system with `count` of its kind; "" if it exists."""
     if count == 0:
         return f"this protocol has no {target.part}"
     if isinstance(target.who, int) and target.who >= count:
@@ -72,8 +78,8 @@ def _rehearse(
     The first host that is up counts as the leader.
     """
     schedule = FaultSchedule(events, window_s=window_s, replicas=replicas)
-    happened: set[int] = set()
-    down: set[ReplicaId] = set()
+    happened: set[int] = set()  # Positions of events.
+    down: set[ReplicaId] = set()  # Hosts whose replica is killed and not restarted.
     lost: set[ReplicaId] = set()  # Hosts whose Ray node was killed.
     for _ in range(FAULTS_MAX + 1):
         if not schedule.next_s < window_s:
@@ -91,12 +97,12 @@ def _rehearse(
                 raise FaultError(f"cannot restart {target}: its node has been killed")
             elif fault.action.verb == "restart" and target.part != "coordinator":
                 down.discard(target.number)
-    else:
+    else:  # The schedule has not ended after `FAULTS_MAX` faults.
         raise FaultError(f"must be at most {FAULTS_MAX:,} faults; repeat them less often")
     if lost and len(down) > crashes_tolerated:
-        most = f"the protocol tolerates at most {crashes_tolerated}"
-        yield f"{len(down)} of {replicas} hosts would stay down; {most}"
+        tolerance = f"the protocol tolerates at most {crashes_tolerated}"
+        yield f"{len(down)} of {replicas} hosts would stay down; {tolerance}"
     for index, event in enumerate(events):
         if index not in happened:
-            late = f"must come before the window ends at duration_s = {format_number(window_s)}"
-            yield f"{describe_position(index, str(event))}: {late}"
+            too_late = f"must come before the window ends at duration_s = {format_number(window_s)}"
+            yield f"{describe_position(index, str(event))}: {too_late}"

@@ -1,11 +1,15 @@
-"""When the messages of an actor leave its host and arrive there, if the host has limits.
+"""Computes when an actor's messages leave and arrive, on a host with a modelled network and CPU.
+
+Nothing is sent here. `ActorLimits` reserves time on the host's network interface and cores
+(`HostResources`), and its caller delays each message until the resulting time. The rules are:
 
 - Messages between hosts, and between hosts and clients, pass the network interfaces and take
   `network_delay_ms`. Messages between the actors of one host only wait for the CPU.
 - Machines of clients have no limits. Replies take the delay of both directions, and requests none:
   clients see no difference, and a request does not reserve the interface before it arrives.
-- Requests and replies travel in pieces (`client_pieces`), and yield to messages between hosts
-  (`client_queue`).
+- Messages that leave together for another host form a *frame*, which passes in *chunks*.
+- Requests and replies travel in *pieces*: groups of a limited size, each made of `Part`s for
+  different client actors (`client_pieces`). They yield to messages between hosts (`client_queue`).
 - Heartbeats are urgent: they overtake all other messages in the network interfaces. Otherwise a
   leader seems to be dead while its proposals leave.
 - CPU is used for each client request when it arrives, including its reply, for each message to or
@@ -31,15 +35,16 @@ CHUNK_BYTES = 8192
 REPLY_BYTES = 65_536
 """How many bytes of replies may have reserved the network interface in advance.
 
-It may be full of proposals for seconds. With less, hardly any replies would get through.
+The interface may be busy with proposals for seconds, and a reply waits behind all of them. With a
+smaller allowance, hardly any replies would get through.
 """
 
 CLIENT_CPU_REQUESTS = 40
 CLIENT_CPU_BYTES = 65_536
-"""Clients may have reserved the CPU in advance for so many requests, or for so many bytes.
+"""For how many requests, or bytes, of clients the CPU may be reserved in advance.
 
-That is about what a server reads at once. A fixed time would be less than one request on a slow
-CPU. Votes would then overtake every request, and no batch would ever fill.
+A real server reads about this much at once. The allowance is not a fixed time, which on a slow CPU
+would be less than one request: votes would overtake every request, and no batch would ever fill.
 """
 
 
@@ -71,10 +76,16 @@ class ActorLimits:
         self._config = config
         self._resources = resources
         self._timer = timer
-        self._replies = ClientQueue(timer, self._reserve_send, REPLY_BYTES, timer.resolution_s)
-        self._requests = ClientQueue(timer, self._reserve_receive, CHUNK_BYTES, timer.resolution_s)
-        ahead_s = client_cpu_s(config)
-        self._requests_cpu = ClientQueue(timer, resources.reserve_cpu, ahead_s, early_s=ahead_s)
+        self._reply_uplink_queue = ClientQueue(
+            timer, self._reserve_send, REPLY_BYTES, timer.resolution_s
+        )
+        self._request_downlink_queue = ClientQueue(
+            timer, self._reserve_receive, CHUNK_BYTES, timer.resolution_s
+        )
+        cpu_ahead_s = client_cpu_s(config)
+        self._request_cpu_queue = ClientQueue(
+            timer, resources.reserve_cpu, cpu_ahead_s, early_s=cpu_ahead_s
+        )
         self.to_clients = Pieces(config, timer, self._send_replies)
         """Takes replies, and calls back with the time at which they have left the host."""
         self.from_clients = Pieces(config, timer, self._receive_requests)
@@ -89,10 +100,10 @@ class ActorLimits:
         """Whether `send` and `receive` need the number of requests in each message."""
         self.models_disk = config.models_disk
         self.sync_bytes_max = config.sync_bytes_max
-        self._request_s = config.cpu_us_per_client_request * 1e-6
-        self._execution_s = config.cpu_us_per_executed_request * 1e-6
-        self._message_s = config.cpu_us_per_message * 1e-6
-        self._byte_s = config.cpu_ns_per_byte * 1e-9
+        self._cpu_s_per_request = config.cpu_us_per_client_request * 1e-6
+        self._cpu_s_per_execution = config.cpu_us_per_executed_request * 1e-6
+        self._cpu_s_per_message = config.cpu_us_per_message * 1e-6
+        self._cpu_s_per_byte = config.cpu_ns_per_byte * 1e-9
 
     def counts(self) -> dict[str, float]:
         """Return what this actor has used of its host so far."""
@@ -106,7 +117,10 @@ class ActorLimits:
     # --- Messages between hosts ---
 
     def send_locally(self, now: float) -> float:
-        """Return when a message to an actor of the same host may leave: after the execution."""
+        """Return when a message to an actor of the same host may leave.
+
+        The message itself costs nothing. It waits for the CPU time of the requests just executed.
+        """
         return self._resources.reserve_cpu(now, self._charge_cpu(0.0))
 
     def send(
@@ -121,15 +135,17 @@ class ActorLimits:
 
         `sizes` has the bytes of each message, and `requests` the number of requests in each.
         """
-        for part, count, framed in _chunks(sizes):
-            size, ack_bytes, cpu_s = self._cost(framed, count, requests[part])
+        for positions, message_count, framed_bytes in _split_into_chunks(sizes):
+            wire_bytes, ack_bytes, cpu_s = self._frame_cost(
+                framed_bytes, message_count, requests[positions]
+            )
             if ack_bytes:
                 self._reserve_receive(now, ack_bytes)
-            self._bytes_out += size
+            self._bytes_out += wire_bytes
             left_at = self._resources.reserve_send(
-                now, self._charge_cpu(cpu_s), size, is_urgent=is_urgent
+                now, self._charge_cpu(cpu_s), wire_bytes, is_urgent=is_urgent
             )
-            yield Chunk(part, left_at, 0.0)
+            yield Chunk(positions, left_at, 0.0)
 
     def receive(
         self,
@@ -139,23 +155,28 @@ class ActorLimits:
         *,
         is_urgent: bool = False,
     ) -> Iterator[Chunk]:
-        """Yield the chunks in which messages of another host arrive. Then `process` each."""
-        sent, _, _ = self._cost(sum(sizes), len(sizes), requests)
+        """Yield the chunks in which messages of another host arrive.
+
+        The arguments are as for `send`. Pass each chunk to `process` at its time of arrival.
+        """
+        total_wire_bytes, _, _ = self._frame_cost(sum(sizes), len(sizes), requests)
         # Receiving overlaps sending, so it began one transmission time ago.
-        began_at = now - self._resources.transmission_s(sent)
-        for part, count, framed in _chunks(sizes):
-            size, ack_bytes, cpu_s = self._cost(framed, count, requests[part])
+        began_at = now - self._resources.transmission_s(total_wire_bytes)
+        for positions, message_count, framed_bytes in _split_into_chunks(sizes):
+            wire_bytes, ack_bytes, cpu_s = self._frame_cost(
+                framed_bytes, message_count, requests[positions]
+            )
             if ack_bytes:
                 self._reserve_send(now, ack_bytes)
-            self._bytes_in += size
-            arrived_at = self._resources.reserve_receive(began_at, size, is_urgent=is_urgent)
-            yield Chunk(part, arrived_at, self._charge_cpu(cpu_s))
+            self._bytes_in += wire_bytes
+            arrived_at = self._resources.reserve_receive(began_at, wire_bytes, is_urgent=is_urgent)
+            yield Chunk(positions, arrived_at, self._charge_cpu(cpu_s))
 
-    def _cost(self, size: int, messages: int, requests: Sequence[int]) -> tuple[float, ...]:
+    def _frame_cost(self, size: int, messages: int, requests: Sequence[int]) -> tuple[float, ...]:
         """Return a frame's `Cost`: bytes on the wire, bytes of acknowledgements, and CPU time."""
         if self.has_overheads:
             return cost_between_hosts(self._config, size, messages, sum(requests))
-        return size, 0.0, messages * self._message_s + size * self._byte_s
+        return size, 0.0, messages * self._cpu_s_per_message + size * self._cpu_s_per_byte
 
     def process(self, chunk: Chunk) -> float:
         """Return when the CPU has processed a chunk that has arrived now."""
@@ -164,42 +185,46 @@ class ActorLimits:
     # --- Messages of clients ---
 
     def _send_replies(self, now: float, piece: list[Part]) -> None:
+        """Reserve the CPU for a piece of replies, and then queue it for the network interface."""
         size = sum(part.size for part in piece)
         if self.has_overheads:
-            size = self._on_wire(size, piece, is_reply=True)
-        ready_at = self._resources.reserve_cpu(now, self._charge_cpu(size * self._byte_s))
-        self._replies.put(ready_at, size, partial(finish, piece))
+            size = self._piece_wire_bytes(size, piece, is_reply=True)
+        ready_at = self._resources.reserve_cpu(now, self._charge_cpu(size * self._cpu_s_per_byte))
+        self._reply_uplink_queue.put(ready_at, size, partial(finish, piece))
 
     def _receive_requests(self, now: float, piece: list[Part]) -> None:
+        """Queue a piece of requests for the network interface, and after that for the CPU."""
         size = sum(part.size for part in piece)
         if self.has_overheads:
-            size = self._on_wire(size, piece, is_reply=False)
-        cpu_s = sum(part.requests for part in piece) * self._request_s + size * self._byte_s
+            size = self._piece_wire_bytes(size, piece, is_reply=False)
+        requests = sum(part.requests for part in piece)
+        cpu_s = requests * self._cpu_s_per_request + size * self._cpu_s_per_byte
 
-        def process(at: float) -> None:
-            self._requests_cpu.put(at, self._charge_cpu(cpu_s), partial(finish, piece))
+        def queue_for_cpu(arrives_at: float) -> None:
+            self._request_cpu_queue.put(arrives_at, self._charge_cpu(cpu_s), partial(finish, piece))
 
-        def arrive(at: float) -> None:
-            if cpu_s and at > self._timer.now():  # A core does not wait for what is on its way.
-                self._timer.call_at(at, partial(process, at))
+        def on_downlink_reserved(arrives_at: float) -> None:
+            # The CPU is reserved only on arrival. Until then it is free for other work.
+            if cpu_s and arrives_at > self._timer.now():
+                self._timer.call_at(arrives_at, partial(queue_for_cpu, arrives_at))
             else:
-                process(at)
+                queue_for_cpu(arrives_at)
 
-        self._requests.put(now, size, arrive)
+        self._request_downlink_queue.put(now, size, on_downlink_reserved)
 
-    def _on_wire(self, size: float, piece: list[Part], *, is_reply: bool) -> float:
+    def _piece_wire_bytes(self, size: float, piece: list[Part], *, is_reply: bool) -> float:
         """Return the bytes of a piece, with the headers that a real system would add."""
         requests = sum(part.requests for part in piece)
         per_frame = self._config.requests_per_frame_max
         return client_bytes(self._config, size, requests, per_frame, is_reply=is_reply)
 
-    def _reserve_send(self, at: float, size: float) -> float:
+    def _reserve_send(self, ready_at: float, size: float) -> float:
         self._bytes_out += size
-        return self._resources.reserve_send(at, 0.0, size)
+        return self._resources.reserve_send(ready_at, 0.0, size)
 
-    def _reserve_receive(self, at: float, size: float) -> float:
+    def _reserve_receive(self, starts_at: float, size: float) -> float:
         self._bytes_in += size
-        return self._resources.reserve_receive(at, size)
+        return self._resources.reserve_receive(starts_at, size)
 
     # --- The disk and the CPU ---
 
@@ -215,7 +240,7 @@ class ActorLimits:
         """Count and return CPU time, with that of the requests executed since the last call."""
         if self._executor is not None:
             executed = self._executor.executed_here
-            cpu_s += (executed - self._executed_before) * self._execution_s
+            cpu_s += (executed - self._executed_before) * self._cpu_s_per_execution
             self._executed_before = executed
         self.cpu_s += cpu_s
         return cpu_s
@@ -226,23 +251,23 @@ def client_cpu_s(config: Config) -> float:
 
     A heartbeat waits for a few such reservations, so each is at most a quarter of its interval.
     """
-    of_requests_s = CLIENT_CPU_REQUESTS * config.cpu_us_per_client_request * 1e-6
-    of_bytes_s = CLIENT_CPU_BYTES * config.cpu_ns_per_byte * 1e-9
-    reserved_s = max(of_requests_s, of_bytes_s)
-    limit_s = config.heartbeat_interval_ms / 4e3
+    requests_cpu_s = CLIENT_CPU_REQUESTS * config.cpu_us_per_client_request * 1e-6
+    bytes_cpu_s = CLIENT_CPU_BYTES * config.cpu_ns_per_byte * 1e-9
+    reserved_s = max(requests_cpu_s, bytes_cpu_s)
+    limit_s = config.heartbeat_interval_ms / 4e3  # A quarter of the interval, in seconds.
     return min(reserved_s, limit_s) if reserved_s else limit_s
 
 
-def _chunks(sizes: Sequence[int]) -> list[tuple[slice, int, int]]:
+def _split_into_chunks(sizes: Sequence[int]) -> list[tuple[slice, int, int]]:
     """Split a frame into chunks, so that its first messages need not wait for its last.
 
     Return for each chunk the positions of its messages, their number, and their bytes with framing.
     """
     chunks = []
-    start, total = 0, 0
+    start, chunk_bytes = 0, 0
     for stop, size in enumerate(sizes, 1):
-        total += size
-        if total >= CHUNK_BYTES or stop == len(sizes):
-            chunks.append((slice(start, stop), stop - start, total + FRAME_BYTES_MIN))
-            start, total = stop, 0
+        chunk_bytes += size
+        if chunk_bytes >= CHUNK_BYTES or stop == len(sizes):
+            chunks.append((slice(start, stop), stop - start, chunk_bytes + FRAME_BYTES_MIN))
+            start, chunk_bytes = stop, 0
     return chunks

@@ -1,11 +1,13 @@
-"""Requests and replies pass a modelled host in pieces, as if each client had its own connection.
+"""Groups the requests and replies of clients into *pieces*, the units that a modelled host handles.
 
-The clients of a client actor share frames. If a frame passed the host as a whole, its clients would
+A modelled host delays messages as if it had a network interface and a CPU of its own. The model
+should behave as if each client had its own connection. But one process, a client actor, runs many
+clients, and their messages share frames. If a frame passed the host as a whole, its clients would
 wait for each other and march in step. If each frame passed by itself, a result would depend on the
 number of client actors. So the model ignores how requests are distributed over frames:
 
 - A frame has at most `Config.requests_per_piece` requests. Smaller frames that are ready at the
-  same time form one piece, whichever client actors they belong to.
+  same time form one piece, whichever client actors they belong to. Each contributes a `Part`.
 - A piece passes the network interface and the CPU as a whole, and the node reads it as a whole.
 - A request pays its share of the framing of a full frame (`modelled_bytes`).
 """
@@ -72,43 +74,47 @@ class Pieces:
         self._timer = timer
         self._carry = carry
         self._pieces: list[list[Part]] = []
-        self._requests = 0  # In the last piece.
+        self._last_piece_requests = 0
 
     def add(
         self, now: float, messages: Sequence[Message], sizes: Sequence[int], passed: Passed
     ) -> None:
-        """Add messages of these sizes. They are carried after all other events that are due."""
+        """Add messages of these sizes, and call `passed` once they have passed the host.
+
+        The pieces are carried after all other events that are due, which may add more messages.
+        """
         costs = [
             modelled_bytes(message, size, self._frame_requests_max)
             for message, size in zip(messages, sizes, strict=True)
         ]
         if not self._pieces:
             self._pieces = [[]]
-            self._requests = 0
+            self._last_piece_requests = 0
             self._timer.call_at(now, partial(self._carry_all, now))
         # The part that is being collected: its first message, its requests and its bytes.
         first = 0
         part_requests = 0
         part_bytes = 0.0
-        for number, (requests, size) in enumerate(costs):
-            if self._requests and self._requests + requests > self._requests_max:  # A new piece.
-                if number:
-                    part = Part(slice(first, number), part_requests, part_bytes, passed)
+        for position, (requests, size) in enumerate(costs):
+            filled = self._last_piece_requests
+            if filled and filled + requests > self._requests_max:  # Begin a new piece.
+                if position:  # The messages before this one stay in the old piece.
+                    part = Part(slice(first, position), part_requests, part_bytes, passed)
                     self._pieces[-1].append(part)
                 self._pieces.append([])
-                self._requests = 0
-                first = number
+                self._last_piece_requests = 0
+                first = position
                 part_requests = 0
                 part_bytes = 0.0
-            self._requests += requests
+            self._last_piece_requests += requests
             part_requests += requests
             part_bytes += size
         self._pieces[-1].append(Part(slice(first, None), part_requests, part_bytes, passed))
 
-    def _carry_all(self, since: float) -> None:
+    def _carry_all(self, ready_at: float) -> None:
         pieces, self._pieces = self._pieces, []
         for piece in pieces:
-            self._carry(since, piece)
+            self._carry(ready_at, piece)
 
 
 def finish(piece: Sequence[Part], at: float) -> None:

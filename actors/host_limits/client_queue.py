@@ -1,9 +1,10 @@
-"""Client traffic yields to the messages between hosts.
+"""A queue in which client traffic waits for the network interface or the CPU of a modelled host.
 
-Thousands of clients may send at once. On a slow host, their requests take longer than a leader may
-be silent. So messages between hosts reserve a resource at once, and client traffic piece by piece,
-when earlier pieces have passed. Heartbeats and votes then wait for a few pieces at most, and
-admitted requests go before new ones.
+Such a resource serves its reservations in order. If thousands of clients reserved it at once, a
+heartbeat behind them could take so long that the leader is suspected. So only messages between
+hosts reserve a resource at once. Client traffic waits here, and reserves it piece by piece, when
+earlier pieces have passed. Heartbeats and votes then wait for a few pieces at most, and admitted
+requests go before new ones.
 """
 
 from collections import deque
@@ -45,15 +46,19 @@ class ClientQueue:
         self._ahead_max = ahead_max
         self._early_s = early_s
         self._queue: deque[tuple[float, float, Callable[[float], None]]] = deque()
-        """What waits, with the arguments of `put`."""
-        self._first_reserved = 0.0  # How much of the first entry of the queue is reserved.
-        self._reserved: deque[tuple[float, float]] = deque()  # Unfinished: their ends and amounts.
-        self._ahead = 0.0  # The sum of these amounts.
-        self._turn_at = 0.0  # When the latest reservation has ended.
+        """The traffic that waits, as the arguments of `put`: (ready_at, amount, reserved)."""
+        self._reserved_of_first = 0.0  # How much of the first entry of the queue is reserved.
+        self._unfinished: deque[tuple[float, float]] = deque()
+        """The reservations that have not ended, oldest first, as (ends_at, amount)."""
+        self._unfinished_amount = 0.0
+        self._last_finished_at = 0.0
         self._is_scheduled = False  # Pieces are being reserved, or a timer is set.
 
     def put(self, ready_at: float, amount: float, reserved: Callable[[float], None]) -> None:
-        """Queue an `amount` that is ready at `ready_at`. Call `reserved` with its end later."""
+        """Queue an `amount` that is ready at `ready_at`.
+
+        Once all of it is reserved, `reserved` is called with the time at which it will have passed.
+        """
         self._queue.append((ready_at, amount, reserved))
         if not self._is_scheduled:
             self._reserve_due()
@@ -65,21 +70,24 @@ class ClientQueue:
             # Subtract `early_s` exactly as for the timer below. With other rounding, that timer
             # could find nothing due, and be set again for ever.
             now, early_s = self._timer.now(), self._early_s
-            while self._reserved and self._reserved[0][0] - early_s <= now:
-                self._turn_at, piece = self._reserved.popleft()
-                self._ahead -= piece
-            ready_at, amount, reserved = self._queue[0]
-            due_at = self._reserved[0][0] if self._ahead >= self._ahead_max else ready_at
+            while self._unfinished and self._unfinished[0][0] - early_s <= now:
+                self._last_finished_at, piece = self._unfinished.popleft()
+                self._unfinished_amount -= piece
+            ready_at, amount, on_reserved = self._queue[0]
+            if self._unfinished_amount >= self._ahead_max:
+                due_at, _ = self._unfinished[0]  # Wait until the oldest reservation ends.
+            else:
+                due_at = ready_at
             if due_at - early_s > now:
                 self._timer.call_at(due_at - early_s, self._reserve_due)
                 return
-            piece = min(amount - self._first_reserved, self._ahead_max)
-            ends_at = self._reserve(max(ready_at, self._turn_at), piece)
-            self._reserved.append((ends_at, piece))
-            self._ahead += piece
-            self._first_reserved += piece
-            if self._first_reserved >= amount:
-                self._first_reserved = 0.0
+            piece = min(amount - self._reserved_of_first, self._ahead_max)
+            ends_at = self._reserve(max(ready_at, self._last_finished_at), piece)
+            self._unfinished.append((ends_at, piece))
+            self._unfinished_amount += piece
+            self._reserved_of_first += piece
+            if self._reserved_of_first >= amount:
+                self._reserved_of_first = 0.0
                 self._queue.popleft()
-                reserved(ends_at)
+                on_reserved(ends_at)
         self._is_scheduled = False

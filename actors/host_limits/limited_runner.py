@@ -1,6 +1,9 @@
-"""Runs a node on a host with limits.
+"""Runs a protocol node in real time, on a host whose network, CPU and disk are modelled.
 
-Its messages are delayed until the host could have sent or received them.
+`ActorLimits` computes when the host could have sent or received a message. `LimitedNodeRunner`
+keeps the message in a `DelayQueue` until then, and only then passes it to the real transport or to
+the node. Heartbeats are *urgent*: they overtake other messages, and are never dropped for lack of
+room.
 """
 
 import asyncio
@@ -33,7 +36,7 @@ from actors.transport.transport import Receiver, Transport
 HEARTBEAT = encode(Alive(0, 0, 0))[:2], encode(Heartbeats([]))[:2]
 """How each of `URGENT_MESSAGES` begins when encoded: with its number of fields, and its tag."""
 
-_TO_CLIENTS: msgspec.msgpack.Decoder[Message] = msgspec.msgpack.Decoder(
+_REPLY_DECODER: msgspec.msgpack.Decoder[Message] = msgspec.msgpack.Decoder(
     Replies | Redirect | InGroup[Replies | Redirect]
 )
 
@@ -58,7 +61,8 @@ class LimitedNodeRunner(NodeRunner):
         self.limits = limits
         self._dropped = 0
         self._refused = 0
-        # Each queue keeps its order. So messages that may overtake others have a queue apart.
+        # Each queue keeps its order, so messages that may overtake others have their own queue.
+        # All entries have the size 0, because `_leaving_bytes` and `_arriving_bytes` count instead.
         self._to_hosts = DelayQueue(clock)
         self._urgent_leaving = DelayQueue(clock)
         self._to_clients = DelayQueue(clock)
@@ -68,9 +72,9 @@ class LimitedNodeRunner(NodeRunner):
         self._inbox = DelayQueue(clock)  # Until the CPU has processed them.
         self._synced = DelayQueue(clock)
         self._leaving_bytes = [0, 0]
-        """The bytes on their way out of the host: to hosts (False), and to clients (True)."""
+        """Indexed by `is_reply`: the bytes on their way out to hosts, and to clients."""
         self._arriving_bytes = [0, 0]
-        """The bytes on their way to the node: from hosts (False), and from clients (True)."""
+        """Indexed by `is_request`: the bytes on their way in from hosts, and from clients."""
 
     def send(self, to: NodeId, encoded: Sequence[bytes], apart: bool) -> None:
         """Send messages when the host could, unless its queue is full."""
@@ -83,67 +87,72 @@ class LimitedNodeRunner(NodeRunner):
         if is_host_local(self.me, to):
             self._local.put(self.limits.send_locally(now), 0, partial(send, to, encoded, apart))
             return
-        others = [message for message in encoded if not message.startswith(HEARTBEAT)]
-        if 0 < len(others) < len(encoded):  # Heartbeats overtake the other messages.
+        ordinary = [message for message in encoded if not message.startswith(HEARTBEAT)]
+        if 0 < len(ordinary) < len(encoded):  # Heartbeats overtake the other messages.
             self.send(to, [message for message in encoded if message.startswith(HEARTBEAT)], apart)
-            self.send(to, others, apart)
+            self.send(to, ordinary, apart)
             return
         is_reply = to.role == "client_actor"
-        is_urgent = not others
+        is_urgent = not ordinary
         if not is_urgent and self._leaving_bytes[is_reply] > self.transport.queue_bytes_max:
             self._dropped += len(encoded)
             return
         self._leaving_bytes[is_reply] += sum(sizes)
 
-        def leave(part: slice) -> None:
+        def pass_to_transport(part: slice) -> None:
             self._leaving_bytes[is_reply] -= sum(sizes[part])
             send(to, encoded[part], apart)
 
-        def reply(part: slice, left_at: float, _: bool) -> None:
-            self._to_clients.put(left_at + 2 * self.limits.delay_s, 0, partial(leave, part))
+        def on_replies_left(part: slice, left_at: float, _: bool) -> None:
+            # A reply takes the network delay of its request, too.
+            due_at = left_at + 2 * self.limits.delay_s
+            self._to_clients.put(due_at, 0, partial(pass_to_transport, part))
 
         if is_reply:
-            self.limits.to_clients.add(now, list(map(_TO_CLIENTS.decode, encoded)), sizes, reply)
+            replies = list(map(_REPLY_DECODER.decode, encoded))
+            self.limits.to_clients.add(now, replies, sizes, on_replies_left)
             return
         queue = self._urgent_leaving if is_urgent else self._to_hosts
         requests: Sequence[int] = ()
         if self.limits.has_overheads:
             requests = [carried_requests(msgspec.msgpack.decode(message)) for message in encoded]
         for chunk in self.limits.send(now, sizes, requests, is_urgent=is_urgent):
-            queue.put(chunk.at + self.limits.delay_s, 0, partial(leave, chunk.part))
+            queue.put(chunk.at + self.limits.delay_s, 0, partial(pass_to_transport, chunk.part))
 
     def received(self, sender: NodeId, messages: list[Message], sizes: list[int]) -> None:
         """Pass the messages of one read to the node when the host could have received them."""
         if is_host_local(self.me, sender):
             super().received(sender, messages, sizes)
             return
-        others = [i for i, message in enumerate(messages) if type(message) not in URGENT_MESSAGES]
-        if 0 < len(others) < len(messages):  # Heartbeats overtake the other messages.
+        ordinary = [i for i, message in enumerate(messages) if type(message) not in URGENT_MESSAGES]
+        if 0 < len(ordinary) < len(messages):  # Heartbeats overtake the other messages.
             urgent = [i for i, message in enumerate(messages) if type(message) in URGENT_MESSAGES]
-            for rows in (urgent, others):
-                self.received(sender, [messages[i] for i in rows], [sizes[i] for i in rows])
+            for positions in (urgent, ordinary):
+                self.received(
+                    sender, [messages[i] for i in positions], [sizes[i] for i in positions]
+                )
             return
         is_request = sender.role == "client_actor"
-        is_urgent = not others
+        is_urgent = not ordinary
         if not is_urgent and self._arriving_bytes[is_request] > self.transport.queue_bytes_max:
             self._dropped += len(messages)
             return
 
-        def read(part: slice, at: float, is_last: bool = True) -> None:
+        def queue_for_node(part: slice, readable_at: float, is_last: bool = True) -> None:
             deliver = partial(self._deliver, sender, messages[part], sizes[part], is_last)
-            self._inbox.put(at, 0, deliver)
+            self._inbox.put(readable_at, 0, deliver)
 
-        def process(chunk: Chunk) -> None:
-            read(chunk.part, self.limits.process(chunk))
+        def on_chunk_arrived(chunk: Chunk) -> None:
+            queue_for_node(chunk.part, self.limits.process(chunk))
 
         now = self._clock.now()
         if is_request:
-            self.limits.from_clients.add(now, messages, sizes, read)
+            self.limits.from_clients.add(now, messages, sizes, queue_for_node)
         else:
             queue = self._urgent_arriving if is_urgent else self._arriving
             requests = list(map(carried_requests, messages)) if self.limits.has_overheads else ()
             for chunk in self.limits.receive(now, sizes, requests, is_urgent=is_urgent):
-                queue.put(chunk.at, 0, partial(process, chunk))
+                queue.put(chunk.at, 0, partial(on_chunk_arrived, chunk))
         # Last, because malformed messages raise an exception above, and must not count.
         self._arriving_bytes[is_request] += sum(sizes)
 
@@ -152,15 +161,19 @@ class LimitedNodeRunner(NodeRunner):
         if is_host_local(self.me, peer):
             super().disconnected(peer)
             return
-        at = self._clock.now() + self.limits.delay_s
+        arrives_at = self._clock.now() + self.limits.delay_s
         # The notice takes the way of a message: through `_arriving`, and then through `_inbox`.
         notify = partial(super().disconnected, peer)
-        arrive = partial(self._inbox.put, at, 0, notify)
-        self._clock.call_at(at, self._arriving.put, at, 0, arrive)
+        arrive = partial(self._inbox.put, arrives_at, 0, notify)
+        self._clock.call_at(arrives_at, self._arriving.put, arrives_at, 0, arrive)
 
     def _deliver(
         self, sender: NodeId, messages: list[Message], sizes: list[int], is_last: bool
     ) -> None:
+        """Pass messages to the node. Perform its effects only after the last ones of a piece.
+
+        A piece is a group of client requests that the host handles as a whole.
+        """
         self._arriving_bytes[sender.role == "client_actor"] -= sum(sizes)
         try:
             self._pass_to_node(sender, messages, sizes)
@@ -171,6 +184,7 @@ class LimitedNodeRunner(NodeRunner):
             self._drain()
 
     def _sync(self, size: int) -> asyncio.Future[None]:
+        """Return a future that ends when the modelled disk has synced `size` bytes."""
         synced: asyncio.Future[None] = self._loop.create_future()
         ends_at = self._clock.now() + self.limits.sync_s(size)
         self._synced.put(ends_at, 0, partial(synced.set_result, None))

@@ -46,7 +46,8 @@ def client_bytes(
 ) -> float:
     """Return the bytes on the wire of so many requests, or replies, of `size` bytes in all.
 
-    Each pays its share of the packets of a full frame. If frames have no limit, packets are full.
+    The requests are assumed to travel in frames of `frame_requests_max`, each in whole packets, and
+    each request pays its share of their headers. If frames have no limit (0), all packets are full.
     """
     if is_reply:
         payload = size + requests * limits.overhead_bytes_per_reply
@@ -72,11 +73,14 @@ def carried_requests(value: object) -> int:
 
 
 def _requests_of_batch(value: bytes, start: int) -> int:
-    """Return the number of requests if a batch fills `value` from `start` on, or else 0."""
+    """Return the number of requests if a batch fills `value` from `start` on, or else 0.
+
+    The bytes may be anything, so they count as a batch only if its header fits their length.
+    """
     rows_bytes = len(value) - start - HEADER_BYTES
     if rows_bytes <= 0:
         return 0
-    count, size = HEADER.unpack_from(value, start)
-    if size == VARIABLE_SIZE:
+    count, command_bytes = HEADER.unpack_from(value, start)
+    if command_bytes == VARIABLE_SIZE:
         return int(count) if count * REQUEST_HEADER_BYTES < rows_bytes else 0
-    return int(count) if count * (REQUEST_HEADER_BYTES + size) == rows_bytes else 0
+    return int(count) if count * (REQUEST_HEADER_BYTES + command_bytes) == rows_bytes else 0

@@ -20,6 +20,7 @@ PROFILES: Mapping[str, Mapping[str, float]] = {
         }
         for name, mbit_s in (("10mbit", 10.0), ("100mbit", 100.0), ("1gbit", 1000.0))
     },
+    # The cluster of the S-Paxos paper (SRDS 2012).
     # One number is fitted: the CPU of a client request, so that JPaxos peaks at 70,000 requests/s
     # with 3 replicas. All others are assumptions: docs/explanations/reproduction.md.
     "srds12": {

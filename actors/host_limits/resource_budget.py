@@ -1,5 +1,6 @@
-"""The budget of a host: when its network interface and its cores are free again.
+"""Models the network interface and the cores of a host, by reserving time on them.
 
+The state of the model, the host's *budget*, is the time at which each resource is free again.
 Work is done in the order in which it is reserved (FIFO), at the speed of the host:
 
 - What a host sends first takes CPU, then passes the interface, byte by byte.
@@ -30,7 +31,7 @@ PACKET_BYTES = 1500
 
 # The budget is an array of times at which resources are free again. These are its indexes.
 _EGRESS, _INGRESS, _URGENT_EGRESS, _URGENT_INGRESS, _FIRST_CORE = range(5)
-_URGENT = _URGENT_EGRESS - _EGRESS
+_URGENT_OFFSET = _URGENT_EGRESS - _EGRESS
 """Added to the index of a direction, this gives the index of its urgent messages."""
 
 
@@ -42,7 +43,7 @@ class HostResources:
     """
 
     def __init__(self, limits: HostLimits, path: Path | None = None) -> None:
-        size = 8 * (_FIRST_CORE + limits.modelled_cores)
+        size = 8 * (_FIRST_CORE + limits.modelled_cores)  # Each time is a double of 8 bytes.
         self._file = -1  # Without a file, `mmap` gives memory that is not shared.
         if path is not None:
             self._file = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
@@ -57,20 +58,20 @@ class HostResources:
     def reserve_cpu(self, now: float, cpu_s: float) -> float:
         """Reserve CPU; return when that work is done."""
         with self:
-            return self._work(now, cpu_s)
+            return self._reserve_core(now, cpu_s)
 
     def reserve_send(
         self, now: float, cpu_s: float, size: float, *, is_urgent: bool = False
     ) -> float:
         """Reserve CPU, then the time to send `size` bytes; return when the last has left."""
         with self:
-            ready_at = self._work(now, cpu_s)
+            ready_at = self._reserve_core(now, cpu_s)
             return self._pass_interface(_EGRESS, ready_at, size, self._egress_s_per_byte, is_urgent)
 
     def reserve_receive(self, starts_at: float, size: float, *, is_urgent: bool = False) -> float:
         """Reserve the time to receive `size` bytes from `starts_at`; return when the last arrives.
 
-        Reserve the CPU for them then: a core does not wait for what is still on its way.
+        The caller reserves the CPU only at that time, so that no core idles until the bytes arrive.
         """
         with self:
             return self._pass_interface(
@@ -103,13 +104,15 @@ class HostResources:
         turn_at = max(start, self._free_at[direction])
         passing_s = size * s_per_byte
         self._free_at[direction] = end = turn_at + passing_s
-        if is_urgent:  # It delays later reservations. Those that it overtakes keep their times.
+        if is_urgent:
+            # An urgent message waits only for one packet and for earlier urgent messages. It delays
+            # later reservations like any message, but those that it overtakes keep their times.
             turn_at = min(turn_at, start + PACKET_BYTES * s_per_byte)
-            end = max(turn_at, self._free_at[direction + _URGENT]) + passing_s
-            self._free_at[direction + _URGENT] = end
+            end = max(turn_at, self._free_at[direction + _URGENT_OFFSET]) + passing_s
+            self._free_at[direction + _URGENT_OFFSET] = end
         return end
 
-    def _work(self, start: float, cpu_s: float) -> float:
+    def _reserve_core(self, start: float, cpu_s: float) -> float:
         """Reserve the core that is free first; return when the work is done."""
         if not cpu_s:
             return start
