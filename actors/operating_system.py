@@ -33,7 +33,7 @@ MEMORY_POLL_S = 0.02
 """The CPU time between two checks of a memory limit."""
 
 MEMORY_GRACE_BYTES = 16 << 20
-"""What a process may allocate to handle the exception of such a check."""
+"""How much a process may allocate beyond its memory limit, to handle `MemoryExceeded`."""
 
 
 def is_linux() -> bool:
@@ -55,7 +55,7 @@ def expand_home(path: str | os.PathLike[str]) -> Path:
 @cache
 def machine_id() -> str:
     """Return the id of this machine, the same for all processes on it."""
-    boot_id = _read("/proc/sys/kernel/random/boot_id") or _sysctl("kern.bootsessionuuid")
+    boot_id = _read_or_empty("/proc/sys/kernel/random/boot_id") or _sysctl("kern.bootsessionuuid")
     return boot_id or platform.node()
 
 
@@ -64,12 +64,12 @@ def clock_id() -> str:
 
     Since Linux 5.6, containers and the hosts of a test bed may have clocks of their own.
     """
-    return machine_id() + _read(PROCESS / "timens_offsets")
+    return machine_id() + _read_or_empty(PROCESS / "timens_offsets")
 
 
 def cpu_model() -> str:
     """Return the name of the processor, or at least that of its architecture."""
-    for line in _read("/proc/cpuinfo").splitlines():
+    for line in _read_or_empty("/proc/cpuinfo").splitlines():
         if line.startswith("model name"):
             return line.partition(":")[2].strip()
     return _sysctl("machdep.cpu.brand_string") or platform.machine()
@@ -78,12 +78,12 @@ def cpu_model() -> str:
 def busy_and_idle_s(times: Mapping[str, float]) -> tuple[float, float]:
     """Return the busy and the idle seconds in the fields of `psutil.cpu_times`."""
     idle_s = times["idle"] + times.get("iowait", 0.0)
-    # Linux counts the time of guests among that of processes, too.
+    # Linux counts the time of virtual machines twice: as that of guests, and of user processes.
     guests_s = times.get("guest", 0.0) + times.get("guest_nice", 0.0)
     return sum(times.values()) - idle_s - guests_s, idle_s
 
 
-def _read(path: str | Path) -> str:
+def _read_or_empty(path: str | Path) -> str:
     with suppress(OSError):
         return Path(path).read_text(encoding="utf-8")
     return ""
@@ -93,8 +93,8 @@ def _sysctl(name: str) -> str:
     """Return a value of the kernel of macOS, or "" if there is none."""
     command = ["/usr/sbin/sysctl", "-n", name]
     with suppress(OSError, subprocess.CalledProcessError):
-        done = subprocess.run(command, capture_output=True, text=True, check=True)  # noqa: S603 - our own arguments.
-        return done.stdout.strip()
+        result = subprocess.run(command, capture_output=True, text=True, check=True)  # noqa: S603 - our own arguments.
+        return result.stdout.strip()
     return ""
 
 
@@ -134,7 +134,7 @@ def has_stopped(process: int) -> bool:
         return True
     try:
         threads = [path.read_text() for path in Path(f"/proc/{process}/task").glob("*/stat")]
-    except OSError:  # One has just ended.
+    except OSError:  # A thread has just ended.
         return False
     # The state follows the name of the program, which is in parentheses and may contain anything.
     states = [stat.rpartition(")")[2].split()[0] for stat in threads]
@@ -235,9 +235,9 @@ def tcp_connections() -> dict[int, TcpCounts]:
     """
     import socket  # noqa: PLC0415 - browsers need no sockets.
 
-    found: dict[int, TcpCounts] = {}
+    connections: dict[int, TcpCounts] = {}
     if not is_linux():
-        return found
+        return connections
     with (
         suppress(OSError),
         socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, _NETLINK_SOCK_DIAG) as kernel,
@@ -246,8 +246,8 @@ def tcp_connections() -> dict[int, TcpCounts]:
             kernel.send(_request_for_connections(family))
             has_more = True
             while has_more:
-                has_more = _read_connections(kernel.recv(1 << 16), found)
-    return found
+                has_more = _read_connections(kernel.recv(1 << 16), connections)
+    return connections
 
 
 # The numbers and the structures of the kernel's headers, under their names there.
@@ -279,31 +279,32 @@ def _request_for_connections(family: int) -> bytes:
     return _REQUEST.pack(*header, family, _IPPROTO_TCP, attributes, states)
 
 
-def _read_connections(reply: bytes, found: dict[int, TcpCounts]) -> bool:
+def _read_connections(reply: bytes, connections: dict[int, TcpCounts]) -> bool:
     """Add the connections in a part of the kernel's reply; return whether more parts follow."""
-    start = 0
-    while start < len(reply):
-        size, kind = _MESSAGE.unpack_from(reply, start)
-        if kind != _SOCK_DIAG_BY_FAMILY:  # The end of the reply, or an error.
+    message_start = 0
+    while message_start < len(reply):
+        message_bytes, message_type = _MESSAGE.unpack_from(reply, message_start)
+        if message_type != _SOCK_DIAG_BY_FAMILY:  # The end of the reply, or an error.
             return False
-        at = start + _SOCKET_ID.size
-        while at < start + size:
-            length, attribute = _ATTRIBUTE.unpack_from(reply, at)
-            if attribute == _INET_DIAG_INFO and length >= _TCP_COUNTS.size:
-                (socket_id,) = _SOCKET_ID.unpack_from(reply, start)
-                found[socket_id] = TcpCounts(*_TCP_COUNTS.unpack_from(reply, at))
-            at += length + -length % 4  # Attributes begin at multiples of 4 bytes.
-        start += size
-    found.pop(0, None)  # Connections that nobody has accepted yet.
+        attribute_start = message_start + _SOCKET_ID.size
+        while attribute_start < message_start + message_bytes:
+            attribute_bytes, attribute_type = _ATTRIBUTE.unpack_from(reply, attribute_start)
+            if attribute_type == _INET_DIAG_INFO and attribute_bytes >= _TCP_COUNTS.size:
+                (socket_id,) = _SOCKET_ID.unpack_from(reply, message_start)
+                connections[socket_id] = TcpCounts(*_TCP_COUNTS.unpack_from(reply, attribute_start))
+            padding = -attribute_bytes % 4  # Attributes begin at multiples of 4 bytes.
+            attribute_start += attribute_bytes + padding
+        message_start += message_bytes
+    connections.pop(0, None)  # Connections that nobody has accepted yet have the id 0.
     return True
 
 
 def socket_ids(process: int) -> set[int]:
     """Return the ids of the sockets of a process; none if it has ended, or this is not Linux."""
-    found = set()
+    ids = set()
     with suppress(OSError):
         for descriptor in os.scandir(f"/proc/{process}/fd"):
             with suppress(OSError):
                 if (target := os.readlink(descriptor)).startswith("socket:["):
-                    found.add(int(target.removeprefix("socket:[").removesuffix("]")))
-    return found
+                    ids.add(int(target.removeprefix("socket:[").removesuffix("]")))
+    return ids

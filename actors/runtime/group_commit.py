@@ -1,4 +1,9 @@
-"""Group commit on a real journal. Syncs run in a thread, while a `SyncBarrier` holds messages."""
+"""Writes the records of a node to its journal file, many in one sync (group commit).
+
+A node's *effects* are the records that it stores, the messages that it sends, and its timers. A
+message must not leave before the records ahead of it are durable. `SyncBarrier` keeps track of that
+without any I/O. `GroupCommit` does the writing, in a thread, so that the node keeps running.
+"""
 
 import asyncio
 import math
@@ -65,12 +70,13 @@ class GroupCommit:
         self._thread.shutdown()
 
     def _sync_if_needed(self) -> None:
+        """Begin a real or a modelled sync, if none is running and messages would wait for one."""
         barrier = self._barrier
         model = self._model
         if barrier.syncing or not barrier.holds_up:
             return
-        replaces = ReplaceRecords in map(type, barrier.queued)
-        barrier.begin_sync(math.inf if model is None or replaces else model.bytes_max)
+        replaces_journal = ReplaceRecords in map(type, barrier.queued)
+        barrier.begin_sync(math.inf if model is None or replaces_journal else model.bytes_max)
         write = partial(self._write, barrier.syncing)
         sync: asyncio.Future[Any]
         if model is None:
@@ -79,24 +85,24 @@ class GroupCommit:
             size = 0
             for effect in barrier.syncing:
                 if isinstance(effect, ReplaceRecords):
-                    size = 0  # What it replaces is never written.
+                    size = 0  # The records before a replacement are never written.
                 size += size_of(effect)
             written = self._loop.run_in_executor(self._thread, partial(write, sync=False))
             sync = asyncio.gather(written, model.sync(size))
         sync.add_done_callback(self._on_synced)
 
     def _write(self, writes: Sequence[Write], *, sync: bool = True) -> None:
-        """Write to the journal at once, in the thread."""
+        """Combine the writes into one write to the journal. This runs in the writing thread."""
         records: list[bytes] = []
-        replace = False
+        replaces_journal = False
         for write in writes:
             if isinstance(write, Store):
                 records.append(write.record)
-            else:
-                earlier = records if replace else chain(self._journal.read(), records)
+            else:  # The journal is replaced, by records that may depend on all earlier ones.
+                earlier = records if replaces_journal else chain(self._journal.read(), records)
                 records = write.applied_to(earlier)
-                replace = True
-        self._journal.write(records, replace=replace, sync=sync)
+                replaces_journal = True
+        self._journal.write(records, replace=replaces_journal, sync=sync)
 
     def _on_synced(self, sync: asyncio.Future[Any]) -> None:
         if error := sync.exception():

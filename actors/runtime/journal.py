@@ -1,7 +1,8 @@
 """The journal of a node: a file with records that survive if its process is killed.
 
 Each write adds one entry: the length of its body, and the body, a msgpack array of records. A kill
-may cut the last entry short. It is dropped, because no message depends on it.
+may cut the last entry short. That entry is dropped: it was never synced, so no message that depends
+on it has left.
 """
 
 import struct
@@ -31,7 +32,7 @@ class RecordFile:
         folder.mkdir(parents=True, exist_ok=True)
         self._file = self._path.open("ab")
         self.records, end = _decode(self._path.read_bytes())
-        self._file.truncate(end)
+        self._file.truncate(end)  # Drops a last entry that was cut short.
 
     def write(self, records: Sequence[bytes], *, replace: bool = False, sync: bool = True) -> None:
         """Add records, or `replace` all by them. With `sync` they are durable on return.
@@ -58,7 +59,8 @@ class RecordFile:
 
     def read(self) -> Iterator[bytes]:
         """Yield all records. The file is read only when the first one is needed."""
-        yield from _decode(self._path.read_bytes())[0]
+        records, _ = _decode(self._path.read_bytes())
+        yield from records
 
     def close(self) -> None:
         """Close the file."""

@@ -1,4 +1,8 @@
-"""The machine of a process: its clock, its memory, and other work on its cores."""
+"""Measures the machine of a process: its CPU time, its memory, and the rate of its link.
+
+`background_cpu_share` tells how busy other programs kept the machines during a run, which may have
+disturbed its results.
+"""
 
 import os
 import time
@@ -8,8 +12,8 @@ from typing import NamedTuple
 import psutil
 
 from actors.operating_system import busy_and_idle_s
-from actors.operating_system import clock_id as clock_id  # noqa: PLC0414 - released here.
-from actors.operating_system import machine_id as machine_id  # noqa: PLC0414 - released here.
+from actors.operating_system import clock_id as clock_id  # noqa: PLC0414 - a released import path.
+from actors.operating_system import machine_id as machine_id  # noqa: PLC0414 - as above.
 
 LINK_VARIABLE = "PAXOSCOPE_LINK_MBIT_S"
 """The rate of a Ray node's link. A test bed sets it, since its interfaces report another."""
@@ -49,16 +53,17 @@ def cpu_used() -> CpuUsed:
 def background_cpu_share(actors: Sequence[CpuInterval], driver: CpuInterval) -> float:
     """Return the largest share of a machine's cores that processes outside of the run kept busy.
 
-    Only machines with actors count.
+    Only machines with actors count. On each, the other processes have used the machine's busy time
+    less the time of the run's own processes: its actors, and the driver that controls them.
     """
     shares = [0.0]
     for machine in {before.machine for before, _ in actors}:
-        there = [(start, end) for start, end in (*actors, driver) if start.machine == machine]
-        before, after = zip(*there, strict=True)
-        ours_s = sum(used.process_s for used in after) - sum(used.process_s for used in before)
-        # Actors that are killed or restarted take part in some of the run only.
+        intervals = [(start, end) for start, end in (*actors, driver) if start.machine == machine]
+        before, after = zip(*intervals, strict=True)
+        run_s = sum(used.process_s for used in after) - sum(used.process_s for used in before)
+        # Killed or restarted actors cover only a part of the run, so take the widest interval.
         busy_s = max(used.machine_s for used in after) - min(used.machine_s for used in before)
         idle_s = max(used.idle_s for used in after) - min(used.idle_s for used in before)
         if busy_s + idle_s > 0:
-            shares.append((busy_s - ours_s) / (busy_s + idle_s))
+            shares.append((busy_s - run_s) / (busy_s + idle_s))
     return max(shares)

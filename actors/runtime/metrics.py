@@ -1,8 +1,12 @@
 """Metrics of the actors of a run: messages, bytes, CPU, memory, queue lengths.
 
-Messages are counted one by one, and a sample about every `bin_s` seconds makes a row. Timers may be
-late, so a row has the time of its sample. It covers the time since the row before, even if that is
-several bins.
+Each actor has an `ActorMetrics`, which takes a sample about once in every *bin* of `bin_s` seconds.
+A sample has *gauges*, which are current values such as a queue length, and *counts*, which only
+grow. It becomes a row of a `MetricsTable`. `RunMetrics` holds the tables of all actors, with the
+other results of the run.
+
+Timers may be late, so a row has the time of its sample. It covers the time since the row before,
+even if that is several bins.
 """
 
 import math
@@ -75,7 +79,9 @@ class RunMetrics(NamedTuple):
 
 def end_of_bin_s(time_s: float) -> float:
     """Return the first boundary between two bins at or after a time."""
-    return round(math.ceil(round(time_s / BIN_S, 6)) * BIN_S, 6)
+    # Rounding removes floating-point errors, which could move a time on a boundary to the next.
+    bins = math.ceil(round(time_s / BIN_S, 6))
+    return round(bins * BIN_S, 6)
 
 
 class ActorMetrics:
@@ -98,7 +104,8 @@ class ActorMetrics:
         self._sent = _message_counters(), _message_counters()
         self._received = _message_counters(), _message_counters()
         self._gauges: list[Mapping[str, float]] = []
-        self._totals: list[Mapping[str, float]] = [{"cpu_s": cpu_s()}]  # One more than gauges.
+        self._totals: list[Mapping[str, float]] = [{"cpu_s": cpu_s()}]
+        """The totals at the start and at each sample. A row has the difference of two entries."""
 
     def sent(self, message_type: type, size: int, local: bool) -> None:
         """Count a message of `size` bytes that leaves; `local` if it stays on its host."""
@@ -136,8 +143,8 @@ class ActorMetrics:
 
     def table(self) -> MetricsTable:
         """Return every sample."""
-        gauge_names, gauges = _matrix(self._gauges, math.nan)
-        count_names, totals = _matrix(self._totals, 0.0)
+        gauge_names, gauges = _to_matrix(self._gauges, math.nan)
+        count_names, totals = _to_matrix(self._totals, 0.0)
         counts = np.diff(totals, axis=0)
         assert (counts >= 0).all(), "a count decreased"
         columns = (*gauge_names, *count_names)
@@ -145,11 +152,11 @@ class ActorMetrics:
         return MetricsTable(columns, np.hstack((gauges, counts)))
 
     def _message_totals(self) -> Iterator[tuple[str, float]]:
-        for direction, both in (("in", self._received), ("out", self._sent)):
-            for reach, tallies in zip(("network", "local"), both, strict=True):
+        for direction, network_and_local in (("in", self._received), ("out", self._sent)):
+            for scope, tallies in zip(("network", "local"), network_and_local, strict=True):
                 for message_type, (messages, size) in tallies.items():
-                    yield f"{reach}_messages_{direction}.{message_type.__name__}", messages
-                    yield f"{reach}_bytes_{direction}.{message_type.__name__}", size
+                    yield f"{scope}_messages_{direction}.{message_type.__name__}", messages
+                    yield f"{scope}_bytes_{direction}.{message_type.__name__}", size
 
 
 def _message_counters() -> defaultdict[type, list[int]]:
@@ -157,7 +164,7 @@ def _message_counters() -> defaultdict[type, list[int]]:
     return defaultdict(lambda: [0, 0])
 
 
-def _matrix(
+def _to_matrix(
     rows: Sequence[Mapping[str, float]], missing: float
 ) -> tuple[tuple[str, ...], NDArray[np.float64]]:
     """Return the names in `rows`, in the order in which they appear, and a column for each."""

@@ -1,5 +1,9 @@
 """Runs a node on an event loop: pass it an event, drain it, perform its effects.
 
+A *node* is a protocol's state machine, such as a replica, and does no I/O. Its events are messages
+and timeouts. To *drain* it is to take its *effects*: messages to send, timers to set and records to
+store.
+
 All messages of one read are passed to the node before it is drained, so that they are answered
 together. Messages of one drain to one peer share a frame, except between clients and hosts, where
 `requests_per_frame_max` applies. With a journal, messages wait until the records that were stored
@@ -137,31 +141,32 @@ class NodeRunner(SampledRunner):
         self.step(lambda _: self._perform(sends))
 
     def _perform(self, effects: Sequence[Effect]) -> None:
-        together: defaultdict[NodeId, list[bytes]] = defaultdict(list)
+        by_receiver: defaultdict[NodeId, list[bytes]] = defaultdict(list)
         for effect in effects:
             if isinstance(effect, Send):
-                self._encode(effect, together)
+                self._encode(effect, by_receiver)
             elif isinstance(effect, SetTimer):
                 self._set_timer(effect)
             elif isinstance(effect, Throttle):
                 self.transport.throttle(effect.on)
             else:
                 raise AssertionError(f"{self.me} has no journal for {effect!r:.80}")
-        for to, encoded in together.items():
-            self.send(to, encoded, "client_actor" in (to.role, self.me.role))
+        for to, encoded in by_receiver.items():
+            apart = "client_actor" in (to.role, self.me.role)
+            self.send(to, encoded, apart)
 
     def send(self, to: NodeId, encoded: Sequence[bytes], apart: bool) -> None:
         """Send encoded messages to one peer. With `apart`, each has a frame of its own."""
         self.transport.send(to, encoded, apart=apart)
 
-    def _encode(self, effect: Send, together: defaultdict[NodeId, list[bytes]]) -> None:
-        """Encode a message once, and append it to the list of each receiver in `together`."""
+    def _encode(self, effect: Send, by_receiver: defaultdict[NodeId, list[bytes]]) -> None:
+        """Encode a message once, and append it to the list of each receiver in `by_receiver`."""
         self.transport.decoder.check(effect.message)
         encoded = encode(effect.message)
         message_type, size = kind_of(effect.message), len(encoded)
         for to in effect.to:
             self.metrics.sent(message_type, size, is_host_local(self.me, to))
-            together[to].append(encoded)
+            by_receiver[to].append(encoded)
 
     def _set_timer(self, timer: SetTimer) -> None:
         if timer.name in self._timers:

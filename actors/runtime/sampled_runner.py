@@ -1,4 +1,8 @@
-"""Work on an event loop that is sampled once a bin, and that stops at its first error."""
+"""The base class of the work that an actor does on its event loop, such as running a replica.
+
+It samples the metrics of its subclass once in every *bin* of `BIN_S` seconds, and it stops at the
+first error, which it reports through the future `failed`.
+"""
 
 import asyncio
 import logging
@@ -31,7 +35,7 @@ class SampledRunner(ABC):
         """Ends with the exception that stopped this runner, or with None when it is closed."""
         self._clock = clock or Clock()
         self.metrics = ActorMetrics(BIN_S, cpu_s=time.process_time, rss_bytes=resident_bytes)
-        self._began_at = self._sample_at = self._sampled_late_s = 0.0
+        self._began_at = self._sample_due_at = self._sampled_late_s = 0.0
         self._samples = 0
 
     @abstractmethod
@@ -47,9 +51,9 @@ class SampledRunner(ABC):
         return {"samples": self._samples, "sampled_late_s": self._sampled_late_s}
 
     def start_measuring(self, ago_s: float = 0.0) -> None:
-        """Start to sample. The time of the run counts from now, or from so long ago."""
-        self._sample_at = self._clock.now()
-        self._began_at = self._sample_at - ago_s
+        """Start to sample, in a run that began `ago_s` seconds ago."""
+        self._sample_due_at = self._clock.now()
+        self._began_at = self._sample_due_at - ago_s
         self._sample()
 
     def fail(self, error: Exception) -> None:
@@ -63,28 +67,30 @@ class SampledRunner(ABC):
 
         Raise the error that stops this runner, if that happens first.
         """
-        until = self._loop.time() + timeout_s
+        deadline = self._loop.time() + timeout_s
         while not holds():
             if self.failed.done():
                 self.failed.result()  # Raises, unless the runner was closed.
                 return False
-            if self._loop.time() >= until:
+            if self._loop.time() >= deadline:
                 return False
             await asyncio.sleep(POLL_S)
         return True
 
     def _sample(self) -> None:
+        """Take a sample, and schedule the next one for the start of the next bin."""
         if self.failed.done():
             return
         now = self._clock.now()
         time_s = now - self._began_at
-        self._sampled_late_s += max(0.0, now - self._sample_at)
+        self._sampled_late_s += max(0.0, now - self._sample_due_at)
         self._samples += 1
         try:
             self.metrics.sample(time_s, self.gauges(), self.counts())
         except Exception as error:  # Otherwise nobody would notice that samples are missing.
             self.fail(error)
-        # Timers may fire a little early: aim at the edge after the intended one.
-        edge_s = (math.floor((time_s + TIMER_ERROR_S) / BIN_S) + 1) * BIN_S
-        self._sample_at = self._began_at + edge_s
-        self._clock.call_at(self._sample_at, self._sample)
+        # This timer may have fired just before its bin began. Without the margin, the next one
+        # would be set for the start of the same bin.
+        next_bin_s = (math.floor((time_s + TIMER_ERROR_S) / BIN_S) + 1) * BIN_S
+        self._sample_due_at = self._began_at + next_bin_s
+        self._clock.call_at(self._sample_due_at, self._sample)

@@ -27,21 +27,22 @@ class SyncBarrier:
         """The writes of the sync that runs, if one does."""
         self.queued: deque[Write] = deque()
         """The writes of later syncs."""
-        self._written = 0  # Number of writes so far.
-        self._needed = 0  # New messages wait until this many writes are synced.
-        self._held: deque[tuple[int, Send]] = deque()  # Each with the writes that it waits for.
+        self._write_count = 0
+        self._required_count = 0  # New messages wait until this many writes are synced.
+        self._held: deque[tuple[int, Send]] = deque()
+        """The messages that wait, each after the number of writes that must be synced for it."""
 
     def write(self, effect: Write) -> None:
-        """Append a write."""
+        """Queue a write. Later messages wait for it, unless it is a `lazy` record."""
         self.queued.append(effect)
-        self._written += 1
+        self._write_count += 1
         if isinstance(effect, ReplaceRecords) or not effect.lazy:
-            self._needed = self._written
+            self._required_count = self._write_count
             self.holds_up = True
 
     def hold(self, effect: Send) -> None:
         """Delay a message until the writes before it are synced."""
-        self._held.append((self._needed, effect))
+        self._held.append((self._required_count, effect))
 
     def begin_sync(self, bytes_max: float = math.inf) -> int:
         """Begin to sync the queued writes, until they exceed `bytes_max`; return their bytes."""
@@ -55,17 +56,18 @@ class SyncBarrier:
     def end_sync(self) -> list[Send]:
         """Complete the sync and return the messages that may be sent now, in order."""
         self.syncing = []
-        synced = self._written - len(self.queued)
-        self.holds_up = self._needed > synced
+        synced_count = self._write_count - len(self.queued)
+        self.holds_up = self._required_count > synced_count
         released: list[Send] = []
-        while self._held and self._held[0][0] <= synced:
-            released.append(self._held.popleft()[1])
+        while self._held and self._held[0][0] <= synced_count:
+            _, send = self._held.popleft()
+            released.append(send)
         return released
 
     def discard(self) -> None:
         """Drop the unsynced writes, and the messages that wait for them."""
         self.syncing = []
         self.holds_up = False
-        self._needed = 0
+        self._required_count = 0
         self.queued.clear()
         self._held.clear()

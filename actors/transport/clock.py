@@ -1,4 +1,4 @@
-"""The clock of a run on real machines, and queues of calls that are due at a time each."""
+"""The clock of a run on real machines, and a queue that delays calls until they are due."""
 
 import asyncio
 import time
@@ -7,7 +7,7 @@ from collections.abc import Callable
 from weakref import WeakSet
 
 TIMER_RESOLUTION_S = 0.000_5
-"""Half of the resolution of event loops, so that early and late timers balance."""
+"""How early a call may be made. Timers fire up to 1 ms late, so half of that balances errors."""
 
 
 class Clock:
@@ -53,7 +53,8 @@ class DelayQueue:
         self.total_lateness_s = 0.0
         """By how much those calls were late, in sum."""
         self.clock = clock
-        self._calls: deque[tuple[float, int, Callable[[], object]]] = deque()  # As in `put`.
+        self._calls: deque[tuple[float, int, Callable[[], object]]] = deque()
+        """The calls that wait, as the arguments of `put`: (due_at, size, deliver)."""
         self._is_scheduled = False  # A call is being made, or a timer is set.
         self._last_due = 0.0
 

@@ -1,4 +1,8 @@
-"""Encodes messages as msgpack, and checks their types when it decodes them."""
+"""Encodes messages as msgpack, and checks their types when it decodes them.
+
+A *frame* is a msgpack array of the messages that leave together for one peer. If the hosts run
+several independent logs (*groups*), each message is wrapped in an `InGroup`.
+"""
 
 from collections.abc import Sequence
 from functools import reduce
@@ -19,10 +23,10 @@ from actors.protocols.messages import (
 from actors.protocols.types import LocalProtocolError, NodeId, RemoteProtocolError
 
 ARRAY_OF_ONE = 0x91
-"""The first byte of the body of a frame with a single message."""
+"""How msgpack begins an array of one element, and so the body of a frame with one message."""
 
 _encoder = msgspec.msgpack.Encoder()
-_parts = msgspec.msgpack.Decoder(list[msgspec.Raw])
+_array_splitter = msgspec.msgpack.Decoder(list[msgspec.Raw])
 
 # Pyodide ships msgspec 0.20, which on Python 3.14 gives decoded named tuples the hash 0. The
 # messages of a user's protocol may contain addresses, and these are keys of dictionaries.
@@ -39,15 +43,15 @@ class FrameDecoder:
     """Decodes the messages that all protocols share, and those of one protocol, also in groups."""
 
     def __init__(self, messages: Sequence[type[Message]] = ()) -> None:
-        of_raft = RAFT_MESSAGES if AppendEntries in messages else ()
-        kinds = (*SHARED_MESSAGES, *messages, *of_raft)
+        raft_kinds = RAFT_MESSAGES if AppendEntries in messages else ()
+        kinds = (*SHARED_MESSAGES, *messages, *raft_kinds)
         self._kinds = frozenset((*kinds, Heartbeats))
-        plain: Any = reduce(or_, kinds)  # The union of these types.
-        known: Any = plain | InGroup[plain] | Heartbeats
+        ungrouped: Any = reduce(or_, kinds)  # The union of these types.
+        any_message: Any = ungrouped | InGroup[ungrouped] | Heartbeats
         self._frame_of_one: msgspec.msgpack.Decoder[list[Message]] = msgspec.msgpack.Decoder(
-            list[known]
+            list[any_message]
         )
-        self._message: msgspec.msgpack.Decoder[Message] = msgspec.msgpack.Decoder(known)
+        self._message: msgspec.msgpack.Decoder[Message] = msgspec.msgpack.Decoder(any_message)
 
     def check(self, message: Message) -> None:
         """Raise LocalProtocolError if hosts cannot decode a message."""
@@ -61,7 +65,8 @@ class FrameDecoder:
             # Most small frames hold one message. To decode it directly halves the cost.
             if len(body) > 0 and body[0] == ARRAY_OF_ONE:
                 return self._frame_of_one.decode(body), [len(body) - 1]
-            parts = _parts.decode(body)
-            return [self._message.decode(part) for part in parts], [len(part) for part in parts]
+            raw_messages = _array_splitter.decode(body)
+            messages = [self._message.decode(raw) for raw in raw_messages]
+            return messages, [len(raw) for raw in raw_messages]
         except (msgspec.DecodeError, RecursionError) as error:  # Deeply nested garbage recurses.
             raise RemoteProtocolError(f"frame of {len(body)} bytes: {error}") from error

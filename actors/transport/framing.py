@@ -42,20 +42,21 @@ class FrameReader:
 
         It is never empty if all complete frames were taken.
         """
-        if self._start == self._stop and len(self._buffer) > READ_BYTES:  # The usual case.
+        if self._start == self._stop and len(self._buffer) > READ_BYTES:  # Nothing is unread.
             self._start = self._stop = 0
             return self._buffer
-        part = self._buffer[self._start : self._stop]
+        # Move the unread bytes to the front, of a larger buffer if their frame needs one.
+        unread = self._buffer[self._start : self._stop]
         capacity = LENGTH.size + min(READ_BYTES, self.frame_bytes_max)
         if self._stop - self._start >= LENGTH.size:
             capacity = max(capacity, LENGTH.size + self._body_bytes())
         if capacity > len(self._buffer):
             self._buffer = memoryview(bytearray(capacity))
-            self._buffer[: len(part)] = part
+            self._buffer[: len(unread)] = unread
         elif self._start:
-            self._buffer[: len(part)] = part
-        self._start, self._stop = 0, len(part)
-        return self._buffer[len(part) :]
+            self._buffer[: len(unread)] = unread
+        self._start, self._stop = 0, len(unread)
+        return self._buffer[len(unread) :]
 
     def advance(self, count: int) -> None:
         """Mark the first `count` bytes of `writable_buffer` as filled."""
@@ -87,17 +88,17 @@ def frames(encoded: Sequence[bytes], frame_bytes_max: int, *, apart: bool = Fals
     Raise LocalProtocolError if a message is too large for a frame.
     """
     if len(encoded) == 1:
-        return [_frame(encoded, len(encoded[0]), frame_bytes_max)]
+        return [_frame_of_messages(encoded, len(encoded[0]), frame_bytes_max)]
     capacity = 0 if apart else min(FULL_FRAME_BYTES, frame_bytes_max) - ARRAY_HEAD_BYTES_MAX
     packed: list[bytes] = []
     first, size = 0, 0
     for index, message in enumerate(encoded):
         if index > first and size + len(message) > capacity:
-            packed.append(_frame(encoded[first:index], size, frame_bytes_max))
+            packed.append(_frame_of_messages(encoded[first:index], size, frame_bytes_max))
             first, size = index, 0
         size += len(message)
     if encoded:
-        packed.append(_frame(encoded[first:], size, frame_bytes_max))
+        packed.append(_frame_of_messages(encoded[first:], size, frame_bytes_max))
     return packed
 
 
@@ -106,7 +107,9 @@ def frame(body: bytes) -> bytes:
     return LENGTH.pack(len(body)) + body
 
 
-def _frame(messages: Sequence[bytes], messages_bytes: int, frame_bytes_max: int) -> bytes:
+def _frame_of_messages(
+    messages: Sequence[bytes], messages_bytes: int, frame_bytes_max: int
+) -> bytes:
     count = len(messages)
     array_head = _SHORT_HEADS[count] if count < len(_SHORT_HEADS) else _long_head(count)
     body_bytes = len(array_head) + messages_bytes
@@ -116,11 +119,11 @@ def _frame(messages: Sequence[bytes], messages_bytes: int, frame_bytes_max: int)
 
 
 _SHORT_HEADS = [bytes((0x90 | count,)) for count in range(16)]
-"""The heads of msgpack arrays of few elements."""
+"""The heads of msgpack arrays of 0 to 15 elements ("fixarray")."""
 
 
 def _long_head(count: int) -> bytes:
-    """Return the head of a msgpack array of `count` elements."""
+    """Return the head of a msgpack array of `count` elements ("array 16" or "array 32")."""
     if count < 1 << 16:
         return b"\xdc" + count.to_bytes(2, "big")
     return b"\xdd" + count.to_bytes(4, "big")

@@ -40,24 +40,30 @@ Side = Generator[bytes, bytes | memoryview, tuple[NodeId, bytes]]
 _Nonce = Annotated[bytes, Meta(min_length=NONCE_BYTES, max_length=NONCE_BYTES)]
 _Content = TypeVar("_Content")
 
-_hello = Decoder(tuple[int, Role, int, _Nonce])
+_HELLO_DECODER = Decoder(tuple[int, Role, int, _Nonce])
 """Version of the dialler, its role and number, and a nonce."""
-_answer = Decoder(tuple[_Nonce, bytes])
+_ANSWER_DECODER = Decoder(tuple[_Nonce, bytes])
 """A nonce, which is the challenge to the dialler, and the proof of the listener."""
 
 
 def dial(me: NodeId, peer: NodeId, listener: str, secret: bytes) -> Side:
-    """Dial `peer`, which is called `listener`. Raise RemoteProtocolError if its proof is wrong."""
+    """Yield the frames of the side that connects. Raise RemoteProtocolError for a wrong proof.
+
+    `listener` names `peer` and its endpoint, as both sides put it into their proofs.
+    """
     hello = encode((VERSION, me.role, me.number, secrets.token_bytes(NONCE_BYTES)))
-    nonce, proof = _decoded(_answer, (yield hello))
-    _check(proof, _proof("listener", listener, hello, nonce, secret))
+    nonce, proof = _decode(_ANSWER_DECODER, (yield hello))
+    _check_proof(proof, _proof("listener", listener, hello, nonce, secret))
     return peer, _proof("dialler", listener, hello, nonce, secret)
 
 
 def accept(listener: str, secret: bytes, peers: Container[NodeId]) -> Side:
-    """Accept one of `peers` as `listener`. Raise RemoteProtocolError if its proof is wrong."""
+    """Yield the frames of the side that listens. Raise RemoteProtocolError for a wrong proof.
+
+    `listener` names this side and its endpoint. The other side must be one of `peers`.
+    """
     hello = bytes((yield b""))  # The listener sends nothing first.
-    version, role, number, _ = _decoded(_hello, hello)
+    version, role, number, _ = _decode(_HELLO_DECODER, hello)
     if version != VERSION:
         raise RemoteProtocolError(f"wire version {version}, expected {VERSION}")
     peer = NodeId(role, number)
@@ -65,7 +71,7 @@ def accept(listener: str, secret: bytes, peers: Container[NodeId]) -> Side:
         raise RemoteProtocolError("unknown address")
     nonce = secrets.token_bytes(NONCE_BYTES)
     proof = yield encode((nonce, _proof("listener", listener, hello, nonce, secret)))
-    _check(proof, _proof("dialler", listener, hello, nonce, secret))
+    _check_proof(proof, _proof("dialler", listener, hello, nonce, secret))
     return peer, b""
 
 
@@ -75,12 +81,12 @@ def _proof(
     return hmac.digest(secret, encode((side, listener, hello, nonce)), "sha256")
 
 
-def _check(proof: bytes | memoryview, expected: bytes) -> None:
+def _check_proof(proof: bytes | memoryview, expected: bytes) -> None:
     if not hmac.compare_digest(proof, expected):
         raise RemoteProtocolError("wrong proof")
 
 
-def _decoded(decoder: Decoder[_Content], body: bytes | memoryview) -> _Content:
+def _decode(decoder: Decoder[_Content], body: bytes | memoryview) -> _Content:
     try:
         return decoder.decode(body)
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):

@@ -1,8 +1,10 @@
-"""What a real network adds to the delay of messages: jitter, and lost packets.
+"""Models what a real network adds to the delay of messages: jitter, and lost packets.
 
-TCP sends a lost message again as soon as another one arrives behind it, because its receiver then
-reports the gap. This takes a round trip. If nothing follows, a timer has to expire first. The link
-must deliver in order, so whatever is sent after a late message is late, too.
+As over TCP, a lost message is only late. If another message follows it, the receiver reports the
+gap, and the retransmission costs a round trip. If nothing follows, a timer has to expire first. So
+the delay of a lost message is known only later, and is passed to a callback.
+
+The caller must deliver in order, so whatever is sent after a late message is late, too.
 """
 
 import random
@@ -11,7 +13,7 @@ from collections.abc import Callable, Hashable
 from actors.protocols.config import Config
 
 RETRANSMIT_S = 0.2
-"""The shortest time after which Linux sends a message again that nothing followed."""
+"""The minimum retransmission timeout of TCP on Linux."""
 
 Deliver = Callable[[float], object]
 """Sends a message with this additional delay, in seconds."""
@@ -36,7 +38,7 @@ class LinkNoise:
         self._random = rng
         self._call_later = call_later
         self._lost: dict[Hashable, list[tuple[float, Deliver]]] = {}
-        """By link, messages whose loss is not known yet, with their round trips."""
+        """By link, the lost messages that are not retransmitted yet, as (round trip, deliver)."""
 
     def send(self, link: Hashable, distance_s: float, deliver: Deliver) -> None:
         """Call `deliver` with the additional delay of a message, as soon as that is known.
@@ -46,10 +48,10 @@ class LinkNoise:
         if self._is_lost():
             lost = self._lost.setdefault(link, [])
             lost.append((2 * (distance_s + self._network_delay_s), deliver))
-            if len(lost) == 1:
+            if len(lost) == 1:  # The first loss starts the timer.
                 self._call_later(RETRANSMIT_S, lambda: self._resend(link, lost))
         else:
-            self._resend(link, self._lost.get(link))
+            self._resend(link, self._lost.get(link))  # This message reveals earlier losses.
             deliver(self._jitter())
 
     def _resend(self, link: Hashable, lost: list[tuple[float, Deliver]] | None) -> None:

@@ -1,5 +1,8 @@
 """A transport whose bytes travel as the arguments of Ray calls.
 
+`Transport` frames messages and authenticates peers over any stream of bytes. `RayTransport` only
+replaces its sockets by `_Stream`s. The two ends of a stream share a random number, its id.
+
 Ray does not keep calls to async actors in order. So each end of a connection has one call in
 flight, and collects later bytes for the next.
 

@@ -14,6 +14,9 @@ message costs less than over TCP. Their names are abstract: they need no files, 
 one network namespace only. A connection delivers all messages of one read at once, and needs no
 tasks or futures per frame. Both event loops, asyncio's and uvloop's, disable Nagle's algorithm.
 
+`Transport` listens, dials, and delays or drops messages on faulty links. A `_Connection` does the
+handshake with one peer, and then carries *frames*: messages that leave together, after their size.
+
 Everything runs on one event loop. No method may be called from another thread.
 """
 
@@ -201,7 +204,7 @@ class Transport:
         """
         packed = frames(encoded, self.frame_bytes_max, apart=apart)
         if self._delays_ms and to in self._delays_ms:
-            return self._send_late(to, packed, len(encoded))
+            return self._send_delayed(to, packed, len(encoded))
         return self._write_or_drop(to, packed)
 
     def _write_or_drop(self, to: NodeId, packed: list[bytes]) -> bool:
@@ -212,16 +215,16 @@ class Transport:
         connection.write(packed)
         return True
 
-    def _send_late(self, to: NodeId, packed: list[bytes], messages: int) -> bool:
+    def _send_delayed(self, to: NodeId, packed: list[bytes], messages: int) -> bool:
         """Send frames on a link that delays or drops them; return false if they were dropped."""
         queue = self._delayed[to]
         if self._delays_ms[to] == DROP or queue.bytes > self.queue_bytes_max:
             self.counted["messages_cut"] += messages
             return False
-        self._after_link_delay(to, partial(self._write_late, to, packed))
+        self._after_link_delay(to, partial(self._write_after_delay, to, packed))
         return True
 
-    def _write_late(self, to: NodeId, packed: list[bytes], delay_s: float) -> None:
+    def _write_after_delay(self, to: NodeId, packed: list[bytes], delay_s: float) -> None:
         queue = self._delayed[to]
         write = partial(self._write_or_drop, to, packed)
         queue.put(queue.clock.now() + delay_s, sum(map(len, packed)), write)
@@ -340,7 +343,8 @@ class Transport:
         """Connect, by a Unix socket or else by TCP, and return when the connection is lost."""
         unix_name = self._unix_name(endpoint)
         if unix_name and await self._connect(peer, endpoint, unix_name):
-            return  # Otherwise the peer is on another machine, or down.
+            return
+        # No Unix socket has reached the peer, which may be on another machine.
         await self._connect(peer, endpoint)
 
     def _unix_name(self, endpoint: TransportAddress) -> str:
@@ -373,7 +377,7 @@ class Transport:
         unix = socket.socket(socket.AF_UNIX)
         unix.setblocking(False)
         try:
-            while not _has_connected(unix, unix_name):
+            while not _try_to_connect(unix, unix_name):
                 await asyncio.sleep(BACKLOG_FULL_DELAY_S)
             await loop.create_unix_connection(lambda: connection, sock=unix)
         except BaseException:
@@ -381,7 +385,7 @@ class Transport:
             raise
 
 
-def _has_connected(unix: socket.socket, name: str) -> bool:
+def _try_to_connect(unix: socket.socket, name: str) -> bool:
     """Connect, unless too many others wait for the listener. Raise OSError if there is none."""
     with suppress(BlockingIOError):
         unix.connect(name)
@@ -390,7 +394,10 @@ def _has_connected(unix: socket.socket, name: str) -> bool:
 
 
 class _Connection(asyncio.BufferedProtocol):
-    """One connection: a handshake, then frames."""
+    """One connection: a handshake, then frames. `peer` is None until the handshake succeeds.
+
+    `side` is our side of the handshake, and `dialled` is the peer if we have dialled it.
+    """
 
     _transport: asyncio.Transport
     _deadline: asyncio.TimerHandle
@@ -403,7 +410,7 @@ class _Connection(asyncio.BufferedProtocol):
         self.traffic = Traffic()
         self.lost = asyncio.Event()
         self._owner = owner
-        self._side = side
+        self._handshake = side
         self._reader = FrameReader(handshake.HELLO_BYTES_MAX)
 
     def __str__(self) -> str:
@@ -415,7 +422,7 @@ class _Connection(asyncio.BufferedProtocol):
         return self._transport.get_write_buffer_size()
 
     def write(self, packed: list[bytes]) -> None:
-        joined = b"".join(packed)  # At once: uvloop makes a system call for each.
+        joined = b"".join(packed)  # uvloop makes a system call for each write.
         self._transport.write(joined)
         self.traffic.frames_out += len(packed)
         self.traffic.bytes_out += len(joined)
@@ -441,7 +448,7 @@ class _Connection(asyncio.BufferedProtocol):
             self._owner.handshake_timeout_s, self._reject, "no handshake in time"
         )
         self._owner.open.add(self)
-        if hello := next(self._side):
+        if hello := next(self._handshake):
             self._transport.write(frame(hello))
 
     def get_buffer(self, sizehint: int) -> memoryview:  # noqa: ARG002 - the buffer has its size.
@@ -472,12 +479,12 @@ class _Connection(asyncio.BufferedProtocol):
     def _handle_handshake(self, body: memoryview) -> None:
         """Handle the next frame of the handshake."""
         try:
-            self._transport.write(frame(self._side.send(body)))
+            self._transport.write(frame(self._handshake.send(body)))
             return
         except StopIteration as end:  # The handshake has succeeded.
-            peer, last = end.value
-        if last:
-            self._transport.write(frame(last))
+            peer, last_frame = end.value
+        if last_frame:
+            self._transport.write(frame(last_frame))
         self._deadline.cancel()
         self._reader.frame_bytes_max = self._owner.frame_bytes_max
         family = getattr(self._transport.get_extra_info("socket"), "family", None)
