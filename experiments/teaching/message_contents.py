@@ -36,14 +36,21 @@ class Naming:
     """What readers call values, instances and views.
 
     The instances below `first` were decided before the play. `shift` is taken off each instance.
+    The namings of several logs share their `letters`, so that different values get different ones.
     """
 
-    def __init__(self, first: Instance, shift: int, recording: Recording) -> None:
+    def __init__(
+        self,
+        first: Instance,
+        shift: int,
+        recording: Recording,
+        letters: dict[bytes | str, str] | None = None,
+    ) -> None:
         self._first = first
         self._shift = shift
         self._views_per_term = recording.views_per_term
         self.is_raft = recording.is_raft
-        self._letters: dict[bytes | str, str] = {}
+        self._letters = {} if letters is None else letters
 
     def instance(self, instance: Instance) -> Instance:
         """Return the number of an instance in the play."""

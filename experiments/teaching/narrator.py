@@ -89,7 +89,7 @@ class Event(NamedTuple):
 _ORDER = ("faults", "arrivals", "states", "timers", "sends", "refusals", "replies")
 """The kinds of events, in the order in which those of the same time are applied."""
 
-_EFFECTS = {"view", "recovered"}
+EFFECTS = {"view", "recovered"}
 """Events that a play lists among its faults, although they are only the effects of faults."""
 
 _NARRATED_MESSAGES = {
@@ -106,7 +106,7 @@ _NARRATED_MESSAGES = {
 def _events(play: Mapping[str, Any]) -> list[Event]:
     """Return the events of a play in the order in which they are applied."""
     events = [
-        *(Event(ms, "faults", fault) for ms, *fault in play["faults"] if fault[0] not in _EFFECTS),
+        *(Event(ms, "faults", fault) for ms, *fault in play["faults"] if fault[0] not in EFFECTS),
         *(Event(ms, "states", change) for ms, *change in play["states"]),
         *(Event(ms, "timers", change) for ms, *change in play["timers"]),
         *(Event(ms, "replies", number) for ms, number in play["completed"]),
@@ -323,12 +323,18 @@ class _Narrator(Topic):
             )
 
 
-def _describe_load(messages: Sequence[Sequence[Any]]) -> str:
-    """Return which hosts have disseminated the requests, as a sentence."""
+def sent_bytes(messages: Sequence[Sequence[Any]]) -> Counter[int]:
+    """Return how many bytes each host has sent to other hosts in the messages of a play."""
     sent: Counter[int] = Counter()
     for sender, receiver, _, size, *_ in messages:
         if host_of(sender) != host_of(receiver) and CLIENTS not in (sender, receiver):
             sent[host_of(sender)] += size
+    return sent
+
+
+def _describe_load(messages: Sequence[Sequence[Any]]) -> str:
+    """Return which hosts have disseminated the requests, as a sentence."""
+    sent = sent_bytes(messages)
     if not sent:
         return sentences.PAXOS["sent_nothing"]
     host, size = sent.most_common(1)[0]

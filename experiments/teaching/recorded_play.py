@@ -87,8 +87,7 @@ def cut_out(
     """
 
     def ms(time_s: float) -> float:
-        rounded = round(1e3 * (time_s - start.time_s), 3)
-        return int(rounded) if rounded.is_integer() else rounded  # Shorter in JSON.
+        return to_ms(time_s - start.time_s)
 
     initial_states = _last_states(recording.states[: start.states])
     first_instance = max((state.first_undecided for state in initial_states.values()), default=0)
@@ -103,17 +102,20 @@ def cut_out(
         if time_s <= end.time_s:
             named_state = None if state is None else naming.state(state)
             states.append((ms(time_s), address.number, named_state))
-    messages = recording.messages[start.messages : end.messages]
     contents = Contents(naming)
-    refused = _refused_in_raft(recording) if recording.is_raft else _refused_in_paxos(recording)
-    answered_before = max(
-        (count for time_s, count in recording.completed if time_s <= start.time_s), default=0
-    )
+    messages = [
+        message_row(record, type(record.message).__name__, ms, contents.add(record.message))
+        for record in recording.messages[start.messages : end.messages]
+    ]
+    if recording.is_raft:
+        refused = refused_in_raft(recording.messages)
+    else:
+        refused = _refused_in_paxos(recording)
     owners_end = min(max(recording.owners, default=-1) + 1, first_instance + _OWNERS_MAX)
     return {
         "duration_ms": ms(end.time_s),
         "first": start.messages,
-        "messages": [_message_row(record, ms, contents) for record in messages],
+        "messages": messages,
         "kinds": contents.kinds,
         "contents": contents.rows,
         "refused": sorted(
@@ -131,12 +133,26 @@ def cut_out(
         ],
         "has_ballots": recording.quorums is not None,
         "is_raft": recording.is_raft,
-        "completed": [
-            (ms(time_s), completed - answered_before)
-            for time_s, completed in recording.completed
-            if start.time_s < time_s <= end.time_s
-        ],
+        "completed": completed_rows(recording, start, end),
     }
+
+
+def to_ms(seconds: float) -> float:
+    """Return a time in milliseconds, rounded as all times of a play are."""
+    rounded = round(1e3 * seconds, 3)
+    return int(rounded) if rounded.is_integer() else rounded  # Shorter in JSON.
+
+
+def completed_rows(recording: Recording, start: Position, end: Position) -> list[tuple[float, int]]:
+    """Return the times of replies in ms, each with the number of replies since `start`."""
+    answered_before = max(
+        (count for time_s, count in recording.completed if time_s <= start.time_s), default=0
+    )
+    return [
+        (to_ms(time_s - start.time_s), completed - answered_before)
+        for time_s, completed in recording.completed
+        if start.time_s < time_s <= end.time_s
+    ]
 
 
 def _last_states(changes: Sequence[StateChange]) -> dict[ReplicaId, ReplicaState]:
@@ -173,18 +189,19 @@ def _can_skip(before: TimerChange, change: TimerChange, after: TimerChange) -> b
     return are_close and before.expires_s <= change.expires_s <= after.expires_s
 
 
-def _message_row(
-    record: MessageRecord, ms: Callable[[float], float], contents: Contents
+def message_row(
+    record: MessageRecord, kind: str, ms: Callable[[float], float], place: int
 ) -> tuple[Any, ...]:
+    """Return a message as a play lists it. `place` is the index of its fields in `contents`."""
     return (
         _short_name(record.sender),
         _short_name(record.receiver),
-        type(record.message).__name__,
+        kind,
         record.size,
         ms(record.sent_s),
         None if record.left_s is None else ms(record.left_s),
         None if record.arrived_s is None else ms(record.arrived_s),
-        contents.add(record.message),
+        place,
     )
 
 
@@ -196,13 +213,12 @@ def _short_name(address: NodeId) -> str:
 # --- Rejected messages --------------------------------------------------------------------------
 
 
-def _refused_in_raft(recording: Recording) -> Iterator[tuple[int, float]]:
+def refused_in_raft(records: Sequence[MessageRecord]) -> Iterator[tuple[int, float]]:
     """Yield the number and the time of arrival of each request that its receiver has rejected.
 
     A rejection is matched with the latest request that had arrived before it was sent. A refused
     `PreVote` gets no answer, so it counts as rejected if no `PreVoteOk` exists for it.
     """
-    records = recording.messages
     granted_pre_votes = {
         (record.sender, record.receiver, record.message.term)
         for record in records
