@@ -7,7 +7,8 @@ run with `backend = "simulation"`. A test case is one seed of `paxoscope check`.
 
 `play` runs a script in three phases: it elects the first leader, records the load and the faults,
 and then repairs all faults to judge whether the replicas agree. `play_case` records a test case.
-Both turn their recording into rows with `recorded_play`, and add captions with `narrator`.
+Both turn their recording into rows with `recorded_play`, and add captions with `narrator`. A script
+with several Raft groups uses `recorded_groups` and `group_narrator` instead.
 """
 
 import io
@@ -39,7 +40,9 @@ from actors.simulation.trace import Event
 from experiments.checking.case_options import check_playable, playable
 from experiments.errors import InputError, brief
 from experiments.teaching import careless_paxos
+from experiments.teaching.group_narrator import narrate_groups
 from experiments.teaching.narrator import narrate
+from experiments.teaching.recorded_groups import GroupRecording, cut_out_groups
 from experiments.teaching.recorded_play import BEFORE_MS, Position, cut_out
 
 MESSAGES_MAX = 20_000
@@ -79,6 +82,10 @@ class Script(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     protocols: str = "jpaxos,spaxos"
     """Names of protocols, separated by commas."""
     hosts: Annotated[int, Meta(ge=3, le=7)] = 3
+    groups: Annotated[int, Meta(ge=0)] = 1
+    """1 for a single log, or 0 for one Raft group per host."""
+    group_replicas: Annotated[int, Meta(ge=0)] = 0
+    """The number of hosts of each group; 0 = all."""
     clients: Annotated[int, Meta(ge=1, le=48)] = 3
     request_bytes: Annotated[int, Meta(ge=1, le=4000)] = 1000
     network_mbit_s: Annotated[float, Meta(ge=0, le=10_000)] = 0.0
@@ -113,7 +120,24 @@ def read_script(settings: Mapping[str, str]) -> Script:
         raise InputError(f"invalid playground settings: {error}") from error
     if script.hosts % 2 == 0 or script.leader >= script.hosts:
         raise InputError("hosts must be 3, 5 or 7, and leader one of them")
+    _check_groups(script)
     return script
+
+
+def _check_groups(script: Script) -> None:
+    """Raise InputError unless the playground can show the groups of a script."""
+    if script.groups > 1:
+        raise InputError("groups must be 1, or 0 for one group per host")
+    if script.groups == 1:
+        if script.group_replicas:
+            raise InputError("group_replicas needs groups=0, which is one group per host")
+    elif script.group_replicas not in (0, *range(3, script.hosts + 1, 2)):
+        raise InputError("group_replicas must be odd, from 3 to the number of hosts, or 0 for all")
+    elif script.leader or script.requests:
+        raise InputError(
+            "leader and requests cannot be set with groups: every host leads, and the key of a "
+            "request decides where it goes"
+        )
 
 
 def offered() -> list[str]:
@@ -137,9 +161,11 @@ def play(protocol: str, script: Script) -> dict[str, Any]:
     - chosen: time, instance, ballot or term, and value of each decision, before any host learns it
     - safety: "ok", or the broken guarantee, or an error; empty if only the start was played
     - verdict_ms: the time from which `safety` is shown
+
+    With groups, the rows are those of `recorded_groups`, and `chosen` is empty.
     """
     config = _make_config(protocol, script)
-    recording = Recording(_message_delays_s(protocol, script), messages_max=MESSAGES_MAX)
+    recording = _make_recording(config, _message_delays_s(protocol, script))
     system = _start_hosts(protocol, config, recording, script)
     world = system.world
 
@@ -158,6 +184,10 @@ def play(protocol: str, script: Script) -> dict[str, Any]:
     is_judged = not error and not plays_only_start
     safety = _judge(protocol, system, schedule, script) if is_judged else error
 
+    if isinstance(recording, GroupRecording):
+        rows = cut_out_groups(recording, start, end)
+        return _with_group_captions(config, {**rows, "faults": faults, "safety": safety})
+
     # The instances of a user's protocol keep their numbers, because its code may print them.
     is_ours = protocol in (*PROTOCOLS.shipped(), careless_paxos.PROTOCOL.name)
     played = {
@@ -168,6 +198,12 @@ def play(protocol: str, script: Script) -> dict[str, Any]:
     # The author of a protocol wants its verdict at once. A lesson must not give its end away.
     played["verdict_ms"] = _verdict_ms(played) if is_ours else _AT_ONCE_MS
     return _with_captions(config.protocol, config.replicas, played, recording, script)
+
+
+def _make_recording(config: WorkloadConfig, delays_s: Mapping[int, float]) -> Recording:
+    if config.group_count > 1:
+        return GroupRecording(config, delays_s, messages_max=MESSAGES_MAX)
+    return Recording(delays_s, messages_max=MESSAGES_MAX)
 
 
 def _start_hosts(
@@ -282,6 +318,20 @@ def _with_captions(
     return whole | narrate(whole, quorums, counts_votes=script is not None, in_detail=in_detail)
 
 
+def _with_group_captions(config: WorkloadConfig, played: dict[str, Any]) -> dict[str, Any]:
+    """Return a play of several groups with its captions and what they rely on."""
+    quorums = PROTOCOLS.find(config.protocol).quorums(config.group_size)
+    whole = {
+        **played,
+        "protocol": config.protocol,
+        "hosts": config.replicas,
+        "votes_needed": _votes_needed(quorums, config.group_size),
+        "clients_follow_leader": False,  # They use the leaders of all groups.
+        "verdict_ms": played["duration_ms"],
+    }
+    return whole | narrate_groups(whole, quorums)
+
+
 class _GuardedQuorums:
     """Wraps the quorums of a user's protocol, which may print or raise an exception.
 
@@ -378,6 +428,8 @@ def _round_ms(script: Script) -> float:
 def _make_config(protocol: str, script: Script) -> WorkloadConfig:
     if protocol not in offered():
         check_playable(protocol)
+    if script.groups != 1 and protocol != "raft":
+        raise InputError("The playground shows groups only with Raft. Choose another lesson first.")
     senders = len(list(_parse_requests(script)))
     settings = {
         # Heartbeats wait behind requests. That must not look like a crash.
@@ -385,6 +437,8 @@ def _make_config(protocol: str, script: Script) -> WorkloadConfig:
         "heartbeat_interval_ms": 10.0,
         "protocol": protocol,
         "replicas": script.hosts,
+        "groups": script.groups,
+        "group_replicas": script.group_replicas,
         "clients": senders or script.clients,
         "client_actors": senders or 1,  # The clients of one actor all use the same host.
         "client_groups": 1,  # A picture has one arrow for all requests of a moment.

@@ -1,8 +1,9 @@
 """The templates of the playground's captions, in the words of *Paxos Made Simple* and of Raft.
 
 The narrator picks a template from `PAXOS` or `RAFT` by its key, and `write` fills in the fields.
-`[one|many]` picks the singular or the plural, by the number of `{hosts}`. `{view}` is a ballot or a
-term. `{other}`, `{other_view}` and `{old}` are the second host, view and value in a sentence.
+`GROUPS` has the templates for a play with several Raft groups. `[one|many]` picks the singular or
+the plural, by the number of `{hosts}` or `{groups}`. `{view}` is a ballot or a term. `{other}`,
+`{other_view}` and `{old}` are the second host, view and value in a sentence.
 """
 
 import re
@@ -144,12 +145,42 @@ RAFT = _SHARED | {
     "the entry of term {view}. It was never committed.",
 }
 
+GROUPS = {
+    "layout": "There are {all} groups, each with its own log and its share of the keys. Every host "
+    "leads one group, and is a follower in all others.",
+    "layout_of_small": "There are {all} groups, each with its own log and its share of the keys. "
+    "A group is on only {size} hosts, and every host leads one.",
+    "routed": "Each request goes to the leader of its key's group. The first requests belong to "
+    "{groups}, so the clients have sent them to {others}.",
+    "reordered": "Host {host} has applied entry {instance} of group {group} before entry "
+    "{other_instance} of group {other_group}, but host {other} has applied them in the opposite "
+    "order. That is safe, because groups share no keys.",
+    "elected": "Host {host} is elected in group {group}, and leads its term {view}.",
+    "all_commit": "Every group has a leader that reaches a majority of the group.",
+    "commits": "{groups} can commit.",
+    "no_leader": "{groups} must elect a leader.",
+    "no_majority": "{groups} cannot commit: that takes {needed} of [its|their] {size} hosts.",
+    "clients_wait": "A client that waits for one group sends nothing to the others.",
+    "shared_load": "The uplinks share the load: each host has sent between {least}% and {most}% of "
+    "the bytes between hosts.",
+    "uneven_load": "The load is uneven: each host has sent between {least}% and {most}% of the "
+    "bytes between hosts.",
+    "cost": "The cost is that requests of different groups have no common order.",
+    "cost_of_small": "The cost: groups have no common order, and a group of {size} tolerates only "
+    "{crashes}.",
+}
+
 
 def write(template: str, fields: Mapping[str, Any]) -> str:
-    """Return a sentence. The fields `hosts` and `others` are collections of hosts."""
+    """Return a sentence. The fields `hosts` and `others` are collections of hosts.
+
+    The field `groups` is a collection of the numbers of groups.
+    """
     words = {name: "a no-op" if field == NO_OP_NAME else field for name, field in fields.items()}
     words |= {name: named(fields[name]) for name in fields.keys() & {"hosts", "others"}}
-    is_plural = len(fields.get("hosts", ())) > 1
+    if "groups" in fields:
+        words["groups"] = named(fields["groups"], "group")
+    is_plural = len(fields.get("hosts", fields.get("groups", ()))) > 1
     form = r"\g<many>" if is_plural else r"\g<one>"
     text = re.sub(r"\[(?P<one>.*?)\|(?P<many>.*?)\]", form, template).format(**words)
     return text[0].upper() + text[1:]
