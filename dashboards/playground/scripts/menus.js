@@ -47,7 +47,7 @@ export class Menus {
             paused.has(host)
                 ? this.inject(`Resume host ${host}`, `resume host ${host}`)
                 : this.inject(`Pause host ${host}`, `pause host ${host}`),
-            this.inject(`Make host ${host} suspect the leader`, `suspect replica ${host}`),
+            ...(play.groups ? [] : [this.inject(`Make host ${host} suspect the leader`, `suspect replica ${host}`)]),
             ...others.map((other) => this.cut(host, other)),
             ...(play.hosts.some((other) => isCut(host, other)) ? [this.heal()] : []),
         ]);

@@ -6,6 +6,7 @@
 import { Clock } from "./clock.js";
 import { Controls } from "./controls.js";
 import { closeMenu } from "./elements.js";
+import { GroupPlay, GroupStage, groupLegend } from "./groups.js";
 import { legend } from "./legend.js";
 import { Menus } from "./menus.js";
 import { Path } from "./path.js";
@@ -198,7 +199,7 @@ export class Playground {
         this.isWhole = content.every((play) => play.safety);
         this.find(".save")?.toggleAttribute("disabled", !this.isWhole);
         const look = (name) => this.setup.protocols.find((each) => each.name === name);
-        this.plays = content.map((play) => new Play(play, look(play.protocol)));
+        this.plays = content.map((play) => new (play.groups ? GroupPlay : Play)(play, look(play.protocol)));
         // A play ends early if it has too many messages. All plays stop where the shortest ends.
         const durations = this.isWhole
             ? this.plays.map((play) => play.duration_ms)
@@ -211,7 +212,7 @@ export class Playground {
         this.clock.show(this.plays, duration);
         this.showScript();
         this.showStages();
-        this.find(".legend").replaceChildren(...legend(this.plays));
+        this.find(".legend").replaceChildren(...(this.plays[0].groups ? groupLegend() : legend(this.plays)));
         this.find(".legend").style.setProperty("--protocol", this.plays[0].colour);
         this.timeline.show(this.plays, duration, interventions(this.script, this.plays));
         this.draw();
@@ -222,7 +223,7 @@ export class Playground {
         const hosts = () => [...this.root.querySelectorAll(".host")];
         const focused = hosts().indexOf(document.activeElement);
         const [clients, isNarrow] = [Number(this.script.clients ?? 3), this.screen.isNarrow(this.plays.length)];
-        this.stages = this.plays.map((play) => new Stage(play, clients, this.menus, isNarrow));
+        this.stages = this.plays.map((play) => new (play.groups ? GroupStage : Stage)(play, clients, this.menus, isNarrow));
         this.screen.show(this.stages);
         hosts()[focused]?.focus({ preventScroll: true });
     }

@@ -89,8 +89,16 @@ export class Stage {
         return [this.middle + (isLeft ? -x : x), y];
     }
 
+    createHost(number) {
+        return new Host(number, this.place({ host: number }), this.play, this.notes);
+    }
+
+    createMark(onClick) {
+        return new Mark(this.play, onClick);
+    }
+
     host(number) {
-        const host = new Host(number, this.place({ host: number }), this.play, this.notes);
+        const host = this.createHost(number);
         host.root.onclick = (event) => this.on.host(event, number, this.play);
         host.root.onkeydown = (event) => {
             if (event.key === "Enter") {
@@ -124,8 +132,7 @@ export class Stage {
         this.showSafety(time, [...now.states.values()].filter(Boolean).length);
         const target = play.clientsHost(time);
         this.clientsText.textContent = this.clients + (target === undefined ? "" : `, sending to host ${target}`);
-        const instances = shownInstances(play, now, `${story} ${says}`);
-        this.boxes.forEach((box, host) => box.draw(now, instances, waiting.get(host) ?? 0));
+        this.drawHosts(now, { captions: `${story} ${says}`, sent, waiting });
         this.bars.forEach((row, host) => {
             const [, bar, number] = row.children;
             bar.style.width = `${(100 * (sent.get(host) ?? 0)) / most}%`;
@@ -135,6 +142,11 @@ export class Stage {
             link.classList.toggle("cut", now.isCut(one, other) || now.isCut(other, one));
         }
         this.drawMessages(time);
+    }
+
+    drawHosts(now, { captions, waiting }) {
+        const instances = shownInstances(this.play, now, captions);
+        this.boxes.forEach((box, host) => box.draw(now, instances, waiting.get(host) ?? 0));
     }
 
     // Show the verdict on the play, as far as it concerns the hosts that are up. Until it is true,
@@ -157,7 +169,7 @@ export class Stage {
             .filter((message) => !message.isLocal)
             .sort((one, other) => one.isNotable - other.isNotable || one.size - other.size);
         while (this.marks.length < moving.length) {
-            this.marks.push(new Mark(this.play, (...click) => this.on.message(...click)));
+            this.marks.push(this.createMark((...click) => this.on.message(...click)));
             this.messages.append(this.marks.at(-1).root);
         }
         const lanes = new Map(); // Messages that travel together are drawn side by side.

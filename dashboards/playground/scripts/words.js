@@ -91,7 +91,7 @@ const SHARED = new Set([
 // Those whose sentences go beyond so many `letters` are only counted.
 export function describeLatest(play, time, letters) {
     const alike = ({ kind, instance, view, size, sender, fields }) =>
-        [kind, instance, view, fields.accepted, fields.prev_log_index, fields.match_index, SHARED.has(kind) || sender.host, kind === "BatchPayload" && bytes(size)].join();
+        [kind, instance, view, play.groups && fields.group, fields.accepted, fields.prev_log_index, fields.match_index, SHARED.has(kind) || sender.host, kind === "BatchPayload" && bytes(size)].join();
     let [text, untold] = ["", 0];
     for (const messages of Map.groupBy(play.latest(time), alike).values()) {
         const longer = `${text} ${describe(messages, play)}`.trim();
@@ -124,7 +124,8 @@ export function describe(messages, play) {
     const sentence = caption ? `${plain}: it ${caption}.` : (known?.(words, play) ?? `${plain}.`);
     const lost = fate(messages, "isLost", "is lost", "are lost");
     const refused = fate(messages, "isRefused", "will be rejected", "will be rejected");
-    return sentence[0].toUpperCase() + sentence.slice(1) + lost + refused;
+    const ending = play.groups && "group" in fields ? ` (group ${fields.group}).` : ".";
+    return sentence[0].toUpperCase() + sentence.slice(1).replace(/\.$/, ending) + lost + refused;
 }
 
 // Return the receivers of messages in words. A broadcast goes to "all others".
