@@ -65,6 +65,9 @@ _ONE_REQUEST = {"hosts": 5, "leader": 1, "one_request": True}
 
 _RAFT = {"protocols": "raft", "clients": 1}
 
+_GROUPS = {"protocols": "raft", "hosts": 5, "groups": 0, "clients": 5}
+"""One Raft group for each host."""
+
 _DUEL = [f"{10 + 0.8 * turn:.1f}ms suspect replica {1 + turn % 2}" for turn in range(9)]
 """Faults that make hosts 1 and 2 run phase 1 in turn, every 0.8 ms from 10 ms on.
 
@@ -313,6 +316,27 @@ _OFFLOADING_LESSONS = (
         "In Mencius, the hosts own the instances in turn. Host 2 has no clients, so it skips its "
         "own. Then it crashes. Can the others go on without a host that only skipped?",
         {"protocols": "mencius", "clients": 2, "duration_ms": 60, "faults": "0.0105 kill host 2"},
+    ),
+    Lesson(
+        "groups",
+        "Groups",
+        "What if every host leads a log of its own?",
+        "Multi-Raft splits the keys among groups, each with its own log and leader. A cell is a "
+        "host's replica of one group: g2 is group 2. Compare how much the hosts send.",
+        {**_GROUPS, "network_mbit_s": 16, "duration_ms": 80},
+    ),
+    Lesson(
+        "groups-of-three",
+        "Groups of three",
+        "What if each group is on only three hosts?",
+        "A leader sends each request to only two followers, however many hosts there are. Then two "
+        "hosts crash, one after the other. Can every group go on?",
+        {
+            **_GROUPS,
+            "group_replicas": 3,
+            "duration_ms": 220,
+            "faults": "30ms kill host 1; 140ms kill host 2",
+        },
     ),
 )
 

@@ -124,7 +124,9 @@ def read_case(settings: Mapping[str, str]) -> Case:
     )
     if case.has_groups:
         instead = "replay it with `paxoscope check --trace`"
-        raise InputError(f"the playground shows one log, but this case has groups; {instead}")
+        raise InputError(
+            f"the playground replays only one log, but this case has groups; {instead}"
+        )
     return case
 
 

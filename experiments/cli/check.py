@@ -94,7 +94,7 @@ def _show_result(console: Terminal, result: CheckResult, seconds: float) -> None
             _show_similar_cases(console, similar_cases)
     if result.failures:
         console.print()
-    # The playground shows one log, so it cannot show a case with several consensus groups.
+    # The playground replays only one log, so it cannot show a case with several consensus groups.
     watchable = (case for case in result.failures if not case.has_groups)
     for command in sorted({case_options.playground_command(case.protocol) for case in watchable}):
         console.print(f"To open these links, start `{command}`.")
@@ -111,7 +111,7 @@ def _show_failure(console: Terminal, case: Case, problem: str, *, with_proof: bo
         for line in as_lines(proof_of(problem)):
             console.print(line, highlight=False)
     console.print(f"  replay: {case_options.replay_command(case)}", soft_wrap=True)
-    if not case.has_groups:  # The playground shows one log.
+    if not case.has_groups:  # The playground replays only one log.
         console.print(f"  watch:  {playground_link(case)}", soft_wrap=True)
 
 
@@ -160,7 +160,7 @@ def replay(case: Case, *, trace: bool) -> int:
     else:
         console.print("\n".join(describe_coverage(outcome.coverage)))
         console.print("ok: no violations", style="green")
-    if not case.has_groups:  # The playground shows one log.
+    if not case.has_groups:  # The playground replays only one log.
         command = case_options.playground_command(case.protocol)
         console.print(f"To watch it, start `{command}` and open {playground_link(case)}")
     return EXIT_FAILED if outcome.problems else 0

@@ -21,6 +21,7 @@ Play = Mapping[str, Any]
 _HOSTS = r"[Hh]osts? \d(?:, \d)*(?: and \d)?"
 _VALUE = r"[A-Z]+|a no-op"
 _PATTERNS = {"hosts": _HOSTS, "others": _HOSTS, "value": _VALUE, "old": _VALUE}
+_PATTERNS |= {"groups": r"[Gg]roups? \d(?:, \d)*(?: and \d)?", "crashes": r"\w+ crash(?:es)?"}
 _PATTERNS |= {"delay": r"[\d.,]+", "fault": r"\w+", "kind": r"\w+", "caption": "[^.]+"}
 
 
@@ -33,6 +34,17 @@ def caption(a_play: Play, at_ms: float) -> str:
 def claims(text: str, *, is_raft: bool = False) -> dict[str, SimpleNamespace]:
     """Return the sentences of a caption by their keys, each with its fields."""
     return dict(_parse(text, is_raft))
+
+
+def group_claims(text: str) -> dict[str, SimpleNamespace]:
+    """Return the sentences about groups in a caption by their keys, each with its fields."""
+    return {
+        key: SimpleNamespace(
+            **{name: _read(name, field) for name, field in found.groupdict().items()}
+        )
+        for key, template in sentences.GROUPS.items()
+        if (found := _pattern(template).search(text))
+    }
 
 
 def told(a_play: Play, key: str) -> list[tuple[float, SimpleNamespace]]:
@@ -87,7 +99,7 @@ def _pattern(template: str) -> re.Pattern[str]:
 
 
 def _read(name: str, text: str) -> object:
-    if name in ("hosts", "others"):
+    if name in ("hosts", "others", "groups"):
         return set(numbers(text))
     return text.removeprefix("a ") if name in _PATTERNS else int(text)
 

@@ -15,6 +15,9 @@ from tests.support.mentions import mentions
 
 Play = Mapping[str, Any]
 
+WITH_ONE_LOG = [each for each in LESSONS if "groups" not in each.script]
+"""The lessons whose captions `false_claims` can check. `test_groups` checks the others."""
+
 
 @cache
 def lesson(key: str, protocol: str = "jpaxos", hosts: str = "") -> Play:
@@ -90,7 +93,7 @@ def test_the_path_begins_with_paxos_and_reaches_spaxos_after_the_load_of_the_lea
     assert (sent.host, sent.share > 90) == (0, True)
 
 
-@pytest.mark.parametrize("each", LESSONS, ids=lambda each: each.name)
+@pytest.mark.parametrize("each", WITH_ONE_LOG, ids=lambda each: each.name)
 def test_every_caption_is_true_at_every_step_and_fits_the_screen(each: Lesson) -> None:
     for protocol in protocols(each):
         a_play = lesson(each.key, protocol)

@@ -84,10 +84,11 @@ def test_every_caption_of_every_lesson_is_whole_and_names_only_instances_that_ar
         seen = page.evaluate(EVERY_CAPTION, moments_ms(offline_site, lesson))
         assert len(seen["captions"]) > 5
         problems += [f"{lesson.key}: cut off: {each}" for each in seen["cutOff"]]
+        draws_logs = "groups" not in lesson.script
         problems += [
             f"{lesson.key}: only {drawn} are drawn: {story} {says}"
             for story, says, drawn in seen["captions"]
-            if not instances_in(story, says) <= {*numbers(drawn)}
+            if draws_logs and not instances_in(story, says) <= {*numbers(drawn)}
         ]
     assert problems == []
 

@@ -116,6 +116,17 @@ def test_python_in_the_browser_plays_what_a_reader_changes(ready: Page) -> None:
 
 
 @pytest.mark.slow
+def test_python_in_the_browser_plays_groups(ready: Page) -> None:
+    lessons = ready.get_by_label("Lesson", exact=True)
+    lessons.select_option("groups")
+    expect(ready.locator(".host .member")).to_have_count(5 * 5)
+    choose_three_hosts(ready)
+    expect(ready.locator(".host .member")).to_have_count(3 * 3)
+    lessons.select_option(LESSONS[0].key)  # Other tests share this page.
+    expect(ready.locator(".host .member")).to_have_count(0)
+
+
+@pytest.mark.slow
 @pytest.mark.long
 def test_an_edited_protocol_is_played_checked_and_linked(page: Page) -> None:
     wait_for_python(page)
