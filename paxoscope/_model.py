@@ -23,6 +23,9 @@ def advise(
     link_mbit_s: float | str | None = None,
     request_bytes: int | str | None = None,
     cpu_us: float | str | None = None,
+    execution_us: float | str | None = None,
+    cores: int | None = None,
+    delay_ms: float | str | None = None,
     disk: str | None = None,
     regions: str | None = None,
     workload: str | PathLike[str] | None = None,
@@ -30,13 +33,15 @@ def advise(
     one_order: bool | None = None,
     crashes: int | None = None,
     load_rps: float | None = None,
+    p99_ms: float | str | None = None,
     out: str | PathLike[str] | None = None,
     **settings: Setting,
 ) -> Advice:
-    """Simulate the designs that offload a leader on the hosts that you describe, and recommend one.
+    """Simulate changes to a service with one leader, and recommend the least that meets your need.
 
-    `one_order`, `crashes` and `load_rps` say what you need, and do not change the simulations. The
-    recommended design keeps every guarantee of a single leader that you do not give up with them.
+    With `load_rps` or `p99_ms`, the designs run under that load, with all hosts and while some are
+    down. Without them, the recommendation is the design with the highest peak. It keeps every
+    guarantee of a single leader that you do not give up with `one_order` or `crashes`.
 
     Args:
         replicas: The number of hosts, at least 3.
@@ -45,7 +50,10 @@ def advise(
         request_bytes: The size of a request, in bytes or as a text such as `"2 kB"`. By default,
             1,000 bytes.
         cpu_us: The CPU time that a request costs the host that serves its client, in µs. By
-            default, 12.7 µs. A host has one core.
+            default, 12.7 µs.
+        execution_us: The CPU time in which each replica executes a request. By default, 1.4 µs.
+        cores: The cores of each host. By default, one.
+        delay_ms: The one-way delay of the network. By default, 0.1 ms.
         disk: `"ssd"` or `"cloud-volume"`, to sync requests to a disk. By default, none.
         regions: The round trips between the regions of hosts and clients, such as `"aws-2020"`.
             By default, all are in one region.
@@ -53,9 +61,10 @@ def advise(
         profile: The limits of the hosts, such as the `profile` of a `Calibration`.
         one_order: True if all requests must be in one total order. False allows designs that
             split the keys over several logs.
-        crashes: How many crashed hosts the design must tolerate.
-        load_rps: The requests per second that you must serve. A design that serves this load with
-            a reserve of 25% is enough, even if another is faster.
+        crashes: How many crashed hosts the design must tolerate. The load and the latency must
+            also be met while so many are down. By default, as many as one leader tolerates.
+        load_rps: The requests per second that you must serve.
+        p99_ms: The highest 99th percentile of the latency that you accept under that load.
         out: The folder for the runs and their report. By default, a folder below `results`.
         **settings: Further settings of the runs, each with a single value.
 
@@ -81,6 +90,10 @@ def advise(
         "profile": profile,
         "crashes": crashes,
         "load_rps": load_rps,
+        "p99_ms": p99_ms,
+        "execution_us": execution_us,
+        "cores": cores,
+        "delay_ms": delay_ms,
     }
     plain = from_python({key: value for key, value in given.items() if value is not None})
     question = Question.of({**plain, "one_order": one_order}, from_python(settings))

@@ -555,6 +555,15 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
         ),
         Trait.RANDOM | Trait.THROTTLE,
     ] = 0.0
+    arrival_tick_ms: Annotated[
+        Milliseconds,
+        Meta(
+            ge=0.001,
+            le=1000,
+            description="open-loop requests that arrive within this time are sent together; their "
+            "wait counts as latency, and a longer tick is faster to simulate",
+        ),
+    ] = 0.05
     client_timeout_ms: Annotated[
         Milliseconds,
         Meta(
@@ -564,6 +573,13 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
         ),
         Trait.TUNED,
     ] = 2000.0
+    hosts_down: Annotated[
+        str,
+        Meta(
+            description="hosts that have crashed well before the load begins, such as 3 4; empty = "
+            "none (simulator only)"
+        ),
+    ] = ""
     kv_keys: Annotated[int, Meta(ge=1, le=1 << 32, description="distinct keys (kv service)")] = (
         10_000
     )
@@ -615,6 +631,11 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     seed: Annotated[
         int, Meta(ge=0, le=(1 << 63) - 1, description="seed of all randomness; repeat i adds i")
     ] = 1
+
+    @property
+    def down_hosts(self) -> list[int]:
+        """The numbers of the hosts in `hosts_down`."""
+        return [int(host) for host in self.hosts_down.split()]
 
     @property
     def value_bytes_max(self) -> int:

@@ -39,7 +39,7 @@ from actors.protocols.messages import URGENT_MESSAGES, kind_of
 from actors.protocols.node import Effect, Node, Send
 from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.types import NodeId, ReplicaId, is_host_local
-from actors.runtime.metrics import BIN_S, ActorMetrics, MetricsTable
+from actors.runtime.metrics import BIN_S, ActorMetrics, MetricsTable, end_of_bin_s
 from actors.simulation.network import Network, Pair
 from actors.simulation.process import DrainObserver, Process
 from actors.simulation.recording import MessageRecord, Recording
@@ -51,6 +51,12 @@ from actors.transport.transport import Traffic
 
 DISK_SYNC_MAX_S = 0.002
 """The longest time that a disk takes to sync if it is not modelled; half of it on average."""
+
+FAILOVER_TIMEOUTS = 5
+"""With `hosts_down`, the load begins after so many times `suspect_timeout_ms`.
+
+That is enough for two elections, so the other hosts have taken over when the clients start.
+"""
 
 _ALL = slice(None)
 
@@ -142,8 +148,14 @@ class HostSimulator(Simulator):
         messages = PROTOCOLS.find(config.protocol).messages
         network = Network(0.0, 0.0)  # It only holds the faults. This class adds the delays.
         super().__init__(config.seed, network, recording=recording, messages=messages)
+        if config.hosts_down:
+            self.load_begins_at = end_of_bin_s(FAILOVER_TIMEOUTS * config.suspect_timeout_ms / 1e3)
         self.sync_max_s = DISK_SYNC_MAX_S
         self._config = config
+        self._unconnected = {
+            NodeId(role, host) for host in config.down_hosts for role in ("replica", "coordinator")
+        }
+        """The nodes of `hosts_down`. Nobody has a connection to them, so sending costs nothing."""
         self._delay_s = config.network_delay_ms / 1e3
         self._regions = parse(config.regions)
         self._noise = LinkNoise(config, self._random, self._call_later)
@@ -164,7 +176,10 @@ class HostSimulator(Simulator):
         port = Port(self.process(address), self._create_limits(address, node))
         self._ports[address] = port
         super().add(address, node, watch)
-        self._sample(port)
+        if self.now < self.load_begins_at:  # Nothing is measured before.
+            self._plan(self.load_begins_at, port.process, self._sample, port)
+        else:
+            self._sample(port)
 
     def crash(self, address: NodeId) -> None:
         """Crash a node if it is up. Its connections end behind what it has sent before."""
@@ -220,15 +235,17 @@ class HostSimulator(Simulator):
         return self._tables
 
     def _store_metrics(self, address: NodeId) -> None:
-        if address in self._ports:
-            self._tables.append((address, self._ports.pop(address).metrics.table()))
+        port = self._ports.pop(address, None)
+        if port is not None and port.crashed_at >= self.load_begins_at:
+            self._tables.append((address, port.metrics.table()))
 
     def _sample(self, port: Port) -> None:
         """Sample the metrics of a node, now and at each multiple of `BIN_S` until it crashes."""
         if port.crashed_at == math.inf:
             node = self.nodes[port.process.address]
             gauges = {**node.gauges(), "queued_bytes": port.queued_bytes}
-            port.metrics.sample(self.now, gauges, {**node.counts(), **port.counts()})
+            counts = {**node.counts(), **port.counts()}
+            port.metrics.sample(self.now - self.load_begins_at, gauges, counts)
             next_s = (round(self.now / BIN_S) + 1) * BIN_S
             self._plan(next_s, port.process, self._sample, port)
 
@@ -280,7 +297,8 @@ class HostSimulator(Simulator):
                     self._send_bundle(port, to, [message], late_s)
         port.outbox.clear()
         for (to, is_urgent), messages in bundles.items():
-            self._send_bundle(port, to, messages, is_urgent=is_urgent)
+            if to not in self._unconnected:
+                self._send_bundle(port, to, messages, is_urgent=is_urgent)
 
     def _send_bundle(
         self,

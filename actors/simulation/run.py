@@ -160,7 +160,7 @@ def _call_periodically(
     world: HostSimulator, act: Callable[[float], None], interval_s: float
 ) -> None:
     """Call `act` with the simulated time, now and after each interval."""
-    act(world.now)
+    act(world.now - world.load_begins_at)
     world.schedule(world.now + interval_s, lambda: _call_periodically(world, act, interval_s))
 
 

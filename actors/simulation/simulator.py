@@ -58,6 +58,8 @@ class Simulator:
         messages: Sequence[type[Message]] = (),
     ) -> None:
         self.now = 0.0
+        self.load_begins_at = 0.0
+        """When the clients start. Metrics count their time from then."""
         self.nodes: dict[NodeId, Node] = {}
         """Nodes that are up, including paused ones."""
         self.network = network or Network()

@@ -51,7 +51,7 @@ class System:
     """Replicas, coordinators and client actors of one configuration, in virtual time.
 
     By default the system has a simulator of its own, whose hosts have no limits. A `recorder` keeps
-    the history.
+    the history. Until the clients start, at `world.load_begins_at`, the hosts run alone.
     """
 
     def __init__(
@@ -73,10 +73,20 @@ class System:
         for host in range(config.replicas):
             for address in self.nodes_of(host):
                 self._add(address)
+        self.crash(*config.down_hosts)
+        if self.world.now < self.world.load_begins_at:
+            self.world.run(self.world.load_begins_at - self.world.now)
         for number in range(config.client_actors):
             clients = recorder.clients(number) if recorder else self._new_clients(number)
-            self.clients.append(clients)
-            self.world.add(NodeId("client_actor", number), clients)
+            self._add_clients(NodeId("client_actor", number), clients)
+
+    def _add_clients(self, address: NodeId, clients: ClientPool) -> None:
+        """Start a client actor. It cannot connect to the hosts that are down."""
+        self.clients.append(clients)
+        self.world.add(address, clients)
+        for host in self.config.down_hosts:
+            peer = NodeId(self._protocol.client_facing_role, host)
+            self.world.step(address, partial(notice_disconnect, peer))
 
     def _add(self, address: NodeId) -> None:
         """Start or restart a node of a host."""

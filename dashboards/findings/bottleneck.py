@@ -11,9 +11,9 @@ from typing import NamedTuple
 
 import pandas as pd
 
+from actors.plugins.spelling import listed
 from dashboards.findings.comparison import limits_of
 from dashboards.style import theme
-from dashboards.style.markup import listed
 from experiments.results.host_resources import RESOURCE_OF_USAGE
 from experiments.results.host_usage import usage_by_host
 from experiments.results.limit_words import limit_in_words

@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 import pandas as pd
 
+from actors.plugins.spelling import listed
 from dashboards.findings.last_suite import accepted_p99_ms
 from dashboards.findings.measured_conditions import conditions_of
 from dashboards.findings.study import Fact, Findings, Study
@@ -32,7 +33,6 @@ from dashboards.findings.words import (
 from dashboards.plots.curves import split_into_curves, varying_settings
 from dashboards.plots.latency import delay_measure_for, is_about_latency, with_most_hosts
 from dashboards.plots.world_map import place_name
-from dashboards.style.markup import listed
 from experiments.analysis.fault_words import first_verb
 from experiments.results import store
 from experiments.results.estimate import leading, ranked

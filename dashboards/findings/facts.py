@@ -19,6 +19,7 @@ from typing import Any
 
 import pandas as pd
 
+from actors.plugins.spelling import listed
 from dashboards.findings.comparison import (
     LOADS,
     Comparison,
@@ -44,7 +45,6 @@ from dashboards.findings.words import (
 from dashboards.plots.curves import Curve
 from dashboards.plots.latency import with_most_hosts
 from dashboards.style import theme
-from dashboards.style.markup import listed
 from dashboards.style.setting_labels import sized_item
 from experiments.analysis.wording import sentences
 from experiments.results.estimate import SAME_SHARE, contrast, leading

@@ -10,9 +10,9 @@ from collections.abc import Iterator, Sequence
 
 import pandas as pd
 
+from actors.plugins.spelling import listed
 from dashboards.findings.words import with_value
 from dashboards.plots.curves import varying_settings
-from dashboards.style.markup import listed
 from dashboards.style.phrases import count, either, kind_of_intervals, span, values
 from experiments.analysis.fault_words import only_slows
 from experiments.analysis.wording import sentences

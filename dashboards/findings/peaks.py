@@ -12,9 +12,9 @@ from pathlib import Path
 
 import msgspec
 
+from actors.plugins.spelling import listed
 from dashboards.findings.comparison import limits_of
 from dashboards.findings.words import name_of
-from dashboards.style.markup import listed
 from experiments.results import store
 from experiments.results.host_resources import is_real
 from experiments.results.limit_words import limit_in_words

@@ -16,6 +16,7 @@ from typing import NamedTuple
 
 import pandas as pd
 
+from actors.plugins.spelling import listed
 from dashboards.findings.facts import NO_PEAK
 from dashboards.findings.measured_conditions import conditions_of
 from dashboards.findings.peaks import how_to_reach_peaks, what_limited
@@ -31,7 +32,6 @@ from dashboards.plots.relief import (
     way,
 )
 from dashboards.style import theme
-from dashboards.style.markup import listed
 from dashboards.style.setting_labels import sized_item
 from experiments.analysis.wording import sentences
 from experiments.results.estimate import Estimate, format_ratio, times_in_words

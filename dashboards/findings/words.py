@@ -11,10 +11,10 @@ from html import unescape
 
 import pandas as pd
 
+from actors.plugins.spelling import listed
 from dashboards.findings.comparison import VARIED, Comparison, protocols_of
 from dashboards.plots.curves import split_into_curves
 from dashboards.style import theme
-from dashboards.style.markup import listed
 from dashboards.style.setting_labels import sized_item
 from experiments.results.bounds import Bounded
 from experiments.results.estimate import SAME_SHARE, contrast, in_words, leading, measured, ranked

@@ -1,16 +1,18 @@
 """Plots the computed peak throughput against the size of requests or the number of hosts.
 
-A `Question` is what a user asks `paxoscope advise`: the hosts and requests of a planned system. A
+An `Advice` is the answer of `paxoscope advise` for the hosts and requests of a planned system. A
 *design* is a protocol, with its settings, that could serve them. Nothing is measured here: the peak
 follows from the resource of the hosts that would be saturated first, which is its *limit*.
 """
 
 import plotly.graph_objects as go
-from msgspec.structs import replace
 
 from dashboards.style import theme
-from experiments.advice.design import Design
-from experiments.advice.question import Question
+from dashboards.style.markup import figure_text
+from experiments.advice.answer import Advice
+from experiments.advice.computing import tuned_config
+from experiments.results.capacity import capacity
+from experiments.results.limit_words import short_name
 from experiments.results.limits import Cause
 
 ALONG = {"request_bytes": "Request size (bytes)", "replicas": "Hosts (count)"}
@@ -30,25 +32,30 @@ _SYMBOLS = {
 }
 
 
-def limit_curves(question: Question, along: str) -> go.Figure:
+def limit_curves(advice: Advice, along: str) -> go.Figure:
     """Plot a line for each design, whose markers show its limit, and a mark at the question."""
-    # A design that is impossible has a text with the reason in place of its settings.
-    configs = [config for config in question.designs().values() if not isinstance(config, str)]
-    asked_value = getattr(configs[0], along)
+    question = advice.question
+    asked_value = getattr(question.config(), along)
     values = sorted({*_VALUES[along], asked_value})
+    # Leave out what another curve shows: the same peak, or another number of hosts.
+    designs = [
+        design
+        for design in advice.designs
+        if not design.moves_only_leader and along not in design.settings
+    ]
     rates = []
     figure = theme.figure("Where the limit moves (computed)", height=420)
-    for rank, config in enumerate(configs):
-        points = [Design.computed(replace(config, **{along: value})) for value in values]
-        rates += [point.computed_rps for point in points]
+    for design in designs:
+        peaks = [capacity(tuned_config(question, design, {along: value})) for value in values]
+        rates += [peak.throughput_rps for peak in peaks]
         figure.add_scatter(
             x=values,
-            y=[point.computed_rps for point in points],
-            name=config.case,
+            y=[peak.throughput_rps for peak in peaks],
+            name=figure_text(design.name),
             mode="lines+markers",
-            line=theme.line(points[0].variant, theme.dash(rank)),
-            marker={"symbol": [_SYMBOLS[point.peak_limit.cause] for point in points], "size": 8},
-            text=[point.limit for point in points],
+            line=theme.line(design.variant, theme.dash(advice.designs.index(design))),
+            marker={"symbol": [_SYMBOLS[peak.limit.cause] for peak in peaks], "size": 8},
+            text=[short_name(peak.limit) for peak in peaks],
             hovertemplate="%{y:,.3r} requests/s, limited by %{text}",
         )
     figure.add_vline(asked_value, line={"color": theme.MUTED, "width": 6}, opacity=0.3)

@@ -18,6 +18,7 @@ from dashboards.findings.questions import of_report
 from dashboards.paper.methods import methods
 from dashboards.paper.references import PLAIN
 from dashboards.paper.tables import intervals, to_latex
+from dashboards.plots.need_curves import has_need_curves, need_curves
 from dashboards.plots.world_map import place_name
 from dashboards.report import html
 from dashboards.report.failures import Failure, attempt
@@ -58,7 +59,11 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
         description = str(store.read_suite(folder).get("description", ""))
     except ResultsError as error:
         read_error = str(error)
-    figures, failures = _draw_figures(folder, runs, points, findings)
+    if advice is not None and has_need_curves(advice):
+        # The other figures would mix runs of different loads and purposes.
+        figures, failures = [(need_curves, need_curves(advice))], []
+    else:
+        figures, failures = _draw_figures(folder, runs, points, findings)
     _summary, introduction = split_description(description)
     if warnings is None:
         warnings = check_results(runs)

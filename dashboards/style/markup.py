@@ -2,12 +2,12 @@
 
 `figure_text`, `latex_text` and `markdown_text` each escape for one language. HTML pages need none,
 because their templates escape all texts. `plain_text` and `plain_values` read texts and arrays back
-from a figure. `shorten` and `listed` format plain text.
+from a figure. `shorten` cuts plain text.
 """
 
 import base64
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from html import escape, unescape
 from typing import Any
 from unicodedata import bidirectional, category
@@ -99,11 +99,3 @@ def _in_one_line(text: str) -> str:
     """Return a text without line breaks and invisible characters (Unicode's category Cf)."""
     line = " ".join(text.split())
     return "".join(character for character in line if category(character) != "Cf")
-
-
-def listed(words: Iterable[str], conjunction: str = "and") -> str:
-    """Join words as in "a, b and c". Return "" if there are none."""
-    items = list(words)
-    if len(items) <= 1:
-        return "".join(items)
-    return f"{', '.join(items[:-1])} {conjunction} {items[-1]}"

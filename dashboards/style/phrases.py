@@ -11,7 +11,7 @@ from typing import Any
 
 import pandas as pd
 
-from dashboards.style.markup import listed
+from actors.plugins.spelling import listed
 from experiments.results.precision import REPEATS_FOR_CONFIDENCE
 from experiments.suite.run_config import format_value
 

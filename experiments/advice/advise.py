@@ -1,30 +1,32 @@
 """`paxoscope advise`: simulates the designs for a user's hosts, to recommend one of them.
 
 A `Question` describes the hosts and the needs of a service. A *design* is a way to replicate it,
-such as one leader or relays. The answer, an `Advice`, starts with computed peak throughputs. Each
-simulated run then adds a peak or a *price*: the latency at low load, or the wait after a crash. The
-answer is stored whenever it grows.
+such as one leader or relays. The answer, an `Advice`, starts with computed numbers. The simulations
+then run in the rounds that `plan` chooses, and the answer is stored whenever it grows.
+
+Each round adds cases to one suite, whose finished runs are not repeated. So the same question
+resumes after an interruption, and one with other needs reuses the peaks and the costs.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import msgspec
 from msgspec.structs import replace
 
+from experiments.advice import plan
 from experiments.advice.answer import ADVICE_FILE, Advice
-from experiments.advice.design import Design
-from experiments.advice.question import PRICES, Question, price_case
+from experiments.advice.plan import Case
+from experiments.advice.question import Question
+from experiments.advice.results import with_result
 from experiments.results.atomic_files import replace_file
-from experiments.results.estimate import Estimate
-from experiments.results.limits import Limit, is_peak
-from experiments.results.measures import MEAN_LATENCY, WAIT
+from experiments.results.limits import is_peak
 from experiments.results.rows import Run
 from experiments.results.tables import failure_reason, is_valid
 from experiments.runner.observer import SweepObserver
 from experiments.runner.peak_sizing import GAIN
 from experiments.runner.ray_address import LOCAL
-from experiments.runner.suite_run import run_suite
+from experiments.runner.suite_run import Command
 from experiments.suite import RunSpec
 from experiments.terminal import Terminal
 
@@ -41,68 +43,72 @@ def advise(
     The simulations run on this machine, also if the environment names a cluster.
     """
     folder = folder or Path("results") / question.folder_name
-    collector = _Collector(replace(Advice.computed(question), folder=str(folder)), on_change)
-    on_change(collector.advice)
+    computed = replace(Advice.of_designs_alone(question), folder=str(folder))
+    on_change(computed)
+    peaks = plan.peak_cases(question, computed.designs)
+    designs = [
+        replace(design, is_peak_skipped=not any(case.is_about(design) for case in peaks))
+        for design in computed.designs
+    ]
     quiet = Terminal(quiet=True)
-    sweep = run_suite(
-        question.suite(), folder, quiet, address=LOCAL, command=command, observers=[collector]
-    )
-    for row in sweep.rows.values():  # Also those that were stored before.
-        collector.add(row)
-    collector.publish()
-    return collector.advice
+    with Command("advise", folder, quiet, address=LOCAL, resume_with=command) as runner:
+        rounds = _Rounds(replace(computed, designs=designs), runner, on_change)
+        rounds.run(peaks)
+        rounds.run(plan.cost_cases(question, rounds.advice.designs))
+        while cases := plan.further_cases(question, rounds.advice.designs, rounds.cases):
+            rounds.run(cases)
+        rounds.conclude()
+    return rounds.advice
 
 
-class _Collector(SweepObserver):
-    """Enters the results of runs into an answer."""
+class _Rounds(SweepObserver):
+    """Runs rounds of cases, and enters their results into the designs of an answer."""
 
-    def __init__(self, advice: Advice, on_change: Callable[[Advice], None]) -> None:
+    def __init__(
+        self, advice: Advice, runner: Command, on_change: Callable[[Advice], None]
+    ) -> None:
         self.advice = advice
+        self.cases: dict[str, Case] = {}
+        """The cases of all rounds so far, by name."""
+        self._runner = runner
         self._on_change = on_change
 
-    def finished(self, run: RunSpec, row: Run) -> None:
-        # The search for a peak goes on after a run that is below it. It also goes on after one that
-        # exceeds the computed capacity, because that run has counted a burst of replies.
-        is_final = is_peak(row) and not row["throughput_rps"] > GAIN * row["capacity_rps"]
-        if is_valid(row) and (run.config.arrival_rate_rps or is_final):
-            self.add(row)
-            self.publish()
+    def run(self, cases: Sequence[Case]) -> None:
+        """Simulate some cases, unless they are stored. Each replaces an earlier one of its name."""
+        if not cases:
+            return
+        self.cases |= {case.name: case for case in cases}
+        settings = {name: case.settings for name, case in self.cases.items()}
+        suite = self.advice.question.suite(settings)
+        finished = self._runner.run(suite, Path(self.advice.folder), [self])
+        names = {case.name for case in cases}
+        for row in finished.rows.values():  # Also those that were stored before.
+            if row["case"] in names:
+                self._add(row)
+        self._publish()
 
-    def publish(self) -> None:
+    def conclude(self) -> None:
+        """Complete the answer after the last round."""
+        self.advice = self.advice.with_what_ifs()
+        self._publish()
+
+    def finished(self, run: RunSpec, row: Run) -> None:
+        # A trial of a search is shown meanwhile if it looks like the peak. One that exceeds the
+        # computed capacity has counted a burst of replies.
+        looks_final = is_peak(row) and not row["throughput_rps"] > GAIN * row["capacity_rps"]
+        if is_valid(row) and (run.config.arrival_rate_rps or looks_final):
+            self._add(row)
+            self._publish()
+
+    def _add(self, row: Run) -> None:
+        case = self.cases[row["case"]]
+        if not is_valid(row):
+            self.advice.notes.append(f"{case.name}: {failure_reason(row)}")
+        question, designs = self.advice.question, self.advice.designs
+        for position, design in enumerate(designs):
+            if case.is_about(design):
+                designs[position] = with_result(question, design, case.purpose, row)
+
+    def _publish(self) -> None:
         replace_file(Path(self.advice.folder) / ADVICE_FILE, msgspec.json.encode(self.advice))
         self._on_change(self.advice)
-
-    def add(self, row: Run) -> None:
-        if not is_valid(row):
-            self.advice.notes.append(f"{row['case']}: {failure_reason(row)}")
-            return
-        self.advice.designs[:] = [_with_result(design, row) for design in self.advice.designs]
-
-
-def _with_result(design: Design, run: Run) -> Design:
-    """Return a design with the peak or the price that a run has measured for it, if any."""
-    if run["case"] == design.name:
-        limit = Limit.of(run)
-        return replace(
-            design,
-            simulated_rps=run["throughput_rps"],
-            simulated_limit=limit.name,
-            is_lower_bound=not limit.is_peak,
-        )
-    for price in PRICES:
-        if run["case"] == price_case(design.name, price):
-            return _with_price(design, price, run)
-    return design
-
-
-def _with_price(design: Design, price: str, run: Run) -> Design:
-    """Return a design with a price: a run's mean latency or, with a fault, its longest wait."""
-    if not run["faults"]:
-        return replace(design, **{price: run[MEAN_LATENCY]})
-    # In such a short run, the 99.9th percentile is the longest latency. The column `WAIT` would
-    # also count the pauses between the arrivals of requests.
-    wait_s = float(run["latency_ms_p999"]) / 1e3
-    cut_short = set(design.cut_short) - {price}
-    if Estimate.of(run, WAIT).is_lower_bound:
-        cut_short.add(price)
-    return replace(design, **{price: wait_s}, cut_short=tuple(sorted(cut_short)))

@@ -1,8 +1,9 @@
 """The answer of `paxoscope advise`, as it is stored and returned.
 
 A `Question` describes the hosts and the needs of a service. The answer compares *designs*, such as
-one leader or relays, by their peak throughput and their *prices*: the latency at low load, and the
-waits after crashes. Other modules choose the design, and build the table and the sentences.
+one leader or relays, by their peak throughput, by their *costs* (the latency at low load, and the
+waits after crashes), and by how they do under the needed load. Other modules choose the design, and
+build the tables and the sentences.
 """
 
 import math
@@ -11,11 +12,16 @@ from typing import Any, ClassVar, Self
 
 import msgspec
 import pandas as pd
+from msgspec.structs import replace
 
-from experiments.advice import design_table, sentences
-from experiments.advice.design import Design
-from experiments.advice.question import PRICES, Question, describe
+from experiments.advice import caveats, design_table, plan, sentences, what_if
+from experiments.advice.computing import computed_designs
+from experiments.advice.design import COSTS, Design
+from experiments.advice.design_table import TextTable
+from experiments.advice.question import Question, describe
 from experiments.advice.recommendation import missed_needs, recommend
+from experiments.advice.results import with_peak_and_costs
+from experiments.advice.what_if import Outcome, Quantity
 from experiments.results import model_errors
 
 ADVICE_FILE = "advice.json"
@@ -24,7 +30,7 @@ ADVICE_FILE = "advice.json"
 class Advice(msgspec.Struct, frozen=True):
     """The designs that were compared for some hosts, and the one that is recommended.
 
-    `paxoscope.advise` returns this. Print it to see the table and the recommendation. It counts as
+    `paxoscope.advise` returns this. Print it to see the tables and the recommendation. It counts as
     false if a simulation has failed or is missing.
     """
 
@@ -40,19 +46,40 @@ class Advice(msgspec.Struct, frozen=True):
     """Why a design or a number is missing."""
     folder: str = ""
     """The result folder with the simulated runs and their report."""
+    assumptions: dict[Quantity, float] = {}
+    """The numbers about the hosts and the requests that were left at their defaults."""
+    doubts: list[Outcome] = []
+    """The assumptions whose half or double would change the recommendation."""
+    remedies: list[Outcome] = []
+    """If no design is enough: the better hardware with which one would be."""
 
     @classmethod
     def computed(cls, question: Question) -> Self:
         """Return the answer before any simulation."""
-        configs = []
-        notes = []
-        for name, config_or_reason in question.designs().items():
-            if isinstance(config_or_reason, str):
-                notes.append(f"Left out {name}: {config_or_reason}.")
-            else:
-                configs.append(config_or_reason)
-        designs = [Design.computed(config) for config in configs]
-        return cls(question, describe(configs[0]), designs, notes)
+        return cls.of_designs_alone(question).with_what_ifs()
+
+    @classmethod
+    def of_designs_alone(cls, question: Question) -> Self:
+        """Return the computed answer without `doubts` and `remedies`, which take longer."""
+        designs, notes = computed_designs(question)
+        assumptions = what_if.assumptions(question)
+        return cls(question, describe(question.config()), designs, notes, assumptions=assumptions)
+
+    def with_what_ifs(self) -> Self:
+        """Return the answer with `doubts` and `remedies` that fit its designs."""
+        doubts = list(what_if.doubts(self.question, self.designs))
+        return replace(self, doubts=doubts, remedies=what_if.remedies(self.question, self.designs))
+
+    def with_results_of(self, stored: "Advice") -> "Advice":
+        """Return this computed answer with what was simulated for the same hosts.
+
+        That is `stored` itself if it has the same needs. With other needs, only the peaks and the
+        costs of equal designs carry over.
+        """
+        if stored.question == self.question:
+            return stored
+        designs = [with_peak_and_costs(design, stored.designs) for design in self.designs]
+        return replace(self, designs=designs).with_what_ifs()
 
     @classmethod
     def stored(cls, folder: Path | None) -> "Advice | None":
@@ -63,17 +90,26 @@ class Advice(msgspec.Struct, frozen=True):
 
     @property
     def simulated_share(self) -> float:
-        """The share of the peaks and prices in the table that simulations have given so far."""
-        fields = ("simulated_rps", *PRICES)
-        known = [bool(getattr(design, field) > 0) for design in self.designs for field in fields]
+        """The share of the numbers that the answer needs which simulations have given so far."""
+        known = [bool(getattr(design, cost) > 0) for design in self.designs for cost in COSTS]
+        known += [design.simulated_rps > 0 or design.is_peak_skipped for design in self.designs]
+        for design in self.designs:
+            known += [not state.has_failed for state in design.under_load if state.is_simulated]
+        for design in plan.awaiting_load(self.question, self.designs):
+            # A run under load takes about as long as all costs of a design.
+            known += [False] * len(design.under_load) * len(COSTS)
         return sum(known) / len(known)
 
     def __bool__(self) -> bool:
         return self.simulated_share == 1
 
     def __repr__(self) -> str:
-        table = pd.DataFrame(self.rows(), columns=self.HEADINGS).to_string(index=False)
-        return "\n".join([self.hosts, table, *self.remarks, self.sentence, *self.details])
+        tables = [
+            f"{title}\n{pd.DataFrame(rows, columns=headings).to_string(index=False)}"
+            for title, headings, rows in self.tables()
+        ]
+        conclusion = "\n".join([self.sentence, *self.details])
+        return "\n\n".join([self.hosts, *tables, "\n".join(self.remarks), conclusion])
 
     @property
     def table(self) -> pd.DataFrame:
@@ -81,7 +117,12 @@ class Advice(msgspec.Struct, frozen=True):
 
         `gain_bound` says whether `gain` is "exact", or the true gain is "at least" or "at most"
         that, or "unknown". `leader_wait_is_lower_bound` and `follower_wait_is_lower_bound` say
-        whether a wait lasted until its simulation ended.
+        whether a wait lasted until its simulation ended. `needs_building` is false for the designs
+        that only change settings, and `window` and `batch_bytes` are what the search has chosen.
+
+        With a needed load or latency, `p99_ms` is the 99th percentile under that load. While
+        `hosts_down` hosts are down it is `degraded_p99_ms`, and the computed peak is
+        `degraded_peak_rps`. `verdict` says whether that is enough.
         """
         return pd.DataFrame([self._table_row(design) for design in self.designs])
 
@@ -95,7 +136,7 @@ class Advice(msgspec.Struct, frozen=True):
             "computed_rps": design.computed_rps or math.nan,
             "gain": math.nan if gain is None else gain.times.value,
             "limited_by": design.limit,
-            **{price: getattr(design, price) or math.nan for price in PRICES},
+            **{cost: getattr(design, cost) or math.nan for cost in COSTS},
             "crashes_tolerated": design.crashes_tolerated,
             "total_order": design.total_order,
             "excluded": self.why_excluded(design),
@@ -103,15 +144,36 @@ class Advice(msgspec.Struct, frozen=True):
             "gain_bound": "unknown" if gain is None else gain.bound,
             "leader_wait_is_lower_bound": design.wait_s("leader_wait_s").may_be_higher,
             "follower_wait_is_lower_bound": design.wait_s("follower_wait_s").may_be_higher,
+            "needs_building": design.needs_building and design is not self.designs[0],
+            "window": design.window or math.nan,
+            "batch_bytes": design.batch_bytes or math.nan,
+            **self._load_cells(design),
         }
 
+    def _load_cells(self, design: Design) -> dict[str, Any]:
+        cells: dict[str, Any] = dict.fromkeys(
+            ("p99_ms", "hosts_down", "degraded_peak_rps", "degraded_p99_ms"), math.nan
+        )
+        if not design.under_load:
+            return cells | {"verdict": ""}
+        cells["p99_ms"] = design.under_load[0].p99_ms or math.nan
+        if degraded := design.degraded:
+            cells["hosts_down"] = degraded.hosts_down
+            cells["degraded_peak_rps"] = design.sustained_rps_in(degraded)
+            cells["degraded_p99_ms"] = degraded.p99_ms or math.nan
+        return cells | {"verdict": design_table.verdict_cell(self.question, design, self.designs)}
+
     def rows(self) -> list[list[str]]:
-        """Return the table as texts, below `HEADINGS`."""
+        """Return the main columns of the table as texts, below `HEADINGS`."""
         return design_table.text_rows(self.question, self.designs)
+
+    def tables(self) -> list[TextTable]:
+        """Return the tables that the command prints, each with a `title`, `headings` and `rows`."""
+        return design_table.tables(self.question, self.designs)
 
     @property
     def remarks(self) -> list[str]:
-        """What the marks of the table mean, and which designs are excluded or left out."""
+        """What the marks of the tables mean, and which designs are excluded or left out."""
         exclusions = [
             f"Excluded, because it {reason}: {design.name}."
             for design in self.designs
@@ -135,5 +197,15 @@ class Advice(msgspec.Struct, frozen=True):
 
     @property
     def details(self) -> list[str]:
-        """What the recommendation costs, what more can be had, and the error of the model."""
-        return list(sentences.details(self.question, self.designs))
+        """The `reasons`, and then the `caveats`."""
+        return [*self.reasons, *self.caveats]
+
+    @property
+    def reasons(self) -> list[str]:
+        """What the recommendation costs, what limits the peak, and what more can be had."""
+        return list(sentences.reasons(self.question, self.designs, self.remedies))
+
+    @property
+    def caveats(self) -> list[str]:
+        """What was assumed, which assumptions decide, and how far the model errs."""
+        return list(caveats.caveats(self.question, self.designs, self.assumptions, self.doubts))

@@ -1,29 +1,55 @@
 """What is known of one design: its peak throughput, its guarantees, its latency and its waits.
 
-A *design* is a way to replicate a service on a user's hosts, such as one leader or relays. Its peak
-is first *computed* from the limits of the hosts, and later *simulated*. `paxoscope advise` compares
-each design with a baseline, which has a single leader.
+A *design* is a way to replicate a service on a user's hosts, such as one leader or relays. Its
+numbers are first *computed* from the limits of the hosts, and later *simulated*. `paxoscope advise`
+compares each design with a baseline, which has a single leader.
 """
 
 import math
-from typing import Self
 
 import msgspec
 
+from actors.protocols.registry import PROTOCOLS
+from experiments.advice.question import Settings
 from experiments.results import model_errors
 from experiments.results.bounds import Bounded
-from experiments.results.capacity import capacity
 from experiments.results.estimate import format_rounded, marked
 from experiments.results.gains import Gain, Peak, compare_peaks
 from experiments.results.guarantees import Guarantees, Loss
 from experiments.results.intervals import Interval
 from experiments.results.limit_words import short_name
-from experiments.results.limits import Limit
+from experiments.results.limits import Cause, Limit
 from experiments.results.variants import Variant
-from experiments.suite.run_config import RunConfig
 
 COMPUTED = "\N{ALMOST EQUAL TO}"
 """Marks a number that is computed from the limits of the hosts, and not simulated."""
+
+
+COSTS = ("latency_ms", "leader_wait_s", "follower_wait_s")
+"""The fields of `Design` that say what it costs: its latency at low load, and its waits."""
+
+
+class UnderLoad(msgspec.Struct, frozen=True):
+    """How a design does under the needed load, with all hosts or while some are down."""
+
+    hosts_down: int
+    settings: Settings
+    """The settings of the design's runs that change while these hosts are down."""
+    computed_rps: float
+    """The computed peak."""
+    least_ms: float
+    """A lower bound of the 99th percentile of the latency: computed, or simulated at low load."""
+    p99_ms: float = 0.0
+    """The simulated 99th percentile of the latency; 0 before the simulation."""
+    is_overloaded: bool = False
+    """Whether the simulation did not keep up with the load."""
+    has_failed: bool = False
+    """Whether the simulation ended with an error."""
+
+    @property
+    def is_simulated(self) -> bool:
+        """Whether the simulation has ended, whatever its result."""
+        return self.p99_ms > 0 or self.is_overloaded or self.has_failed
 
 
 class Design(msgspec.Struct, frozen=True):
@@ -50,22 +76,24 @@ class Design(msgspec.Struct, frozen=True):
     """The longest wait of a client after a follower has crashed silently."""
     cut_short: tuple[str, ...] = ()
     """The names of the waits above that lasted until their run ended. They are lower bounds."""
-
-    @classmethod
-    def computed(cls, config: RunConfig) -> Self:
-        """Return a design before any simulation."""
-        variant = Variant(config.protocol, config.groups, config.group_replicas)
-        guarantees = Guarantees.of(variant, config.replicas)
-        computed = capacity(config)
-        is_known = math.isfinite(computed.throughput_rps)
-        return cls(
-            name=config.case,
-            variant=variant.name,
-            crashes_tolerated=guarantees.crashes_tolerated,
-            total_order=guarantees.total_order,
-            computed_rps=computed.throughput_rps if is_known else 0.0,
-            computed_limit=computed.limit.name if is_known else "",
-        )
+    needs_building: bool = True
+    """False for the baseline, and for a change of its settings."""
+    settings: Settings = {}
+    """The settings in which the design differs from the baseline."""
+    host_regions: list[str] = []
+    """The region of each host, beginning with that of host 0; empty without regions."""
+    is_steered: bool = False
+    """Whether its leader is kept in the best region whose host is up."""
+    tuning: Settings = {}
+    """The windows, batches, options and buffers that the search for the peak has chosen."""
+    spending: dict[str, float] = {}
+    """The shares of the limiting resource, by the values of `spending.Use`."""
+    is_peak_skipped: bool = False
+    """Whether the peak stays computed, because its simulation would take too long."""
+    under_load: list[UnderLoad] = []
+    """With a needed load or latency: with all hosts, and then while some are down."""
+    curve: dict[str, tuple[float, float]] = {}
+    """The load and the 99th percentile of its runs with all hosts, by the purpose of the run."""
 
     @property
     def guarantees(self) -> Guarantees:
@@ -81,6 +109,13 @@ class Design(msgspec.Struct, frozen=True):
     def peak_limit(self) -> Limit:
         """What limits the simulated peak, or else the computed one."""
         return Limit.named(self.simulated_limit or self.computed_limit)
+
+    @property
+    def resource(self) -> Cause:
+        """The resource that limits the peak. If a setting limited the simulation: as computed."""
+        if self.peak_limit.is_peak:
+            return self.peak_limit.cause
+        return Limit.named(self.computed_limit).cause
 
     @property
     def limit(self) -> str:
@@ -104,6 +139,47 @@ class Design(msgspec.Struct, frozen=True):
         if is_close or (self.is_lower_bound and self.computed_rps):
             return self.computed_rps
         return self.peak_rps
+
+    @property
+    def moves_only_leader(self) -> bool:
+        """Whether the design is the baseline with a leader that is kept in the best region."""
+        return self.is_steered and not self.needs_building and self.settings.keys() <= {"regions"}
+
+    @property
+    def degraded(self) -> UnderLoad | None:
+        """How the design does under the needed load while hosts are down, if that is needed."""
+        return next((state for state in self.under_load if state.hosts_down), None)
+
+    @property
+    def window(self) -> int:
+        """How many batches of requests a host may have open."""
+        return int(self.tuning.get(f"{self._batching_prefix}window", 0))
+
+    @property
+    def batch_bytes(self) -> int:
+        """The size of a full batch of requests."""
+        return int(self.tuning.get(f"{self._batching_prefix}batch_bytes_max", 0))
+
+    @property
+    def batch_delay_ms(self) -> float:
+        """How long a request may wait for others to join its batch."""
+        return float(self.tuning.get(f"{self._batching_prefix}batch_delay_ms", 0))
+
+    @property
+    def _batching_prefix(self) -> str:
+        protocol = PROTOCOLS.find(Variant.named(self.variant).protocol)
+        return "dissemination_" if protocol.orders_ids else ""
+
+    @property
+    def sustained_rps(self) -> float:
+        """The peak against which a load is judged: the lower one, unless it is only a bound."""
+        if self.is_lower_bound and self.computed_rps:
+            return self.computed_rps
+        return min(self.peak_rps, self.computed_rps or math.inf)
+
+    def sustained_rps_in(self, state: UnderLoad) -> float:
+        """Return `sustained_rps`, scaled by what the computed peak gains or loses in a state."""
+        return self.sustained_rps * state.computed_rps / self.computed_rps
 
     def wait_s(self, name: str) -> Bounded:
         """Return `leader_wait_s` or `follower_wait_s`, as a lower bound if it was cut short."""

@@ -1,14 +1,28 @@
-"""Shows the designs that `paxoscope advise` compares as a table of texts, with a legend.
+"""Shows the designs that `paxoscope advise` compares as tables of texts, with a legend.
 
 A *design* is a way to replicate a service, such as relays. The first design has one leader, and is
 the baseline for the *gain* in peak throughput. A *wait* is the longest latency after a crash.
+
+`text_rows` has the main numbers in one wide table. `tables` has all numbers, in several tables that
+each fit a terminal of 80 columns.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
+from typing import NamedTuple
 
-from experiments.advice.design import COMPUTED, Design
+from experiments.advice import need
+from experiments.advice.design import COMPUTED, Design, UnderLoad
+from experiments.advice.need import Verdict
 from experiments.advice.question import Question
-from experiments.results.estimate import AT_LEAST, format_ratio, format_significant, marked
+from experiments.advice.recommendation import best_cheap_design, is_clear_gain
+from experiments.advice.words import describe_load
+from experiments.results.estimate import (
+    AT_LEAST,
+    format_ratio,
+    format_rounded,
+    format_significant,
+    marked,
+)
 
 HEADINGS = (
     "design", "peak req/s", "gain", "limited by", "latency ms", "leader wait s",
@@ -22,23 +36,129 @@ USUAL_LATENCIES = 3
 """Between regions, a usual wait is longer by so many mean latencies."""
 
 
+_TEXT_HEADINGS = ("design", "limited by", "verdict")
+"""All other columns hold numbers."""
+
+SMALL_GAIN = "small gain"
+UNTESTED = "untested"
+
+_VERDICT_LEGEND = {
+    Verdict.NO_RESERVE.value: "the model has overestimated such peaks by more than is spare",
+    Verdict.TOO_CLOSE.value: "the margin is within the noise of a short simulation",
+    SMALL_GAIN: "it gains less over a lesser change than the model may err",
+    UNTESTED: "its peak is high enough, but it has not run under this load",
+}
+
+Columns = Mapping[str, Callable[[Design], str]]
+"""For each heading, the function that returns the cell of a design."""
+
+
+class TextTable(NamedTuple):
+    """A table with a row for each design, and without empty columns."""
+
+    title: str
+    headings: list[str]
+    rows: list[list[str]]
+
+    @property
+    def numeric_headings(self) -> list[str]:
+        """The headings of the columns that are aligned to the right."""
+        return [heading for heading in self.headings if heading not in _TEXT_HEADINGS]
+
+
 def text_rows(question: Question, designs: Sequence[Design]) -> list[list[str]]:
     """Return the cells below `HEADINGS` for each design. The first design is the baseline."""
+    columns = {**_peak_columns(question, designs), **_cost_columns(question)}
+    return [[design.name, *(columns[key](design) for key in HEADINGS[1:])] for design in designs]
+
+
+def tables(question: Question, designs: Sequence[Design]) -> list[TextTable]:
+    """Return the tables of the peaks, of the costs, and of the needed load if there is one."""
+    columns_by_title = {
+        "Peaks and guarantees": _peak_columns(question, designs),
+        "Settings and costs": _cost_columns(question),
+    }
+    if designs[0].under_load:
+        columns_by_title[f"Under {describe_load(question)}"] = _load_columns(question, designs)
+    filled = [_table(title, columns, designs) for title, columns in columns_by_title.items()]
+    return [table for table in filled if len(table.headings) > 1]
+
+
+def _table(title: str, columns: Columns, designs: Sequence[Design]) -> TextTable:
+    cells = {"design": [design.name for design in designs]}
+    for heading, cell_of in columns.items():
+        column = [cell_of(design) for design in designs]
+        if any(column):
+            cells[heading] = column
+    return TextTable(title, list(cells), [list(row) for row in zip(*cells.values(), strict=True)])
+
+
+def _peak_columns(question: Question, designs: Sequence[Design]) -> Columns:
     baseline = designs[0]
-    return [
-        [
-            design.name,
-            design.peak,
-            "" if design is baseline else _gain_cell(design, baseline),
-            design.limit,
-            format_significant(design.latency_ms) if design.latency_ms > 0 else "",
-            _wait_cell(question, design, "leader_wait_s"),
-            _wait_cell(question, design, "follower_wait_s"),
-            str(design.crashes_tolerated),
-            "yes" if design.total_order else "no",
-        ]
-        for design in designs
-    ]
+    best_cheap = best_cheap_design(question, designs)
+
+    def gain_over_best_cheap(design: Design) -> str:
+        is_compared = design.needs_building and best_cheap is not baseline
+        return _gain_cell(design, best_cheap) if is_compared else ""
+
+    return {
+        "peak req/s": lambda design: design.peak,
+        "gain": lambda design: "" if design is baseline else _gain_cell(design, baseline),
+        "over best setting": gain_over_best_cheap,
+        "limited by": lambda design: design.limit,
+        "crashes": lambda design: str(design.crashes_tolerated),
+        "one order": lambda design: "yes" if design.total_order else "no",
+    }
+
+
+def _cost_columns(question: Question) -> Columns:
+    return {
+        "window": lambda design: f"{design.window:,}" if design.window else "",
+        "batch bytes": lambda design: f"{design.batch_bytes:,}" if design.batch_bytes else "",
+        "batch delay ms": lambda design: f"{design.batch_delay_ms or ''}".removesuffix(".0"),
+        "latency ms": lambda design: _number_cell(design.latency_ms),
+        "leader wait s": lambda design: _wait_cell(question, design, "leader_wait_s"),
+        "follower wait s": lambda design: _wait_cell(question, design, "follower_wait_s"),
+    }
+
+
+def _load_columns(question: Question, designs: Sequence[Design]) -> Columns:
+    def p99_cell(state: UnderLoad | None) -> str:
+        if state is None:
+            return ""
+        if state.p99_ms:
+            return format_significant(state.p99_ms)
+        is_known_too_slow = state.least_ms > (question.p99_ms or state.least_ms)
+        return AT_LEAST + format_significant(state.least_ms) if is_known_too_slow else ""
+
+    def degraded_peak_cell(design: Design) -> str:
+        if design.degraded is None:
+            return ""
+        return COMPUTED + format_rounded(design.sustained_rps_in(design.degraded))
+
+    return {
+        "p99 ms": lambda design: p99_cell(design.under_load[0]),
+        "hosts down": lambda design: str(design.degraded.hosts_down) if design.degraded else "",
+        "then peak req/s": degraded_peak_cell,
+        "then p99 ms": lambda design: p99_cell(design.degraded),
+        "verdict": lambda design: verdict_cell(question, design, designs),
+    }
+
+
+def verdict_cell(question: Question, design: Design, designs: Sequence[Design]) -> str:
+    """Return whether a design meets the needed load and latency, in a few words."""
+    if design.crashes_tolerated < (question.crashes or 0):
+        return "stops"
+    verdict = need.verdict(question, design)
+    if verdict.meets_need and not is_clear_gain(question, design, designs):
+        return SMALL_GAIN
+    if verdict.meets_need and not need.is_simulated(design):
+        return UNTESTED
+    return verdict.value
+
+
+def _number_cell(value: float) -> str:
+    return format_significant(value) if value > 0 else ""
 
 
 def _gain_cell(design: Design, baseline: Design) -> str:
@@ -67,9 +187,10 @@ def _wait_cell(question: Question, design: Design, name: str) -> str:
 
 
 def legend(question: Question, designs: Sequence[Design]) -> list[str]:
-    """Return sentences that explain the marks and the columns of the table."""
+    """Return sentences that explain the marks and the columns of the tables."""
     sentences = []
-    if any(design.computed_rps and not design.simulated_rps for design in designs):
+    is_peak_computed = any(design.computed_rps and not design.simulated_rps for design in designs)
+    if is_peak_computed or any(design.degraded for design in designs):
         sentences.append(f"{COMPUTED} computed from the limits of the hosts, and not simulated.")
     if any(design.is_lower_bound for design in designs):
         sentences.append(f"{AT_LEAST} a setting limited the simulation, so the peak is higher.")
@@ -78,10 +199,15 @@ def legend(question: Question, designs: Sequence[Design]) -> list[str]:
         sentences.append(f"Peaks {'without a mark ' if has_marks else ''}are simulated.")
     if designs[0].is_lower_bound:
         sentences.append("So a gain is at most as shown, and one in parentheses is not known.")
-    if question.regions:
+    if question.regions and not designs[0].tuning:  # As earlier releases have stored them.
         sentences.append("Peaks are those in one region. Between regions they need larger windows.")
     if any(design.leader_wait_s for design in designs):
         sentences.append("Latency is at low load. Waits are the longest if such a host is silent.")
     if any(design.cut_short for design in designs):
         sentences.append(f"A wait with {AT_LEAST} lasted until its simulation ended.")
+    if designs[0].under_load:
+        verdicts = {verdict_cell(question, design, designs) for design in designs}
+        for cell, meaning in _VERDICT_LEGEND.items():
+            if cell in verdicts:
+                sentences.append(f"{cell.capitalize()}: {meaning}.")
     return sentences

@@ -1,22 +1,11 @@
-"""Holds what a user asks `paxoscope advise`, and derives the simulations that answer it.
+"""Holds what a user asks `paxoscope advise`: the hosts and requests of a service, and its needs.
 
-The user describes the hosts and the requests of a service, and asks which *design* to use: which
-way to replicate the service, such as one leader or relays. Each design is judged by its *peak*,
-which is its highest throughput, and by its *prices*, which are its drawbacks: the latency at low
-load, and how long clients wait after a crash.
-
-`Question.of` checks the user's input. `Question.suite` returns a *suite*, a set of runs. It has a
-*case*, which is a named set of settings, for the peak and for each price of each design.
-
-The settings come from two suite files that are shipped with Paxoscope: `designs` has a case for
-each design, and `design_prices` has one for each price. They are adapted to the user's hosts here.
+`Question.of` checks the user's input. `Question.config` and `Question.suite` turn it into the
+settings of runs. A *suite* is a set of runs, each of which is a *case*: a named set of settings.
 """
 
 import hashlib
-import math
-import tomllib
-from collections.abc import Iterator, Mapping
-from functools import cache
+from collections.abc import Mapping
 from typing import Any, Self
 from urllib.parse import urlencode
 
@@ -26,11 +15,10 @@ from msgspec.structs import replace
 from actors.host_limits.profiles import DISKS, NONE
 from actors.plugins.spelling import counted, format_number
 from actors.protocols.clients import regions
-from actors.services.kv_filling import filling_requests
+from actors.services.workloads import WORKLOADS
 from experiments.errors import ArgumentError, InputError
-from experiments.results.capacity import batch_settings, capacity
 from experiments.results.estimate import format_rounded
-from experiments.suite import Suite, parse, shipped_suites
+from experiments.suite import Suite
 from experiments.suite.profile_file import Profile
 from experiments.suite.run_config import (
     RunConfig,
@@ -39,45 +27,26 @@ from experiments.suite.run_config import (
     first_conflict,
     has_peak,
     read_setting,
-    window_max,
 )
 
-ONE_LEADER = "one leader"
-RELAYS = "relays"
-ROTATING_OWNERS = "rotating owners"
+Settings = dict[str, Value]
 
-PRICES = {
-    "latency_ms": "low load",
-    "leader_wait_s": "crash of host 0",
-    "follower_wait_s": "crash of host 4",
+DEFAULT_REQUEST_BYTES = 1000
+
+_DEFAULT_SETTINGS: Mapping[str, Value] = {
+    "backend": "simulation",
+    "protocol": "raft",
+    "profile": "srds12",
+    "requests_per_frame_max": 128,
+    # The search for a peak would gain a few percent with these three, at a high cost in latency.
+    "batch_delay_ms": 0,
+    "dissemination_batch_delay_ms": 0,
+    "accept_to": "all",
 }
-"""The prices of a design, each with the case of the suite `design_prices` that measures it."""
-
-LOW_LOAD_RPS = 200.0
-"""The load at which the prices are measured."""
-
-LOW_LOAD_SHARE = 0.1
-"""On slow hosts, the low load is this share of a single leader's capacity."""
-
-PRICE_REQUESTS = 50
-"""How many requests measure the latency at low load."""
-
-WAIT_REQUEST_BYTES = 100
-"""The largest size of a request in the runs with a crash.
-
-The wait after a crash depends on timeouts, and not on this size. With small requests, even slow
-links carry enough of them to measure it.
-"""
-
-TIMES_S = {"leader": (0.1, 0.4), "leaders": (0.1, 0.1), "dissemination": (0.3, 0.6)}
-"""The warm-up and the duration that measure the peak of hosts with 1 Gbit/s to a few percent.
-
-The key says who makes the batches: one leader, several leaders, or all hosts that disseminate them.
-One leader replies in bursts, so it is measured for longer than several, which reply in turn. With
-dissemination, requests queue twice, so these runs are the longest.
-"""
+"""The settings of all runs, unless the user or a design gives others."""
 
 DISK_NAMES = list(DISKS)
+WORKLOAD_NAMES = list(WORKLOADS)
 REGION_NAMES = [NONE, *regions.TABLES]
 
 _SETTING_OF: Mapping[str, str] = {
@@ -85,6 +54,9 @@ _SETTING_OF: Mapping[str, str] = {
     "link_mbit_s": "egress_mbit_s",
     "request_bytes": "request_bytes",
     "cpu_us": "cpu_us_per_client_request",
+    "execution_us": "cpu_us_per_executed_request",
+    "cores": "modelled_cores",
+    "delay_ms": "network_delay_ms",
     "disk": "disk",
     "regions": "regions",
     "workload": "workload",
@@ -92,14 +64,21 @@ _SETTING_OF: Mapping[str, str] = {
 }
 """For each field of `Question` about the hosts and the requests, the setting of a run."""
 
-_CHECKED_AS = {**_SETTING_OF, "crashes": "groups", "load_rps": "arrival_rate_rps"}
+_CHECKED_AS = {
+    **_SETTING_OF,
+    "crashes": "groups",
+    "load_rps": "arrival_rate_rps",
+    "p99_ms": "network_delay_ms",
+}
 """For each field, a setting with the same type and range, whose check the field borrows."""
 
-_DESIGN_SETTINGS = ("protocol", "protocol_options", "groups", "group_replicas")
-_PRICE_SETTINGS = ("backend", "case", "faults", "arrival_rate_rps")
-"""These and `_DESIGN_SETTINGS` are chosen for each run, so a question cannot set them."""
+_CHOSEN_SETTINGS = (
+    *("protocol", "protocol_options", "groups", "group_replicas"),
+    *("backend", "case", "faults", "hosts_down", "arrival_rate_rps"),
+)
+"""The settings that are chosen for each design or run, so that a question cannot set them."""
 
-_FIELD_MINIMUMS = {"replicas": 3, "link_mbit_s": 0.1}
+_FIELD_MINIMUMS = {"replicas": 3, "link_mbit_s": 0.1, "delay_ms": 0.001, "p99_ms": 0.001}
 
 
 class Question(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -116,13 +95,20 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
     profile: str | None = None
     """The name or the file of a set of limits for the links, the CPU and the disk of a host."""
     one_order: bool | None = None
-    """Whether all requests need one total order. This and the next two fields are the needs."""
+    """Whether all requests need one total order."""
     crashes: int | None = None
     """How many crashes must be tolerated."""
     load_rps: float | None = None
     """The throughput that must be served."""
     settings: dict[str, Value] = {}
     """Further settings of all runs."""
+    p99_ms: float | None = None
+    """The highest acceptable 99th percentile of the latency, under `load_rps`."""
+    execution_us: float | None = None
+    """The CPU time to execute a request, which every replica spends."""
+    cores: int | None = None
+    delay_ms: float | None = None
+    """The one-way delay of the network, beside that between regions."""
 
     @classmethod
     def of(cls, given: Mapping[str, Any], settings: Mapping[str, Any]) -> Self:
@@ -139,14 +125,23 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
             if value is not None
         }
         for key, value in settings.items():
-            if key in (*_DESIGN_SETTINGS, *_PRICE_SETTINGS):
+            if key in _CHOSEN_SETTINGS:
                 raise InputError(f"{key}: is chosen for each design; use `paxoscope run designs`")
             if isinstance(value, list):
                 raise InputError(f"{key} = {value}: must be one value")
         further = {key: check_setting(key, value) for key, value in settings.items()}
         question = cls(**checked, settings=further)
-        question.designs()  # Raises InputError if the settings conflict.
+        config = question.config()
+        if conflict := conflict_of(config):
+            raise InputError(conflict)
+        if not has_peak(config):
+            raise InputError("the hosts have no limits; give a --link")
         return question
+
+    @property
+    def has_load_or_latency(self) -> bool:
+        """Whether the user needs a load or a latency, and does not ask for the highest peak."""
+        return bool(self.load_rps or self.p99_ms)
 
     @property
     def knows_cpu(self) -> bool:
@@ -156,17 +151,17 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
     @property
     def has_regions(self) -> bool:
         """Whether the hosts are in several regions."""
-        return bool(self._shared_config.regions)
+        return bool(self.regions)
 
     @property
     def has_disk(self) -> bool:
         """Whether the disks of the hosts take time."""
-        return self._shared_config.models_disk
+        return self.config().models_disk
 
     @property
     def folder_name(self) -> str:
         """The name of the folder with the results. It does not depend on the needs."""
-        settings = msgspec.json.encode([self._shared_config, sorted(self.settings)])
+        settings = msgspec.json.encode([self.config(), sorted(self.settings)])
         digest = hashlib.blake2b(settings, digest_size=3)
         return f"advise-{self.replicas}-hosts-{digest.hexdigest()}"
 
@@ -191,7 +186,7 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
         It is "" if the form on that page cannot express the question.
         """
         if (
-            self.workload
+            (self.workload or NONE) not in WORKLOAD_NAMES
             or self.profile
             or self.settings
             or " " in self._given_fields.get("regions", "")  # Round trips, and not a table's name.
@@ -210,79 +205,43 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
         return given
 
     @property
-    def _shared_config(self) -> RunConfig:
-        """The settings that all designs share, however they were written."""
-        return next(self._build_suite({}).points())
-
-    @property
-    def _base_settings(self) -> dict[str, Value]:
-        """The settings of all runs: the user's, over those that they imply, over the defaults."""
+    def stated_settings(self) -> Settings:
+        """The settings of runs that the user has given, as fields or by their names."""
         field_values = {setting: getattr(self, field) for field, setting in _SETTING_OF.items()}
         field_values["ingress_mbit_s"] = self.link_mbit_s
         stated = {key: value for key, value in field_values.items() if value is not None}
-        stated |= self.settings
+        return stated | self.settings
 
-        implied: dict[str, Value] = {}
+    @property
+    def base_settings(self) -> Settings:
+        """The settings of all runs: the user's, over those that they imply, over the defaults."""
+        stated = self.stated_settings
+        implied: Settings = {}
         if stated.get("workload", NONE) == NONE and "kv_trace" not in stated:
-            implied["request_bytes"] = _read_shipped_suite("design_prices")["base"]["request_bytes"]
+            implied["request_bytes"] = DEFAULT_REQUEST_BYTES
         profile_limits = Profile.of(self.profile or NONE).limits
         disk_limits = {"disk_sync_ms", "disk_mb_s"} & {*stated, *profile_limits}
         if disk_limits or stated.get("disk", NONE) != NONE:
             implied["crash_model"] = "full"  # Replicas write their log to the disk.
         if stated.get("regions"):  # Each region has clients.
             implied["client_actors"] = len(regions.parse(str(stated["regions"])).names)
-        return {**_read_shipped_suite("designs")["base"], **implied, **stated}
+        return {**_DEFAULT_SETTINGS, **implied, **stated}
 
-    def designs(self) -> dict[str, RunConfig | str]:
-        """Return the settings of each design, or why it is impossible. Raise InputError."""
-        designs: dict[str, RunConfig | str] = {}
-        for config in self._build_suite(self._design_cases()).points():
-            # The search for the peak chooses the number of clients.
-            with_clients = replace(config, clients=max(config.clients, config.client_actors))
-            conflict = first_conflict(with_clients)
-            if config.case == ONE_LEADER and (conflict or not has_peak(config)):
-                raise InputError(conflict or "the hosts have no limits; give a --link")
-            designs[config.case] = conflict or with_clients
-        return designs
+    def config(self, case: Mapping[str, Value] | None = None) -> RunConfig:
+        """Return the settings of a run with those of a case; by default, of one leader."""
+        return next(self.suite({"": dict(case or {})}).points())
 
-    def suite(self) -> Suite:
-        """Return the suite with the peak and the prices of each design that is possible."""
-        configs = {
-            name: config for name, config in self.designs().items() if not isinstance(config, str)
-        }
-        design_cases = {
-            name: case for name, case in self._design_cases().items() if name in configs
-        }
-        price_cases = {
-            price_case(name, price): case | condition
-            for price, condition in _price_conditions(configs[ONE_LEADER], self.settings)
-            for name, case in design_cases.items()
-        }
-        # Peaks are simulated in one region. Distance would not change them, but it would need a
-        # larger window of open instances, which takes long to fill.
-        peak_cases = {
-            name: {"regions": ""} | _peak_times(configs[name], self.settings) | case
-            for name, case in design_cases.items()
-        }
-        return self._build_suite(peak_cases | price_cases)
+    def suite(self, cases: Mapping[str, Settings]) -> Suite:
+        """Return the suite with these cases. A search chooses what a case leaves open."""
+        return Suite(
+            name="advise", peak=True, loads_below_peak=0, base=self.base_settings, cases=dict(cases)
+        )
 
-    def _design_cases(self) -> dict[str, dict[str, Value]]:
-        """Return the settings of each design that fits these hosts, less those that are given."""
-        shared = self._shared_config
-        largest_window = max(1, window_max(shared))
-        cases = {}
-        for name, case in _read_shipped_suite("designs")["cases"].items():
-            if case.get("group_replicas", 0) >= self.replicas:
-                continue  # Its groups would be on all hosts, as those of another design are.
-            settings = case | {"window": min(case.get("window", shared.window), largest_window)}
-            not_given = {key: value for key, value in settings.items() if key not in self.settings}
-            # The shipped suite calls the design with rotating owners (Mencius) "turns".
-            cases[ROTATING_OWNERS if name == "turns" else name] = not_given
-        return cases
 
-    def _build_suite(self, cases: Mapping[str, Mapping[str, Value]]) -> Suite:
-        top_level = {"name": "advise", "peak": True, "loads_below_peak": 0}
-        return parse({**top_level, "base": self._base_settings, "cases": cases})
+def conflict_of(config: RunConfig) -> str:
+    """Return why the peak of a configuration cannot be searched; "" if it can."""
+    # The search chooses the number of clients.
+    return first_conflict(replace(config, clients=max(config.clients, config.client_actors)))
 
 
 def _format_for_form(value: Value) -> str:
@@ -294,24 +253,21 @@ def _format_for_form(value: Value) -> str:
 
 def option_of(field: str) -> str:
     """Return the option of the command line for a field of a question. It has no unit."""
-    for unit in ("_mbit_s", "_bytes", "_us", "_rps"):
+    for unit in ("_mbit_s", "_bytes", "_us", "_ms", "_rps"):
         field = field.removesuffix(unit)
     return f"--{field.replace('_', '-')}"
 
 
-def price_case(design: str, price: str) -> str:
-    """Return the name of the case that measures one of the `PRICES` of a design."""
-    without_unit, _, _ = price.rpartition("_")
-    return f"{design}, {without_unit.replace('_', ' ')}"
+def format_link(mbit_s: float) -> str:
+    """Return a bandwidth with its unit."""
+    return f"{mbit_s / 1000:,g} Gbit/s" if mbit_s >= 1000 else f"{mbit_s:,g} Mbit/s"
 
 
 def describe(config: RunConfig) -> str:
     """Return the hosts and the requests of a design in words."""
     resources = []
-    if config.egress_mbit_s >= 1000:
-        resources.append(f"{config.egress_mbit_s / 1000:,g} Gbit/s")
-    elif config.egress_mbit_s:
-        resources.append(f"{config.egress_mbit_s:,g} Mbit/s")
+    if config.egress_mbit_s:
+        resources.append(format_link(config.egress_mbit_s))
     if config.models_cpu:
         request_us = format_rounded(config.cpu_us_per_client_request)
         resources.append(f"{counted(config.modelled_cores, 'core')} ({request_us} µs a request)")
@@ -338,87 +294,3 @@ def _check_field(key: str, value: Any) -> Any:
     if key in _FIELD_MINIMUMS and float(normal_value) < _FIELD_MINIMUMS[key]:
         raise ArgumentError(key, value, f"must be at least {_FIELD_MINIMUMS[key]}")
     return normal_value
-
-
-def _peak_times(config: RunConfig, settings: Mapping[str, Value]) -> dict[str, Value]:
-    """Return a warm-up and a duration that are just long enough to measure the peak of a design.
-
-    `TIMES_S` suit the hosts of the shipped suite, and are stretched for slower ones. Times that the
-    user has given in `settings` are left out.
-    """
-    usual_profile = Profile.of(_read_shipped_suite("designs")["base"]["profile"])
-    on_usual_hosts = replace(config, **usual_profile.limits)
-    on_usual_hosts = replace(on_usual_hosts, disk_sync_ms=0.0, disk_mb_s=0.0)
-    slowdown = capacity(on_usual_hosts).throughput_rps / capacity(config).throughput_rps
-    if math.isnan(slowdown) or filling_requests(config):  # Let the search choose the times.
-        return {}
-    # A delay or a sync of more than 1 ms stretches the times by its length in ms.
-    factor = max(1.0, slowdown, config.network_delay_ms, config.disk_sync_ms)
-    batching = batch_settings(config)
-    if batching.disseminates:
-        warmup_s, duration_s = TIMES_S["dissemination"]
-    else:
-        warmup_s, duration_s = TIMES_S["leaders" if batching.hosts > 1 else "leader"]
-    times_s = {"warmup_s": round(factor * warmup_s, 1), "duration_s": round(factor * duration_s, 1)}
-    return {key: time_s for key, time_s in times_s.items() if key not in settings}
-
-
-def _price_conditions(
-    baseline: RunConfig, settings: Mapping[str, Value]
-) -> Iterator[tuple[str, dict[str, Value]]]:
-    """Yield each of `PRICES` with the settings of the run that measures it.
-
-    These are those of the suite `design_prices`, with a load and times that suit the hosts of
-    `baseline`, the design with one leader.
-    """
-    for price, case in PRICES.items():
-        condition = {**_read_shipped_suite("design_prices")["cases"][case], "cooldown_s": 0.1}
-        del condition["group_replicas"]  # Each design has its own.
-        faults = condition.get("faults")
-        condition |= _low_load_settings(baseline, has_faults=bool(faults))
-        if faults:
-            condition |= _crash_settings(baseline, faults)
-        if baseline.regions:  # Round trips between regions need longer times and timeouts.
-            condition |= {"warmup_s": 1.0, "duration_s": 2 * condition["duration_s"]}
-            condition["client_timeout_ms"] = baseline.suspect_timeout_ms
-        if "client_timeout_ms" in settings:
-            condition["client_timeout_ms"] = baseline.client_timeout_ms
-        if baseline.service == "kv":  # At this load, a large store would take minutes to load.
-            condition["kv_keys"] = min(baseline.kv_keys, 10)
-        yield price, condition
-
-
-def _low_load_settings(baseline: RunConfig, *, has_faults: bool) -> dict[str, Value]:
-    """Return a load far below the capacity of `baseline`, and the time for `PRICE_REQUESTS`."""
-    request_bytes = baseline.request_bytes
-    if has_faults and not baseline.kv_trace:
-        request_bytes = min(request_bytes, WAIT_REQUEST_BYTES)
-    capacity_rps = capacity(replace(baseline, request_bytes=request_bytes)).throughput_rps
-    low_load_rps = min(LOW_LOAD_RPS, LOW_LOAD_SHARE * capacity_rps)
-    rate_rps = float(f"{low_load_rps:.2g}")
-    return {
-        "request_bytes": request_bytes,
-        "arrival_rate_rps": rate_rps,
-        "warmup_s": 0.1,
-        "duration_s": round(PRICE_REQUESTS / rate_rps, 1),
-    }
-
-
-def _crash_settings(baseline: RunConfig, shipped_fault: str) -> dict[str, Value]:
-    """Return a fault such as "0.5 pause host 4" adapted to `baseline`, and a duration for it.
-
-    The fault moves to 0.1 s. Host 4, the last of the five hosts in the shipped suite, becomes the
-    last host of `baseline`. After the fault, the run lasts 30% longer than the failure timeout.
-    """
-    _, _, action = shipped_fault.partition(" ")
-    last_host = f"host {baseline.replicas - 1}"
-    timeout_s = baseline.suspect_timeout_ms / 1e3
-    return {
-        "faults": f"0.1 {action.replace('host 4', last_host)}",
-        "duration_s": round(0.1 + 1.3 * timeout_s, 1),
-    }
-
-
-@cache
-def _read_shipped_suite(name: str) -> Mapping[str, Any]:
-    return tomllib.loads(shipped_suites()[name].read_text("utf-8"))

@@ -1,24 +1,24 @@
-"""Chooses the *design* that `paxoscope advise` recommends: one leader, or a way to offload it.
+"""Chooses the *design* that `paxoscope advise` recommends.
 
-The designs are ordered by their drawbacks, the mildest first, and the first has a single leader.
-Only those count that keep every guarantee which the user has not waived, and that gain more over
-one leader than the model may err. Of these, the first is recommended whose peak throughput is
-enough for the load, or about as high as the highest. If none reaches the load, none is recommended.
+The designs are ordered from the least change to the greatest. The first is the baseline, which has
+a single leader. Then come *cheap* designs, which only change its settings, and then those that need
+building. A design counts only if it keeps every guarantee that the user has not waived, and if it
+gains more than the model may err: a cheap one over the baseline, and any other over all cheap ones.
 
-The choice rests on the computed peaks, unless a simulation refutes them: see `decisive_rps` of
-`Design`. So it does not depend on the seed or on the length of a simulation.
+If the user needs a load or a latency, the first design that meets this need is recommended, if
+there is one. Otherwise it is the first whose peak throughput is about as high as the highest.
 """
 
-import math
 from collections.abc import Sequence
 
 from actors.plugins.spelling import counted
+from experiments.advice import need
+from experiments.advice.candidates import RELAYS, ROTATING_OWNERS
 from experiments.advice.design import Design
-from experiments.advice.question import ONE_LEADER, RELAYS, ROTATING_OWNERS, Question
+from experiments.advice.model_error import latency_gain_min, peak_gain_min
+from experiments.advice.need import Verdict
+from experiments.advice.question import Question
 from experiments.results.estimate import SAME_SHARE
-
-GAIN_MIN = 1.25
-"""A smaller gain, or a smaller reserve above a load, is within the error of the model."""
 
 
 def missed_needs(question: Question, design: Design) -> list[str]:
@@ -53,9 +53,46 @@ def with_needed_guarantees(question: Question, designs: Sequence[Design]) -> lis
     ]
 
 
-def is_worth_building(design: Design, leader: Design) -> bool:
-    """Return whether a design is the one leader itself, or faster by more than the model errs."""
-    return design is leader or design.decisive_rps >= GAIN_MIN * leader.decisive_rps
+def cheap_designs(question: Question, designs: Sequence[Design]) -> list[Design]:
+    """Return the baseline, and those changes of its settings that keep the needed guarantees."""
+    changes = [design for design in designs[1:] if not design.needs_building]
+    return [designs[0], *eligible(question, changes)]
+
+
+def best_cheap_design(question: Question, designs: Sequence[Design]) -> Design:
+    """Return the first of the `cheap_designs` whose peak is about the highest of them."""
+    return _first_with_highest_peak(cheap_designs(question, designs))
+
+
+def _first_with_highest_peak(designs: Sequence[Design]) -> Design:
+    enough_rps = (1 - SAME_SHARE) * max(design.decisive_rps for design in designs)
+    return next(design for design in designs if design.decisive_rps >= enough_rps)
+
+
+def rivals(question: Question, design: Design, designs: Sequence[Design]) -> list[Design]:
+    """Return the lesser changes that a design has to beat clearly."""
+    if design is designs[0]:
+        return []
+    return cheap_designs(question, designs) if design.needs_building else [designs[0]]
+
+
+def is_clear_gain(question: Question, design: Design, designs: Sequence[Design]) -> bool:
+    """Return whether a design beats all its `rivals` by more than the model may err."""
+    return all(_beats(question, design, rival) for rival in rivals(question, design, designs))
+
+
+def _beats(question: Question, design: Design, rival: Design) -> bool:
+    """Return whether a design is clearly better than a rival, in what that rival lacks."""
+    if not question.has_load_or_latency:
+        return design.decisive_rps >= peak_gain_min(design, rival) * rival.decisive_rps
+    if not need.has_reserve(question, rival):
+        needed_rps = peak_gain_min(design, rival) * need.lowest_peak_rps(rival)
+        return need.lowest_peak_rps(design) >= needed_rps
+    if need.verdict(question, rival) in (Verdict.TOO_SLOW, Verdict.TOO_CLOSE):
+        # Until the rival is simulated, only a lower bound of its latency is known.
+        needed_ms = need.highest_p99_ms(rival) / latency_gain_min(question)
+        return not need.is_simulated(rival) or need.highest_p99_ms(design) <= needed_ms
+    return True  # The rival lacks nothing. It is recommended first, unless it gains too little.
 
 
 def are_peaks_known(designs: Sequence[Design]) -> bool:
@@ -65,17 +102,47 @@ def are_peaks_known(designs: Sequence[Design]) -> bool:
 
 def recommend(question: Question, designs: Sequence[Design]) -> Design | None:
     """Return the design to use; None if none meets the needs, or if a peak is not known."""
-    candidates = [
+    if not are_peaks_known(designs):
+        return None
+    worthwhile = [
         design
         for design in _by_preference(question, with_needed_guarantees(question, designs))
-        if is_worth_building(design, designs[0]) and design.decisive_rps >= (question.load_rps or 0)
+        if is_clear_gain(question, design, designs)
     ]
-    if not candidates or not are_peaks_known(designs):
+    if question.has_load_or_latency:
+        verdicts = [need.verdict(question, design) for design in worthwhile]
+        for wanted in (Verdict.ENOUGH, Verdict.NO_RESERVE):
+            if wanted in verdicts:
+                return worthwhile[verdicts.index(wanted)]
         return None
-    load_rps = question.load_rps or math.inf
-    best_rps = max(design.decisive_rps for design in candidates)
-    enough_rps = min(GAIN_MIN * load_rps, (1 - SAME_SHARE) * best_rps)
-    return next(design for design in candidates if design.decisive_rps >= enough_rps)
+    if not worthwhile:
+        return None
+    chosen = _first_with_highest_peak(worthwhile)
+    if chosen is designs[0]:  # Nothing raises the peak, but the latency may fall.
+        return better_placed(question, designs) or chosen
+    return chosen
+
+
+def better_placed(question: Question, designs: Sequence[Design]) -> Design | None:
+    """Return the design that only moves the leader, if that clearly lowers the mean latency."""
+    enough_ms = designs[0].latency_ms / latency_gain_min(question)
+    for design in cheap_designs(question, designs):
+        if design.moves_only_leader and 0 < design.latency_ms <= enough_ms:
+            return design
+    return None
+
+
+def closest(question: Question, designs: Sequence[Design]) -> Design:
+    """Return the design with the needed guarantees that misses the load and the latency least."""
+
+    def shortfall(design: Design) -> tuple[bool, float]:
+        if need.verdict(question, design) in (Verdict.OVERLOADED, Verdict.FAILED):
+            return True, -need.lowest_peak_rps(design)
+        if question.p99_ms:
+            return False, need.highest_p99_ms(design)
+        return False, -need.lowest_peak_rps(design)
+
+    return min(with_needed_guarantees(question, designs), key=shortfall)
 
 
 def _by_preference(question: Question, designs: Sequence[Design]) -> list[Design]:
@@ -84,6 +151,6 @@ def _by_preference(question: Question, designs: Sequence[Design]) -> list[Design
     if not question.knows_cpu:  # Whether relays are enough would rest on a guess.
         ordered.sort(key=lambda design: design.name == RELAYS)
     if question.regions:
-        # With rotating owners, clients use the nearest host, which halves their latency.
-        ordered.sort(key=lambda design: design.name not in (ONE_LEADER, ROTATING_OWNERS))
+        # With rotating owners, clients use the nearest host, which lowers their latency.
+        ordered.sort(key=lambda design: design.needs_building and design.name != ROTATING_OWNERS)
     return ordered

@@ -1,39 +1,50 @@
-"""Puts a recommendation into words: what to use, what it costs, and how far the model errs.
+"""Puts a recommendation into words: what to do, what it costs, and what more can be had.
 
 The recommendation of `paxoscope advise` is one of several *designs*, such as relays. The first of
 them has a single leader, and is the baseline. A *peak* is the highest throughput of a design.
 """
 
-import math
 from collections.abc import Iterator, Sequence
 
-from experiments.advice.design import Design
+from actors.plugins.spelling import listed
+from experiments.advice import need
+from experiments.advice.design import COMPUTED, Design
 from experiments.advice.design_table import is_noticeable
-from experiments.advice.question import ONE_LEADER, RELAYS, ROTATING_OWNERS, Question
+from experiments.advice.model_error import peak_errors, peak_gain_min
+from experiments.advice.need import Verdict
+from experiments.advice.question import Question
 from experiments.advice.recommendation import (
-    GAIN_MIN,
     are_peaks_known,
+    best_cheap_design,
+    better_placed,
+    cheap_designs,
+    closest,
     eligible,
     is_acceptable,
-    is_worth_building,
+    is_clear_gain,
     recommend,
-    with_needed_guarantees,
 )
-from experiments.results.estimate import format_rounded, format_significant
-from experiments.results.limits import LINKS, Cause, Limit
-from experiments.results.model_errors import Situation, Statistic, shipped_validation
-from experiments.suite.profile_file import Profile
+from experiments.advice.spending import Use
+from experiments.advice.what_if import Outcome, Quantity
+from experiments.advice.words import (
+    capitalized,
+    describe_change,
+    describe_hosts_down,
+    describe_load,
+    describe_quantity,
+)
+from experiments.results.estimate import SAME_SHARE, format_rounded, format_significant
+from experiments.results.limits import Cause
 
-_OVERESTIMATED = {RELAYS: Situation.RELAYS, ROTATING_OWNERS: Situation.ROTATING_OWNERS}
-"""The designs whose peak the model overestimates if a CPU limits it, each with that situation."""
-
-_FASTER_HARDWARE = {
-    Cause.UPLINK: "faster links",
-    Cause.DOWNLINK: "faster links",
-    Cause.CPU: "faster CPUs",
-    Cause.DISK: "faster disks",
+_USES = {
+    Use.CLIENTS: "serving clients",
+    Use.REPLICATION: "messages between hosts",
+    Use.EXECUTION: "executing requests",
+    Use.WRITING: "writing",
+    Use.SYNCING: "syncs",
 }
-"""What raises a peak, by the resource that limits it."""
+
+_SMALLEST_SHOWN_SHARE = 0.005
 
 
 def headline(question: Question, designs: Sequence[Design]) -> str:
@@ -45,119 +56,243 @@ def headline(question: Question, designs: Sequence[Design]) -> str:
         return "These peaks cannot be computed, so the recommendation needs their simulation."
     chosen = recommend(question, designs)
     if chosen is None:
-        load = format_rounded(question.load_rps or 0)
-        return (
-            f"No design with the guarantees that you need is clearly enough for {load} requests/s."
-        )
-    leader = designs[0]
-    peak = f"{chosen.peak} requests/s"
-    if chosen is not leader:
-        return f"Use {chosen.name}: {peak}{_gain_clause(chosen, leader)}."
-    if GAIN_MIN * (question.load_rps or math.inf) <= leader.decisive_rps:
-        return f"Keep your one leader: it reaches {peak}, which is enough."
-    reason = "no design with the guarantees that you need is clearly faster"
-    return f"Keep your one leader: it reaches {peak}, and {reason}."
+        return _none_is_enough(question, closest(question, designs))
+    if chosen is designs[0]:
+        action = "Keep your one leader"
+    elif chosen.needs_building:
+        action = capitalized(describe_change(chosen))
+    else:
+        action = f"{capitalized(describe_change(chosen))}, and change nothing else"
+    if question.has_load_or_latency:
+        return f"{action}: {_how_it_meets_need(question, chosen)}."
+    return f"{action}: {_what_it_gains(question, chosen, designs)}."
 
 
-def _gain_clause(chosen: Design, leader: Design) -> str:
-    """Return the gain of a design over one leader, to follow its peak; "" if it is not known."""
-    gain = chosen.gain_over(leader)
-    if gain is None or gain.bound == "unknown":
+def _none_is_enough(question: Question, nearest: Design) -> str:
+    verdict = need.verdict(question, nearest)
+    clearly = "clearly " if verdict.meets_need or verdict is Verdict.TOO_CLOSE else ""
+    needed = describe_load(question)
+    if question.p99_ms:
+        needed += f" with a 99th percentile of {question.p99_ms:,.10g} ms"
+    return f"None of these is {clearly}enough for {needed}{_also_with_hosts_down(nearest)}."
+
+
+def _how_it_meets_need(question: Question, chosen: Design) -> str:
+    load = describe_load(question)
+    hosts_down = _also_with_hosts_down(chosen)
+    if chosen.under_load and need.is_simulated(chosen):
+        p99_ms = format_significant(need.highest_p99_ms(chosen))
+        return f"it serves {load} with a 99th percentile of at most {p99_ms} ms{hosts_down}"
+    proviso = ", but its latency has yet to be simulated" if question.p99_ms else ""
+    return f"its peak of {chosen.peak} requests/s is enough for {load}{hosts_down}{proviso}"
+
+
+def _also_with_hosts_down(design: Design) -> str:
+    if design.degraded is None:
         return ""
-    clause = f", or {gain.in_words} the peak of one leader"
-    if leader.peak_limit.is_peak:
-        return f"{clause}, whose {leader.peak_limit.cause} is the limit"
-    return clause
+    return f", also while {describe_hosts_down(design.degraded.hosts_down)}"
 
 
-def details(question: Question, designs: Sequence[Design]) -> Iterator[str]:
-    """Yield what the recommendation costs, what more can be had, and the error of the model."""
+def _what_it_gains(question: Question, chosen: Design, designs: Sequence[Design]) -> str:
+    """Return the advantage of a design if the user asks for the highest peak."""
+    baseline = designs[0]
+    peak = f"{chosen.peak} requests/s"
+    no_faster = "no design with the guarantees that you need is clearly faster"
+    if chosen is baseline:
+        return f"it reaches {peak}, and {no_faster}"
+    if chosen.moves_only_leader:
+        return f"{_compare_latencies(chosen, baseline)}, and {no_faster}"
+    rival = best_cheap_design(question, designs) if chosen.needs_building else baseline
+    gain = chosen.gain_over(rival)
+    if gain is None or gain.bound == "unknown":
+        return peak
+    if rival is not baseline:
+        return f"{peak}, or {gain.in_words} the peak with the best setting, {rival.name}"
+    limit = baseline.peak_limit
+    whose_limit = f", whose {limit.cause} is the limit" if limit.is_peak else ""
+    return f"{peak}, or {gain.in_words} the peak of one leader{whose_limit}"
+
+
+def reasons(
+    question: Question, designs: Sequence[Design], remedies: Sequence[Outcome]
+) -> Iterator[str]:
+    """Yield paragraphs on the costs of the recommendation, on its limit, and on alternatives."""
     if not eligible(question, designs) or not are_peaks_known(designs):
         return
-    leader = designs[0]
+    baseline = designs[0]
     chosen = recommend(question, designs)
-    load_rps = question.load_rps or 0
-    if chosen is None:  # The rest is about the design that comes closest to the load.
-        candidates = with_needed_guarantees(question, designs)
-        chosen = max(candidates, key=lambda design: design.decisive_rps)
-        yield " ".join(_describe_shortfall(chosen, leader))
+    subject = chosen or closest(question, designs)
+    if chosen is None:
+        paragraphs = [
+            [*_describe_shortfall(question, subject, designs)],
+            [*_describe_remedies(question, subject, remedies)],
+        ]
     else:
-        if chosen is not leader:
-            yield " ".join(_describe_costs(question, chosen, leader))
-        if chosen.decisive_rps < GAIN_MIN * load_rps:
-            load = format_rounded(load_rps)
-            yield f"That leaves no safe reserve for your load of {load} requests/s."
-    fastest = max(eligible(question, designs), key=lambda design: design.decisive_rps)
-    is_clearly_faster = fastest.decisive_rps >= GAIN_MIN * chosen.decisive_rps
-    if is_clearly_faster and not is_acceptable(question, fastest, leader):
-        drawback = f"but that design {fastest.loss_against(leader).in_words}"
-        yield f"With {fastest.name} it would be {fastest.peak} requests/s, {drawback}."
-    yield " ".join(_describe_model_errors(question, designs, chosen))
+        paragraphs = [
+            [*_describe_costs(question, chosen, designs)],
+            [*_describe_reserve(question, chosen, designs)],
+        ]
+    paragraphs += [
+        [_describe_spending(baseline if chosen else subject)],
+        [*_describe_better_placement(question, chosen, designs)],
+        [*_describe_waivers(question, subject, designs)],
+    ]
+    yield from filter(None, (" ".join(paragraph) for paragraph in paragraphs))
 
 
-def _describe_shortfall(fastest: Design, leader: Design) -> Iterator[str]:
-    """Yield the peak of the fastest design, which is not enough, and what would raise it."""
-    yield f"The highest peak is {fastest.peak} requests/s, with {fastest.name}."
-    if not is_worth_building(fastest, leader):
-        yield "Its gain over one leader is within the error of the model."
-    # A simulation may have been limited by a setting, so the computed limit names the resource.
-    resource = Limit.named(fastest.computed_limit or fastest.simulated_limit).cause
-    if resource in _FASTER_HARDWARE:
-        yield f"More needs {_FASTER_HARDWARE[resource]}."
-
-
-def _describe_costs(question: Question, chosen: Design, leader: Design) -> Iterator[str]:
-    """Yield sentences on the guarantees, the latency and the waits of a design."""
-    loss = chosen.loss_against(leader)
-    yield f"This design {loss.in_words if loss else 'keeps all guarantees'}."
-    if chosen.latency_ms and leader.latency_ms:
-        chosen_ms = format_significant(chosen.latency_ms)
-        leader_ms = format_significant(leader.latency_ms)
-        yield f"At low load, a request takes {chosen_ms} ms instead of {leader_ms} ms."
-    wait_s = chosen.wait_s("follower_wait_s")
-    if wait_s.may_be_higher:
-        yield f"A silent follower makes clients wait for at least {wait_s.value:.2g} s."
-    elif is_noticeable(question, chosen, wait_s.value):
-        yield f"A silent follower makes clients wait for up to {wait_s.value:.2g} s."
-
-
-def _describe_model_errors(
-    question: Question, designs: Sequence[Design], chosen: Design
+def _describe_shortfall(
+    question: Question, nearest: Design, designs: Sequence[Design]
 ) -> Iterator[str]:
-    """Yield how far the model erred on real systems that resemble the chosen design."""
-    calibrated_percent = Profile.of(question.profile).error_percent if question.profile else None
-    scorecard = shipped_validation()
-    situations = _situations_of(chosen, is_calibrated=bool(calibrated_percent))
-    for situation in situations:
-        span = scorecard.peak_errors()[situation].span
-        yield f"Where {situation.in_words}, the model's peak erred by {span}."
-    if not situations:
-        yield "The model was not compared with real systems for this design and limit."
-    for design in designs:
-        is_overestimated = design.name in _OVERESTIMATED and design.peak_limit.cause is Cause.CPU
-        if is_overestimated and design is not chosen:
-            span = scorecard.peak_errors()[_OVERESTIMATED[design.name]].span
-            yield f"The peak of {design.name} is an upper bound: real CPUs showed errors of {span}."
-    if calibrated_percent and question.link_mbit_s is None and question.cpu_us is None:
-        yield f"It was within {calibrated_percent:g}% of your system."
-    cpu_matters = any(design.peak_limit.cause is Cause.CPU for design in designs)
-    if cpu_matters and not question.knows_cpu:
-        yield "The CPU time is assumed: give yours with --cpu, or use `paxoscope calibrate`."
-    at_low_load = Situation.DISTANCE if question.has_regions else Situation.LAN
-    span = scorecard.latency_errors(Statistic.MEAN)[at_low_load].span
-    yield f"Where {at_low_load.in_words}, its mean latency erred by {span}."
-    if question.has_disk:
-        yield "Measurements have not confirmed its model of a disk."
+    """Yield how near to the need the best design comes."""
+    verdict = need.verdict(question, nearest)
+    yield f"Closest is {nearest.name}, with a peak of {_describe_peaks(nearest)}."
+    if verdict is Verdict.OVERLOADED and (question.load_rps or 0) <= need.lowest_peak_rps(nearest):
+        yield "It did not keep up with the load in the simulation."
+    elif verdict is not Verdict.OVERLOADED and question.p99_ms:
+        yield f"Its 99th percentile is {_describe_p99(nearest)}."
+    if verdict is Verdict.TOO_CLOSE:
+        yield "That is too close to call."
+    if not is_clear_gain(question, nearest, designs):
+        yield "Its gain over a lesser change is within the error of the model."
 
 
-def _situations_of(design: Design, *, is_calibrated: bool) -> list[Situation]:
-    """Return the situations of the scorecard that say how far to trust the peak of a design."""
-    cause = design.peak_limit.cause
-    if cause is Cause.CPU:
-        compared = {ONE_LEADER: Situation.CPU, **_OVERESTIMATED}
-        return [compared[design.name]] if design.name in compared else []
-    if cause not in LINKS or design.name == RELAYS:
-        return []
-    if is_calibrated:
-        return [Situation.LINK]
-    return [Situation.LINK, Situation.SMALL_REQUESTS]
+def _describe_peaks(design: Design) -> str:
+    """Return the peak of a design, and that while hosts are down if it is lower."""
+    peaks = f"{design.peak} requests/s"
+    degraded = design.degraded
+    lowest_rps = need.lowest_peak_rps(design)
+    if degraded and lowest_rps < (1 - SAME_SHARE) * design.sustained_rps:
+        hosts_down = describe_hosts_down(degraded.hosts_down)
+        peaks += f" ({COMPUTED}{format_rounded(lowest_rps)} while {hosts_down})"
+    return peaks
+
+
+def _describe_p99(design: Design) -> str:
+    """Return the 99th percentile of a design, and that with all hosts if it is lower."""
+    highest_ms = need.highest_p99_ms(design)
+    at_least = "" if need.is_simulated(design) else "at least "
+    text = f"{at_least}{format_significant(highest_ms)} ms"
+    if design.degraded and 0 < design.under_load[0].p99_ms < (1 - SAME_SHARE) * highest_ms:
+        healthy_ms = format_significant(design.under_load[0].p99_ms)
+        hosts_down = describe_hosts_down(design.degraded.hosts_down)
+        text += f" while {hosts_down}, and {healthy_ms} ms otherwise"
+    return text
+
+
+def _describe_remedies(
+    question: Question, nearest: Design, remedies: Sequence[Outcome]
+) -> Iterator[str]:
+    """Yield the better hardware with which a design would be enough, or why none would help."""
+    if not nearest.under_load:  # Earlier releases have stored no remedies.
+        return
+    if remedies:
+        options = [
+            f"{describe_quantity(remedy.quantity, remedy.value)} ({remedy.design})"
+            for remedy in remedies
+        ]
+        yield f"By computation, it would be enough to have {', or '.join(options)}."
+        if nearest.degraded and any(remedy.quantity is Quantity.HOSTS for remedy in remedies):
+            yield "More hosts help only if no more of them may be down."
+        return
+    least_ms = max(state.least_ms for state in nearest.under_load)
+    if question.p99_ms and question.p99_ms < least_ms:
+        causes = "round trips and syncs" if question.has_disk else "round trips"
+        yield f"Faster links or CPUs would not help: its {causes} take {least_ms:,.3g} ms."
+    else:
+        yield "Ten times the links, the cores and the disks would not be enough either."
+
+
+def _describe_costs(question: Question, chosen: Design, designs: Sequence[Design]) -> Iterator[str]:
+    """Yield sentences on the guarantees, the latency and the waits of the recommended design."""
+    baseline = designs[0]
+    if chosen is not baseline:
+        loss = chosen.loss_against(baseline)
+        yield f"This {loss.in_words if loss else 'keeps all guarantees'}."
+        # A design that needs building competes with the best that settings can do.
+        rivals = cheap_designs(question, designs) if chosen.needs_building else [baseline]
+        rival = min(rivals, key=lambda design: design.latency_ms)
+        if chosen.latency_ms and rival.latency_ms:
+            of_rival = "" if rival is baseline else f" if you only {describe_change(rival)}"
+            yield f"{capitalized(_compare_latencies(chosen, rival))}{of_rival}."
+    if chosen.is_steered and chosen.degraded:
+        yield "If the leader's host fails, move the leader to the best region that is left."
+    yield from _describe_waits(question, chosen)
+
+
+def _describe_waits(question: Question, chosen: Design) -> Iterator[str]:
+    """Yield how long clients wait for a silent host.
+
+    Every design waits for a silent leader, so that is mentioned only beside a needed latency.
+    """
+    role, wait_s = "follower", chosen.wait_s("follower_wait_s")
+    if question.p99_ms:
+        role, wait_s = "host", max(wait_s, chosen.wait_s("leader_wait_s"))
+    if wait_s.may_be_higher or is_noticeable(question, chosen, wait_s.value):
+        bound = "at least" if wait_s.may_be_higher else "up to"
+        yield f"When a {role} falls silent, clients wait for {bound} {wait_s.value:.2g} s."
+
+
+def _compare_latencies(design: Design, other: Design) -> str:
+    design_ms = format_significant(design.latency_ms)
+    other_ms = format_significant(other.latency_ms)
+    return f"at low load, a request takes {design_ms} ms instead of {other_ms} ms"
+
+
+def _describe_reserve(
+    question: Question, chosen: Design, designs: Sequence[Design]
+) -> Iterator[str]:
+    """Yield how much the recommended design has to spare, and why the baseline is not enough."""
+    if question.load_rps:
+        yield f"Its peak is {_describe_peaks(chosen)}."
+    if not need.has_reserve(question, chosen):
+        error = peak_errors(chosen).highest
+        yield f"That leaves no safe reserve: the model has been up to {error:.0%} too high."
+    baseline = designs[0]
+    if chosen is baseline or not question.has_load_or_latency:
+        return
+    verdict = need.verdict(question, baseline)
+    facts = []
+    if not need.has_reserve(question, baseline):
+        reserve = "" if verdict is Verdict.OVERLOADED else ", which leaves no safe reserve"
+        facts.append(f"a peak of {_describe_peaks(baseline)}{reserve}")
+    if verdict is not Verdict.OVERLOADED and question.p99_ms:
+        facts.append(f"a 99th percentile of {_describe_p99(baseline)}")
+    yield f"As it is, your one leader has {', and '.join(facts)}."
+
+
+def _describe_spending(design: Design) -> str:
+    """Return what the resource that limits the peak of a design is spent on; "" if not known."""
+    shares = [
+        f"{share:.0%} on {_USES[Use(use)]}"
+        for use, share in design.spending.items()
+        if share >= _SMALLEST_SHOWN_SHARE
+    ]
+    if not shares:
+        return ""
+    resource = "disk's time" if design.resource is Cause.DISK else design.resource
+    return f"With {design.name}, the busiest {resource} is spent {listed(shares)}."
+
+
+def _describe_better_placement(
+    question: Question, chosen: Design | None, designs: Sequence[Design]
+) -> Iterator[str]:
+    placed = better_placed(question, designs)
+    if placed and placed is not chosen:
+        comparison = _compare_latencies(placed, designs[0])
+        yield f"If the latency is all that matters, {describe_change(placed)}: {comparison}."
+
+
+def _describe_waivers(
+    question: Question, subject: Design, designs: Sequence[Design]
+) -> Iterator[str]:
+    """Yield what a design with fewer guarantees would gain, unless the load is served anyway."""
+    baseline = designs[0]
+    if question.has_load_or_latency and need.verdict(question, subject) is not Verdict.OVERLOADED:
+        return
+    fastest = max(eligible(question, designs), key=lambda design: design.decisive_rps)
+    is_clearly_faster = (
+        fastest.decisive_rps >= peak_gain_min(fastest, subject) * subject.decisive_rps
+    )
+    if is_clearly_faster and not is_acceptable(question, fastest, baseline):
+        drawback = f"but that design {fastest.loss_against(baseline).in_words}"
+        yield f"With {fastest.name} it would be {_describe_peaks(fastest)}, {drawback}."

@@ -13,17 +13,18 @@ from rich.live import Live
 from rich.table import Table
 from rich.text import Text
 
+from experiments.advice import plan
 from experiments.advice.advise import advise
 from experiments.advice.answer import Advice
+from experiments.advice.design import COMPUTED
+from experiments.advice.design_table import TextTable
 from experiments.advice.question import Question, option_of
 from experiments.cli.run import conclude, write_report
 from experiments.errors import EXIT_FAILED, ArgumentError
-from experiments.terminal import Terminal
+from experiments.runner.time_estimate import format_duration
+from experiments.terminal import Terminal, titled_table
 
 DASHBOARD = "http://127.0.0.1:8050/design"
-
-_TEXT_COLUMNS = (0, 3)
-"""The positions of the design's name and of its limit. All other columns hold numbers."""
 
 
 def run(given: Mapping[str, Any], settings: Mapping[str, Any], out: Path | None) -> int:
@@ -34,17 +35,9 @@ def run(given: Mapping[str, Any], settings: Mapping[str, Any], out: Path | None)
         option = option_of(error.name).removeprefix("--")
         raise ArgumentError(option, error.value, error.reason) from error
     console = Terminal()
-    # Other processes are forked meanwhile, so no thread refreshes the table.
+    # No thread refreshes the table, because other processes are started meanwhile.
     with Live(console=console, auto_refresh=False, transient=True) as live:
-
-        def show_progress(advice: Advice) -> None:
-            if console.is_terminal:
-                status = f"Simulating: {advice.simulated_share:.0%}"
-                live.update(_designs_table(advice, status), refresh=True)
-            elif not advice.simulated_share:  # A log gets only the first table, and the last.
-                console.print(_designs_table(advice, "Simulating these designs.\n"))
-
-        advice = advise(question, out, show_progress)
+        advice = advise(question, out, _Progress(console, live).show)
     show(advice, console)
     if question.query:
         console.print(
@@ -54,26 +47,54 @@ def run(given: Mapping[str, Any], settings: Mapping[str, Any], out: Path | None)
     return 0 if advice else EXIT_FAILED  # An `Advice` is true once its simulations are complete.
 
 
+class _Progress:
+    """Shows the table of peaks while the simulations run. A log gets only the first one."""
+
+    def __init__(self, console: Terminal, live: Live) -> None:
+        self._console = console
+        self._live = live
+        self._expected_time = ""
+
+    def show(self, advice: Advice) -> None:
+        is_first = not self._expected_time
+        if is_first:
+            self._expected_time = format_duration(plan.expected_s(advice.question, advice.designs))
+        status = f"{COMPUTED} computed. Simulating for about {self._expected_time}"
+        peaks = Text(f"{advice.hosts}\n"), _table(advice, advice.tables()[0])
+        if self._console.is_terminal:
+            progress = Text(f"\n{status}: {advice.simulated_share:.0%}", "dim")
+            self._live.update(Group(*peaks, progress), refresh=True)
+        elif is_first:
+            self._console.print(Group(*peaks, Text(f"\n{status}.\n")))
+
+
 def show(advice: Advice, console: Terminal) -> None:
-    """Print the table and the recommendation."""
-    console.print(_designs_table(advice, ""))
-    conclude(console, advice.sentence, advice.details)
+    """Print the tables and the recommendation."""
+    console.print(Text(f"{advice.hosts}\n"))
+    for table in advice.tables():
+        console.print(_table(advice, table), "")
+    console.print(Text("\n".join([*advice.remarks, ""]), "dim"))
+    conclude(console, advice.sentence, advice.reasons)
+    console.print()
+    for caveat in advice.caveats:
+        console.print(Text(caveat), soft_wrap=True)
 
 
-def _designs_table(advice: Advice, status: str) -> Group:
-    """Return the table of the designs, with the hosts above it, and remarks and `status` below."""
-    table = Table(box=None, padding=(0, 1, 0, 0), pad_edge=False)
-    for index, heading in enumerate(advice.HEADINGS):
-        if index in _TEXT_COLUMNS:
-            table.add_column(heading)
-        else:  # A heading with one word a line keeps a column of numbers narrow.
+def _table(advice: Advice, texts: TextTable) -> Table:
+    """Return a table of the designs. The recommended one is bold, and excluded ones are dim."""
+    table = titled_table(texts.title, box=None, padding=(0, 1, 0, 0), pad_edge=False)
+    for heading in texts.headings:
+        if heading in texts.numeric_headings:
+            # A heading with one word a line keeps a column of numbers narrow.
             table.add_column(heading.replace(" ", "\n"), justify="right", no_wrap=True)
-    for design, row in zip(advice.designs, advice.rows(), strict=True):
+        else:
+            table.add_column(heading)
+    recommended = advice.recommended
+    for design, row in zip(advice.designs, texts.rows, strict=True):
         style = None
         if advice.why_excluded(design):
             style = "dim"
-        elif design is advice.recommended:
+        elif design is recommended:
             style = "bold"
         table.add_row(*row, style=style)
-    remarks = Text("\n".join(["", *advice.remarks, status]), "dim")
-    return Group(Text(f"{advice.hosts}\n"), table, remarks)
+    return table

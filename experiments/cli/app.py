@@ -247,6 +247,13 @@ def advise(
     link: Annotated[str | None, option("RATE", "Of each host. Default: 1 Gbit/s.")] = None,
     request: Annotated[str | None, option("SIZE", "Such as 2 kB. Default: 1,000 bytes.")] = None,
     cpu: Annotated[str | None, option("TIME", "To serve a request. Default: 12.7 µs.")] = None,
+    execution: Annotated[
+        str | None, option("TIME", "To execute a request, at each replica. Default: 1.4 µs.")
+    ] = None,
+    cores: Annotated[str | None, option("N", "Of each host. Default: 1.")] = None,
+    delay: Annotated[
+        str | None, option("TIME", "Of the network, one way. Default: 0.1 ms.")
+    ] = None,
     disk: Annotated[str | None, option("NAME", "ssd or cloud-volume. Default: none.")] = None,
     regions: Annotated[str | None, option("NAME", "Such as aws-2020, or a file.")] = None,
     workload: Annotated[str | None, option("NAME", "Such as ycsb-a, or a file of YCSB.")] = None,
@@ -257,18 +264,22 @@ def advise(
     ] = None,
     crashes: Annotated[int | None, option("N", "Crashes that must be tolerated.", min=0)] = None,
     load: Annotated[str | None, option("RATE", "Requests/s that must be served.")] = None,
+    p99: Annotated[str | None, option("TIME", "Highest 99th percentile of the latency.")] = None,
     settings: Annotated[
         list[str] | None, option("KEY=VALUE", "Change a setting of all runs. Repeatable.", "--set")
     ] = None,
     out: Annotated[Path | None, option("DIR", "Result folder. Default: results/advise-...")] = None,
 ) -> int:
-    """Recommend a design for your hosts, and say what it costs."""
+    """Recommend the least change that serves your load, and say what it costs."""
     from experiments.cli import advise as command
 
     question = {
         "replicas": replicas,
         "link_mbit_s": link,
         "cpu_us": cpu,
+        "execution_us": execution,
+        "cores": cores,
+        "delay_ms": delay,
         "disk": disk,
         "request_bytes": request,
         "regions": regions,
@@ -277,6 +288,7 @@ def advise(
         "one_order": one_order,
         "crashes": crashes,
         "load_rps": load,
+        "p99_ms": p99,
     }
     return command.run(question, options.overrides(settings), out)
 

@@ -12,7 +12,8 @@ With *groups*, the hosts run several independent logs, each for a share of the k
 at the end of this module say which settings limit the batches of a protocol.
 """
 
-from collections.abc import Callable, Iterator
+from collections import Counter
+from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from functools import cache
 from typing import NamedTuple
@@ -25,27 +26,26 @@ from actors.host_limits.client_pieces import modelled_bytes
 from actors.host_limits.overheads import carried_requests, client_bytes, cost_between_hosts
 from actors.protocols.clients.keys import partition
 from actors.protocols.clients.loading import loading_requests
-from actors.protocols.config import Config, WorkloadConfig
+from actors.protocols.config import WorkloadConfig
 from actors.protocols.execution.service import is_keyed
-from actors.protocols.groups.group import groups_of
+from actors.protocols.groups.group import Group, groups_of
 from actors.protocols.messages import Message, Replies, Requests
-from actors.protocols.registry import LEADER, PROTOCOLS, Round, protocol_of
+from actors.protocols.registry import LEADER, PROTOCOLS, protocol_of
 from actors.protocols.request_batch import (
     HEADER,
     HEADER_BYTES,
     REQUEST_HEADER_BYTES,
     U32,
-    ByteStringArray,
     RequestBatch,
 )
 from actors.protocols.types import ReplicaId, describe_error
-from actors.services.kv_filling import filling_requests
 from actors.services.registry import SERVICES
 from actors.systems.registry import SYSTEMS, find_protocol
 from actors.transport.codec import encode
 from actors.transport.framing import FRAME_BYTES_MIN
 from experiments.errors import InputError
 from experiments.results.limits import Cause, Limit, Place
+from experiments.results.request_sizes import Sizes, sample_requests, workload_settings
 from experiments.suite.run_config import RunConfig
 
 BALANCE_TOLERANCE = 1.15
@@ -54,18 +54,12 @@ BALANCE_TOLERANCE = 1.15
 LARGE_BATCH_BYTES = 1 << 20
 """Batches of this size make the cost of their messages negligible."""
 
-SAMPLED_REQUESTS = 10_000
-"""How many requests are executed to learn their mean size. As many before them fill the store."""
 SAMPLED_KEYS = 200_000
 """How many keys are drawn to estimate each group's share of the requests: within 1% for five."""
 GROUP_BYTES = 3
 """The bytes that the envelope `InGroup`, which names a group, adds to a message."""
-STORED_BYTES_MAX = 64 << 20
-"""Fewer requests are sampled if their values would need more memory than this."""
-REQUESTS_AT_ONCE = 100
-"""How many sampled requests are executed together: few, because replies to scans are large."""
-SIZE_BYTES = 4
-"""The bytes in which a batch stores the size of each request, if their sizes differ."""
+READ_SPREADS = 11
+"""How many shares of the local reads are tried for the leader, from none to an even one."""
 RECORD_BYTES = 20
 """What the journal stores for a batch beside its requests: the vote, and later the decision."""
 
@@ -122,6 +116,10 @@ class UsagePerRequest(NamedTuple):
     disk_s: float = 0.0
 
 
+UsageByHost = NDArray[np.float64]
+"""A row for each host, with a column for each field of `UsagePerRequest`."""
+
+
 def capacity(config: WorkloadConfig) -> Capacity:
     """Return the capacity of a configuration. Raise InputError if a user's code fails."""
     hosts = usage_per_host(config)
@@ -155,55 +153,114 @@ def _rates_rps(config: WorkloadConfig, usage: UsagePerRequest) -> dict[Cause, fl
     }
 
 
-def usage_per_host(config: WorkloadConfig) -> dict[Place, UsagePerRequest]:
+def usage_per_host(
+    config: WorkloadConfig, *, between_hosts: bool = True
+) -> dict[Place, UsagePerRequest]:
     """Return the cost of a request at the leader's host and at a follower's, if they are known.
 
     With groups there is no single leader. Then the result has the highest usage of any host as
-    `BUSIEST_HOST`, and the lowest as `EVERY_HOST`.
-    Raise InputError if a user's code fails.
+    `BUSIEST_HOST`, and the lowest as `EVERY_HOST`. Without `between_hosts`, the messages between
+    hosts cost nothing. Raise InputError if a user's code fails.
     """
     with _reporting_protocol_errors(config):
-        send_round = find_protocol(config.protocol).cost
-    # The cost of reads is only known if they are ordered in the log, like writes.
-    if send_round is None or config.reads_from != "log":
-        return {}
+        if find_protocol(config.protocol).cost is None:
+            return {}
     if config.group_count > 1:
-        return _usage_with_groups(config, send_round)
-    usage = ResourceUsage(config)
-    with _reporting_protocol_errors(config):
-        send_round(usage, config)
-        by_place = {Place.LEADER: usage.use(LEADER)}  # It fails if the round served no request.
-    if config.replicas > 1:
-        by_place[Place.FOLLOWER] = usage.use(1)
-    return by_place
+        by_host = _usage_with_groups(config, between_hosts=between_hosts)
+        return {
+            Place.BUSIEST_HOST: UsagePerRequest(*by_host.max(axis=0).tolist()),
+            Place.EVERY_HOST: UsagePerRequest(*by_host.min(axis=0).tolist()),
+        }
+    # At best, hosts that are down cost the others nothing.
+    live_hosts = replace(config, replicas=config.replicas - len(config.down_hosts))
+    by_host = _usage_of_one_log(live_hosts, between_hosts=between_hosts)
+    places = Place.LEADER, Place.FOLLOWER
+    return {
+        place: UsagePerRequest(*usage)
+        for place, usage in zip(places, by_host.tolist(), strict=False)
+    }
 
 
-def _usage_with_groups(
-    config: WorkloadConfig, send_round: Callable[[Round, WorkloadConfig], None]
-) -> dict[Place, UsagePerRequest]:
-    """Return the most and the least that a host uses. Each group has its share of the requests."""
-    groups = groups_of(config)
-    group_config = groups[0].member_config()  # The settings of one group, as if it ran alone.
-    usage = ResourceUsage(
-        replace(
-            group_config,
-            # The open batches of all groups on a host can share one sync to disk.
-            window=group_config.window * config.groups_per_host,
-            overhead_bytes_per_message=group_config.overhead_bytes_per_message + GROUP_BYTES,
-        )
+def _usage_of_one_log(config: WorkloadConfig, *, between_hosts: bool) -> UsageByHost:
+    """Return the cost of a request at each replica of one log. The leader comes first."""
+    with _reporting_service_errors(config):
+        sample = sample_requests(workload_settings(config))
+    has_local_reads = config.reads_from != "log" and sample.read_share > 0
+    ordered = ResourceUsage(
+        config, sample.writes if has_local_reads else sample.all, between_hosts=between_hosts
     )
     with _reporting_protocol_errors(config):
-        send_round(usage, group_config)
-        usage_per_member = np.array([usage.use(host) for host in range(group_config.replicas)])
-    with _reporting_service_errors(config):
-        shares = _group_shares(_workload_settings(config), len(groups))
-    usage_by_host = np.zeros((config.replicas, len(UsagePerRequest._fields)))
-    for group, share in zip(groups, shares, strict=True):
-        usage_by_host[list(group.hosts)] += share * usage_per_member
-    return {
-        Place.BUSIEST_HOST: UsagePerRequest(*usage_by_host.max(axis=0).tolist()),
-        Place.EVERY_HOST: UsagePerRequest(*usage_by_host.min(axis=0).tolist()),
+        send_round = find_protocol(config.protocol).cost
+        assert send_round is not None
+        send_round(ordered, config)
+        # This fails if the round has served no request.
+        by_host = np.array([ordered.use(host) for host in range(config.replicas)])
+    if not has_local_reads:
+        return by_host
+    reader = ResourceUsage(config, sample.reads)
+    reader.read(LEADER, reader.batch(LARGE_BATCH_BYTES))
+    of_writes = (1 - sample.read_share) * by_host
+    of_reads = sample.read_share * np.array(reader.use(LEADER))
+    spreads = [of_writes + np.outer(shares, of_reads) for shares in _read_shares(config)]
+    return max(spreads, key=lambda usage: _lowest_rate_rps(config, usage))
+
+
+def _read_shares(config: WorkloadConfig) -> Iterator[list[float]]:
+    """Yield the ways in which the hosts may share the local reads. The leader comes first.
+
+    If any replica reads, the closed-loop clients of a busy leader fall behind those of the others.
+    So the leader serves at most an even share. The queries for the read index are not counted.
+    """
+    followers = config.replicas - 1
+    if config.reads_from == "leader" or not followers:
+        yield [1.0] + [0.0] * followers
+        return
+    for leader_share in np.linspace(0, 1 / config.replicas, READ_SPREADS).tolist():
+        yield [leader_share] + [(1 - leader_share) / followers] * followers
+
+
+def _lowest_rate_rps(config: WorkloadConfig, by_host: UsageByHost) -> float:
+    """Return the throughput at which the first resource of any host is saturated."""
+    return min(_rates_rps(config, UsagePerRequest(*by_host.max(axis=0).tolist())).values())
+
+
+def _usage_with_groups(config: WorkloadConfig, *, between_hosts: bool) -> UsageByHost:
+    """Return the cost of a request at each host that is up. Each group has its share of them."""
+    groups = groups_of(config)
+    group_config = groups[0].member_config()  # The settings of one group, as if it ran alone.
+    group_config = replace(
+        group_config,
+        # The open batches of all groups on a host can share one sync to disk.
+        window=group_config.window * config.groups_per_host,
+        overhead_bytes_per_message=group_config.overhead_bytes_per_message + GROUP_BYTES,
+    )
+    members_by_group = _live_members(config, groups)
+    usage_by_size = {
+        size: _usage_of_one_log(replace(group_config, replicas=size), between_hosts=between_hosts)
+        for size in set(map(len, members_by_group))
     }
+    with _reporting_service_errors(config):
+        shares = _group_shares(workload_settings(config), len(groups))
+    usage_by_host = np.zeros((config.replicas, len(UsagePerRequest._fields)))
+    for members, share in zip(members_by_group, shares, strict=True):
+        usage_by_host[members] += share * usage_by_size[len(members)]
+    return np.delete(usage_by_host, config.down_hosts, axis=0)
+
+
+def _live_members(config: WorkloadConfig, groups: Sequence[Group]) -> list[list[ReplicaId]]:
+    """Return the hosts of each group that are up, its leader first.
+
+    If the first host of a group is down, then at best the member that leads least takes over.
+    """
+    led_groups = Counter(group.hosts[0] for group in groups)
+    members_by_group = []
+    for group in groups:
+        members = [host for host in group.hosts if host not in config.down_hosts]
+        if group.hosts[0] not in members:
+            members.sort(key=led_groups.__getitem__)
+            led_groups[members[0]] += 1
+        members_by_group.append(members)
+    return members_by_group
 
 
 @cache
@@ -229,8 +286,10 @@ def _bytes_per_s(mbit_s: float) -> float:
 class ResourceUsage:
     """Adds up the cost of a round at each host. It implements `registry.Round` of the protocols."""
 
-    def __init__(self, config: WorkloadConfig) -> None:
+    def __init__(self, config: WorkloadConfig, sizes: Sizes, *, between_hosts: bool = True) -> None:
         self._config = config
+        self._request_bytes, self._reply_bytes = sizes
+        self._counts_messages = between_hosts
         self._hosts = np.arange(config.replicas)
         self._used = np.zeros((len(UsagePerRequest._fields), config.replicas))
         # These are views of the rows of `_used`, each with an entry for every host.
@@ -241,10 +300,6 @@ class ResourceUsage:
             names = batch_settings(config)
             # At best, all open batches share a sync.
             self._batches_per_sync = getattr(config, names.window) * names.hosts
-        with _reporting_service_errors(config):
-            self._request_bytes, self._reply_bytes = _mean_request_and_reply_bytes(
-                _workload_settings(config)
-            )
 
     def use(self, host: ReplicaId) -> UsagePerRequest:
         """Return the cost of each request at a host."""
@@ -274,6 +329,12 @@ class ResourceUsage:
         self._cpu_s[host] += requests * self._config.cpu_us_per_client_request * 1e-6
         self._requests += requests
 
+    def read(self, host: ReplicaId, batch: bytes) -> None:
+        """Let one host serve and execute a batch of reads that bypass the log."""
+        self.serve(host, batch)
+        requests, _ = RequestBatch.header(batch)
+        self._cpu_s[host] += requests * self._config.cpu_us_per_executed_request * 1e-6
+
     def execute(self, batch: bytes) -> None:
         """Store and execute a batch on every host."""
         requests, _ = RequestBatch.header(batch)
@@ -287,6 +348,8 @@ class ResourceUsage:
 
     def send(self, sender: ReplicaId, message: Message, receiver: ReplicaId | None = None) -> None:
         """Send a message from a host to another, or to all others."""
+        if not self._counts_messages:
+            return
         requests = carried_requests(message)
         size, ack_bytes, cpu_s = cost_between_hosts(
             self._config, _frame_bytes(message), 1, requests
@@ -306,44 +369,6 @@ class ResourceUsage:
     ) -> None:
         byte_counts[host] += size
         self._cpu_s[host] += size * self._config.cpu_ns_per_byte * 1e-9
-
-
-def _workload_settings(config: WorkloadConfig) -> WorkloadConfig:
-    """Return the settings without those that cannot change the size of a request.
-
-    The result is the key of the caches in this module, so that similar runs share their samples.
-    """
-    keys = [key for key in WorkloadConfig.__struct_fields__ if key not in Config.__struct_fields__]
-    # Repeats differ in their seed, and have the same capacity.
-    settings = {key: getattr(config, key) for key in keys} | {"seed": 0, "client_timeout_ms": 10}
-    return WorkloadConfig(**settings, service=config.service, clients=REQUESTS_AT_ONCE)
-
-
-@cache
-def _mean_request_and_reply_bytes(config: WorkloadConfig) -> tuple[int, int]:
-    """Return the mean size of a request and of its reply, once the service has some state."""
-    sampled = min(SAMPLED_REQUESTS, STORED_BYTES_MAX // max(1, config.request_bytes) + 1)
-    # Shrink the store until `sampled` requests fill it. The next `sampled` ones are measured.
-    config = replace(config, kv_keys=min(config.kv_keys, sampled))
-    while config.kv_keys > 1 and filling_requests(config) > sampled:
-        config = replace(config, kv_keys=config.kv_keys // 2)
-    definition = SERVICES.find(config.service)
-    workload, service = definition.workload(config), definition.service()
-    sizes = []
-    for first in range(0, 2 * sampled, REQUESTS_AT_ONCE):
-        numbers = np.arange(first, first + REQUESTS_AT_ONCE)
-        clients, rounds = numbers % config.clients, numbers // config.clients
-        commands = workload.commands(clients.astype(U32), rounds.astype(U32) + U32.type(1))
-        sizes.append([_mean_size(commands), _mean_size(service.execute(commands))])
-    sizes_with_full_store = sizes[len(sizes) // 2 :]
-    request_bytes, reply_bytes = np.mean(sizes_with_full_store, axis=0)
-    return round(request_bytes), round(reply_bytes)
-
-
-def _mean_size(payloads: ByteStringArray) -> float:
-    """Return the mean size of requests or replies in a batch."""
-    mean_bytes = float(np.mean(payloads.lengths))
-    return mean_bytes if payloads.sizes is None else mean_bytes + SIZE_BYTES
 
 
 def _zero_batch(count: int, payload_bytes: int) -> bytes:
@@ -386,11 +411,17 @@ def batch_settings(config: WorkloadConfig) -> BatchSettings:
     )
 
 
+def read_share(config: WorkloadConfig) -> float:
+    """Return the share of the requests that could bypass the log. Raise InputError."""
+    with _reporting_service_errors(config):
+        return sample_requests(workload_settings(config)).read_share
+
+
 def request_bytes_in_batch(config: WorkloadConfig) -> int:
     """Return how many bytes of a batch a request takes on average."""
     try:
         with _reporting_service_errors(config):
-            request_bytes, _ = _mean_request_and_reply_bytes(_workload_settings(config))
+            request_bytes = sample_requests(workload_settings(config)).all.request_bytes
     except InputError:  # The user's service has failed, which its runs will report.
         request_bytes = config.request_bytes
     return REQUEST_HEADER_BYTES + request_bytes

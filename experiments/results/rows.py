@@ -77,7 +77,9 @@ class _Settings(TypedDict):
     client_actors: int
     request_bytes: int
     arrival_rate_rps: float
+    arrival_tick_ms: float
     client_timeout_ms: float
+    hosts_down: str
     kv_keys: int
     kv_get_fraction: float
     kv_reads: str

@@ -34,7 +34,6 @@ from experiments.runner.peak_sizing import (
     is_affordable,
     round_trip_s,
     round_up,
-    with_ordered_reads,
 )
 from experiments.suite.run_config import RunConfig, conflicts
 
@@ -165,7 +164,7 @@ def _expected_rate_and_clients(sizing: Sizing, config: RunConfig) -> tuple[float
     window_limit_rps = batched_requests / trip_s if trip_s else math.inf
     rate_rps = min(sizing.capacity_rps(config), window_limit_rps)
 
-    is_cpu_bound = capacity(with_ordered_reads(config)).limit.cause is Cause.CPU
+    is_cpu_bound = capacity(config).limit.cause is Cause.CPU
     if is_cpu_bound:  # No request waits for a full batch, so fewer requests may be enough.
         open_requests = rate_rps * _batch_open_s(config)
         queued_requests = _QUEUED_BATCHES_PER_HOST * batching_hosts * requests_per_efficient_batch
@@ -213,7 +212,7 @@ def _count_busy_hosts(config: RunConfig, rate_rps: float) -> float:
     That is the sum of their utilizations. It is higher if followers relay for the leader.
     """
     # The usage of the leader comes first. One usage for all followers comes next, if there are any.
-    leader_usage, *follower_usage = usage_per_host(with_ordered_reads(config)).values()
+    leader_usage, *follower_usage = usage_per_host(config).values()
     usages = [leader_usage] + follower_usage * (config.replicas - 1)
     mbit_per_request = sum(usage.bytes_out for usage in usages) * _MBIT_PER_BYTE
     uplink_s_per_request = mbit_per_request / (config.egress_mbit_s or math.inf)

@@ -151,8 +151,8 @@ class Sizing:
         is_simulated = config.backend == "simulation"
         shortest_s = BIN_S if is_simulated else 1.0
         return {
-            "warmup_s": _round_up_to_bins(max(warmup_s, shortest_s)),
-            "duration_s": _round_up_to_bins(max(duration_s, 2 * shortest_s)),
+            "warmup_s": round_up_to_bins(max(warmup_s, shortest_s)),
+            "duration_s": round_up_to_bins(max(duration_s, 2 * shortest_s)),
             "cooldown_s": 0.0 if is_simulated else 0.1,
         }
 
@@ -200,7 +200,7 @@ class Sizing:
             changes[size_key] = batch_bytes
         elif batch_bytes:
             changes[size_key] = min(batch_bytes, getattr(config, size_key))
-        changed = replace(with_ordered_reads(config), **changes)
+        changed = replace(config.workload_config(), **changes)
         if changed not in self._capacities:
             self._capacities[changed] = math.inf
             with suppress(InputError):  # A user's code has failed, which its run will report.
@@ -243,11 +243,6 @@ def round_trip_s(config: RunConfig) -> float:
     return 2e-3 * one_way_ms  # There and back, in seconds.
 
 
-def with_ordered_reads(config: RunConfig) -> WorkloadConfig:
-    """Return the settings with reads that go through the log, since only their cost is known."""
-    return replace(config.workload_config(), reads_from="log")
-
-
 def round_up(value: float) -> int:
     """Return a number rounded up to two significant digits, as people would choose it."""
     digits = math.floor(math.log10(max(1.0, value))) + 1
@@ -255,7 +250,7 @@ def round_up(value: float) -> int:
     return int(math.ceil(value / unit) * unit)
 
 
-def _round_up_to_bins(seconds: float) -> float:
+def round_up_to_bins(seconds: float) -> float:
     """Round a time up to a multiple of `BIN_S`, the resolution of all measurements over time."""
     bins = math.ceil(round(seconds / BIN_S, 6))  # A rounding error must not add a bin.
     return round(bins * BIN_S, 1)

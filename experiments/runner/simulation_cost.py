@@ -18,7 +18,6 @@ from statistics import fmean
 from typing import NamedTuple
 
 from actors.protocols.clients import regions
-from actors.protocols.clients.arrivals import MIN_POLL_INTERVAL_S
 from actors.protocols.config import HostLimits, WorkloadConfig
 from actors.protocols.registry import LEADER, PROTOCOLS
 from actors.protocols.traits import Trait
@@ -146,9 +145,8 @@ def _capacity_rps(config: RunConfig) -> float:
         settings["protocol_options"] = config.protocol_options
     if config.service in SERVICES.shipped():
         settings["service"] = config.service
-    # If any replica may serve reads, assume that the capacity grows with the number of replicas.
-    readers = config.replicas if config.reads_from == "any_replica" else 1
-    return readers * _cached_capacity(WorkloadConfig(**settings)).throughput_rps
+        settings["reads_from"] = config.reads_from
+    return _cached_capacity(WorkloadConfig(**settings)).throughput_rps
 
 
 def _work_per_second(config: RunConfig, load: _Load) -> Work:
@@ -185,13 +183,17 @@ def _messages_per_batch(config: RunConfig) -> float:
 def _client_frames_per_second(config: RunConfig, load: _Load) -> float:
     """Return how many frames of requests the clients send in a second."""
     full_frames = load.rate_rps / (config.requests_per_frame or config.clients)
-    # Consensus groups split each frame.
+    if config.group_count > 1:
+        # The replies to each batch reach all client actors, whose next requests go to all groups.
+        requests_per_batch, _ = open_batches(config)
+        full_frames = max(full_frames, load.rate_rps / requests_per_batch * config.client_actors)
     closed_loop_frames = min(load.rate_rps, full_frames * config.group_count)
     if not config.arrival_rate_rps:
         return closed_loop_frames
     # Open-loop clients send each request when it arrives. In an overload, all of them are soon
     # waiting for replies, and they act as closed-loop clients for the rest of the run.
-    open_loop_frames = min(config.arrival_rate_rps, config.client_actors / MIN_POLL_INTERVAL_S)
+    ticks_per_s = config.client_actors * 1e3 / config.arrival_tick_ms
+    open_loop_frames = min(config.arrival_rate_rps, ticks_per_s)
     unanswered_requests = (config.arrival_rate_rps - load.rate_rps) * config.load_s
     # The open loop lasts until as many requests are unanswered as there are clients.
     open_loop_share = config.clients / max(config.clients, unanswered_requests)

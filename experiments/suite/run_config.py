@@ -319,6 +319,8 @@ def _parse_written_value(key: str, value: object) -> object:
     """Return a number or a name for what people write instead, such as 1,000 or 20 ms."""
     if isinstance(value, str) and value in _VALUES_OF_LABELS.get(key, {}):
         return _VALUES_OF_LABELS[key][value]
+    if key == "hosts_down" and type(value) is int:  # A single host.
+        return str(value)
     match KINDS[key], value:
         case IntType() | FloatType(), str() if is_number(value):
             value = parse_number(value, setting_unit(key))
@@ -356,11 +358,21 @@ def _normal_form(key: str, value: Value) -> Value:
             value = str(trace.resolve())
         case "faults":
             value = "; ".join(map(str, schedule.parse(value)))
+        case "hosts_down":
+            value = _normal_hosts(value)
         case "host_labels":
             value = node_selector.format_selectors(node_selector.parse_for_hosts(plain(value)))
         case "client_labels":
             value = str(node_selector.NodeSelector.parse(plain(value)))
     return value
+
+
+def _normal_hosts(text: str) -> str:
+    """Return the numbers of some hosts in their order, between spaces; raise ValueError."""
+    numbers = plain(text).replace(",", " ").split()
+    if not all(number.isdecimal() for number in numbers):
+        raise ValueError("must be the numbers of hosts, such as 3 4")
+    return " ".join(map(str, sorted({int(number) for number in numbers})))
 
 
 def _normal_name(key: str, value: str) -> str:
@@ -380,7 +392,7 @@ def _normal_name(key: str, value: str) -> str:
 
 def _how_to_sweep(key: str, value: object) -> str:
     """Return a hint for an error message if an invalid value seems to be a list of values."""
-    may_contain_commas = key in {"faults", "regions", "host_labels", "client_labels"}
+    may_contain_commas = key in {"faults", "regions", "hosts_down", "host_labels", "client_labels"}
     if isinstance(value, str) and "," in value and not may_contain_commas:
         return f"; to run several values, write [{value}]"
     return ""
@@ -422,6 +434,8 @@ def conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
     yield from _backend_conflicts(config)
     yield from group_conflicts(config)
     yield from _fault_conflicts(config)
+    if config.hosts_down:
+        yield from _down_host_conflicts(config)
 
 
 def _protocol_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
@@ -474,6 +488,17 @@ def _fault_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
     )
     for problem in problems:
         yield "faults", problem
+
+
+def _down_host_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
+    protocol = find_protocol(config.protocol)
+    tolerated = protocol.quorums(min(config.group_size, config.replicas)).crashes_tolerated
+    if config.backend != "simulation" or config.faults:
+        yield "hosts_down", "needs backend = simulation and no faults; kill the hosts in faults"
+    elif max(config.down_hosts) >= config.replicas:
+        yield "hosts_down", f"must be hosts from 0 to {config.replicas - 1}"
+    elif len(config.down_hosts) > tolerated:
+        yield "hosts_down", f"must name at most as many hosts as may crash: {tolerated}"
 
 
 def first_conflict(config: RunConfig) -> str:

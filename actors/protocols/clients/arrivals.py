@@ -15,9 +15,6 @@ from actors.protocols.request_batch import U32, U32s
 
 Floats = NDArray[np.float64]
 
-MIN_POLL_INTERVAL_S = 0.000_05
-"""The shortest time between two polls for arrivals; much shorter than any latency."""
-
 PREFETCH = 4096
 """How many arrival times are sampled at once."""
 
@@ -55,9 +52,13 @@ class ClosedLoop:
 
 
 class OpenLoop:
-    """Requests arrive at `rate_rps` on average. `rng` samples the times between them."""
+    """Requests arrive at `rate_rps` on average. `rng` samples the times between them.
 
-    def __init__(self, rate_rps: float, rng: np.random.Generator) -> None:
+    The clients look for new arrivals at most once in `tick_s`, and send them together.
+    """
+
+    def __init__(self, rate_rps: float, rng: np.random.Generator, tick_s: float) -> None:
+        self._tick_s = tick_s
         self._mean_s = 1.0 / rate_rps
         self._rng = rng
         self._free: deque[U32s] = deque()
@@ -92,8 +93,8 @@ class OpenLoop:
 
     @property
     def next_arrival_at(self) -> float:
-        """When the next request arrives, at least `MIN_POLL_INTERVAL_S` after the last poll."""
-        return max(float(self._arrivals[self._arrived]), self._last_polled_at + MIN_POLL_INTERVAL_S)
+        """When the next request arrives, at least a tick after the last poll."""
+        return max(float(self._arrivals[self._arrived]), self._last_polled_at + self._tick_s)
 
     @property
     def queued_requests(self) -> int:

@@ -55,7 +55,7 @@ def make_arrival_process(config: WorkloadConfig, client_actor: int) -> ArrivalPr
         return ClosedLoop()
     rng = np.random.default_rng((config.seed, client_actor))
     share = len(client_range(config, client_actor)) / config.clients
-    return OpenLoop(config.arrival_rate_rps * share, rng)
+    return OpenLoop(config.arrival_rate_rps * share, rng, config.arrival_tick_ms / 1e3)
 
 
 class Load(ABC):

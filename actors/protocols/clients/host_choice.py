@@ -22,7 +22,10 @@ class HostChoice:
     def __init__(
         self, client_actor: int, config: WorkloadConfig, hosts: Sequence[ReplicaId]
     ) -> None:
-        nearest = np.array(parse(config.regions).nearest_among(client_actor, hosts))
+        # Clients have long learnt which hosts were down before the load began.
+        live_hosts = [host for host in hosts if host not in config.down_hosts]
+        nearest_live = parse(config.regions).nearest_among(client_actor, live_hosts)
+        nearest = np.array([hosts.index(live_hosts[position]) for position in nearest_live])
         self._preferred = nearest[np.arange(config.clients) % len(nearest)].astype(np.int16)
         self.of_client = self._preferred.copy()
         self.replied_at: NDArray[np.float64] = np.full(len(hosts), -np.inf)

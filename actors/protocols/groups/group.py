@@ -48,6 +48,7 @@ class Group:
             group_replicas=0,
             replicas=len(self.hosts),
             regions=self._member_regions(),
+            hosts_down="",  # It names hosts, and not members.
             retained_log_bytes_max=-(-config.retained_log_bytes_max // groups_per_host),
             journal_bytes_max=-(-config.journal_bytes_max // groups_per_host),
             seed=(config.seed + self.number * _SEED_STEP) % (1 << 63),

@@ -1,110 +1,57 @@
 """The page "Design", which recommends a way to replicate a service that the reader describes.
 
 The reader's form becomes a `Question`: the hosts, the requests, and what the service needs. Its
-`Advice` compares several *designs*, each a protocol and its number of groups, by their *peak*, the
-highest throughput. The peaks are computed at once from the limits of the hosts. The button
-"Simulate" runs `paxoscope advise` in the background, and simulated peaks replace the computed ones.
+`Advice` compares several *designs*, such as one leader or relays. Their numbers are computed at
+once from the limits of the hosts. The button "Simulate" runs `paxoscope advise` in the background,
+and simulated numbers replace the computed ones.
 
-`layout` builds the form, and the callbacks in `connect` fill in the answer and its figure.
+`layout` builds the page, and the callbacks in `connect` fill in the answer and its figures.
 """
 
 import shlex
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
+from functools import lru_cache
 from typing import Any, NamedTuple
-from urllib.parse import parse_qsl, urlencode
 
 import dash_mantine_components as dmc
-from dash import ALL, Dash, Input, Output, State, ctx, dcc, html, no_update
-from msgspec.structs import replace
+import msgspec
+from dash import Dash, Input, Output, State, ctx, dcc, html, no_update
 
 from dashboards.app import activity, following
 from dashboards.app.activity import RunningCommand
 from dashboards.app.background import Task
 from dashboards.app.command_controls import copyable_command, running_notice
-from dashboards.app.components import (
-    error_alert,
-    graph,
-    help_button,
-    note,
-    report_link,
-    select,
-    sync_url,
-    table,
-)
+from dashboards.app.components import error_alert, graph, help_button, note, report_link, sync_url
 from dashboards.app.following import Change
+from dashboards.app.pages import design_form
+from dashboards.app.pages.design_answer import answer_components
+from dashboards.app.pages.design_form import FORM, FieldError
 from dashboards.app.result_index import ResultIndex
 from dashboards.plots.limit_curves import ALONG, limit_curves
-from dashboards.style import theme
+from experiments.advice import plan
 from experiments.advice.answer import Advice
-from experiments.advice.design import Design
-from experiments.advice.question import DISK_NAMES, REGION_NAMES, Question
+from experiments.advice.question import Question
 from experiments.errors import InputError
 from experiments.results.store import ResultsError
-from experiments.results.variants import Variant
+from experiments.runner.time_estimate import format_duration
 
 PATH = "/design"
 
-_LESSON_ON_LOAD = "2"
-"""The key of the playground's lesson in which many clients saturate the leader's uplink."""
+SIMULATION_S_MAX = 300.0
+"""The page starts no simulation that is expected to take longer."""
 
 
-class Field(NamedTuple):
-    """An input of the form: one of some choices, or a number in a range."""
+class _Computed(NamedTuple):
+    """The answer before any simulation, and how long its simulation should take."""
 
-    label: str
-    default: str | float
-    """A number whose default is "" may be left empty."""
-    choices: Mapping[str, str] = {}
-    """The label of each choice, by its value. Empty for a number."""
-    least: float = 0
-    most: float = 0
-
-
-def _choices(*values: str) -> dict[str, str]:
-    """Return choices that are labelled with their own values."""
-    return {value: value for value in values}
-
-
-_NOT_GIVEN = "none"
-"""The choice that leaves a field of the question at its default."""
-
-_SERVICE_FIELDS = {
-    "replicas": Field("Hosts", "5", _choices("3", "5", "7", "9")),
-    "link_mbit_s": Field("Link (Mbit/s)", 1000, least=10, most=100_000),
-    "request_bytes": Field("Request (bytes)", 1000, least=10, most=65_536),
-    "cpu_us": Field("CPU time (µs)", "", least=1, most=10_000),
-    "disk": Field("Disk", _NOT_GIVEN, _choices(*DISK_NAMES)),
-    "regions": Field("Regions", _NOT_GIVEN, _choices(*REGION_NAMES)),
-}
-
-_NEED_FIELDS = {
-    "one_order": Field(
-        "One order of all requests",
-        _NOT_GIVEN,
-        {_NOT_GIVEN: "not sure", "yes": "needed", "no": "not needed"},
-    ),
-    "crashes": Field(
-        "Crashes to tolerate", _NOT_GIVEN, {_NOT_GIVEN: "not sure"} | _choices("1", "2", "3", "4")
-    ),
-    "load_rps": Field("Load (requests/s)", "", least=1, most=10_000_000),
-}
-
-FIELDS = _SERVICE_FIELDS | _NEED_FIELDS
-"""The fields of a `Question` that the form has. The query of the page's URL uses the same names."""
-
-_FORM = {"design-field": ALL}
-"""Matches the ids of all inputs. Dash passes their values in the order of `FIELDS`."""
+    advice: Advice
+    expected_s: float
 
 
 def layout(_results: ResultIndex, query: str) -> Any:
     """Return the page, with the form filled in from the query of a link."""
-    in_link = dict(parse_qsl(query))
-    inputs = {key: _input(key, in_link.get(key, field.default)) for key, field in FIELDS.items()}
     form = [
-        dmc.Title("Your service", order=2, fz="lg"),
-        dmc.SimpleGrid([inputs[key] for key in _SERVICE_FIELDS], cols=2, spacing="xs"),
-        dmc.Title("What it needs", order=2, fz="lg"),
-        *(inputs[key] for key in _NEED_FIELDS),
+        *design_form.components(query),
         dmc.Group(dmc.Button("Simulate", id="design-simulate")),
         dmc.Stack(id="design-status", gap="xs"),
     ]
@@ -144,7 +91,8 @@ def connect(app: Dash, results: ResultIndex) -> None:
         Output("design-status", "children"),
         Output("design-query", "data"),
         Output("design-simulate", "disabled"),
-        Input(_FORM, "value"),
+        Output(FORM, "error"),
+        Input(FORM, "value"),
         Input("design-simulate", "n_clicks"),
         Input("design-runs", "n_clicks"),
         State("design-query", "data"),
@@ -154,11 +102,15 @@ def connect(app: Dash, results: ResultIndex) -> None:
         values: list[Any], _clicks: int, _changes: int, known_query: str
     ) -> tuple[Any, ...]:
         try:
-            question = _parse_question(values)
+            question = design_form.parse_question(values)
+            computed = _computed(msgspec.json.encode(question))
         except InputError as error:
-            return error_alert("This cannot be answered", str(error)), [], no_update, True
+            wrong_key = error.key if isinstance(error, FieldError) else ""
+            alert = error_alert("This cannot be answered", str(error))
+            return alert, [], no_update, True, [key == wrong_key for key in design_form.FIELDS]
+        is_too_long = computed.expected_s > SIMULATION_S_MAX
         status = []
-        if "design-simulate.n_clicks" in ctx.triggered_prop_ids:
+        if "design-simulate.n_clicks" in ctx.triggered_prop_ids and not is_too_long:
             try:
                 activity.start(results, _task(question))
             except InputError as error:
@@ -167,27 +119,37 @@ def connect(app: Dash, results: ResultIndex) -> None:
         # that ends in between would seem to have stopped without its last runs.
         running = activity.running_commands(results)
         stored = _stored_advice(results, question)
-        advice = Advice.computed(question) if stored is None else replace(stored, question=question)
-        has_report = _has_current_report(stored, advice)
-        status += _simulation_status(advice, running, has_report=has_report)
+        advice = computed.advice if stored is None else computed.advice.with_results_of(stored)
+        # Questions that differ only in their needs share a folder, whose report is on the last one.
+        has_report = bool(stored) and advice is stored
+        status += _simulation_status(advice, computed.expected_s, running, has_report=has_report)
         # An unchanged query would draw the figure again.
         query = no_update if question.query == known_query else question.query
-        is_button_disabled = bool(running) or has_report
-        return list(_answer_components(advice)), status, query, is_button_disabled
+        is_button_disabled = bool(running) or has_report or is_too_long
+        no_errors = [False] * len(values)
+        return list(answer_components(advice)), status, query, is_button_disabled, no_errors
 
     @app.callback(
         Output({"graph": "where-the-limit-moves"}, "figure"),
         # The query changes after the answer is shown, so the answer does not wait for this figure.
         Input("design-query", "data"),
         Input("design-along", "value"),
-        State(_FORM, "value"),
+        State(FORM, "value"),
     )
     def draw_figure(_query: str, along: str, values: list[Any]) -> Any:
         try:
-            question = _parse_question(values)
+            computed = _computed(msgspec.json.encode(design_form.parse_question(values)))
         except InputError:
             return no_update
-        return limit_curves(question, along) if along in ALONG else no_update
+        return limit_curves(computed.advice, along) if along in ALONG else no_update
+
+
+@lru_cache(maxsize=64)
+def _computed(question_json: bytes) -> _Computed:
+    """Compute the answer to a question. Every update of a simulation needs it again."""
+    question = msgspec.json.decode(question_json, type=Question)
+    advice = Advice.computed(question)
+    return _Computed(advice, plan.expected_s(question, advice.designs))
 
 
 def _stored_advice(results: ResultIndex, question: Question) -> Advice | None:
@@ -198,104 +160,6 @@ def _stored_advice(results: ResultIndex, question: Question) -> Advice | None:
         return None
 
 
-def _has_current_report(stored: Advice | None, shown: Advice) -> bool:
-    """Return whether the simulation is complete, and its report agrees with the shown advice.
-
-    Questions that differ only in their `_NEED_FIELDS` share one folder of runs. The report in that
-    folder may therefore answer another question, and recommend another design.
-    """
-    return stored is not None and stored.simulated_share == 1 and stored.sentence == shown.sentence
-
-
-def _input(key: str, value: Any) -> Any:
-    field = FIELDS[key]
-    field_id = {"design-field": key}
-    if field.choices:
-        return select(field_id, field.label, field.choices, value)
-    props: Any = {"placeholder": "not sure", "hideControls": True, "thousandSeparator": ","}
-    return dmc.NumberInput(
-        id=field_id, label=field.label, value=value, min=field.least, max=field.most, **props
-    )
-
-
-def _parse_question(values: Sequence[Any]) -> Question:
-    """Return the question for the values of the form. Raise InputError if one is not valid."""
-    given: dict[str, Any] = {}
-    for (key, field), value in zip(FIELDS.items(), values, strict=True):
-        text = _checked_text(field, value)
-        if text is None:
-            continue
-        given[key] = (text == "yes") if key == "one_order" else text
-    return Question.of(given, {})
-
-
-def _checked_text(field: Field, value: object) -> str | None:
-    """Return the value of a field as text, or None if it is not given. Raise InputError."""
-    text = "" if value is None else str(value)
-    if field.choices:
-        if text not in field.choices:
-            raise InputError(f"{field.label}: must be {' or '.join(field.choices.values())}")
-        return None if text == _NOT_GIVEN else text
-    may_be_empty = field.default == ""
-    if text == _NOT_GIVEN or (text == "" and may_be_empty):
-        return None
-    is_number = text.replace(".", "", 1).isdecimal()
-    if not is_number or not field.least <= float(text) <= field.most:
-        raise InputError(f"{field.label}: must be a number from {field.least:,} to {field.most:,}")
-    return text
-
-
-def _answer_components(advice: Advice) -> Iterator[Any]:
-    """Yield the recommendation, a bar for the peak of each design, a table, and the notes."""
-    yield dmc.Title(advice.sentence, order=1, fz={"base": 20, "sm": 24})
-    explanations = [*advice.details, *advice.remarks]
-    if advice.simulated_share != 1:
-        explanations.append("Simulate to confirm the peaks, and to measure latencies and waits.")
-    help_on_answer = help_button("this answer", *explanations)
-    yield dmc.Group([note(advice.hosts), help_on_answer], gap="xs", wrap="nowrap")
-    highest_rps = max(design.peak_rps for design in advice.designs)
-    bars = [_bar(advice, design, highest_rps) for design in advice.designs]
-    yield html.Div(bars, id="design-bars")
-    rows = [_without_peak_and_limit(row) for row in advice.rows()]
-    yield table(_without_peak_and_limit(advice.HEADINGS), rows)
-    yield from (dmc.Text(text, size="sm") for text in advice.notes)
-
-
-def _without_peak_and_limit(row: Sequence[str]) -> list[str]:
-    """Return a row of the table of designs without the two cells that the bars already show."""
-    name, _peak, gain, _limit, *other_cells = row
-    return [name, gain, *other_cells]
-
-
-def _bar(advice: Advice, design: Design, highest_rps: float) -> Any:
-    """Return the bar of a design's peak, which is pale until the peak has been simulated.
-
-    The name of the design links to a lesson of the playground.
-    """
-    why_excluded = advice.why_excluded(design)
-    colour = theme.MUTED if why_excluded else theme.colour(design.variant)
-    look = {"width": f"{design.peak_rps / highest_rps:.1%}", "background": colour}
-    source = "simulated" if design.simulated_rps else "computed"
-    limit = f"excluded: {why_excluded}" if why_excluded else design.limit
-    return html.Div(
-        [
-            dcc.Link(design.name, href=_lesson_link(design), className="link"),
-            html.Div(html.Div(style=look, className=source), className="track"),
-            html.Span([html.B(design.peak), f" requests/s, {source}; {limit}"]),
-        ],
-        className="recommended" if design is advice.recommended else "",
-    )
-
-
-def _lesson_link(design: Design) -> str:
-    """Return the address of a lesson that shows the protocol of a design, usually beside Raft."""
-    protocol = Variant.named(design.variant).protocol
-    if protocol == "mencius":
-        return "/playground?lesson=mencius"
-    protocols = "raft" if protocol == "raft" else f"raft,{protocol}"
-    return f"/playground?{urlencode({'lesson': _LESSON_ON_LOAD, 'protocols': protocols})}"
-
-
 def _task(question: Question) -> Task:
     """Return the command that simulates a question, with a title that tells it from others."""
     arguments = ("advise", *question.arguments)
@@ -303,14 +167,23 @@ def _task(question: Question) -> Task:
 
 
 def _simulation_status(
-    advice: Advice, running: Sequence[RunningCommand], *, has_report: bool
+    advice: Advice, expected_s: float, running: Sequence[RunningCommand], *, has_report: bool
 ) -> Iterator[Any]:
-    """Yield the progress of the simulation or its report, what is running, and its command."""
+    """Yield the expected time, progress or report of the simulation, and its command."""
     question = advice.question
+    expected_time = format_duration(expected_s)
     if any(command.folder == question.folder_name for command in running):
         yield dmc.Progress(value=100 * advice.simulated_share, **{"aria-label": "Simulated"})
     elif has_report:
         yield report_link(question.folder_name)
+    elif expected_s > SIMULATION_S_MAX:
+        yield error_alert(
+            "Too long for this page",
+            f"The simulation would take about {expected_time}, and the limit is "
+            f"{SIMULATION_S_MAX / 60:g} minutes. Lower the load, or run the command below.",
+        )
+    else:
+        yield note(f"The simulation takes about {expected_time}.", id="design-time")
     yield from map(running_notice, running)
     command = shlex.join(["paxoscope", *_task(question).arguments])
     yield copyable_command(command, id="design-command")

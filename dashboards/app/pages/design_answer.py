@@ -1,0 +1,87 @@
+"""Shows an `Advice` on the page "Design": the recommendation, its numbers, and what it rests on."""
+
+from collections.abc import Iterator
+from typing import Any
+from urllib.parse import urlencode
+
+import dash_mantine_components as dmc
+from dash import dcc, html
+
+from dashboards.app.components import figure_help, graph, help_button, note, table
+from dashboards.plots.need_curves import has_need_curves, need_curves
+from dashboards.style import theme
+from experiments.advice import candidates
+from experiments.advice.answer import Advice
+from experiments.advice.design import Design
+from experiments.advice.design_table import TextTable
+from experiments.advice.words import explain
+from experiments.results.variants import Variant
+
+_LESSON_ON_LOAD = "2"
+"""The key of the playground's lesson in which many clients saturate the leader's uplink."""
+
+_OWN_LESSONS = {
+    candidates.ROTATING_OWNERS: {"lesson": "mencius"},
+    candidates.GROUPS: {"lesson": "groups"},
+    candidates.GROUPS_OF_THREE: {"lesson": "groups-of-three"},
+}
+"""The query of the lesson for each design that has one of its own."""
+
+_IN_BARS = ("peak req/s", "limited by")
+"""The columns that the bars show."""
+
+
+def answer_components(advice: Advice) -> Iterator[Any]:
+    """Yield the recommendation and its reasons, the bars, the tables, a figure, and the caveats."""
+    yield dmc.Title(advice.sentence, order=1, fz={"base": 20, "sm": 24})
+    yield from (dmc.Text(reason, size="sm") for reason in advice.reasons)
+    explanations = list(advice.remarks)
+    if not advice:
+        explanations.append("Simulate to confirm the peaks, and to measure latencies and waits.")
+    help_on_answer = help_button("this answer", *explanations)
+    yield dmc.Group([note(advice.hosts), help_on_answer], gap="xs", wrap="nowrap")
+    highest_rps = max(design.peak_rps for design in advice.designs)
+    bars = [_bar(advice, design, highest_rps) for design in advice.designs]
+    yield html.Div(bars, id="design-bars")
+    if has_need_curves(advice):
+        yield graph("latency-against-load", need_curves(advice), tools=[figure_help(need_curves)])
+    for texts in advice.tables():
+        yield dmc.Title(texts.title, order=2, fz="md")
+        yield _table(texts)
+    yield dmc.Title("What the answer rests on", order=2, fz="md")
+    yield from (dmc.Text(text, size="sm") for text in [*advice.notes, *advice.caveats])
+
+
+def _table(texts: TextTable) -> Any:
+    shown = [index for index, heading in enumerate(texts.headings) if heading not in _IN_BARS]
+    headings, *rows = [[row[index] for index in shown] for row in [texts.headings, *texts.rows]]
+    return html.Div(table(headings, rows), className="design-table", tabIndex=0)
+
+
+def _bar(advice: Advice, design: Design, highest_rps: float) -> Any:
+    """Return the bar of a design's peak, which is pale until the peak has been simulated."""
+    why_excluded = advice.why_excluded(design)
+    colour = theme.MUTED if why_excluded else theme.colour(design.variant)
+    look = {"width": f"{design.peak_rps / highest_rps:.1%}", "background": colour}
+    source = "simulated" if design.simulated_rps else "computed"
+    limit = f"excluded: {why_excluded}" if why_excluded else design.limit
+    name: Any = html.Span(design.name)
+    if design.needs_building or design is advice.designs[0]:  # No lesson shows a mere setting.
+        name = dcc.Link(design.name, href=_lesson_link(design), className="link")
+    return html.Div(
+        [
+            name,
+            html.Div(html.Div(style=look, className=source), className="track"),
+            html.Span([html.B(design.peak), f" requests/s, {source}; {limit}"]),
+            html.Span(explain(design), className="explanation"),
+        ],
+        className="recommended" if design is advice.recommended else "",
+    )
+
+
+def _lesson_link(design: Design) -> str:
+    """Return the address of a lesson that shows a design, usually beside Raft."""
+    protocol = Variant.named(design.variant).protocol
+    protocols = "raft" if protocol == "raft" else f"raft,{protocol}"
+    query = _OWN_LESSONS.get(design.name, {"lesson": _LESSON_ON_LOAD, "protocols": protocols})
+    return f"/playground?{urlencode(query)}"

@@ -1,0 +1,123 @@
+"""The form of the page "Design": its fields, and the `Question` that their values ask.
+
+An empty field keeps the default of `paxoscope advise`. Numbers may have the units of that command.
+"""
+
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple
+from urllib.parse import parse_qsl
+
+import dash_mantine_components as dmc
+from dash import ALL
+
+from actors.plugins.spelling import listed
+from dashboards.app.components import select
+from experiments.advice.question import DISK_NAMES, REGION_NAMES, WORKLOAD_NAMES, Question
+from experiments.errors import ArgumentError, InputError
+
+FORM = {"design-field": ALL}
+"""Matches the ids of all inputs. Dash passes their values in the order of `FIELDS`."""
+
+_NOT_GIVEN = "none"
+"""The choice that leaves a field of the question at its default."""
+
+_TYPING_PAUSE_MS = 300
+"""The answer follows a typed value after this pause."""
+
+
+class Field(NamedTuple):
+    """An input of the form: one of some choices, or a number with an optional unit."""
+
+    label: str
+    choices: Mapping[str, str] = {}
+    """The label of each choice, by its value. The first is the default. Empty for a number."""
+    placeholder: str = ""
+    """What an empty number means."""
+    most: float = 0
+    """The highest number, in `unit`. Computing the answer for a higher one could take long."""
+    unit: str = ""
+    """The unit of a number that is typed without one."""
+
+
+class FieldError(InputError):
+    """The value of the field with this `key` is not valid."""
+
+    def __init__(self, key: str, reason: str) -> None:
+        super().__init__(f"{FIELDS[key].label}: {reason}")
+        self.key = key
+
+
+def _choices(*values: str) -> dict[str, str]:
+    """Return choices that are labelled with their own values."""
+    return {value: value for value in values}
+
+
+_SERVICE_FIELDS = {
+    "replicas": Field("Hosts", _choices("3", "5", "7", "9")),
+    "link_mbit_s": Field("Link", placeholder="1 Gbit/s", most=400_000, unit="Mbit/s"),
+    "request_bytes": Field("Request", placeholder="1 kB", most=65_536, unit="bytes"),
+    "workload": Field("Workload", _choices(*WORKLOAD_NAMES)),
+    "cpu_us": Field("CPU to serve", placeholder="12.7 µs", most=100_000, unit="µs"),
+    "execution_us": Field("CPU to execute", placeholder="1.4 µs", most=100_000, unit="µs"),
+    "cores": Field("Cores", placeholder="1", most=256),
+    "disk": Field("Disk", _choices(*DISK_NAMES)),
+    "delay_ms": Field("One-way delay", placeholder="0.1 ms", most=1000, unit="ms"),
+    "regions": Field("Regions", _choices(*REGION_NAMES)),
+}
+
+_NEED_FIELDS = {
+    "load_rps": Field("Load", placeholder="the highest", most=1e8, unit="requests/s"),
+    "p99_ms": Field("99th percentile", placeholder="any", most=10_000, unit="ms"),
+    "one_order": Field(
+        "One total order", {_NOT_GIVEN: "not sure", "yes": "needed", "no": "not needed"}
+    ),
+    "crashes": Field("Crashes to tolerate", {_NOT_GIVEN: "not sure"} | _choices(*"01234")),
+}
+
+FIELDS = _SERVICE_FIELDS | _NEED_FIELDS
+"""The fields of a `Question` that the form has. The query of the page's URL uses the same names."""
+
+
+def components(query: str) -> list[Any]:
+    """Return the titles and the inputs of the form, filled in from the query of a link."""
+    in_link = dict(parse_qsl(query))
+    parts = []
+    for title, fields in (("Your service", _SERVICE_FIELDS), ("What it needs", _NEED_FIELDS)):
+        inputs = [_input(key, in_link.get(key, "")) for key in fields]
+        parts.append(dmc.Title(title, order=2, fz="lg"))
+        parts.append(dmc.SimpleGrid(inputs, cols=2, spacing="xs", verticalSpacing=6))
+    return parts
+
+
+def _input(key: str, value: str) -> Any:
+    field = FIELDS[key]
+    field_id = {"design-field": key}
+    if field.choices:
+        return select(field_id, field.label, field.choices, value or next(iter(field.choices)))
+    return dmc.TextInput(
+        id=field_id,
+        label=f"{field.label} ({field.unit})" if field.unit else field.label,
+        value=value,
+        placeholder=field.placeholder,
+        debounce=_TYPING_PAUSE_MS,
+    )
+
+
+def parse_question(values: Sequence[Any]) -> Question:
+    """Return the question for the values of the form. Raise InputError, mostly a `FieldError`."""
+    given: dict[str, Any] = {}
+    for (key, field), value in zip(FIELDS.items(), values, strict=True):
+        text = "" if value is None else str(value).strip()
+        # Only choices are accepted, since the command would take other names for files.
+        if field.choices and text not in field.choices:
+            raise FieldError(key, f"must be {listed(field.choices.values(), 'or')}")
+        if text not in ("", _NOT_GIVEN):
+            given[key] = (text == "yes") if key == "one_order" else text
+    try:
+        question = Question.of(given, {})
+    except ArgumentError as error:
+        raise FieldError(error.name, error.reason) from error
+    for key, field in FIELDS.items():
+        if field.most and (getattr(question, key) or 0) > field.most:
+            raise FieldError(key, f"must be at most {field.most:,.0f} {field.unit}".strip())
+    return question

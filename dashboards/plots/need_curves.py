@@ -1,0 +1,90 @@
+"""Plots the 99th percentile of the latency against the load, for each design of an `Advice`.
+
+A *design* is a way to replicate a service, such as relays. A *need* is a load and a latency.
+"""
+
+import plotly.graph_objects as go
+
+from dashboards.style import theme
+from dashboards.style.markup import figure_text
+from experiments.advice.answer import Advice
+from experiments.advice.design import Design
+from experiments.advice.plan import Purpose
+
+
+def has_need_curves(advice: Advice) -> bool:
+    """Return whether there is a need, and a design that has run under more than one load."""
+    has_curve = any(len(design.curve) > 1 for design in advice.designs)
+    return advice.question.has_load_or_latency and has_curve
+
+
+@theme.plot(
+    "Latency against load",
+    "Each marker is a simulation with all hosts, and a hollow one is a simulation while hosts are "
+    "down. A line ends at the peak of its design, where queues are as long as the clients allow. "
+    "A design meets your need if its markers at your load are below the star.",
+)
+def need_curves(advice: Advice) -> go.Figure:
+    """Plot a line for each design that has run, and the need as a point."""
+    figure = theme.figure(need_curves.title, height=420)
+    for rank, design in enumerate(advice.designs):
+        if design.curve and not advice.why_excluded(design):
+            _add_design(figure, design, rank, is_recommended=design is advice.recommended)
+    _add_need(figure, advice)
+    loads_rps = [load for trace in figure.data for load in trace.x]
+    latencies_ms = [latency for trace in figure.data for latency in trace.y]
+    if advice.question.load_rps:
+        loads_rps.append(advice.question.load_rps)
+    return figure.update_layout(
+        xaxis=theme.padded_log_axis("Load (requests/s)", loads_rps),
+        yaxis=theme.padded_log_axis("99th percentile (ms)", latencies_ms, theme.PLAIN_TICKS),
+        legend={"orientation": "h", "x": 0, "yanchor": "top", "y": -0.25},
+    )
+
+
+def _add_design(figure: go.Figure, design: Design, rank: int, *, is_recommended: bool) -> None:
+    loads_rps, latencies_ms = zip(*sorted(design.curve.values()), strict=True)
+    name = figure_text(design.name)
+    line = theme.line(design.variant, theme.dash(rank)) | {"width": 4 if is_recommended else 1.5}
+    marker = theme.marker(design.variant, rank)
+    figure.add_scatter(
+        x=loads_rps,
+        y=latencies_ms,
+        name=name,
+        legendgroup=name,
+        mode="lines+markers",
+        line=line,
+        marker=marker,
+        hovertemplate="%{y:,.3r} ms at %{x:,.3r} requests/s",
+    )
+    if design.degraded and design.degraded.p99_ms and Purpose.LOAD.value in design.curve:
+        load_rps, _ = design.curve[Purpose.LOAD.value]
+        figure.add_scatter(
+            x=[load_rps],
+            y=[design.degraded.p99_ms],
+            name=name,
+            legendgroup=name,
+            showlegend=False,
+            mode="markers",
+            marker=marker | {"symbol": f"{marker['symbol']}-open", "size": 11},
+            hovertemplate="%{y:,.3r} ms while hosts are down",
+        )
+
+
+def _add_need(figure: go.Figure, advice: Advice) -> None:
+    """Mark the need as a point, or as a line if it has only a load or only a latency."""
+    load_rps, p99_ms = advice.question.load_rps, advice.question.p99_ms
+    guide = {"color": theme.MUTED, "width": 1, "dash": "dot"}
+    if load_rps:
+        figure.add_vline(load_rps, line=guide)
+    if p99_ms:
+        figure.add_hline(p99_ms, line=guide)
+        lowest_rps = min(load for trace in figure.data for load in trace.x)
+        figure.add_scatter(
+            x=[load_rps or lowest_rps],
+            y=[p99_ms],
+            name="your need",
+            mode="markers",
+            marker={"symbol": "star", "size": 18, "color": theme.MUTED},
+            hovertemplate="%{y:,.3r} ms",
+        )

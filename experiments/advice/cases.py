@@ -1,0 +1,162 @@
+"""Derives the settings of the simulations of one design. Each is a *case* of the suite.
+
+The case of the peak leaves the windows and batches to a search. All other cases keep what it has
+chosen, and have open-loop clients: one with a low load, two in which a host falls silent, and those
+with the load that the user needs. Every run is only as long as its number needs.
+"""
+
+import math
+
+from msgspec.structs import replace
+
+from actors.protocols.config import CLIENTS_MAX
+from actors.services.kv_filling import filling_requests
+from experiments.advice.computing import first_trial, tuned_config
+from experiments.advice.design import Design, UnderLoad
+from experiments.advice.pipelining import pipelining
+from experiments.advice.question import Question, Settings
+from experiments.results.capacity import capacity
+from experiments.runner.peak_settings import TUNED
+from experiments.runner.peak_sizing import round_up, round_up_to_bins
+from experiments.runner.simulation_cost import cpu_s
+from experiments.suite.run_config import RunConfig
+
+FULL_TRIAL_CPU_S = 1.5
+"""A trial of the search that costs more than this is shortened."""
+
+SHORT_WARMUP_LATENCIES = 2
+SHORT_MEASURED_LATENCIES = 5
+SHORT_MEASURED_SHARE = 0.3
+"""A shortened trial is measured for at least this share of the time that the search proposes."""
+
+LOW_LOAD_RPS = 200.0
+
+LOW_LOAD_SHARE = 0.1
+"""On slow hosts, the low load is this share of a single leader's capacity."""
+
+LOW_LOAD_REQUESTS = 60
+"""How many requests measure the latency at low load, for each region."""
+
+FAULT_AT_S = 0.1
+
+WAIT_REQUEST_BYTES = 100
+"""The largest size of a request in the runs with a fault.
+
+A wait depends on timeouts, and not on this size. With small requests, even slow links carry enough
+of them to measure it.
+"""
+
+RETRY_MS = 200.0
+"""When clients retry after a fault. Between regions they wait as long as hosts do."""
+
+LOAD_REQUESTS = 3000
+LOAD_REQUESTS_MIN = 1000
+LOAD_S = 5.0
+"""The needed load runs for `LOAD_REQUESTS`. If that takes longer than this, for fewer."""
+
+LOAD_LATENCIES = 3
+"""Both the warm-up and the measurement of the needed load last at least so many latencies."""
+
+TICKS_PER_LATENCY = 200
+"""Requests that arrive within this fraction of the latency may be sent together."""
+
+KEYS_MAX = 200
+"""The size of a key-value store under open-loop clients, which would load a large one slowly."""
+
+
+def peak_case(question: Question, design: Design) -> Settings:
+    """Return the settings of the search for the peak of a design."""
+    case = design.settings | pipelining(question, design.settings)
+    trial = first_trial(question, case)
+    warmup_s, duration_s = trial.warmup_s, trial.duration_s
+    if cpu_s(trial) > FULL_TRIAL_CPU_S:
+        rate_rps = capacity(trial).throughput_rps
+        latency_s = trial.clients / rate_rps  # By Little's law.
+        warmup_s = SHORT_WARMUP_LATENCIES * latency_s + filling_requests(trial) / rate_rps
+        duration_s = max(SHORT_MEASURED_LATENCIES * latency_s, SHORT_MEASURED_SHARE * duration_s)
+    times_s = {"warmup_s": round_up_to_bins(warmup_s), "duration_s": round_up_to_bins(duration_s)}
+    return case | {key: times_s[key] for key in times_s if key not in question.settings}
+
+
+def low_load_rps(config: RunConfig) -> float:
+    """Return a load that is far below the capacity of one leader with these settings."""
+    rate_rps = min(LOW_LOAD_RPS, LOW_LOAD_SHARE * capacity(config).throughput_rps)
+    return float(f"{rate_rps:.2g}")
+
+
+def low_load_case(question: Question, design: Design) -> Settings:
+    """Return the settings of the run that measures the latency at low load."""
+    baseline = question.config()
+    rate_rps = low_load_rps(baseline)
+    duration_s = LOW_LOAD_REQUESTS * baseline.client_actors / rate_rps
+    case = _open_loop_case(question, design, rate_rps, clients=5 * rate_rps)
+    return case | _times(_settling_s(baseline), duration_s)
+
+
+def wait_case(question: Question, design: Design, cost: str) -> Settings:
+    """Return the settings of the first run that measures `leader_wait_s` or `follower_wait_s`."""
+    baseline = question.config()
+    if not baseline.kv_trace:
+        baseline = replace(baseline, request_bytes=min(baseline.request_bytes, WAIT_REQUEST_BYTES))
+    # Between regions, clients need several retries. Fewer requests make up for the longer run.
+    timeouts, load_share = (10, 0.25) if baseline.regions else (2.3, 0.5)
+    rate_rps = load_share * low_load_rps(baseline)
+    case = _open_loop_case(question, design, rate_rps, clients=5 * rate_rps)
+    config = tuned_config(question, design)
+    silent_host = 0 if cost == "leader_wait_s" else config.replicas - 1
+    case |= {"faults": f"{FAULT_AT_S} pause host {silent_host}"}
+    case |= {"request_bytes": baseline.request_bytes}
+    if "client_timeout_ms" not in question.settings:
+        case["client_timeout_ms"] = config.suspect_timeout_ms if config.regions else RETRY_MS
+    if config.protocol != "mencius" and not config.regions:
+        # Raft's timeouts vary by a tenth, and not twofold, so that every design suspects a silent
+        # host after about the same time. Between regions, that would split the votes.
+        options = [*config.protocol_options.split(), "timeout_spread=0.1"]
+        case["protocol_options"] = " ".join(sorted(options))
+    duration_s = FAULT_AT_S + timeouts * config.suspect_timeout_ms / 1e3
+    return case | _times(_settling_s(baseline), duration_s)
+
+
+def load_case(question: Question, design: Design, state: UnderLoad, rate_rps: float) -> Settings:
+    """Return the settings of the run that measures the latency under a load, in some state."""
+    latency_ms = max(state.least_ms, design.under_load[0].least_ms)
+    settling_s = LOAD_LATENCIES * latency_ms / 1e3
+    if state.hosts_down:  # The clients of groups first have to find the new leaders.
+        settling_s *= 2
+    requests_s = max(LOAD_REQUESTS_MIN / rate_rps, min(LOAD_REQUESTS / rate_rps, LOAD_S))
+    duration_s = max(requests_s, LOAD_LATENCIES * latency_ms / 1e3)
+    # No request waits for a free client, unless queues make the latency far longer.
+    clients = rate_rps * max(0.2, 10 * latency_ms / 1e3)
+    case = _open_loop_case(question, design, rate_rps, clients) | state.settings
+    if "arrival_tick_ms" not in question.settings:
+        tick_ms = float(f"{state.least_ms / TICKS_PER_LATENCY:.1g}")
+        case["arrival_tick_ms"] = max(tick_ms, RunConfig().arrival_tick_ms)
+    return case | _times(max(settling_s, duration_s / 5), duration_s)
+
+
+def needed_load_rps(question: Question) -> float:
+    """Return the load under which the need is tested: the user's, but at least the low load."""
+    return max(question.load_rps or 0, low_load_rps(question.config()))
+
+
+def _open_loop_case(
+    question: Question, design: Design, rate_rps: float, clients: float
+) -> Settings:
+    """Return the settings of a tuned design under a load. They leave nothing to the search."""
+    config = tuned_config(question, design)
+    case = design.settings | {key: getattr(config, key) for key in TUNED}
+    clients = max(round_up(clients), 50 * config.client_actors)
+    case |= {"clients": min(clients, CLIENTS_MAX // config.group_count)}
+    case |= {"arrival_rate_rps": rate_rps, "cooldown_s": 0.0, "run_length": "fixed"}
+    if config.service == "kv":
+        case["kv_keys"] = min(config.kv_keys, KEYS_MAX, math.ceil(rate_rps / 20))
+    return case
+
+
+def _settling_s(baseline: RunConfig) -> float:
+    """Return a warm-up in which the first requests are answered, at a low load."""
+    return 1.0 if baseline.regions else 10 * baseline.network_delay_ms / 1e3
+
+
+def _times(warmup_s: float, duration_s: float) -> Settings:
+    return {"warmup_s": round_up_to_bins(warmup_s), "duration_s": round_up_to_bins(duration_s)}

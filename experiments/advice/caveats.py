@@ -1,0 +1,110 @@
+"""Says what the recommendation of `paxoscope advise` rests on: assumptions, and the model."""
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from actors.plugins.spelling import listed
+from experiments.advice import need
+from experiments.advice.candidates import RELAYS
+from experiments.advice.design import Design
+from experiments.advice.model_error import OVERESTIMATED, latency_situation, peak_situation
+from experiments.advice.question import Question
+from experiments.advice.recommendation import are_peaks_known, closest, eligible, recommend
+from experiments.advice.what_if import Outcome, Quantity
+from experiments.advice.words import describe_quantity
+from experiments.results.estimate import format_rounded
+from experiments.results.limits import LINKS, Cause
+from experiments.results.model_errors import Situation, Statistic, shipped_validation
+from experiments.suite.profile_file import Profile
+
+SMALL_REQUEST_BYTES = 1000
+"""Below this size, the headers of a real system are a large part of a request."""
+
+_MEASURE_EXECUTION = "Measure it: divide a follower's CPU time by the requests."
+
+_HOW_TO_MEASURE = {
+    Quantity.LINK: "Measure it with iperf3 between two hosts.",
+    Quantity.REQUEST: "Measure it: divide the bytes that a follower receives by the requests.",
+    Quantity.CPU: "Measure it: divide the leader's CPU time, less a follower's, by the requests.",
+    Quantity.EXECUTION: _MEASURE_EXECUTION,
+    Quantity.CPU_IS_EXECUTION: _MEASURE_EXECUTION,
+    Quantity.CORES: "Count the cores that your leader keeps busy at its peak.",
+    Quantity.HOSTS_DOWN: "Say how many crashes you must tolerate.",
+    Quantity.DELAY: "Measure it: halve the round trip that ping shows.",
+}
+
+
+def caveats(
+    question: Question,
+    designs: Sequence[Design],
+    assumptions: Mapping[Quantity, float],
+    doubts: Sequence[Outcome],
+) -> Iterator[str]:
+    """Yield the assumptions, a paragraph for each that decides, and the errors of the model."""
+    if not eligible(question, designs) or not are_peaks_known(designs):
+        return
+    assumed = [describe_quantity(quantity, value) for quantity, value in assumptions.items()]
+    if assumed and not question.has_disk and question.disk is None:
+        assumed.append("no disk")
+    if assumed:
+        yield f"Assumed, since you did not say: {listed(assumed)}."
+    for doubt in doubts:
+        outcome = f"the computed answer is {doubt.design}" if doubt.design else "none is enough"
+        condition = describe_quantity(doubt.quantity, doubt.value)
+        yield f"With {condition}, {outcome}. {_HOW_TO_MEASURE[doubt.quantity]}"
+    subject = recommend(question, designs) or closest(question, designs)
+    errors = [*_peak_errors(question, designs, subject), *_latency_errors(question, subject)]
+    yield " ".join(errors)
+
+
+def _peak_errors(question: Question, designs: Sequence[Design], subject: Design) -> Iterator[str]:
+    """Yield how far the model's peaks erred on real systems that resemble a design."""
+    calibrated_percent = Profile.of(question.profile).error_percent if question.profile else None
+    errors = shipped_validation().peak_errors()
+    situations = _measured_situations(subject)
+    has_small_requests = question.config().request_bytes < SMALL_REQUEST_BYTES
+    if Situation.LINK in situations and has_small_requests and not calibrated_percent:
+        situations.append(Situation.SMALL_REQUESTS)
+    for situation in situations:
+        yield f"Where {situation.in_words}, the model's peak erred by {errors[situation].span}."
+    if not situations:
+        yield "The model was not compared with real systems for this design and limit."
+    for design in designs:
+        situation = peak_situation(design)
+        if situation in OVERESTIMATED.values() and design is not subject:
+            span = errors[situation].span
+            yield f"The peak of {design.name} is an upper bound: real CPUs showed errors of {span}."
+    if calibrated_percent and question.link_mbit_s is None and question.cpu_us is None:
+        yield f"It was within {calibrated_percent:g}% of your system."
+
+
+def _measured_situations(design: Design) -> list[Situation]:
+    """Return the situation in which the peak of such a design was measured, if there is one."""
+    if design.resource is Cause.CPU:
+        is_measured = design.name in OVERESTIMATED or design.variant == "raft"
+    else:
+        is_measured = design.resource in LINKS and design.name != RELAYS
+    return [peak_situation(design)] if is_measured else []
+
+
+def _latency_errors(question: Question, subject: Design) -> Iterator[str]:
+    """Yield how far the model's latencies erred, and whether that endangers a needed one."""
+    scorecard = shipped_validation()
+    statistic = Statistic.P99 if question.has_load_or_latency else Statistic.MEAN
+    errors = scorecard.latency_errors(statistic)
+    situations = [Situation.DISTANCE if question.has_regions else Situation.LAN]
+    if question.load_rps and not question.has_regions:
+        situations.append(latency_situation(question))
+    name = "mean latency" if statistic is Statistic.MEAN else statistic.value
+    for situation in situations:
+        yield f"Where {situation.in_words}, its {name} erred by {errors[situation].span}."
+    if (
+        question.p99_ms
+        and need.verdict(question, subject).meets_need
+        and need.is_simulated(subject)
+    ):
+        lowest_error = min(errors[situation].lowest for situation in situations)
+        highest_ms = need.highest_p99_ms(subject) / (1 + lowest_error)
+        if highest_ms > question.p99_ms:
+            yield f"So yours may be up to {format_rounded(highest_ms)} ms: measure it."
+    if question.has_disk:
+        yield "Measurements have not confirmed its model of a disk."

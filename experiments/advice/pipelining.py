@@ -1,0 +1,63 @@
+"""Chooses the delay of batches, and the window for ids, of a design under less than its peak.
+
+The search for the peak cannot choose them, since it sees only full batches. Under a lower load,
+every few requests would leave as a batch of their own. Over a long distance, these use up the
+window early in each round trip, and the next requests wait for the rest of it. And if every host
+makes batches, their messages saturate the CPUs. A short delay prevents both.
+"""
+
+from msgspec.structs import replace
+
+from experiments.advice.question import Question, Settings
+from experiments.results.capacity import batch_settings, usage_per_host
+from experiments.runner.peak_sizing import round_trip_s
+from experiments.suite.run_config import RunConfig
+
+BATCHES_PER_ROUND_TRIP = 64
+"""About the window that the search chooses for a long distance."""
+
+DELAY_MS_MIN = 0.1
+"""A shorter delay is left out."""
+
+MESSAGES_SHARE = 0.7
+"""The messages of small batches may take this share of the CPU time that the load leaves."""
+
+SPARE_SHARE_MIN = 0.25
+"""Near the peak, batches fill by themselves. So at least this share of a CPU counts as spare."""
+
+
+def pipelining(question: Question, design_settings: Settings) -> Settings:
+    """Return the settings of this module for a design, less those that the user has given."""
+    config = question.config(design_settings)
+    names = batch_settings(config)
+    round_trip_ms = 1e3 * round_trip_s(config)
+    settings: Settings = {}
+    delay_ms = round_trip_ms / BATCHES_PER_ROUND_TRIP
+    if names.hosts > 1 and question.load_rps:
+        delay_ms = max(delay_ms, _delay_for_cpu_ms(config, question.load_rps))
+    if delay_ms >= DELAY_MS_MIN:
+        settings[names.delay] = float(f"{delay_ms:.1g}")
+    if names.disseminates:
+        # The leader may order ids once in each millisecond. More often would waste its CPU.
+        ordering_ms = round_trip_ms + 2 * config.disk_sync_ms
+        settings["window"] = min(BATCHES_PER_ROUND_TRIP, config.window + int(ordering_ms))
+    return {key: value for key, value in settings.items() if key not in question.settings}
+
+
+def _delay_for_cpu_ms(config: RunConfig, load_rps: float) -> float:
+    """Return the delay with which the messages of all batches fit into the spare CPU time."""
+    request_s = _busiest_cpu_s(config)
+    unbatched = replace(
+        config, batch_bytes_max=1, dissemination_batch_bytes_max=1, dissemination_window=1
+    )
+    batch_s = _busiest_cpu_s(unbatched) - request_s
+    spare_share = max(SPARE_SHARE_MIN, 1 - load_rps * request_s / config.modelled_cores)
+    cores_for_messages = MESSAGES_SHARE * spare_share * config.modelled_cores
+    if load_rps * batch_s <= cores_for_messages:  # Even single requests are affordable.
+        return 0.0
+    # Each host sends one batch for each delay.
+    return 1e3 * batch_settings(config).hosts * batch_s / cores_for_messages
+
+
+def _busiest_cpu_s(config: RunConfig) -> float:
+    return max(usage.cpu_s for usage in usage_per_host(config).values())

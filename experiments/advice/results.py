@@ -1,0 +1,110 @@
+"""Enters the result of a simulated run into what is known of its design."""
+
+from collections.abc import Iterable
+
+from msgspec.structs import replace
+
+from experiments.advice.cases import FAULT_AT_S
+from experiments.advice.computing import tuned_config, tuning_of
+from experiments.advice.design import COSTS, Design
+from experiments.advice.plan import LOADS, Purpose
+from experiments.advice.question import Question
+from experiments.advice.spending import spending
+from experiments.results.capacity import capacity
+from experiments.results.limits import Limit
+from experiments.results.measures import MEAN_LATENCY, WAIT
+from experiments.results.rows import Run
+from experiments.results.tables import is_valid
+from experiments.results.window_latency import is_lower_bound
+from experiments.suite.run_config import config_of
+
+
+def with_result(question: Question, design: Design, purpose: Purpose, run: Run) -> Design:
+    """Return a design with the number that a run has measured for it, if the run is valid."""
+    if purpose in LOADS:
+        design = _with_load(design, LOADS.index(purpose), run)
+    if not is_valid(run):
+        return design
+    if purpose is Purpose.PEAK:
+        design = _with_peak(question, design, run)
+    elif purpose is Purpose.LATENCY:
+        design = _with_low_load(design, run)
+    elif run["faults"]:
+        design = _with_wait(design, purpose.value, run)
+    if run["faults"] or run["hosts_down"] or run["overloaded"] > 0:
+        return design
+    point = run["arrival_rate_rps"] or run["throughput_rps"], run["latency_ms_p99"]
+    return replace(design, curve=design.curve | {purpose.value: point})
+
+
+def with_peak_and_costs(design: Design, simulated: Iterable[Design]) -> Design:
+    """Return a computed design with what was simulated for an equal one, under another need."""
+    for other in simulated:
+        # The delay of batches depends on the needed load.
+        is_equal = (other.name, other.settings) == (design.name, design.settings)
+        if is_equal and other.tuning and other.batch_delay_ms == design.batch_delay_ms:
+            fields = ("simulated_rps", "simulated_limit", "is_lower_bound", "tuning", "cut_short")
+            return replace(design, **{field: getattr(other, field) for field in (*fields, *COSTS)})
+    return design
+
+
+def _with_peak(question: Question, design: Design, run: Run) -> Design:
+    """Return a design with its simulated peak. Its computed numbers follow the new tuning."""
+    config = config_of(run)
+    limit = Limit.of(run)
+    computed = capacity(config)
+    design = replace(
+        design,
+        simulated_rps=run["throughput_rps"],
+        simulated_limit=limit.name,
+        is_lower_bound=not limit.is_peak,
+        computed_rps=computed.throughput_rps,
+        computed_limit=computed.limit.name,
+        tuning=tuning_of(config),
+    )
+    under_load = [
+        replace(
+            state,
+            computed_rps=capacity(tuned_config(question, design, state.settings)).throughput_rps,
+        )
+        for state in design.under_load
+    ]
+    return replace(design, under_load=under_load, spending=spending(config, design.resource))
+
+
+def _with_low_load(design: Design, run: Run) -> Design:
+    """Return a design with its latency at low load, which bounds that under the needed load."""
+    # A run with so few requests may overstate the 99th percentile, but hardly with its 95th.
+    under_load = [
+        state if state.hosts_down else replace(state, least_ms=run["latency_ms_p95"])
+        for state in design.under_load
+    ]
+    return replace(design, latency_ms=run[MEAN_LATENCY], under_load=under_load)
+
+
+def _with_wait(design: Design, wait: str, run: Run) -> Design:
+    """Return a design with the longest latency of a run with a fault."""
+    # In such a short run, the 99.9th percentile is the longest latency. The column `WAIT` would
+    # also count the pauses between the arrivals of requests.
+    wait_s = float(run["latency_ms_p999"]) / 1e3
+    # Some request always waits at the end if new clients keep trying the silent host. That hides
+    # nothing once the run has lasted for twice the longest wait.
+    has_lasted = run["duration_s"] - FAULT_AT_S >= 2 * wait_s
+    cut_short = set(design.cut_short) - {wait}
+    if is_lower_bound(run, WAIT) and not has_lasted:
+        cut_short.add(wait)
+    return replace(design, **{wait: wait_s}, cut_short=tuple(sorted(cut_short)))
+
+
+def _with_load(design: Design, position: int, run: Run) -> Design:
+    """Return a design with the result of a run under the needed load, even of a failed one."""
+    state = design.under_load[position]
+    if not is_valid(run):
+        state = replace(state, has_failed=True)
+    elif run["overloaded"] > 0:  # Its latency only says how long the run was.
+        state = replace(state, is_overloaded=True)
+    else:
+        state = replace(state, p99_ms=run["latency_ms_p99"])
+    under_load = list(design.under_load)
+    under_load[position] = state
+    return replace(design, under_load=under_load)

@@ -1,0 +1,212 @@
+"""Computes what `paxoscope advise` would recommend on other hosts, without simulating again.
+
+That serves two purposes. A *doubt* is a number that the user did not give, and whose half or double
+would change the recommendation. A *remedy* is better hardware with which some design would be
+enough, if none is.
+
+A simulated peak changes by the same factor as the computed one. The time that requests queue is
+taken to be inversely proportional to the spare throughput, as in an M/M/1 queue.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from enum import StrEnum
+
+import msgspec
+from msgspec.structs import replace
+
+from actors.host_limits.profiles import NONE
+from experiments.advice.computing import tuned_config
+from experiments.advice.design import Design, UnderLoad
+from experiments.advice.layout import syncs_ms
+from experiments.advice.question import Question, Settings
+from experiments.advice.recommendation import recommend, with_needed_guarantees
+from experiments.results.capacity import capacity
+from experiments.suite.run_config import RunConfig, in_range
+
+EXECUTED_SHARE = 0.9
+"""If the user gives only the CPU time of a request, this share of it might be its execution."""
+
+_REMEDY_FACTORS = (2, 4, 10)
+_MORE_HOSTS = (2, 4, 8)
+
+_ONE_WAY_DELAYS = 4
+"""A request crosses the network at least so often: to a host, to a quorum, and both ways back."""
+
+
+class Quantity(StrEnum):
+    """Something about the hosts or the requests that may be different."""
+
+    LINK = "link"
+    REQUEST = "request"
+    CPU = "cpu"
+    EXECUTION = "execution"
+    CORES = "cores"
+    DELAY = "delay"
+    DISK = "disk"
+    HOSTS = "hosts"
+    HOSTS_DOWN = "hosts down"
+    """How many hosts may be down while the load and the latency are still needed."""
+    CPU_IS_EXECUTION = "cpu is execution"
+    """`EXECUTED_SHARE` of the user's CPU time is spent by every replica."""
+    ALL_HARDWARE = "all hardware"
+    """The links, the cores and the disks together."""
+
+
+_SCALED_SETTINGS: Mapping[Quantity, tuple[str, ...]] = {
+    Quantity.LINK: ("egress_mbit_s", "ingress_mbit_s"),
+    Quantity.REQUEST: ("request_bytes",),
+    Quantity.CPU: ("cpu_us_per_client_request",),
+    Quantity.EXECUTION: ("cpu_us_per_executed_request",),
+    Quantity.CORES: ("modelled_cores",),
+    Quantity.DELAY: ("network_delay_ms",),
+}
+"""The quantities that have a default, each with its settings."""
+
+
+class Outcome(msgspec.Struct, frozen=True):
+    """What would be recommended if a quantity had another value."""
+
+    quantity: Quantity
+    value: float
+    """In the unit of its setting. For disks and for all hardware, a factor."""
+    design: str
+    """The name of the recommended design; "" if none would be enough."""
+
+
+def assumptions(question: Question) -> dict[Quantity, float]:
+    """Return the quantities that the user has left at their defaults, with their values."""
+    config = question.config()
+    stated = set(question.stated_settings)
+    if config.workload != NONE or config.kv_trace:
+        stated.add("request_bytes")
+    assumed = {
+        quantity: float(getattr(config, keys[0]))
+        for quantity, keys in _SCALED_SETTINGS.items()
+        if stated.isdisjoint(keys)
+    }
+    if question.profile:  # It describes the hosts.
+        assumed = {key: value for key, value in assumed.items() if key is Quantity.REQUEST}
+    if question.has_load_or_latency and question.crashes is None:
+        assumed[Quantity.HOSTS_DOWN] = question.replicas // 2
+    return assumed
+
+
+def doubts(question: Question, designs: Sequence[Design]) -> Iterator[Outcome]:
+    """Yield an outcome for each assumption that changes the recommendation."""
+    config = question.config()
+    recommended = _recommended_name(question, designs, {})
+    assumed = assumptions(question)
+    if assumed.pop(Quantity.HOSTS_DOWN, 0):
+        all_up = [replace(design, under_load=design.under_load[:1]) for design in designs]
+        if (name := _recommended_name(question, all_up, {})) != recommended:
+            yield Outcome(Quantity.HOSTS_DOWN, 0, name)
+    for quantity, value in assumed.items():
+        for factor in (2, 0.5):
+            changes = _scaled(config, quantity, factor)
+            if (name := _recommended_name(question, designs, changes)) != recommended:
+                yield Outcome(quantity, factor * value, name)
+                break
+    if question.cpu_us and Quantity.EXECUTION in assumed:
+        execution_us = EXECUTED_SHARE * question.cpu_us
+        shifted: Settings = {
+            "cpu_us_per_client_request": question.cpu_us - execution_us,
+            "cpu_us_per_executed_request": execution_us,
+        }
+        if (name := _recommended_name(question, designs, shifted)) != recommended:
+            yield Outcome(Quantity.CPU_IS_EXECUTION, execution_us, name)
+
+
+def remedies(question: Question, designs: Sequence[Design]) -> list[Outcome]:
+    """Return the least improvement of each kind of hardware that would be enough.
+
+    If none is enough alone, try them together. Return nothing if a design is enough as it is.
+    """
+    if recommend(question, designs) or not with_needed_guarantees(question, designs):
+        return []
+    single = (Quantity.LINK, Quantity.CORES, Quantity.DISK, Quantity.HOSTS)
+    found = [_least_remedy(question, designs, quantity) for quantity in single]
+    if not any(found):
+        found = [_least_remedy(question, designs, Quantity.ALL_HARDWARE)]
+    return [remedy for remedy in found if remedy]
+
+
+def _least_remedy(
+    question: Question, designs: Sequence[Design], quantity: Quantity
+) -> Outcome | None:
+    config = question.config()
+    steps: list[tuple[float, Settings]]
+    if quantity is Quantity.HOSTS:
+        host_counts = [config.replicas + more for more in _MORE_HOSTS]
+        steps = [(count, {"replicas": count}) for count in host_counts]
+    else:
+        keys = _SCALED_SETTINGS.get(quantity)
+        unit = getattr(config, keys[0]) if keys else 1
+        steps = [(factor * unit, _scaled(config, quantity, factor)) for factor in _REMEDY_FACTORS]
+    for value, changes in steps:
+        if name := _recommended_name(question, designs, changes):
+            return Outcome(quantity, value, name)
+    return None
+
+
+def _scaled(config: RunConfig, quantity: Quantity, factor: float) -> Settings:
+    """Return the settings with a quantity multiplied. A disk becomes that much faster."""
+    if quantity is Quantity.ALL_HARDWARE:
+        parts = Quantity.LINK, Quantity.CORES, Quantity.DISK
+        return {
+            key: value for part in parts for key, value in _scaled(config, part, factor).items()
+        }
+    if quantity is Quantity.DISK:
+        values = {
+            "disk_mb_s": config.disk_mb_s * factor,
+            "disk_sync_ms": config.disk_sync_ms / factor,
+        }
+    else:
+        values = {key: getattr(config, key) * factor for key in _SCALED_SETTINGS[quantity]}
+    return {key: in_range(key, value) for key, value in values.items()}
+
+
+def _recommended_name(question: Question, designs: Sequence[Design], changes: Settings) -> str:
+    """Return the name of the design to use if some settings were different; "" for none."""
+    if changes:
+        designs = [_with_changes(question, design, changes) for design in designs]
+    recommended = recommend(question, designs)
+    return recommended.name if recommended else ""
+
+
+def _with_changes(question: Question, design: Design, changes: Settings) -> Design:
+    """Return what would be known of a design if some settings were different."""
+    # A design with fewer replicas keeps their number.
+    changes = {key: value for key, value in changes.items() if key not in design.settings}
+    before = tuned_config(question, design)
+    after = tuned_config(question, design, changes)
+    peak = capacity(after)
+    factor = peak.throughput_rps / design.computed_rps
+    longer_ms = _ONE_WAY_DELAYS * (after.network_delay_ms - before.network_delay_ms)
+    longer_ms += syncs_ms(after) - syncs_ms(before)
+    changed = replace(
+        design,
+        computed_rps=peak.throughput_rps,
+        computed_limit=peak.limit.name,
+        simulated_rps=factor * design.simulated_rps,
+        simulated_limit=design.simulated_limit if factor == 1 else peak.limit.name,
+    )
+
+    def changed_state(state: UnderLoad) -> UnderLoad:
+        config = tuned_config(question, design, state.settings | changes)
+        computed_rps = capacity(config).throughput_rps
+        new = replace(state, computed_rps=computed_rps, least_ms=state.least_ms + longer_ms)
+        load_rps = question.load_rps or 0
+        spare_rps = design.sustained_rps_in(state) - load_rps
+        new_spare_rps = changed.sustained_rps_in(new) - load_rps
+        if state.is_overloaded or min(spare_rps, new_spare_rps) <= 0 or not state.p99_ms:
+            is_overloaded = state.is_overloaded and computed_rps <= state.computed_rps
+            return replace(new, p99_ms=0.0, is_overloaded=is_overloaded)
+        queue_factor = spare_rps / new_spare_rps
+        if question.has_regions:  # Only the utilization counts: batches leave at fixed intervals.
+            queue_factor *= (load_rps + new_spare_rps) / (load_rps + spare_rps)
+        if before.disk_sync_ms:  # Requests queue for syncs, which no other hardware shortens.
+            queue_factor = max(1.0, queue_factor) * after.disk_sync_ms / before.disk_sync_ms
+        queued_ms = queue_factor * max(0.0, state.p99_ms - state.least_ms)
+        return replace(new, p99_ms=new.least_ms + queued_ms)
+
+    return replace(changed, under_load=[changed_state(state) for state in design.under_load])
