@@ -55,7 +55,8 @@ def _findings_of_advice(points: pd.DataFrame, folder: Path | None) -> Findings |
         advice = Advice.stored(folder)
         if advice is not None:
             plot = designs if designs.suits(points) else None
-            details = " ".join(advice.details)
+            *_, model_errors = advice.caveats or [""]
+            details = " ".join([*advice.reasons, model_errors])
             return Findings(advice.sentence, details, plot=plot, conditions=f"On {advice.hosts}.")
     return None
 

@@ -3,6 +3,8 @@
 A *design* is a way to replicate a service, such as relays. A *need* is a load and a latency.
 """
 
+import math
+
 import plotly.graph_objects as go
 
 from dashboards.style import theme
@@ -11,39 +13,48 @@ from experiments.advice.answer import Advice
 from experiments.advice.design import Design
 from experiments.advice.plan import Purpose
 
+SHOWN_LOADS = 5
+"""Loads above this multiple of the needed one are left out. They would squeeze it to the axis."""
+
 
 def has_need_curves(advice: Advice) -> bool:
-    """Return whether there is a need, and a design that has run under more than one load."""
-    has_curve = any(len(design.curve) > 1 for design in advice.designs)
-    return advice.question.has_load_or_latency and has_curve
+    """Return whether any design has run under the needed load, or just below its peak."""
+    return any(map(_has_curve, advice.designs))
+
+
+def _has_curve(design: Design) -> bool:
+    """Return whether a design has a point between its low load and its peak."""
+    return not design.curve.keys().isdisjoint((Purpose.LOAD.value, Purpose.BELOW_PEAK.value))
 
 
 @theme.plot(
     "Latency against load",
     "Each marker is a simulation with all hosts, and a hollow one is a simulation while hosts are "
-    "down. A line ends at the peak of its design, where queues are as long as the clients allow. "
+    "down. A line that turns upwards ends at the peak of its design. "
     "A design meets your need if its markers at your load are below the star.",
 )
 def need_curves(advice: Advice) -> go.Figure:
     """Plot a line for each design that has run, and the need as a point."""
     figure = theme.figure(need_curves.title, height=420)
-    for rank, design in enumerate(advice.designs):
-        if design.curve and not advice.why_excluded(design):
-            _add_design(figure, design, rank, is_recommended=design is advice.recommended)
+    for design in filter(_has_curve, advice.designs):
+        _add_design(figure, advice, design)
     _add_need(figure, advice)
-    loads_rps = [load for trace in figure.data for load in trace.x]
     latencies_ms = [latency for trace in figure.data for latency in trace.y]
-    if advice.question.load_rps:
-        loads_rps.append(advice.question.load_rps)
     return figure.update_layout(
-        xaxis=theme.padded_log_axis("Load (requests/s)", loads_rps),
+        xaxis=theme.linear_axis("Load (requests/s)"),
         yaxis=theme.padded_log_axis("99th percentile (ms)", latencies_ms, theme.PLAIN_TICKS),
         legend={"orientation": "h", "x": 0, "yanchor": "top", "y": -0.25},
     )
 
 
-def _add_design(figure: go.Figure, design: Design, rank: int, *, is_recommended: bool) -> None:
-    loads_rps, latencies_ms = zip(*sorted(design.curve.values()), strict=True)
+def _add_design(figure: go.Figure, advice: Advice, design: Design) -> None:
+    points = sorted(design.curve.values())
+    highest_rps = SHOWN_LOADS * (advice.question.load_rps or math.inf)
+    # The low load always stays, even if the needed one is still lower.
+    shown = [points[0], *(point for point in points[1:] if point[0] <= highest_rps)]
+    loads_rps, latencies_ms = zip(*shown, strict=True)
+    rank = advice.designs.index(design)
+    is_recommended = design is advice.recommended
     name = figure_text(design.name)
     line = theme.line(design.variant, theme.dash(rank)) | {"width": 4 if is_recommended else 1.5}
     marker = theme.marker(design.variant, rank)
@@ -79,9 +90,8 @@ def _add_need(figure: go.Figure, advice: Advice) -> None:
         figure.add_vline(load_rps, line=guide)
     if p99_ms:
         figure.add_hline(p99_ms, line=guide)
-        lowest_rps = min(load for trace in figure.data for load in trace.x)
         figure.add_scatter(
-            x=[load_rps or lowest_rps],
+            x=[load_rps or 0],
             y=[p99_ms],
             name="your need",
             mode="markers",

@@ -59,11 +59,7 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
         description = str(store.read_suite(folder).get("description", ""))
     except ResultsError as error:
         read_error = str(error)
-    if advice is not None and has_need_curves(advice):
-        # The other figures would mix runs of different loads and purposes.
-        figures, failures = [(need_curves, need_curves(advice))], []
-    else:
-        figures, failures = _draw_figures(folder, runs, points, findings)
+    figures, failures = _draw_figures(folder, runs, points, findings, advice)
     _summary, introduction = split_description(description)
     if warnings is None:
         warnings = check_results(runs)
@@ -99,15 +95,24 @@ def summary(folder: Path, runs: pd.DataFrame, points: pd.DataFrame) -> dict[str,
 
 
 def _draw_figures(
-    folder: Path, runs: pd.DataFrame, points: pd.DataFrame, findings: Findings
+    folder: Path,
+    runs: pd.DataFrame,
+    points: pd.DataFrame,
+    findings: Findings,
+    advice: Advice | None,
 ) -> tuple[list[tuple[theme.Plot[...], go.Figure]], list[Failure]]:
     """Return the figures of the report with their plots, and those that could not be drawn."""
+    plots = of_report(points, accepted_p99_ms(folder))
+    if advice is not None:  # Other figures would mix runs of different loads and purposes.
+        if has_need_curves(advice):
+            return [(need_curves, need_curves(advice))], []
+        plots = [plot for plot in plots if plot is findings.plot]
     # The finding may have read the latency by region. Reuse that table unless the finding covers
     # only some of the runs, which it then has in `runs`.
     regions = findings.regions if findings.runs is None else None
     figures = []
     failures = []
-    for plot in of_report(points, accepted_p99_ms(folder)):
+    for plot in plots:
         drawn = attempt(plot, partial(draw, plot, folder, runs, regions))
         if isinstance(drawn, Failure):
             failures.append(drawn)

@@ -98,10 +98,14 @@ def wait_case(question: Question, design: Design, cost: str) -> Settings:
     baseline = question.config()
     if not baseline.kv_trace:
         baseline = replace(baseline, request_bytes=min(baseline.request_bytes, WAIT_REQUEST_BYTES))
-    # Between regions, clients need several retries. Fewer requests make up for the longer run.
-    timeouts, load_share = (10, 0.25) if baseline.regions else (2.3, 0.5)
+    # Each client of the silent host has to find that out. So the run ends only after all of them
+    # have sent a request. Between regions, that takes several retries, and fewer requests make up
+    # for the longer run.
+    timeouts, load_share, client_turn_s = (10, 0.25, 5) if baseline.regions else (2.3, 0.5, 1)
     rate_rps = load_share * low_load_rps(baseline)
-    case = _open_loop_case(question, design, rate_rps, clients=5 * rate_rps)
+    case = _open_loop_case(question, design, rate_rps, clients=client_turn_s * rate_rps)
+    # The fault is repaired when the load ends. Ordinary requests are answered before that.
+    case["cooldown_s"] = round_up_to_bins(_settling_s(baseline))
     config = tuned_config(question, design)
     silent_host = 0 if cost == "leader_wait_s" else config.replicas - 1
     case |= {"faults": f"{FAULT_AT_S} pause host {silent_host}"}
@@ -145,7 +149,7 @@ def _open_loop_case(
     """Return the settings of a tuned design under a load. They leave nothing to the search."""
     config = tuned_config(question, design)
     case = design.settings | {key: getattr(config, key) for key in TUNED}
-    clients = max(round_up(clients), 50 * config.client_actors)
+    clients = max(round_up(clients), 10 * config.client_actors)
     case |= {"clients": min(clients, CLIENTS_MAX // config.group_count)}
     case |= {"arrival_rate_rps": rate_rps, "cooldown_s": 0.0, "run_length": "fixed"}
     if config.service == "kv":

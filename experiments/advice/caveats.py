@@ -97,14 +97,9 @@ def _latency_errors(question: Question, subject: Design) -> Iterator[str]:
     name = "mean latency" if statistic is Statistic.MEAN else statistic.value
     for situation in situations:
         yield f"Where {situation.in_words}, its {name} erred by {errors[situation].span}."
-    if (
-        question.p99_ms
-        and need.verdict(question, subject).meets_need
-        and need.is_simulated(subject)
-    ):
-        lowest_error = min(errors[situation].lowest for situation in situations)
-        highest_ms = need.highest_p99_ms(subject) / (1 + lowest_error)
-        if highest_ms > question.p99_ms:
+    if question.has_regions and question.p99_ms and need.verdict(question, subject).meets_need:
+        highest_ms = need.highest_p99_ms(subject) / (1 + errors[Situation.DISTANCE].lowest)
+        if need.is_simulated(subject) and highest_ms > question.p99_ms:
             yield f"So yours may be up to {format_rounded(highest_ms)} ms: measure it."
     if question.has_disk:
         yield "Measurements have not confirmed its model of a disk."

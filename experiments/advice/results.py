@@ -4,7 +4,6 @@ from collections.abc import Iterable
 
 from msgspec.structs import replace
 
-from experiments.advice.cases import FAULT_AT_S
 from experiments.advice.computing import tuned_config, tuning_of
 from experiments.advice.design import COSTS, Design
 from experiments.advice.plan import LOADS, Purpose
@@ -87,11 +86,8 @@ def _with_wait(design: Design, wait: str, run: Run) -> Design:
     # In such a short run, the 99.9th percentile is the longest latency. The column `WAIT` would
     # also count the pauses between the arrivals of requests.
     wait_s = float(run["latency_ms_p999"]) / 1e3
-    # Some request always waits at the end if new clients keep trying the silent host. That hides
-    # nothing once the run has lasted for twice the longest wait.
-    has_lasted = run["duration_s"] - FAULT_AT_S >= 2 * wait_s
     cut_short = set(design.cut_short) - {wait}
-    if is_lower_bound(run, WAIT) and not has_lasted:
+    if is_lower_bound(run, WAIT):
         cut_short.add(wait)
     return replace(design, **{wait: wait_s}, cut_short=tuple(sorted(cut_short)))
 

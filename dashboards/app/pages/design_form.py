@@ -11,7 +11,7 @@ import dash_mantine_components as dmc
 from dash import ALL
 
 from actors.plugins.spelling import listed
-from dashboards.app.components import select
+from dashboards.app.components import help_button, select
 from experiments.advice.question import DISK_NAMES, REGION_NAMES, WORKLOAD_NAMES, Question
 from experiments.errors import ArgumentError, InputError
 
@@ -57,25 +57,41 @@ _SERVICE_FIELDS = {
     "link_mbit_s": Field("Link", placeholder="1 Gbit/s", most=400_000, unit="Mbit/s"),
     "request_bytes": Field("Request", placeholder="1 kB", most=65_536, unit="bytes"),
     "workload": Field("Workload", _choices(*WORKLOAD_NAMES)),
-    "cpu_us": Field("CPU to serve", placeholder="12.7 µs", most=100_000, unit="µs"),
-    "execution_us": Field("CPU to execute", placeholder="1.4 µs", most=100_000, unit="µs"),
+    "cpu_us": Field("CPU", placeholder="12.7 µs", most=100_000, unit="µs"),
+    "execution_us": Field("Execution", placeholder="1.4 µs", most=100_000, unit="µs"),
     "cores": Field("Cores", placeholder="1", most=256),
     "disk": Field("Disk", _choices(*DISK_NAMES)),
-    "delay_ms": Field("One-way delay", placeholder="0.1 ms", most=1000, unit="ms"),
+    "delay_ms": Field("Delay", placeholder="0.1 ms", most=1000, unit="ms"),
     "regions": Field("Regions", _choices(*REGION_NAMES)),
 }
 
 _NEED_FIELDS = {
-    "load_rps": Field("Load", placeholder="the highest", most=1e8, unit="requests/s"),
-    "p99_ms": Field("99th percentile", placeholder="any", most=10_000, unit="ms"),
+    "load_rps": Field("Load", placeholder="the highest", most=1e8, unit="req/s"),
+    "p99_ms": Field("p99", placeholder="any", most=10_000, unit="ms"),
     "one_order": Field(
-        "One total order", {_NOT_GIVEN: "not sure", "yes": "needed", "no": "not needed"}
+        "Total order", {_NOT_GIVEN: "not sure", "yes": "needed", "no": "not needed"}
     ),
-    "crashes": Field("Crashes to tolerate", {_NOT_GIVEN: "not sure"} | _choices(*"01234")),
+    "crashes": Field("Crashes", {_NOT_GIVEN: "not sure"} | _choices(*"01234")),
 }
 
 FIELDS = _SERVICE_FIELDS | _NEED_FIELDS
 """The fields of a `Question` that the form has. The query of the page's URL uses the same names."""
+
+_HELP = {
+    "Your service": (
+        "Numbers may have units, such as 2 kB or 2.5 Gbit/s. An empty field has the grey value.",
+        "CPU is the time to receive a request and to reply, at the host that serves its client. "
+        "Execution is the time in which every replica executes it. Delay is the one-way delay of "
+        "the network.",
+    ),
+    "What it needs": (
+        "The load must be served with a 99th percentile of the latency of at most p99, also while "
+        "as many hosts are down as Crashes says. Without a load and a p99, the answer is the "
+        "design with the highest peak.",
+        "If you are not sure, the answer keeps all guarantees of one leader.",
+    ),
+}
+"""The explanations of each part of the form."""
 
 
 def components(query: str) -> list[Any]:
@@ -84,7 +100,8 @@ def components(query: str) -> list[Any]:
     parts = []
     for title, fields in (("Your service", _SERVICE_FIELDS), ("What it needs", _NEED_FIELDS)):
         inputs = [_input(key, in_link.get(key, "")) for key in fields]
-        parts.append(dmc.Title(title, order=2, fz="lg"))
+        heading = [dmc.Title(title, order=2, fz="lg"), help_button(title.lower(), *_HELP[title])]
+        parts.append(dmc.Group(heading, gap="xs"))
         parts.append(dmc.SimpleGrid(inputs, cols=2, spacing="xs", verticalSpacing=6))
     return parts
 
