@@ -86,7 +86,7 @@ class ActorLimits:
         )
         cpu_ahead_s = client_cpu_s(config)
         self._request_cpu_queue = ClientQueue(
-            timer, resources.reserve_cpu, cpu_ahead_s, early_s=cpu_ahead_s
+            timer, resources.reserve_cpu, cpu_ahead_s, cpu_ahead_s, config.modelled_cores
         )
         self.to_clients = Pieces(config, timer, self._send_replies)
         """Takes replies, and calls back with the time at which they have left the host."""
@@ -94,6 +94,7 @@ class ActorLimits:
         """Takes requests, and calls back with the time at which the node can read them."""
         self._executor = executor
         self._executed_before = 0
+        self._cores = config.modelled_cores
         self.delay_s = config.network_delay_ms / 1e3
         """How long messages take between hosts."""
         self.is_unlimited = not (config.egress_mbit_s or config.ingress_mbit_s or config.models_cpu)
@@ -242,10 +243,23 @@ class ActorLimits:
         """Count and return CPU time, with that of the requests executed since the last call."""
         if self._executor is not None:
             executed = self._executor.executed_here
-            cpu_s += (executed - self._executed_before) * self._cpu_s_per_execution
+            requests = executed - self._executed_before
             self._executed_before = executed
+            if requests > 1 and self._cores > 1:
+                cpu_s += self._execute_in_parallel(requests)
+            else:
+                cpu_s += requests * self._cpu_s_per_execution
         self.cpu_s += cpu_s
         return cpu_s
+
+    def _execute_in_parallel(self, requests: int) -> float:
+        """Split the execution of requests between the cores. Return the share of the caller."""
+        shares = min(requests, self._cores)
+        share_s = requests * self._cpu_s_per_execution / shares
+        for _ in range(shares - 1):
+            self._resources.reserve_cpu(self._timer.now(), share_s)
+            self.cpu_s += share_s
+        return share_s
 
 
 def client_cpu_s(config: Config) -> float:

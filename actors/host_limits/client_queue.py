@@ -34,7 +34,8 @@ class ClientQueue:
     `reserve(starts_at, amount)` reserves the resource, in bytes or seconds, and returns when the
     reservation ends. The queue reserves pieces of at most `ahead_max`, and only while its
     unfinished reservations add up to less than `ahead_max`. A piece is reserved up to `early_s`
-    before its turn, because timers are not precise.
+    before its turn, because timers are not precise. A resource with several `servers`, such as
+    cores, may have that much reserved for each of them.
     """
 
     def __init__(
@@ -43,7 +44,9 @@ class ClientQueue:
         reserve: Callable[[float, float], float],
         ahead_max: float,
         early_s: float,
+        servers: int = 1,
     ) -> None:
+        self._unfinished_max = servers * ahead_max
         self._timer = timer
         self._reserve = reserve
         self._ahead_max = ahead_max
@@ -77,7 +80,7 @@ class ClientQueue:
                 self._last_finished_at, piece = self._unfinished.popleft()
                 self._unfinished_amount -= piece
             ready_at, amount, on_reserved = self._queue[0]
-            if self._unfinished_amount >= self._ahead_max:
+            if self._unfinished_amount >= self._unfinished_max:
                 due_at, _ = self._unfinished[0]  # Wait until the oldest reservation ends.
             else:
                 due_at = ready_at

@@ -52,8 +52,20 @@ def caveats(
         condition = describe_quantity(doubt.quantity, doubt.value)
         yield f"With {condition}, {outcome}. {_HOW_TO_MEASURE[doubt.quantity]}"
     subject = recommend(question, designs) or closest(question, designs)
+    yield from _parallel_execution(question, subject)
     errors = [*_peak_errors(question, designs, subject), *_latency_errors(question, subject)]
     yield " ".join(errors)
+
+
+def _parallel_execution(question: Question, subject: Design) -> Iterator[str]:
+    """Yield a warning if the answer holds only for a service that executes on several cores."""
+    execution_us = question.config().cpu_us_per_executed_request
+    if execution_us * (question.load_rps or subject.peak_rps) > 1e6 and (question.cores or 1) > 1:
+        one_thread_rps = format_rounded(1e6 / execution_us)
+        yield (
+            "This assumes that a replica executes requests on all its cores. A single thread "
+            f"executes only {one_thread_rps} requests/s."
+        )
 
 
 def _peak_errors(question: Question, designs: Sequence[Design], subject: Design) -> Iterator[str]:

@@ -88,7 +88,7 @@ def values_of(costs: Mapping[str, Cost]) -> dict[str, float]:
 def with_cores(costs: Mapping[str, float], cores: float) -> dict[str, float]:
     """Return the costs on one modelled core that is as fast as `cores` real ones, such as 2 or 0.5.
 
-    Several modelled cores would stay partly idle, since each batch is executed on a single one.
+    The number of modelled cores would have to be a whole one.
     """
     scaled = {key: _round_to_4_digits(costs[key] / cores) for key in CPU_COSTS if key in costs}
     return {**costs, **scaled}
