@@ -55,8 +55,7 @@ def _findings_of_advice(points: pd.DataFrame, folder: Path | None) -> Findings |
         advice = Advice.stored(folder)
         if advice is not None:
             plot = designs if designs.suits(points) else None
-            *_, model_errors = advice.caveats or [""]
-            details = " ".join([*advice.reasons, model_errors])
+            details = " ".join([*advice.reasons, advice.model_errors]).strip()
             return Findings(advice.sentence, details, plot=plot, conditions=f"On {advice.hosts}.")
     return None
 

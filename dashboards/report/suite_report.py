@@ -102,7 +102,7 @@ def _draw_figures(
     advice: Advice | None,
 ) -> tuple[list[tuple[theme.Plot[...], go.Figure]], list[Failure]]:
     """Return the figures of the report with their plots, and those that could not be drawn."""
-    plots = of_report(points, accepted_p99_ms(folder))
+    plots = list(of_report(points, accepted_p99_ms(folder)))
     if advice is not None:  # Other figures would mix runs of different loads and purposes.
         if has_need_curves(advice):
             return [(need_curves, need_curves(advice))], []

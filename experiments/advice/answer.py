@@ -22,7 +22,7 @@ from experiments.advice.question import Question, describe
 from experiments.advice.recommendation import missed_needs, recommend
 from experiments.advice.results import with_peak_and_costs
 from experiments.advice.what_if import Outcome, Quantity
-from experiments.results import model_errors
+from experiments.results.model_errors import read
 
 ADVICE_FILE = "advice.json"
 
@@ -86,7 +86,7 @@ class Advice(msgspec.Struct, frozen=True):
         """Return the answer in a result folder, if it has one. Raise ResultsError."""
         if folder is None or not (folder / ADVICE_FILE).is_file():
             return None
-        return model_errors.read(folder / ADVICE_FILE, Advice)
+        return read(folder / ADVICE_FILE, Advice)
 
     @property
     def simulated_share(self) -> float:
@@ -154,9 +154,9 @@ class Advice(msgspec.Struct, frozen=True):
         cells: dict[str, Any] = dict.fromkeys(
             ("p99_ms", "hosts_down", "degraded_peak_rps", "degraded_p99_ms"), math.nan
         )
-        if not design.under_load:
+        if design.healthy is None:
             return cells | {"verdict": ""}
-        cells["p99_ms"] = design.under_load[0].p99_ms or math.nan
+        cells["p99_ms"] = design.healthy.p99_ms or math.nan
         if degraded := design.degraded:
             cells["hosts_down"] = degraded.hosts_down
             cells["degraded_peak_rps"] = design.sustained_rps_in(degraded)
@@ -197,8 +197,8 @@ class Advice(msgspec.Struct, frozen=True):
 
     @property
     def details(self) -> list[str]:
-        """The `reasons`, and then the `caveats`."""
-        return [*self.reasons, *self.caveats]
+        """The `reasons`, the `assumption_notes` and the `model_errors`."""
+        return list(filter(None, [*self.reasons, *self.assumption_notes, self.model_errors]))
 
     @property
     def reasons(self) -> list[str]:
@@ -206,6 +206,12 @@ class Advice(msgspec.Struct, frozen=True):
         return list(sentences.reasons(self.question, self.designs, self.remedies))
 
     @property
-    def caveats(self) -> list[str]:
-        """What was assumed, which assumptions decide, and how far the model errs."""
-        return list(caveats.caveats(self.question, self.designs, self.assumptions, self.doubts))
+    def assumption_notes(self) -> list[str]:
+        """What was assumed, and which of these assumptions decide the answer."""
+        found = self.assumptions, self.doubts, self.remedies
+        return list(caveats.assumption_notes(self.question, self.designs, *found))
+
+    @property
+    def model_errors(self) -> str:
+        """How far the model erred on real systems that resemble this one."""
+        return caveats.model_errors(self.question, self.designs)

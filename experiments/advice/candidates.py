@@ -57,9 +57,11 @@ class Candidate(NamedTuple):
         return self.layout.with_worst_crashes(crashes, self._elect_leader)
 
     def _elect_leader(self, layout: Layout) -> Layout:
+        if 0 not in layout.down:
+            return layout
         if self.is_steered:
-            return _best_leader(layout, is_tail_needed=True)
-        if layout.route.ends_at_host_0 and 0 in layout.down:  # The worst host may win.
+            return min(layout.with_each_leader(), key=lambda elected: elected.slowest_via_leader_ms)
+        if layout.route.ends_at_host_0:  # The worst host may win.
             return max(layout.with_each_leader(), key=lambda elected: elected.slowest_ms)
         return layout
 
@@ -87,13 +89,9 @@ def candidates(question: Question) -> Iterator[Candidate]:
 def _moved_leader(question: Question, as_it_is: Candidate) -> Candidate | None:
     """Return the system with a steered leader, if that lowers the latency."""
     steered = _steered(question, ONE_LEADER, {}, question.replicas)
-    is_faster = steered.layout.hosts != as_it_is.layout.hosts
-    crashes = question.replicas // 2 if question.crashes is None else question.crashes
-    if question.p99_ms and 0 < crashes <= question.replicas // 2:
-        is_faster |= (
-            steered.after_crashes(crashes).slowest_ms < as_it_is.after_crashes(crashes).slowest_ms
-        )
-    if not is_faster:
+    moves_leader = steered.layout.hosts != as_it_is.layout.hosts
+    # Even the best region for the leader has a better and a worse successor.
+    if not moves_leader and _slowest_ms(question, steered) >= _slowest_ms(question, as_it_is):
         return None
     return steered._replace(name=f"leader in {steered.layout.region_names[0]}")
 
@@ -115,43 +113,49 @@ def _combined(question: Question, replicas: int) -> Candidate:
 
 
 def _offloading_designs(question: Question) -> Iterator[Candidate]:
-    for name, (changes, route) in _OFFLOADING.items():
+    for name, (changes, route_of_writes) in _OFFLOADING.items():
         if name == GROUPS_OF_THREE and question.replicas == 3:
             continue  # Its groups would be on all hosts, as those of `GROUPS` are.
+        layout = _layout(question, changes)
+        # If nearly all requests are reads that bypass the log, they take the same route as in Raft.
+        route = route_of_writes if layout.route is Route.LEADER else layout.route
         if name in (RELAYS, SHARED_DISSEMINATION):  # Their leader is best placed as Raft's is.
             design = _steered(question, name, changes, question.replicas)
             design = design._replace(layout=design.layout._replace(route=route))
         else:
-            design = Candidate(name, changes, Layout.of(question.config(changes), route))
+            design = Candidate(name, changes, layout._replace(route=route))
         yield design._replace(needs_building=True)
 
 
 def _steered(question: Question, name: str, changes: Settings, replicas: int) -> Candidate:
-    """Return a candidate on the best `replicas` of the user's hosts, with the best leader."""
-    is_tail_needed = question.p99_ms is not None
-    steered = [
-        Candidate(name, changes, _best_leader(kept, is_tail_needed=is_tail_needed), is_steered=True)
-        for kept in _layout(question, changes).with_fewer_hosts(replicas)
+    """Return a candidate on the best `replicas` of the user's hosts, with the best leader.
+
+    The best has the lowest 99th percentile if the user needs one, and else the lowest mean latency.
+    """
+    layout = _layout(question, changes)
+    # Even if clients use the nearest host, their writes depend on the leader.
+    via_leader = layout if layout.route.ends_at_host_0 else layout._replace(route=Route.LEADER)
+    options = [
+        Candidate(name, changes, led, is_steered=True)
+        for kept in via_leader.with_fewer_hosts(replicas)
+        for led in kept.with_each_leader()
     ]
 
-    def latency_ms(candidate: Candidate) -> tuple[float, float]:
-        crashes = min(question.crashes or 0, replicas // 2)
-        slowest_ms = candidate.after_crashes(crashes).slowest_ms if is_tail_needed else 0.0
-        return slowest_ms, candidate.layout.mean_ms
+    def latencies_ms(option: Candidate) -> tuple[float, ...]:
+        with_all_hosts_ms = option.layout.slowest_ms if question.p99_ms else 0.0
+        return _slowest_ms(question, option), with_all_hosts_ms, option.layout.mean_ms
 
-    return min(steered, key=latency_ms)
+    best = min(options, key=latencies_ms)
+    return best._replace(layout=best.layout._replace(route=layout.route))
 
 
-def _best_leader(layout: Layout, *, is_tail_needed: bool) -> Layout:
-    """Return the layout with the lowest 99th percentile, or else with the lowest mean latency."""
-    if not layout.route.ends_at_host_0:  # Some requests still depend on the leader.
-        by_leader = _best_leader(layout._replace(route=Route.LEADER), is_tail_needed=is_tail_needed)
-        return by_leader._replace(route=layout.route)
-
-    def latency_ms(elected: Layout) -> tuple[float, float]:
-        return elected.slowest_ms if is_tail_needed else 0.0, elected.mean_ms
-
-    return min(layout.with_each_leader(), key=latency_ms)
+def _slowest_ms(question: Question, candidate: Candidate) -> float:
+    """Return the least 99th percentile after the crashes to tolerate; 0 if none is needed."""
+    if not question.p99_ms:
+        return 0.0
+    tolerated = len(candidate.layout.hosts) // 2
+    crashes = tolerated if question.crashes is None else min(question.crashes, tolerated)
+    return candidate.after_crashes(crashes).slowest_ms
 
 
 def _layout(question: Question, changes: Settings) -> Layout:

@@ -6,6 +6,7 @@ with the load that the user needs. Every run is only as long as its number needs
 """
 
 import math
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
@@ -17,9 +18,9 @@ from experiments.advice.pipelining import pipelining
 from experiments.advice.question import Question, Settings
 from experiments.results.capacity import capacity
 from experiments.runner.peak_settings import TUNED
-from experiments.runner.peak_sizing import round_up, round_up_to_bins
+from experiments.runner.peak_sizing import round_trip_s, round_up, round_up_to_bins
 from experiments.runner.simulation_cost import cpu_s
-from experiments.suite.run_config import RunConfig
+from experiments.suite.run_config import RunConfig, in_range
 
 FULL_TRIAL_CPU_S = 1.5
 """A trial of the search that costs more than this is shortened."""
@@ -47,7 +48,10 @@ of them to measure it.
 """
 
 RETRY_MS = 200.0
-"""When clients retry after a fault. Between regions they wait as long as hosts do."""
+"""When clients retry after a fault. In a wide area they wait at least as long as hosts do."""
+
+SETTLING_ROUND_TRIPS = 3
+"""At a low load, every design answers within so many of the longest round trips."""
 
 LOAD_REQUESTS = 3000
 LOAD_REQUESTS_MIN = 1000
@@ -57,11 +61,42 @@ LOAD_S = 5.0
 LOAD_LATENCIES = 3
 """Both the warm-up and the measurement of the needed load last at least so many latencies."""
 
+LOAD_WARMUP_SHARE = 0.2
+"""The warm-up lasts at least this share of the measurement, so that queues can build up."""
+
 TICKS_PER_LATENCY = 200
 """Requests that arrive within this fraction of the latency may be sent together."""
 
 KEYS_MAX = 200
 """The size of a key-value store under open-loop clients, which would load a large one slowly."""
+
+LOADING_S_MAX = 0.05
+"""At a low rate, the store is smaller still, so that the clients load it in about this time."""
+
+CLIENTS_PER_ACTOR_MIN = 10
+
+SPARE_CLIENTS_S = 0.2
+SPARE_CLIENTS_LATENCIES = 10
+"""There are clients for all requests that arrive in this time, and in so many latencies."""
+
+
+class WaitRun(NamedTuple):
+    """The load and the length of a run with a fault.
+
+    Each client of the silent host has to find that out for itself. So a run lasts until all clients
+    have had their turn. In a wide area that takes several retries, and a lower load makes up for
+    the longer run.
+    """
+
+    timeouts: float
+    """Its length after the fault, in multiples of `suspect_timeout_ms`."""
+    low_load_share: float
+    turn_s: float
+    """There are so many clients that each sends one request in this time."""
+
+
+LOCAL_WAIT_RUN = WaitRun(timeouts=2.3, low_load_share=0.5, turn_s=1.0)
+WIDE_AREA_WAIT_RUN = WaitRun(timeouts=10.0, low_load_share=0.25, turn_s=5.0)
 
 
 def peak_case(question: Question, design: Design) -> Settings:
@@ -74,7 +109,7 @@ def peak_case(question: Question, design: Design) -> Settings:
         latency_s = trial.clients / rate_rps  # By Little's law.
         warmup_s = SHORT_WARMUP_LATENCIES * latency_s + filling_requests(trial) / rate_rps
         duration_s = max(SHORT_MEASURED_LATENCIES * latency_s, SHORT_MEASURED_SHARE * duration_s)
-    times_s = {"warmup_s": round_up_to_bins(warmup_s), "duration_s": round_up_to_bins(duration_s)}
+    times_s = _times(warmup_s, duration_s)
     return case | {key: times_s[key] for key in times_s if key not in question.settings}
 
 
@@ -89,7 +124,9 @@ def low_load_case(question: Question, design: Design) -> Settings:
     baseline = question.config()
     rate_rps = low_load_rps(baseline)
     duration_s = LOW_LOAD_REQUESTS * baseline.client_actors / rate_rps
-    case = _open_loop_case(question, design, rate_rps, clients=5 * rate_rps)
+    case = _open_loop_case(
+        question, design, rate_rps, _spare_clients(rate_rps, _settling_s(baseline))
+    )
     return case | _times(_settling_s(baseline), duration_s)
 
 
@@ -98,44 +135,50 @@ def wait_case(question: Question, design: Design, cost: str) -> Settings:
     baseline = question.config()
     if not baseline.kv_trace:
         baseline = replace(baseline, request_bytes=min(baseline.request_bytes, WAIT_REQUEST_BYTES))
-    # Each client of the silent host has to find that out. So the run ends only after all of them
-    # have sent a request. Between regions, that takes several retries, and fewer requests make up
-    # for the longer run.
-    timeouts, load_share, client_turn_s = (10, 0.25, 5) if baseline.regions else (2.3, 0.5, 1)
-    rate_rps = load_share * low_load_rps(baseline)
-    case = _open_loop_case(question, design, rate_rps, clients=client_turn_s * rate_rps)
-    # The fault is repaired when the load ends. Ordinary requests are answered before that.
-    case["cooldown_s"] = round_up_to_bins(_settling_s(baseline))
+    run = WIDE_AREA_WAIT_RUN if question.is_wide_area else LOCAL_WAIT_RUN
+    rate_rps = run.low_load_share * low_load_rps(baseline)
     config = tuned_config(question, design)
     silent_host = 0 if cost == "leader_wait_s" else config.replicas - 1
-    case |= {"faults": f"{FAULT_AT_S} pause host {silent_host}"}
-    case |= {"request_bytes": baseline.request_bytes}
-    if "client_timeout_ms" not in question.settings:
-        case["client_timeout_ms"] = config.suspect_timeout_ms if config.regions else RETRY_MS
-    if config.protocol != "mencius" and not config.regions:
-        # Raft's timeouts vary by a tenth, and not twofold, so that every design suspects a silent
-        # host after about the same time. Between regions, that would split the votes.
-        options = [*config.protocol_options.split(), "timeout_spread=0.1"]
-        case["protocol_options"] = " ".join(sorted(options))
-    duration_s = FAULT_AT_S + timeouts * config.suspect_timeout_ms / 1e3
-    return case | _times(_settling_s(baseline), duration_s)
+    duration_s = FAULT_AT_S + run.timeouts * config.suspect_timeout_ms / 1e3
+    return {
+        **_open_loop_case(question, design, rate_rps, clients=run.turn_s * rate_rps),
+        **_timeouts_for_waits(question, config),
+        **_times(_settling_s(baseline), duration_s),
+        # The fault is repaired when the load ends. Ordinary requests are answered before that.
+        "cooldown_s": round_up_to_bins(_settling_s(baseline)),
+        "faults": f"{FAULT_AT_S} pause host {silent_host}",
+        "request_bytes": baseline.request_bytes,
+    }
+
+
+def _timeouts_for_waits(question: Question, config: RunConfig) -> Settings:
+    """Return when clients retry, and how much the timeouts of Raft vary."""
+    settings: Settings = {}
+    if question.is_wide_area:
+        settings["client_timeout_ms"] = max(config.suspect_timeout_ms, 1e3 * _settling_s(config))
+    else:
+        settings["client_timeout_ms"] = RETRY_MS
+        if config.protocol != "mencius":
+            # The timeouts vary by a tenth, and not twofold, so that every design suspects a silent
+            # host after about the same time. In a wide area, that would split the votes.
+            options = [*config.protocol_options.split(), "timeout_spread=0.1"]
+            settings["protocol_options"] = " ".join(sorted(options))
+    return {key: value for key, value in settings.items() if key not in question.settings}
 
 
 def load_case(question: Question, design: Design, state: UnderLoad, rate_rps: float) -> Settings:
     """Return the settings of the run that measures the latency under a load, in some state."""
-    latency_ms = max(state.least_ms, design.under_load[0].least_ms)
-    settling_s = LOAD_LATENCIES * latency_ms / 1e3
-    if state.hosts_down:  # The clients of groups first have to find the new leaders.
-        settling_s *= 2
+    latency_s = max(state.p99_ms_min, design.latency_ms) / 1e3
     requests_s = max(LOAD_REQUESTS_MIN / rate_rps, min(LOAD_REQUESTS / rate_rps, LOAD_S))
-    duration_s = max(requests_s, LOAD_LATENCIES * latency_ms / 1e3)
-    # No request waits for a free client, unless queues make the latency far longer.
-    clients = rate_rps * max(0.2, 10 * latency_ms / 1e3)
-    case = _open_loop_case(question, design, rate_rps, clients) | state.settings
+    duration_s = max(requests_s, LOAD_LATENCIES * latency_s)
+    warmup_s = LOAD_LATENCIES * latency_s
+    if state.hosts_down:  # The clients of groups first have to find the new leaders.
+        warmup_s *= 2
+    case = _open_loop_case(question, design, rate_rps, _spare_clients(rate_rps, latency_s))
     if "arrival_tick_ms" not in question.settings:
         tick_ms = float(f"{state.least_ms / TICKS_PER_LATENCY:.1g}")
         case["arrival_tick_ms"] = max(tick_ms, RunConfig().arrival_tick_ms)
-    return case | _times(max(settling_s, duration_s / 5), duration_s)
+    return case | state.settings | _times(max(warmup_s, LOAD_WARMUP_SHARE * duration_s), duration_s)
 
 
 def needed_load_rps(question: Question) -> float:
@@ -149,18 +192,24 @@ def _open_loop_case(
     """Return the settings of a tuned design under a load. They leave nothing to the search."""
     config = tuned_config(question, design)
     case = design.settings | {key: getattr(config, key) for key in TUNED}
-    clients = max(round_up(clients), 10 * config.client_actors)
+    clients = max(round_up(clients), CLIENTS_PER_ACTOR_MIN * config.client_actors)
     case |= {"clients": min(clients, CLIENTS_MAX // config.group_count)}
     case |= {"arrival_rate_rps": rate_rps, "cooldown_s": 0.0, "run_length": "fixed"}
     if config.service == "kv":
-        case["kv_keys"] = min(config.kv_keys, KEYS_MAX, math.ceil(rate_rps / 20))
+        case["kv_keys"] = min(config.kv_keys, KEYS_MAX, math.ceil(rate_rps * LOADING_S_MAX))
     return case
 
 
-def _settling_s(baseline: RunConfig) -> float:
-    """Return a warm-up in which the first requests are answered, at a low load."""
-    return 1.0 if baseline.regions else 10 * baseline.network_delay_ms / 1e3
+def _spare_clients(rate_rps: float, latency_s: float) -> float:
+    """Return so many clients that no request waits for a free one, unless long queues form."""
+    return rate_rps * max(SPARE_CLIENTS_S, SPARE_CLIENTS_LATENCIES * latency_s)
+
+
+def _settling_s(config: RunConfig) -> float:
+    """Return a time in which a request is answered, at a low load."""
+    return SETTLING_ROUND_TRIPS * round_trip_s(config)
 
 
 def _times(warmup_s: float, duration_s: float) -> Settings:
-    return {"warmup_s": round_up_to_bins(warmup_s), "duration_s": round_up_to_bins(duration_s)}
+    times_s = {"warmup_s": warmup_s, "duration_s": duration_s}
+    return {key: in_range(key, round_up_to_bins(time_s)) for key, time_s in times_s.items()}

@@ -6,18 +6,25 @@ from actors.plugins.spelling import listed
 from experiments.advice import need
 from experiments.advice.candidates import RELAYS
 from experiments.advice.design import Design
-from experiments.advice.model_error import OVERESTIMATED, latency_situation, peak_situation
+from experiments.advice.model_error import (
+    OVERESTIMATED,
+    latency_situation,
+    peak_situation,
+    small_request_error,
+)
 from experiments.advice.question import Question
-from experiments.advice.recommendation import are_peaks_known, closest, eligible, recommend
+from experiments.advice.recommendation import (
+    are_peaks_known,
+    closest,
+    recommend,
+    with_needed_guarantees,
+)
 from experiments.advice.what_if import Outcome, Quantity
 from experiments.advice.words import describe_quantity
 from experiments.results.estimate import format_rounded
 from experiments.results.limits import LINKS, Cause
 from experiments.results.model_errors import Situation, Statistic, shipped_validation
 from experiments.suite.profile_file import Profile
-
-SMALL_REQUEST_BYTES = 1000
-"""Below this size, the headers of a real system are a large part of a request."""
 
 _MEASURE_EXECUTION = "Measure it: divide a follower's CPU time by the requests."
 
@@ -33,17 +40,19 @@ _HOW_TO_MEASURE = {
 }
 
 
-def caveats(
+def assumption_notes(
     question: Question,
     designs: Sequence[Design],
     assumptions: Mapping[Quantity, float],
     doubts: Sequence[Outcome],
+    remedies: Sequence[Outcome],
 ) -> Iterator[str]:
-    """Yield the assumptions, a paragraph for each that decides, and the errors of the model."""
-    if not eligible(question, designs) or not are_peaks_known(designs):
+    """Yield the assumptions, and then a paragraph for each one that decides the answer."""
+    subject = _subject(question, designs)
+    if subject is None:
         return
     assumed = [describe_quantity(quantity, value) for quantity, value in assumptions.items()]
-    if assumed and not question.has_disk and question.disk is None:
+    if question.disk is None and not question.has_disk:
         assumed.append("no disk")
     if assumed:
         yield f"Assumed, since you did not say: {listed(assumed)}."
@@ -51,20 +60,43 @@ def caveats(
         outcome = f"the computed answer is {doubt.design}" if doubt.design else "none is enough"
         condition = describe_quantity(doubt.quantity, doubt.value)
         yield f"With {condition}, {outcome}. {_HOW_TO_MEASURE[doubt.quantity]}"
-    subject = recommend(question, designs) or closest(question, designs)
-    yield from _parallel_execution(question, subject)
-    errors = [*_peak_errors(question, designs, subject), *_latency_errors(question, subject)]
-    yield " ".join(errors)
+    yield from _parallel_execution(question, subject, [*doubts, *remedies])
 
 
-def _parallel_execution(question: Question, subject: Design) -> Iterator[str]:
+def model_errors(question: Question, designs: Sequence[Design]) -> str:
+    """Return how far the model erred on real systems that resemble the answer's design."""
+    subject = _subject(question, designs)
+    if subject is None:
+        return ""
+    return " ".join(
+        [*_peak_errors(question, designs, subject), *_latency_errors(question, subject)]
+    )
+
+
+def _subject(question: Question, designs: Sequence[Design]) -> Design | None:
+    """Return the design that the answer is about, unless there is no answer."""
+    if not with_needed_guarantees(question, designs) or not are_peaks_known(designs):
+        return None
+    return recommend(question, designs) or closest(question, designs)
+
+
+def _parallel_execution(
+    question: Question, subject: Design, outcomes: Sequence[Outcome]
+) -> Iterator[str]:
     """Yield a warning if the answer holds only for a service that executes on several cores."""
-    execution_us = question.config().cpu_us_per_executed_request
-    if execution_us * (question.load_rps or subject.peak_rps) > 1e6 and (question.cores or 1) > 1:
-        one_thread_rps = format_rounded(1e6 / execution_us)
+    config = question.config()
+    more_cores = (Quantity.CORES, Quantity.ALL_HARDWARE)
+    counts_on_cores = config.modelled_cores > 1 or any(
+        outcome.quantity in more_cores for outcome in outcomes
+    )
+    executing_us_per_s = config.cpu_us_per_executed_request * (
+        question.load_rps or subject.peak_rps
+    )
+    if counts_on_cores and executing_us_per_s > 1e6:
+        one_thread_rps = format_rounded(1e6 / config.cpu_us_per_executed_request)
         yield (
-            "This assumes that a replica executes requests on all its cores. A single thread "
-            f"executes only {one_thread_rps} requests/s."
+            "Several cores are assumed to execute requests in parallel. A single thread executes "
+            f"only {one_thread_rps} requests/s."
         )
 
 
@@ -73,8 +105,7 @@ def _peak_errors(question: Question, designs: Sequence[Design], subject: Design)
     calibrated_percent = Profile.of(question.profile).error_percent if question.profile else None
     errors = shipped_validation().peak_errors()
     situations = _measured_situations(subject)
-    has_small_requests = question.config().request_bytes < SMALL_REQUEST_BYTES
-    if Situation.LINK in situations and has_small_requests and not calibrated_percent:
+    if small_request_error(question, subject) > errors[Situation.LINK].highest:
         situations.append(Situation.SMALL_REQUESTS)
     for situation in situations:
         yield f"Where {situation.in_words}, the model's peak erred by {errors[situation].span}."
@@ -103,13 +134,13 @@ def _latency_errors(question: Question, subject: Design) -> Iterator[str]:
     scorecard = shipped_validation()
     statistic = Statistic.P99 if question.has_load_or_latency else Statistic.MEAN
     errors = scorecard.latency_errors(statistic)
-    situations = [Situation.DISTANCE if question.has_regions else Situation.LAN]
-    if question.load_rps and not question.has_regions:
+    situations = [Situation.DISTANCE if question.is_wide_area else Situation.LAN]
+    if question.load_rps and not question.is_wide_area:
         situations.append(latency_situation(question))
     name = "mean latency" if statistic is Statistic.MEAN else statistic.value
     for situation in situations:
         yield f"Where {situation.in_words}, its {name} erred by {errors[situation].span}."
-    if question.has_regions and question.p99_ms and need.verdict(question, subject).meets_need:
+    if question.is_wide_area and question.p99_ms and need.verdict(question, subject).meets_need:
         highest_ms = need.highest_p99_ms(subject) / (1 + errors[Situation.DISTANCE].lowest)
         if need.is_simulated(subject) and highest_ms > question.p99_ms:
             yield f"So yours may be up to {format_rounded(highest_ms)} ms: measure it."

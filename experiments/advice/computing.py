@@ -6,6 +6,7 @@ The windows and batches are those with which the search for the peak would begin
 
 from collections.abc import Mapping
 
+from actors.plugins.spelling import listed
 from experiments.advice.candidates import Candidate, candidates
 from experiments.advice.design import Design, UnderLoad
 from experiments.advice.pipelining import pipelining
@@ -25,6 +26,9 @@ TUNING = (
 )
 """The settings that are chosen for the peak, and that all other runs of a design keep."""
 
+_ONLY_FOR_PEAKS = ("clients", "warmup_s", "duration_s", "kv_keys")
+"""The runs with open-loop clients choose these settings, even if the user has given them."""
+
 
 def computed_designs(question: Question) -> tuple[list[Design], list[str]]:
     """Return the designs that are possible, and why each other one is left out."""
@@ -35,6 +39,8 @@ def computed_designs(question: Question) -> tuple[list[Design], list[str]]:
             notes.append(f"Left out {candidate.name}: {conflict}.")
         else:
             designs.append(_computed_design(question, candidate))
+    if for_peaks := [key for key in _ONLY_FOR_PEAKS if key in question.settings]:
+        notes.append(f"Only the runs for peaks have your {listed(for_peaks)}.")
     return designs, notes
 
 

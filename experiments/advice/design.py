@@ -38,13 +38,20 @@ class UnderLoad(msgspec.Struct, frozen=True):
     computed_rps: float
     """The computed peak."""
     least_ms: float
-    """A lower bound of the 99th percentile of the latency: computed, or simulated at low load."""
+    """The computed time of the round trips and the syncs of the slowest requests."""
+    low_load_ms: float = 0.0
+    """The simulated 95th percentile of the latency at low load; 0 if it is not known."""
     p99_ms: float = 0.0
     """The simulated 99th percentile of the latency; 0 before the simulation."""
     is_overloaded: bool = False
     """Whether the simulation did not keep up with the load."""
     has_failed: bool = False
     """Whether the simulation ended with an error."""
+
+    @property
+    def p99_ms_min(self) -> float:
+        """A lower bound of the 99th percentile under the needed load."""
+        return max(self.least_ms, self.low_load_ms)
 
     @property
     def is_simulated(self) -> bool:
@@ -144,6 +151,11 @@ class Design(msgspec.Struct, frozen=True):
     def moves_only_leader(self) -> bool:
         """Whether the design is the baseline with a leader that is kept in the best region."""
         return self.is_steered and not self.needs_building and self.settings.keys() <= {"regions"}
+
+    @property
+    def healthy(self) -> UnderLoad | None:
+        """How the design does under the needed load with all hosts, if there is such a need."""
+        return next((state for state in self.under_load if not state.hosts_down), None)
 
     @property
     def degraded(self) -> UnderLoad | None:

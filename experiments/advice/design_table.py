@@ -7,12 +7,14 @@ the baseline for the *gain* in peak throughput. A *wait* is the longest latency 
 each fit a terminal of 80 columns.
 """
 
+import math
 from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
 from experiments.advice import need
 from experiments.advice.design import COMPUTED, Design, UnderLoad
 from experiments.advice.need import Verdict
+from experiments.advice.plan import Purpose
 from experiments.advice.question import Question
 from experiments.advice.recommendation import best_cheap_design, is_clear_gain
 from experiments.advice.words import describe_load
@@ -45,7 +47,7 @@ UNTESTED = "untested"
 _VERDICT_LEGEND = {
     Verdict.NO_RESERVE.value: "the model has overestimated such peaks by more than is spare",
     Verdict.TOO_CLOSE.value: "the margin is within the noise of a short simulation",
-    SMALL_GAIN: "it gains less over a lesser change than the model may err",
+    SMALL_GAIN: "it is enough, but its lead over a simpler row may be an error of the model",
     UNTESTED: "its peak is high enough, but it has not run under this load",
 }
 
@@ -115,7 +117,9 @@ def _cost_columns(question: Question) -> Columns:
     return {
         "window": lambda design: f"{design.window:,}" if design.window else "",
         "batch bytes": lambda design: f"{design.batch_bytes:,}" if design.batch_bytes else "",
-        "batch delay ms": lambda design: f"{design.batch_delay_ms or ''}".removesuffix(".0"),
+        "batch delay ms": lambda design: (
+            f"{design.batch_delay_ms:g}" if design.batch_delay_ms else ""
+        ),
         "latency ms": lambda design: _number_cell(design.latency_ms),
         "leader wait s": lambda design: _wait_cell(question, design, "leader_wait_s"),
         "follower wait s": lambda design: _wait_cell(question, design, "follower_wait_s"),
@@ -128,8 +132,8 @@ def _load_columns(question: Question, designs: Sequence[Design]) -> Columns:
             return ""
         if state.p99_ms:
             return format_significant(state.p99_ms)
-        is_known_too_slow = state.least_ms > (question.p99_ms or state.least_ms)
-        return AT_LEAST + format_significant(state.least_ms) if is_known_too_slow else ""
+        is_known_too_slow = state.p99_ms_min > (question.p99_ms or math.inf)
+        return AT_LEAST + format_significant(state.p99_ms_min) if is_known_too_slow else ""
 
     def degraded_peak_cell(design: Design) -> str:
         if design.degraded is None:
@@ -137,7 +141,7 @@ def _load_columns(question: Question, designs: Sequence[Design]) -> Columns:
         return COMPUTED + format_rounded(design.sustained_rps_in(design.degraded))
 
     return {
-        "p99 ms": lambda design: p99_cell(design.under_load[0]),
+        "p99 ms": lambda design: p99_cell(design.healthy),
         "hosts down": lambda design: str(design.degraded.hosts_down) if design.degraded else "",
         "then peak req/s": degraded_peak_cell,
         "then p99 ms": lambda design: p99_cell(design.degraded),
@@ -172,9 +176,14 @@ def _gain_cell(design: Design, baseline: Design) -> str:
 def is_noticeable(question: Question, design: Design, wait_s: float) -> bool:
     """Return whether a wait after a fault is longer than those that occur anyway."""
     usual_s = USUAL_WAIT_S
-    if question.regions:
+    if question.is_wide_area:
         usual_s += USUAL_LATENCIES * design.latency_ms / 1e3
     return wait_s >= usual_s
+
+
+def format_wait(wait_s: float) -> str:
+    """Return a wait with two digits."""
+    return format_rounded(float(f"{wait_s:.2g}"))
 
 
 def _wait_cell(question: Question, design: Design, name: str) -> str:
@@ -183,7 +192,7 @@ def _wait_cell(question: Question, design: Design, name: str) -> str:
         return ""
     if not wait_s.may_be_higher and not is_noticeable(question, design, wait_s.value):
         return "none"
-    return marked(f"{wait_s.value:.2g}", wait_s.bound)
+    return marked(format_wait(wait_s.value), wait_s.bound)
 
 
 def legend(question: Question, designs: Sequence[Design]) -> list[str]:
@@ -206,6 +215,11 @@ def legend(question: Question, designs: Sequence[Design]) -> list[str]:
     if any(design.cut_short for design in designs):
         sentences.append(f"A wait with {AT_LEAST} lasted until its simulation ended.")
     if designs[0].under_load:
+        simulated_rps, _ = designs[0].curve.get(Purpose.LOAD.value, (0.0, 0.0))
+        if simulated_rps > (question.load_rps or 0):
+            sentences.append(
+                f"The load was simulated as {format_rounded(simulated_rps)} requests/s."
+            )
         verdicts = {verdict_cell(question, design, designs) for design in designs}
         for cell, meaning in _VERDICT_LEGEND.items():
             if cell in verdicts:

@@ -80,6 +80,12 @@ class Layout(NamedTuple):
         return max(self._latencies_ms())
 
     @property
+    def slowest_via_leader_ms(self) -> float:
+        """`slowest_ms` of the requests that depend on host 0, even if clients use other hosts."""
+        via_leader = self if self.route.ends_at_host_0 else self._replace(route=Route.LEADER)
+        return via_leader.slowest_ms
+
+    @property
     def settings(self) -> Settings:
         """The settings with which a run has these hosts, as far as they differ from the user's."""
         settings: Settings = {}
@@ -150,10 +156,9 @@ class Layout(NamedTuple):
         latencies_ms = []
         for client in clients:
             to_host_ms = {host: self._round_trip_ms(client, self.hosts[host]) for host in entries}
+            used_hosts = entries
             if self.route is Route.NEAREST_HOST:
                 used_hosts = [min(to_host_ms, key=to_host_ms.__getitem__)]
-            else:
-                used_hosts = entries
             latencies_ms.append(max(to_host_ms[host] + ordering_ms[host] for host in used_hosts))
         return latencies_ms
 

@@ -7,12 +7,15 @@ design over another is *clear* if it remains even with the least favourable of t
 
 from experiments.advice.candidates import RELAYS, ROTATING_OWNERS
 from experiments.advice.design import Design
-from experiments.advice.question import Question
-from experiments.results.limits import Cause
+from experiments.advice.question import DEFAULT_REQUEST_BYTES, Question
+from experiments.results.limits import LINKS, Cause
 from experiments.results.model_errors import Errors, Situation, Statistic, shipped_validation
 
 OVERESTIMATED = {RELAYS: Situation.RELAYS, ROTATING_OWNERS: Situation.ROTATING_OWNERS}
 """The designs whose peak the model overestimates if a CPU limits it, each with that situation."""
+
+SMALL_REQUEST_BYTES = 100
+"""The size of the requests with which `Situation.SMALL_REQUESTS` was measured."""
 
 
 def peak_situation(design: Design) -> Situation:
@@ -31,6 +34,24 @@ def peak_errors(design: Design) -> Errors:
     return shipped_validation().peak_errors()[peak_situation(design)]
 
 
+def peak_error_max(question: Question, design: Design) -> float:
+    """Return the largest share by which the peak of a design may be too high."""
+    return max(peak_errors(design).highest, small_request_error(question, design))
+
+
+def small_request_error(question: Question, design: Design) -> float:
+    """Return the error of a link's peak from the headers of a real system; 0 for other limits.
+
+    The error was measured for one size, and shrinks as requests grow. A profile has these headers.
+    They weigh on all designs alike, so they do not count against a gain.
+    """
+    if design.resource not in LINKS or question.profile:
+        return 0.0
+    measured = shipped_validation().peak_errors()[Situation.SMALL_REQUESTS].highest
+    request_bytes = question.request_bytes or DEFAULT_REQUEST_BYTES
+    return measured * min(1.0, SMALL_REQUEST_BYTES / request_bytes)
+
+
 def peak_gain_min(design: Design, other: Design) -> float:
     """Return the least ratio of the peaks of two designs that is a clear gain."""
     return (1 + peak_errors(design).highest) / (1 + peak_errors(other).lowest)
@@ -38,7 +59,7 @@ def peak_gain_min(design: Design, other: Design) -> float:
 
 def latency_situation(question: Question) -> Situation:
     """Return the situation that resembles the latency under the needed load most."""
-    return Situation.DISTANCE if question.has_regions else Situation.QUEUE
+    return Situation.DISTANCE if question.is_wide_area else Situation.QUEUE
 
 
 def latency_gain_min(question: Question) -> float:

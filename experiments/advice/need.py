@@ -9,7 +9,7 @@ import math
 from enum import Enum
 
 from experiments.advice.design import Design
-from experiments.advice.model_error import peak_errors
+from experiments.advice.model_error import peak_error_max
 from experiments.advice.question import Question
 
 PEAK_NOISE_SHARE = 0.05
@@ -58,7 +58,15 @@ def has_reserve(question: Question, design: Design) -> bool:
     """Return whether a design would serve the load even if the model overestimates its peak."""
     if any(state.is_overloaded for state in design.under_load):
         return False
-    return (question.load_rps or 0) * (1 + peak_errors(design).highest) <= lowest_peak_rps(design)
+    needed_rps = (question.load_rps or 0) * (1 + peak_error_max(question, design))
+    return needed_rps <= lowest_peak_rps(design)
+
+
+def lacks_latency(question: Question, design: Design) -> bool:
+    """Return whether a design serves the needed load, but not clearly with the needed latency."""
+    allowed_ms = question.p99_ms or math.inf
+    is_slow = max(highest_p99_ms(design), _noisy_p99_ms(design)) > allowed_ms
+    return is_slow and verdict(question, design) in (Verdict.TOO_SLOW, Verdict.TOO_CLOSE)
 
 
 def lowest_peak_rps(design: Design) -> float:
@@ -71,7 +79,7 @@ def highest_p99_ms(design: Design) -> float:
 
     For a state that is not simulated, a lower bound stands in.
     """
-    return max((state.p99_ms or state.least_ms for state in design.under_load), default=0.0)
+    return max((state.p99_ms or state.p99_ms_min for state in design.under_load), default=0.0)
 
 
 def is_simulated(design: Design) -> bool:

@@ -18,7 +18,13 @@ from experiments.advice.computing import first_trial
 from experiments.advice.design import Design
 from experiments.advice.need import Verdict
 from experiments.advice.question import Question, Settings
-from experiments.advice.recommendation import closest, recommend, rivals, with_needed_guarantees
+from experiments.advice.recommendation import (
+    closest,
+    failed_design,
+    recommend,
+    rivals,
+    with_needed_guarantees,
+)
 from experiments.runner.simulation_cost import cpu_s
 
 PEAKS_AND_COSTS_CPU_S = 34.0
@@ -55,6 +61,11 @@ class Purpose(Enum):
     BELOW_PEAK = "below the peak"
 
 
+_COST_NAMES = {
+    Purpose.LATENCY: "latency",
+    Purpose.LEADER_WAIT: "leader wait",
+    Purpose.FOLLOWER_WAIT: "follower wait",
+}
 _WAITS = Purpose.LEADER_WAIT, Purpose.FOLLOWER_WAIT
 LOADS = Purpose.LOAD, Purpose.LOAD_WITH_HOSTS_DOWN
 """The purposes of the cases for the entries of `Design.under_load`."""
@@ -72,8 +83,7 @@ class Case(NamedTuple):
         """The name in the table of runs, such as "relays, leader wait"."""
         if self.purpose is Purpose.PEAK:
             return self.design
-        without_unit = self.purpose.value.removesuffix("_ms").removesuffix("_s")
-        return f"{self.design}, {without_unit.replace('_', ' ')}"
+        return f"{self.design}, {_COST_NAMES.get(self.purpose, self.purpose.value)}"
 
     def is_about(self, design: Design) -> bool:
         """Return whether the result holds for a design. A moved leader has the baseline's peak."""
@@ -130,15 +140,19 @@ def awaiting_load(question: Question, designs: Sequence[Design]) -> list[Design]
     These are the baseline, the design that is best so far, and the rivals that it must beat in
     latency. A design whose peak is below the load needs no simulation.
     """
+    if failed_design(question, designs):
+        return []
     if not question.p99_ms and recommend(question, designs) is None:
         return []  # No simulation can make a design enough.
     favourite = _favourite(question, designs)
-    slower_rivals = [
-        rival for rival in rivals(question, favourite, designs) if need.has_reserve(question, rival)
+    too_slow = [
+        rival
+        for rival in rivals(question, favourite, designs)
+        if need.lacks_latency(question, rival)
     ]
     return [
         design
-        for design in _without_repeats([designs[0], favourite, *slower_rivals])
+        for design in _without_repeats([designs[0], favourite, *too_slow])
         if not need.is_simulated(design)
         and need.verdict(question, design) is not Verdict.OVERLOADED
     ]
@@ -196,7 +210,8 @@ def _optional_load_cases(
 
 def _below_peak_case(question: Question, design: Design) -> Case:
     rate_rps = float(f"{BELOW_PEAK_SHARE * design.sustained_rps:.2g}")
-    settings = cases.load_case(question, design, design.under_load[0], rate_rps)
+    assert design.healthy is not None
+    settings = cases.load_case(question, design, design.healthy, rate_rps)
     return Case(design.name, Purpose.BELOW_PEAK, settings)
 
 

@@ -33,6 +33,9 @@ Settings = dict[str, Value]
 
 DEFAULT_REQUEST_BYTES = 1000
 
+WIDE_AREA_DELAY_MS = 5.0
+"""From this one-way delay on, hosts are as far apart as regions."""
+
 _DEFAULT_SETTINGS: Mapping[str, Value] = {
     "backend": "simulation",
     "protocol": "raft",
@@ -152,6 +155,11 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
     def has_regions(self) -> bool:
         """Whether the hosts are in several regions."""
         return bool(self.regions)
+
+    @property
+    def is_wide_area(self) -> bool:
+        """Whether the distance between the hosts dominates the latency."""
+        return self.has_regions or (self.delay_ms or 0) >= WIDE_AREA_DELAY_MS
 
     @property
     def has_disk(self) -> bool:

@@ -85,14 +85,17 @@ def _beats(question: Question, design: Design, rival: Design) -> bool:
     """Return whether a design is clearly better than a rival, in what that rival lacks."""
     if not question.has_load_or_latency:
         return design.decisive_rps >= peak_gain_min(design, rival) * rival.decisive_rps
-    if not need.has_reserve(question, rival):
-        needed_rps = peak_gain_min(design, rival) * need.lowest_peak_rps(rival)
-        return need.lowest_peak_rps(design) >= needed_rps
-    if need.verdict(question, rival) in (Verdict.TOO_SLOW, Verdict.TOO_CLOSE):
+    verdict = need.verdict(question, rival)
+    if verdict is Verdict.ENOUGH:  # It is recommended first, unless it gains too little itself.
+        return True
+    needed_rps = peak_gain_min(design, rival) * need.lowest_peak_rps(rival)
+    if not need.has_reserve(question, rival) and need.lowest_peak_rps(design) >= needed_rps:
+        return True
+    if need.lacks_latency(question, rival):
         # Until the rival is simulated, only a lower bound of its latency is known.
         needed_ms = need.highest_p99_ms(rival) / latency_gain_min(question)
         return not need.is_simulated(rival) or need.highest_p99_ms(design) <= needed_ms
-    return True  # The rival lacks nothing. It is recommended first, unless it gains too little.
+    return False
 
 
 def are_peaks_known(designs: Sequence[Design]) -> bool:
@@ -100,9 +103,20 @@ def are_peaks_known(designs: Sequence[Design]) -> bool:
     return all(design.peak_rps for design in designs)
 
 
+def failed_design(question: Question, designs: Sequence[Design]) -> Design | None:
+    """Return a design whose failed simulation leaves the least change unknown, if there is one."""
+    for design in _by_preference(question, with_needed_guarantees(question, designs)):
+        verdict = need.verdict(question, design)
+        if verdict is Verdict.FAILED:
+            return design
+        if verdict is Verdict.ENOUGH:
+            break
+    return None
+
+
 def recommend(question: Question, designs: Sequence[Design]) -> Design | None:
-    """Return the design to use; None if none meets the needs, or if a peak is not known."""
-    if not are_peaks_known(designs):
+    """Return the design to use; None if none meets the needs, or if that is not known."""
+    if not are_peaks_known(designs) or failed_design(question, designs):
         return None
     worthwhile = [
         design

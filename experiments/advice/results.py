@@ -21,7 +21,7 @@ from experiments.suite.run_config import config_of
 def with_result(question: Question, design: Design, purpose: Purpose, run: Run) -> Design:
     """Return a design with the number that a run has measured for it, if the run is valid."""
     if purpose in LOADS:
-        design = _with_load(design, LOADS.index(purpose), run)
+        design = _with_load(design, run)
     if not is_valid(run):
         return design
     if purpose is Purpose.PEAK:
@@ -75,7 +75,7 @@ def _with_low_load(design: Design, run: Run) -> Design:
     """Return a design with its latency at low load, which bounds that under the needed load."""
     # A run with so few requests may overstate the 99th percentile, but hardly with its 95th.
     under_load = [
-        state if state.hosts_down else replace(state, least_ms=run["latency_ms_p95"])
+        state if state.hosts_down else replace(state, low_load_ms=run["latency_ms_p95"])
         for state in design.under_load
     ]
     return replace(design, latency_ms=run[MEAN_LATENCY], under_load=under_load)
@@ -92,15 +92,17 @@ def _with_wait(design: Design, wait: str, run: Run) -> Design:
     return replace(design, **{wait: wait_s}, cut_short=tuple(sorted(cut_short)))
 
 
-def _with_load(design: Design, position: int, run: Run) -> Design:
+def _with_load(design: Design, run: Run) -> Design:
     """Return a design with the result of a run under the needed load, even of a failed one."""
-    state = design.under_load[position]
+    result: dict[str, bool | float]
     if not is_valid(run):
-        state = replace(state, has_failed=True)
+        result = {"has_failed": True}
     elif run["overloaded"] > 0:  # Its latency only says how long the run was.
-        state = replace(state, is_overloaded=True)
+        result = {"is_overloaded": True}
     else:
-        state = replace(state, p99_ms=run["latency_ms_p99"])
-    under_load = list(design.under_load)
-    under_load[position] = state
+        result = {"p99_ms": run["latency_ms_p99"]}
+    simulated = design.degraded if run["hosts_down"] else design.healthy
+    under_load = [
+        replace(state, **result) if state is simulated else state for state in design.under_load
+    ]
     return replace(design, under_load=under_load)

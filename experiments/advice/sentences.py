@@ -9,8 +9,8 @@ from collections.abc import Iterator, Sequence
 from actors.plugins.spelling import listed
 from experiments.advice import need
 from experiments.advice.design import COMPUTED, Design
-from experiments.advice.design_table import is_noticeable
-from experiments.advice.model_error import peak_errors, peak_gain_min
+from experiments.advice.design_table import format_wait, is_noticeable
+from experiments.advice.model_error import peak_error_max, peak_gain_min
 from experiments.advice.need import Verdict
 from experiments.advice.question import Question
 from experiments.advice.recommendation import (
@@ -20,6 +20,7 @@ from experiments.advice.recommendation import (
     cheap_designs,
     closest,
     eligible,
+    failed_design,
     is_acceptable,
     is_clear_gain,
     recommend,
@@ -54,6 +55,8 @@ def headline(question: Question, designs: Sequence[Design]) -> str:
         return f"No design tolerates {crashes} crashes here: that needs {2 * crashes + 1} hosts."
     if not are_peaks_known(designs):
         return "These peaks cannot be computed, so the recommendation needs their simulation."
+    if failed := failed_design(question, designs):
+        return f"There is no answer, because the simulation of {failed.name} has failed."
     chosen = recommend(question, designs)
     if chosen is None:
         return _none_is_enough(question, closest(question, designs))
@@ -119,6 +122,8 @@ def reasons(
     """Yield paragraphs on the costs of the recommendation, on its limit, and on alternatives."""
     if not eligible(question, designs) or not are_peaks_known(designs):
         return
+    if failed_design(question, designs):
+        return
     baseline = designs[0]
     chosen = recommend(question, designs)
     subject = chosen or closest(question, designs)
@@ -172,10 +177,10 @@ def _describe_p99(design: Design) -> str:
     highest_ms = need.highest_p99_ms(design)
     at_least = "" if need.is_simulated(design) else "at least "
     text = f"{at_least}{format_significant(highest_ms)} ms"
-    if design.degraded and 0 < design.under_load[0].p99_ms < (1 - SAME_SHARE) * highest_ms:
-        healthy_ms = format_significant(design.under_load[0].p99_ms)
+    healthy_ms = design.healthy.p99_ms if design.healthy else 0.0
+    if design.degraded and 0 < healthy_ms < (1 - SAME_SHARE) * highest_ms:
         hosts_down = describe_hosts_down(design.degraded.hosts_down)
-        text += f" while {hosts_down}, and {healthy_ms} ms otherwise"
+        text += f" while {hosts_down}, and {format_significant(healthy_ms)} ms otherwise"
     return text
 
 
@@ -197,7 +202,8 @@ def _describe_remedies(
     least_ms = max(state.least_ms for state in nearest.under_load)
     if question.p99_ms and question.p99_ms < least_ms:
         causes = "round trips and syncs" if question.has_disk else "round trips"
-        yield f"Faster links or CPUs would not help: its {causes} take {least_ms:,.3g} ms."
+        least = format_significant(least_ms)
+        yield f"Faster links or CPUs would not help: its {causes} take {least} ms."
     else:
         yield "Ten times the links, the cores and the disks would not be enough either."
 
@@ -229,7 +235,7 @@ def _describe_waits(question: Question, chosen: Design) -> Iterator[str]:
         role, wait_s = "host", max(wait_s, chosen.wait_s("leader_wait_s"))
     if wait_s.may_be_higher or is_noticeable(question, chosen, wait_s.value):
         bound = "at least" if wait_s.may_be_higher else "up to"
-        yield f"When a {role} falls silent, clients wait for {bound} {wait_s.value:.2g} s."
+        yield f"When a {role} falls silent, clients wait for {bound} {format_wait(wait_s.value)} s."
 
 
 def _compare_latencies(design: Design, other: Design) -> str:
@@ -245,7 +251,7 @@ def _describe_reserve(
     if question.load_rps:
         yield f"Its peak is {_describe_peaks(chosen)}."
     if not need.has_reserve(question, chosen):
-        error = peak_errors(chosen).highest
+        error = peak_error_max(question, chosen)
         yield f"That leaves no safe reserve: the model has been up to {error:.0%} too high."
     baseline = designs[0]
     if chosen is baseline or not question.has_load_or_latency:
@@ -257,7 +263,8 @@ def _describe_reserve(
         facts.append(f"a peak of {_describe_peaks(baseline)}{reserve}")
     if verdict is not Verdict.OVERLOADED and question.p99_ms:
         facts.append(f"a 99th percentile of {_describe_p99(baseline)}")
-    yield f"As it is, your one leader has {', and '.join(facts)}."
+    if facts:
+        yield f"As it is, your one leader has {', and '.join(facts)}."
 
 
 def _describe_spending(design: Design) -> str:

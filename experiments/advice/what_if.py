@@ -3,9 +3,6 @@
 That serves two purposes. A *doubt* is a number that the user did not give, and whose half or double
 would change the recommendation. A *remedy* is better hardware with which some design would be
 enough, if none is.
-
-A simulated peak changes by the same factor as the computed one. The time that requests queue is
-taken to be inversely proportional to the spare throughput, as in an M/M/1 queue.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -15,12 +12,10 @@ import msgspec
 from msgspec.structs import replace
 
 from actors.host_limits.profiles import NONE
-from experiments.advice.computing import tuned_config
-from experiments.advice.design import Design, UnderLoad
-from experiments.advice.layout import syncs_ms
+from experiments.advice.design import Design
 from experiments.advice.question import Question, Settings
 from experiments.advice.recommendation import recommend, with_needed_guarantees
-from experiments.results.capacity import capacity
+from experiments.advice.rescaling import with_changes
 from experiments.suite.run_config import RunConfig, in_range
 
 EXECUTED_SHARE = 0.9
@@ -28,9 +23,6 @@ EXECUTED_SHARE = 0.9
 
 _REMEDY_FACTORS = (2, 4, 10)
 _MORE_HOSTS = (2, 4, 8)
-
-_ONE_WAY_DELAYS = 4
-"""A request crosses the network at least so often: to a host, to a quorum, and both ways back."""
 
 
 class Quantity(StrEnum):
@@ -123,7 +115,7 @@ def remedies(question: Question, designs: Sequence[Design]) -> list[Outcome]:
     """
     if recommend(question, designs) or not with_needed_guarantees(question, designs):
         return []
-    single = (Quantity.LINK, Quantity.CORES, Quantity.DISK, Quantity.HOSTS)
+    single = (Quantity.LINK, Quantity.CORES, Quantity.DISK, Quantity.DELAY, Quantity.HOSTS)
     found = [_least_remedy(question, designs, quantity) for quantity in single]
     if not any(found):
         found = [_least_remedy(question, designs, Quantity.ALL_HARDWARE)]
@@ -141,7 +133,11 @@ def _least_remedy(
     else:
         keys = _SCALED_SETTINGS.get(quantity)
         unit = getattr(config, keys[0]) if keys else 1
-        steps = [(factor * unit, _scaled(config, quantity, factor)) for factor in _REMEDY_FACTORS]
+        # A delay is better if it is lower.
+        factors = [
+            1 / factor if quantity is Quantity.DELAY else factor for factor in _REMEDY_FACTORS
+        ]
+        steps = [(factor * unit, _scaled(config, quantity, factor)) for factor in factors]
     for value, changes in steps:
         if name := _recommended_name(question, designs, changes):
             return Outcome(quantity, value, name)
@@ -168,45 +164,6 @@ def _scaled(config: RunConfig, quantity: Quantity, factor: float) -> Settings:
 def _recommended_name(question: Question, designs: Sequence[Design], changes: Settings) -> str:
     """Return the name of the design to use if some settings were different; "" for none."""
     if changes:
-        designs = [_with_changes(question, design, changes) for design in designs]
+        designs = [with_changes(question, design, changes) for design in designs]
     recommended = recommend(question, designs)
     return recommended.name if recommended else ""
-
-
-def _with_changes(question: Question, design: Design, changes: Settings) -> Design:
-    """Return what would be known of a design if some settings were different."""
-    # A design with fewer replicas keeps their number.
-    changes = {key: value for key, value in changes.items() if key not in design.settings}
-    before = tuned_config(question, design)
-    after = tuned_config(question, design, changes)
-    peak = capacity(after)
-    factor = peak.throughput_rps / design.computed_rps
-    longer_ms = _ONE_WAY_DELAYS * (after.network_delay_ms - before.network_delay_ms)
-    longer_ms += syncs_ms(after) - syncs_ms(before)
-    changed = replace(
-        design,
-        computed_rps=peak.throughput_rps,
-        computed_limit=peak.limit.name,
-        simulated_rps=factor * design.simulated_rps,
-        simulated_limit=design.simulated_limit if factor == 1 else peak.limit.name,
-    )
-
-    def changed_state(state: UnderLoad) -> UnderLoad:
-        config = tuned_config(question, design, state.settings | changes)
-        computed_rps = capacity(config).throughput_rps
-        new = replace(state, computed_rps=computed_rps, least_ms=state.least_ms + longer_ms)
-        load_rps = question.load_rps or 0
-        spare_rps = design.sustained_rps_in(state) - load_rps
-        new_spare_rps = changed.sustained_rps_in(new) - load_rps
-        if state.is_overloaded or min(spare_rps, new_spare_rps) <= 0 or not state.p99_ms:
-            is_overloaded = state.is_overloaded and computed_rps <= state.computed_rps
-            return replace(new, p99_ms=0.0, is_overloaded=is_overloaded)
-        queue_factor = spare_rps / new_spare_rps
-        if question.has_regions:  # Only the utilization counts: batches leave at fixed intervals.
-            queue_factor *= (load_rps + new_spare_rps) / (load_rps + spare_rps)
-        if before.disk_sync_ms:  # Requests queue for syncs, which no other hardware shortens.
-            queue_factor = max(1.0, queue_factor) * after.disk_sync_ms / before.disk_sync_ms
-        queued_ms = queue_factor * max(0.0, state.p99_ms - state.least_ms)
-        return replace(new, p99_ms=new.least_ms + queued_ms)
-
-    return replace(changed, under_load=[changed_state(state) for state in design.under_load])

@@ -60,7 +60,9 @@ def describe_change(design: Design) -> str:
 
 def describe_load(question: Question) -> str:
     """Return the needed load, such as "20,000 requests/s"."""
-    return f"{question.load_rps:,.10g} requests/s" if question.load_rps else "a low load"
+    if not question.load_rps:
+        return "a low load"
+    return f"{question.load_rps:,.10g} {'request' if question.load_rps == 1 else 'requests'}/s"
 
 
 def describe_hosts_down(count: int) -> str:

@@ -76,7 +76,7 @@ def show(advice: Advice, console: Terminal) -> None:
     console.print(Text("\n".join([*advice.remarks, ""]), "dim"))
     conclude(console, advice.sentence, advice.reasons)
     console.print()
-    for caveat in advice.caveats:
+    for caveat in filter(None, [*advice.assumption_notes, advice.model_errors]):
         console.print(Text(caveat), soft_wrap=True)
 
 

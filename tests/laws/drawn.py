@@ -62,6 +62,7 @@ _TEXTS = {
     "client_labels": ("rack=b",),
     "case": ("other",),
     "faults": FAULTS,
+    "hosts_down": ("0", "1"),
 }
 """Values of the settings that are free text."""
 

@@ -2,6 +2,8 @@
 
 import pytest
 
+from experiments.advice.cases import peak_case
+from experiments.advice.computing import computed_designs
 from experiments.advice.question import Question
 from experiments.results.peaks import AT
 from experiments.runner.peak_search import PeakPlan
@@ -24,6 +26,13 @@ def share_of_capacity(suite: Suite, case: str = "") -> float:
     return found["throughput_rps"] / found["capacity_rps"]
 
 
+def suite_of_peaks(hosts: dict[str, float]) -> Suite:
+    """Return the searches of `paxoscope advise` for some hosts."""
+    question = Question.of(hosts, {})
+    designs, _ = computed_designs(question)
+    return question.suite({design.name: peak_case(question, design) for design in designs})
+
+
 def test_a_peak_is_within_the_capacity(draw: Draw) -> None:
     times = draw.choice(({}, {"warmup_s": 0.5, "duration_s": draw.choice((1.1, 1.7, 2.3))}))
     base = system(draw) | times | {"backend": "simulation"}
@@ -37,12 +46,11 @@ def test_a_peak_of_advice_is_within_the_capacity(draw: Draw) -> None:
         "link_mbit_s": draw.between(50, 500),
         "request_bytes": int(draw.between(4000, 30_000)),
     }
-    question = Question.of(hosts, {})
     design = draw.choice(("one leader", "relays", "shared dissemination", "rotating owners"))
-    assert share_of_capacity(question.suite(), design) <= GAIN
+    assert share_of_capacity(suite_of_peaks(hosts), design) <= GAIN
 
 
 def test_a_short_run_counts_no_further_burst_of_replies() -> None:
     """The leader sends 6 copies of 6,008 bytes at 200 Mbit/s: 693 requests/s, and not 785."""
-    question = Question.of({"replicas": 7, "link_mbit_s": 200, "request_bytes": 6000}, {})
-    assert 0.95 <= share_of_capacity(question.suite(), "one leader") <= GAIN
+    suite = suite_of_peaks({"replicas": 7, "link_mbit_s": 200, "request_bytes": 6000})
+    assert 0.95 <= share_of_capacity(suite, "one leader") <= GAIN

@@ -180,7 +180,7 @@ def _simulation_status(
         yield error_alert(
             "Too long for this page",
             f"The simulation would take about {expected_time}, and the limit is "
-            f"{SIMULATION_S_MAX / 60:g} minutes. Lower the load, or run the command below.",
+            f"{SIMULATION_S_MAX / 60:g} minutes. The command below has no such limit.",
         )
     else:
         yield note(f"The simulation takes about {expected_time}.", id="design-time")

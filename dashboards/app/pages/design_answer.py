@@ -49,7 +49,8 @@ def answer_components(advice: Advice) -> Iterator[Any]:
         yield dmc.Title(texts.title, order=2, fz="md")
         yield _table(texts)
     yield dmc.Title("What the answer rests on", order=2, fz="md")
-    yield from (dmc.Text(text, size="sm") for text in [*advice.notes, *advice.caveats])
+    for text in [*advice.notes, *advice.assumption_notes, advice.model_errors]:
+        yield dmc.Text(text, size="sm")
 
 
 def _table(texts: TextTable) -> Any:

@@ -18,6 +18,7 @@ from actors.services.registry import ServiceDefinition
 from actors.simulation import run as run_module
 from actors.simulation.run import SimulationError, simulate_run
 from tests.support.deliberate_bugs import FailingService
+from tests.support.simulated import measure
 
 _instances = count(1)
 
@@ -245,3 +246,16 @@ def test_a_single_client_waits_for_the_timer_of_tcp_if_a_message_is_lost() -> No
     Each costs the timer of 200 ms and a round trip. A request is two messages.
     """
     assert _mean_ms(600.0, loss_fraction=0.2) == pytest.approx(10 + 2 * 0.25 * 210, rel=0.05)
+
+
+@pytest.mark.parametrize("cost", ["cpu_us_per_client_request", "cpu_us_per_executed_request"])
+def test_eight_cores_serve_eight_times_as_many_requests(cost: str) -> None:
+    load = {"clients": 4000, "window": 8, "warmup_s": 0.2, "duration_s": 0.5}
+    hosts = {"protocol": "raft", "network_delay_ms": 0.1, "modelled_cores": 8, cost: 100}
+    assert measure(**hosts, **load)["throughput_rps"] == pytest.approx(80_000, rel=0.1)
+
+
+def test_a_tick_of_arrivals_adds_half_of_itself_to_the_latency() -> None:
+    load = {"arrival_rate_rps": 2000, "window": 64, "warmup_s": 0.1, "duration_s": 0.5}
+    run = measure(**load, protocol="raft", network_delay_ms=5, arrival_tick_ms=10)
+    assert run["latency_ms_mean"] == pytest.approx(4 * 5 + 10 / 2, rel=0.03)

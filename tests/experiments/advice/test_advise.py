@@ -9,23 +9,19 @@ from msgspec.structs import replace
 from typer.testing import CliRunner
 
 import paxoscope
-from experiments.advice.answer import Advice
 from experiments.advice.design import COMPUTED
 from experiments.advice.question import Question
+from experiments.advice.what_if import Quantity
 from experiments.cli.app import app
 from experiments.results.model_errors import Situation, Statistic, shipped_validation
+from tests.experiments.advice.questions import computed
 
-FIVE = {"replicas": 5, "link_mbit_s": "1 Gbit/s", "request_bytes": "2 kB"}
 LINK_RPS = 1e9 / 8 / 2008
 """How many requests with their headers fill a link."""
 
 
-def _computed(settings: dict[str, Any] | None = None, **given: Any) -> Advice:
-    return Advice.computed(Question.of(FIVE | given, settings or {}))
-
-
 def test_the_computed_peaks_are_those_of_the_links() -> None:
-    table = _computed().table.set_index("design")
+    table = computed().table.set_index("design")
     links = table["peak_rps"] / LINK_RPS
     assert links["one leader"] == pytest.approx(1 / 4, rel=0.01)
     assert links["rotating owners"] == pytest.approx(1, rel=0.01)
@@ -44,9 +40,11 @@ def test_the_computed_peaks_are_those_of_the_links() -> None:
         ({"one_order": False, "crashes": 2}, "shared dissemination", 1),
         ({"one_order": True, "crashes": 1}, "shared dissemination", 2),
         ({"crashes": 3}, None, 6),
+        ({"crashes": 3, "load_rps": 1000, "p99_ms": 5}, None, 6),
         ({"load_rps": "10k"}, "one leader", 0),
-        ({"load_rps": 30_000, "cpu_us": 10}, "relays", 0),
-        ({"load_rps": 55_000, "cpu_us": 12.7, "request_bytes": 2200}, "shared dissemination", 0),
+        ({"load_rps": 20_000, "cpu_us": 10}, "relays", 0),
+        ({"load_rps": 20_000, "crashes": 1}, "3 replicas", 0),
+        ({"load_rps": 52_000, "cpu_us": 12.7, "request_bytes": 2200}, "shared dissemination", 0),
         ({"regions": "aws-2020"}, "rotating owners", 0),
         ({"request_bytes": 16_000, "cpu_us": 10}, "relays", 0),
         ({"request_bytes": "200 kB"}, "shared dissemination", 0),
@@ -55,7 +53,7 @@ def test_the_computed_peaks_are_those_of_the_links() -> None:
 def test_the_recommendation_gives_up_only_what_the_user_does_not_need(
     needs: dict[str, Any], recommended: str | None, excluded: int
 ) -> None:
-    advice = _computed(**needs)
+    advice = computed(**needs)
     assert (advice.recommended and advice.recommended.name) == recommended
     assert (advice.table["excluded"] != "").sum() == excluded
     assert (recommended or "7 hosts") in advice.sentence
@@ -70,13 +68,13 @@ def test_a_service_has_one_answer_and_one_folder_however_it_is_written() -> None
 
 
 def test_a_wait_is_shown_although_large_requests_take_as_long() -> None:
-    advice = _computed()
+    advice = computed()
     advice.designs[1] = replace(advice.designs[1], latency_ms=300.0, follower_wait_s=0.2)
     assert "0.2" in advice.rows()[1]
 
 
 def test_a_bound_stays_a_bound_in_the_table_and_in_the_sentence() -> None:
-    advice = _computed()
+    advice = computed()
     leader, _, shared, *_ = advice.designs
     advice.designs[0] = replace(
         leader, simulated_rps=15_000.0, simulated_limit="disk of every host"
@@ -97,14 +95,14 @@ def test_a_bound_stays_a_bound_in_the_table_and_in_the_sentence() -> None:
 
 
 def test_one_leader_is_kept_if_every_host_must_execute_slow_requests() -> None:
-    assert _computed({"cpu_us_per_executed_request": 500}).recommended.name == "one leader"
+    assert computed({"cpu_us_per_executed_request": 500}).recommended.name == "one leader"
 
 
 @pytest.mark.parametrize("seed", range(20))
 def test_noise_of_the_simulations_does_not_change_the_recommendation(seed: int) -> None:
     rng = random.Random(seed)
     hosts = {"replicas": rng.choice([3, 5, 7]), "request_bytes": round(100 * 160 ** rng.random())}
-    advice = _computed(**hosts)
+    advice = computed(**hosts)
     noisy = [
         replace(e, simulated_rps=e.computed_rps * rng.uniform(0.9, 1.1)) for e in advice.designs
     ]
@@ -112,13 +110,13 @@ def test_noise_of_the_simulations_does_not_change_the_recommendation(seed: int) 
 
 
 def test_a_simulation_that_refutes_a_peak_changes_the_recommendation() -> None:
-    advice = _computed()
+    advice = computed()
     advice.designs[2] = replace(advice.designs[2], simulated_rps=20_000.0)
     assert advice.recommended.name == "rotating owners"
 
 
 def test_a_design_that_lacks_a_setting_is_left_out_with_its_reason() -> None:
-    advice = _computed({"service": "kv", "reads_from": "leader"})
+    advice = computed({"service": "kv", "reads_from": "leader"})
     assert "rotating owners" not in {*advice.table["design"]}
     assert any("rotating owners" in each and "reads_from" in each for each in advice.remarks)
 
@@ -126,23 +124,24 @@ def test_a_design_that_lacks_a_setting_is_left_out_with_its_reason() -> None:
 @pytest.mark.parametrize(
     ("hosts", "remedy"),
     [
-        ({"load_rps": 9_000_000}, "links"),
-        ({"load_rps": 9_000_000, "request_bytes": 20}, "CPUs"),
+        ({"load_rps": 9_000_000}, None),
+        ({"load_rps": 80_000}, Quantity.LINK),
+        ({"load_rps": 250_000, "request_bytes": 20}, Quantity.CORES),
         (
             {"load_rps": 28_000, "link_mbit_s": 10_000, "request_bytes": 4000}
             | {"disk": "cloud-volume"},
-            "disks",
+            Quantity.DISK,
         ),
     ],
 )
 def test_nothing_is_recommended_if_no_design_is_clearly_enough(
-    hosts: dict[str, Any], remedy: str
+    hosts: dict[str, Any], remedy: Quantity | None
 ) -> None:
-    advice = _computed(**hosts)
+    advice = computed(**hosts)
     assert advice.recommended is None
     assert not advice.table["is_recommended"].any()
     assert f"{hosts['load_rps']:,}" in advice.sentence
-    assert remedy in advice.details[0]
+    assert next((found.quantity for found in advice.remedies), None) == remedy
 
 
 def test_a_recommended_design_serves_the_load_and_gains_more_than_the_model_errs() -> None:
@@ -151,7 +150,7 @@ def test_a_recommended_design_serves_the_load_and_gains_more_than_the_model_errs
     draw = random.Random(70)
     for _ in range(40):
         load_rps = draw.choice([None, round(10 ** draw.uniform(3, 5.5))])
-        advice = _computed(
+        advice = computed(
             replicas=draw.choice([3, 5, 7]),
             link_mbit_s=draw.choice([100, 1000, 10_000]),
             request_bytes=draw.choice([100, 1000, 4000]),
@@ -176,14 +175,15 @@ def test_a_recommended_design_serves_the_load_and_gains_more_than_the_model_errs
 def test_the_stated_errors_are_those_of_the_scorecard(
     hosts: dict[str, Any], of_peak: Situation, of_latency: Situation
 ) -> None:
-    stated = _computed(**hosts).details[-1]
+    stated = computed(**hosts).details[-1]
     assert shipped_validation().peak_errors()[of_peak].span in stated
-    assert shipped_validation().latency_errors(Statistic.MEAN)[of_latency].span in stated
+    statistic = Statistic.P99 if "load_rps" in hosts else Statistic.MEAN
+    assert shipped_validation().latency_errors(statistic)[of_latency].span in stated
 
 
 def test_rotating_owners_on_saturated_cpus_come_with_their_errors_whatever_is_recommended() -> None:
     errors = shipped_validation().peak_errors()
-    stated = _computed(request_bytes=100, one_order=True).details[-1]
+    stated = computed(request_bytes=100, one_order=True).details[-1]
     assert errors[Situation.ROTATING_OWNERS].span in stated
     assert errors[Situation.CPU].span not in stated, "those are the errors of one leader"
 
@@ -198,6 +198,12 @@ def test_rotating_owners_on_saturated_cpus_come_with_their_errors_whatever_is_re
         ("--link 1GBps", "Gbit/s"),
         ("--request 2kg", "kB"),
         ("--disk floppy", "ssd"),
+        ("--p99 0", "--p99"),
+        ("--p99 5kB", "ms"),
+        ("--cores 0.5", "--cores"),
+        ("--execution soon", "--execution"),
+        ("--delay 0", "--delay"),
+        ("--set hosts_down=1", "hosts_down"),
         ("--set protocol=raft", "protocol"),
         ("--set window=[1,2]", "one value"),
         ("--profile none", "profile"),
@@ -214,16 +220,20 @@ def test_bad_input_gets_one_line(options: str, named: str, tmp_path: Path) -> No
 def test_the_command_and_the_function_confirm_the_computed_table(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
     monkeypatch.setenv("RAY_ADDRESS", "127.0.0.1:0")  # Advice never uses a cluster.
     options = "--link", "100Mbit", "--request", "8 kB", "--one-order", "--out", str(tmp_path)
     result = CliRunner().invoke(app, ["advise", *options])
     assert result.exit_code == 0, result.output
-    computed, _, simulated = result.output.rpartition("modelled hosts")
-    assert (COMPUTED in computed, COMPUTED in simulated) == (True, False)
+    first, _, simulated = result.output.rpartition("modelled hosts")
+    assert (COMPUTED in first, COMPUTED in simulated) == (True, False)
     runs = len(paxoscope.runs(tmp_path))
     advice = paxoscope.advise(link_mbit_s=100, request_bytes=8000, one_order=True, out=tmp_path)
     assert advice
     assert advice.sentence in simulated
+    printed_rows = [line.split() for line in simulated.splitlines()]
+    for table in advice.tables():
+        assert all(" ".join(row).split() in printed_rows for row in table.rows), "a row has wrapped"
     table = advice.table.set_index("design")
     assert table["peak_rps"].tolist() == pytest.approx(table["computed_rps"].tolist(), rel=0.06)
     assert table["leader_wait_s"].between(0.8, 1.3).all()
@@ -234,3 +244,25 @@ def test_the_command_and_the_function_confirm_the_computed_table(
     assert (len(results.runs), results.findings.sentence) == (runs, advice.sentence)
     report = (tmp_path / "report.html").read_text()
     assert all(f">{each.peak}<" in report for each in advice.designs)
+
+
+@pytest.mark.slow
+def test_an_engineer_with_a_load_and_a_latency_is_told_to_move_the_leader(tmp_path: Path) -> None:
+    """From Sao Paulo, Ireland takes 180.6 + 135.9 ms. From Singapore, Canada takes 206 + 78.6."""
+    need = {"load_rps": 300, "p99_ms": 305, "crashes": 0}
+    advice = paxoscope.advise(replicas=5, link_mbit_s=20, regions="aws-2021", out=tmp_path, **need)
+    assert advice
+    table = advice.table.set_index("design")
+    assert advice.recommended.name == "leader in canada"
+    assert advice.recommended.settings.keys() == {"regions"}
+    assert table["p99_ms"]["one leader"] == pytest.approx(180.6 + 135.9, rel=0.06)
+    assert table["p99_ms"]["leader in canada"] == pytest.approx(206 + 78.6, rel=0.06)
+    assert table["follower_wait_s"]["rotating owners"] > 3, "longer than the first run lasted"
+    assert not table[["leader_wait_is_lower_bound", "follower_wait_is_lower_bound"]].any(axis=None)
+
+    runs = paxoscope.runs(tmp_path)
+    of_baseline = runs[runs["case"].str.startswith("one leader") & (runs["peak_role"] != "trial")]
+    assert len(of_baseline) == 5
+    assert (of_baseline[["window", "batch_bytes_max", "batch_delay_ms"]].nunique() == 1).all()
+    assert of_baseline["window"].iloc[0] == table["window"]["one leader"]
+    assert "your need" in (tmp_path / "report.html").read_text()

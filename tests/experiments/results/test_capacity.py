@@ -293,3 +293,21 @@ def test_no_host_sends_more_than_its_network_allows() -> None:
         for host in range(replicas):
             mbit = count(measurements, host, "network_bytes_out") * 8e-6
             assert mbit <= limits.egress_mbit_s * (WINDOW_S + BIN_S)
+
+
+@pytest.mark.parametrize(
+    ("reads_from", "reads", "capacity_rps"),
+    [
+        ("log", 1.0, 5000),
+        ("leader", 1.0, 5000),
+        ("any_replica", 1.0, 15_000),
+        # The leader serves all writes, and followers execute them, too.
+        ("any_replica", 0.5, 10_000),
+    ],
+)
+def test_a_local_read_costs_only_the_host_that_serves_it(
+    reads_from: str, reads: float, capacity_rps: float
+) -> None:
+    cpu = {"cpu_us_per_client_request": 100, "cpu_us_per_executed_request": 100}
+    config = WorkloadConfig(service="kv", kv_get_fraction=reads, reads_from=reads_from, **cpu)
+    assert capacity(config).throughput_rps == pytest.approx(capacity_rps, rel=0.03)

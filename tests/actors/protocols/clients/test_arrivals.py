@@ -3,8 +3,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from actors.protocols.clients.arrivals import MIN_POLL_INTERVAL_S, ClosedLoop, OpenLoop
+from actors.protocols.clients.arrivals import ClosedLoop, OpenLoop
 from actors.protocols.request_batch import U32, U32s
+
+TICK_S = 0.000_05
 
 
 def clients(*ids: int) -> U32s:
@@ -12,7 +14,7 @@ def clients(*ids: int) -> U32s:
 
 
 def open_loop(rate_rps: float = 1000.0, seed: int = 1) -> OpenLoop:
-    return OpenLoop(rate_rps, np.random.default_rng(seed))
+    return OpenLoop(rate_rps, np.random.default_rng(seed), TICK_S)
 
 
 # --- Closed loop ----------------------------------------------------------------------------------
@@ -78,7 +80,7 @@ def test_the_next_poll_is_at_the_next_arrival_but_not_immediately() -> None:
     loop = open_loop(rate_rps=1e6)
     loop.start(clients(0), 0.0)
     loop.take_ready(0.01)
-    assert loop.next_arrival_at == pytest.approx(0.01 + MIN_POLL_INTERVAL_S)
+    assert loop.next_arrival_at == pytest.approx(0.01 + TICK_S)
     slow = open_loop(rate_rps=1.0)
     slow.start(clients(0), 0.0)
     arrives_at = slow.next_arrival_at

@@ -9,7 +9,7 @@ from playwright.sync_api import Browser, Page, expect
 
 from tests.dashboards.app.browsing import open_site
 
-SMALL = {"replicas": "3", "link_mbit_s": "100", "request_bytes": "8000"}
+SMALL = {"replicas": "3", "link_mbit_s": "100", "request_bytes": "8000", "load_rps": "1000"}
 
 
 def _simulations() -> list[psutil.Process]:
@@ -30,14 +30,16 @@ def test_a_dashboard_without_results_answers_and_its_address_holds_the_form(
         site.page.set_viewport_size({"width": width, "height": 800})
         page = site.open("/")
         page.get_by_role("link", name="Choose a design").click()
-        page.get_by_label("Request (bytes)").fill("2000")
-        expect(_first_peak(page)).to_contain_text("15,500")  # 1 Gbit/s / (4 * 2,008 bytes)
-        expect(page.locator("#design-bars .computed")).to_have_count(6)
-        expect(page.locator(".scatterlayer .trace")).to_have_count(6)
+        page.get_by_label("Link (Mbit/s)").fill("2.5")
+        page.get_by_label("Request (bytes)").fill("2 kB")
+        expect(_first_peak(page)).to_contain_text("77.")  # 2.5 Mbit/s / (2 * 2,008 bytes)
+        expect(page.locator("#design-bars .computed")).to_have_count(5)
+        expect(page.locator(".scatterlayer .trace")).to_have_count(5)
+        expect(page.locator("#design-time")).to_contain_text(re.compile(r"\d+ s"))
         expect(page).to_have_url(re.compile(r"/design\?.*request_bytes=2000"))
         assert page.evaluate("document.documentElement.scrollWidth") <= width
         page.reload()
-        expect(_first_peak(page)).to_contain_text("15,500")
+        expect(_first_peak(page)).to_contain_text("77.")
         expect(page.locator("#design-command")).to_contain_text("--request 2000")
 
 
@@ -51,6 +53,44 @@ def test_a_link_has_the_needs_and_nothing_beyond_the_limits(
             page = site.open("/design", **wrong)
             expect(page.get_by_role("alert")).to_contain_text("must be")
             expect(page.get_by_role("button", name="Simulate")).to_be_disabled()
+
+
+def test_a_wrong_value_stays_in_its_field_and_is_marked(browser: Browser, tmp_path: Path) -> None:
+    with open_site(browser, tmp_path) as site:
+        page = site.open("/design")
+        request = page.get_by_label("Request (bytes)")
+        request.fill("2 kg")
+        expect(page.get_by_role("alert")).to_contain_text("Request")
+        expect(request).to_have_attribute("aria-invalid", "true")
+        expect(request).to_have_value("2 kg")
+        request.fill("2 kB")
+        expect(request).not_to_have_attribute("aria-invalid", "true")
+
+
+def test_the_page_has_its_own_words_and_no_empty_column(browser: Browser, tmp_path: Path) -> None:
+    with open_site(browser, tmp_path) as site:
+        page = site.open("/design", replicas="5", load_rps="9000000")
+        expect(page.get_by_role("heading", level=1)).to_contain_text("9,000,000")
+        expect(page.locator("#design-bars .recommended")).to_have_count(0)
+        assert not re.search("`|--", page.locator("#design-answer").inner_text())
+        for table in page.locator("#design-answer table").all():
+            rows = [row.locator("td").all_inner_texts() for row in table.locator("tbody tr").all()]
+            assert all(any(column) for column in zip(*rows, strict=True))
+        for name in ("groups", "groups of three"):
+            lesson = f"/playground?lesson={name.replace(' ', '-')}"
+            expect(page.get_by_role("link", name=name, exact=True)).to_have_attribute(
+                "href", lesson
+            )
+
+
+def test_a_simulation_of_more_than_five_minutes_is_refused(
+    browser: Browser, tmp_path: Path
+) -> None:
+    huge = {"link_mbit_s": "400000", "cores": "256", "request_bytes": "64000", "delay_ms": "500"}
+    with open_site(browser, tmp_path) as site:
+        page = site.open("/design", load_rps="50000", **huge)
+        expect(page.locator("#design-status")).to_contain_text("5 minutes")
+        expect(page.get_by_role("button", name="Simulate")).to_be_disabled()
 
 
 @pytest.mark.slow
@@ -73,4 +113,9 @@ def test_one_simulation_runs_at_a_time_can_be_cancelled_and_confirms_the_bars(
         simulate.click()
         expect(page.get_by_role("link", name="Report")).to_be_visible(timeout=300_000)
         expect(page.locator("#design-bars .simulated")).to_have_count(5)
+        expect(page.locator("#design-answer .legend")).to_contain_text("one leader")
+        page.get_by_label("Load (req/s)").fill("500")  # Another need keeps the simulated peaks.
+        expect(page.get_by_role("heading", level=1)).to_contain_text("500 requests/s")
+        expect(page.locator("#design-bars .simulated")).to_have_count(5)
+        expect(simulate).to_be_enabled()
         expect(site.open("/").get_by_role("heading", level=1)).to_contain_text("Use shared")

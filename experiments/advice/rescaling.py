@@ -1,0 +1,82 @@
+"""Estimates how a design would do if some settings of its hosts or requests were different.
+
+A simulated peak changes by the same factor as the computed one. A simulated latency has two parts:
+round trips and syncs, which are computed anew, and the rest, which is scaled.
+"""
+
+from msgspec.structs import replace
+
+from experiments.advice.computing import tuned_config
+from experiments.advice.design import Design, UnderLoad
+from experiments.advice.layout import syncs_ms
+from experiments.advice.question import Question, Settings
+from experiments.results.capacity import capacity
+from experiments.suite.run_config import RunConfig
+
+_ONE_WAY_DELAYS = 4
+"""A request crosses the network at least so often: to a host, to a quorum, and both ways back."""
+
+
+def with_changes(question: Question, design: Design, changes: Settings) -> Design:
+    """Return what would be known of a design with some changed settings."""
+    # A design with fewer replicas keeps their number.
+    changes = {key: value for key, value in changes.items() if key not in design.settings}
+    peak = capacity(tuned_config(question, design, changes))
+    factor = peak.throughput_rps / design.computed_rps
+    return replace(
+        design,
+        computed_rps=peak.throughput_rps,
+        computed_limit=peak.limit.name,
+        simulated_rps=factor * design.simulated_rps,
+        simulated_limit=design.simulated_limit if factor == 1 else peak.limit.name,
+        under_load=[
+            _changed_state(question, design, state, changes) for state in design.under_load
+        ],
+    )
+
+
+def _changed_state(
+    question: Question, design: Design, state: UnderLoad, changes: Settings
+) -> UnderLoad:
+    before = tuned_config(question, design, state.settings)
+    after = tuned_config(question, design, state.settings | changes)
+    computed_rps = capacity(after).throughput_rps
+    speedup = computed_rps / state.computed_rps
+    least_ms = state.least_ms + _fixed_ms(after) - _fixed_ms(before)
+
+    def scaled_ms(latency_ms: float, utilization: float) -> float:
+        """Return a latency that was simulated at a utilization; 0 if it is no longer known."""
+        if not latency_ms or max(utilization, utilization / speedup) >= 1:
+            return 0.0
+        factor = _queue_factor(question, before, after, utilization, speedup)
+        return least_ms + factor * max(0.0, latency_ms - state.least_ms)
+
+    utilization = (question.load_rps or 0) / design.sustained_rps_in(state)
+    return replace(
+        state,
+        computed_rps=computed_rps,
+        least_ms=least_ms,
+        low_load_ms=scaled_ms(state.low_load_ms, 0.0),
+        p99_ms=scaled_ms(state.p99_ms, utilization),
+        is_overloaded=state.is_overloaded and speedup <= 1,
+    )
+
+
+def _fixed_ms(config: RunConfig) -> float:
+    """Return the part of a latency that is spent on the network's own delay, and on syncs."""
+    return _ONE_WAY_DELAYS * config.network_delay_ms + syncs_ms(config)
+
+
+def _queue_factor(
+    question: Question, before: RunConfig, after: RunConfig, utilization: float, speedup: float
+) -> float:
+    """Return the factor by which the time in queues changes, if the peak grows by `speedup`.
+
+    As in an M/M/1 queue, that time is the time to serve a request, divided by the idle share.
+    """
+    for_idle_share = (1 - utilization) / (1 - utilization / speedup)
+    if question.is_wide_area:  # Requests wait for batches, which leave at fixed intervals.
+        return for_idle_share
+    if before.disk_sync_ms:  # Requests wait for syncs, which no other hardware shortens.
+        return max(1.0, for_idle_share) * after.disk_sync_ms / before.disk_sync_ms
+    return for_idle_share / speedup

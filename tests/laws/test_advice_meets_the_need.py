@@ -1,0 +1,89 @@
+"""The recommended design meets the need in a longer run with another seed. No lesser one does.
+
+The longer runs share only the settings of a design, and the hosts that are down, with the advice.
+Their clients and their times are their own.
+"""
+
+import math
+from pathlib import Path
+
+import pytest
+from msgspec.structs import replace
+
+from experiments.advice.advise import advise
+from experiments.advice.answer import Advice
+from experiments.advice.computing import tuned_config
+from experiments.advice.design import Design, UnderLoad
+from experiments.advice.question import Question
+from experiments.advice.recommendation import cheap_designs
+from experiments.runner.peak_sizing import round_up_to_bins
+from experiments.runner.simulated_backend import simulate
+from experiments.runner.sweep import limit_of
+from tests.laws.drawn import Draw
+
+pytestmark = pytest.mark.slow
+
+REQUESTS = 8000
+CLEARLY = 1.25
+"""A design meets a need clearly if it also serves this multiple of the load that much faster."""
+
+
+def drawn_question(draw: Draw) -> Question:
+    """Return slow hosts, with a load around the peak of one leader, and a latency within reach."""
+    size = int(draw.between(500, 20_000))
+    hosts = {
+        "replicas": draw.choice((3, 5)),
+        "request_bytes": size,
+        "link_mbit_s": round(draw.between(1000, 3000) * size * 8e-6),
+        "cpu_us": draw.choice((None, draw.between(300, 1000))),
+        "disk": draw.choice((None, None, "cloud-volume")),
+        "regions": draw.choice((None, None, "a b 90, a c 120, b c 30")),
+        "crashes": draw.choice((None, 0, 1)),
+    }
+    leader = Advice.computed(Question.of(hosts | {"load_rps": 1}, {})).designs[0]
+    least_ms = max(state.least_ms for state in leader.under_load)
+    needs = {
+        "load_rps": round(draw.between(0.4, 1.4) * leader.peak_rps),
+        "p99_ms": least_ms * draw.between(0.7, 1.3) if hosts["regions"] else draw.between(10, 100),
+    }
+    return Question.of(hosts | needs, {})
+
+
+def p99_ms(question: Question, design: Design, state: UnderLoad, load_rps: float) -> float:
+    """Return the 99th percentile of a long run; inf if it does not keep up."""
+    config = replace(
+        tuned_config(question, design, state.settings),
+        seed=70,
+        arrival_rate_rps=load_rps,
+        clients=2000,
+        warmup_s=3.0,
+        duration_s=round_up_to_bins(REQUESTS / load_rps),
+    )
+    run = limit_of(config, simulate(config))
+    assert (run["outcome"], run["safety"]) == ("ok", "ok")
+    return math.inf if run["overloaded"] else run["latency_ms_p99"]
+
+
+def meets_need(question: Question, design: Design, margin: float = 1) -> bool:
+    load_rps = margin * question.load_rps
+    return all(
+        load_rps < state.computed_rps
+        and margin * p99_ms(question, design, state, load_rps) <= question.p99_ms
+        for state in design.under_load
+    )
+
+
+def test_the_recommended_design_is_the_least_that_meets_the_need(
+    draw: Draw, tmp_path: Path
+) -> None:
+    question = drawn_question(draw)
+    advice = advise(question, tmp_path)
+    assert advice, advice.notes
+    chosen = advice.recommended
+    if chosen:
+        assert meets_need(question, chosen), advice
+    lesser = cheap_designs(question, advice.designs)
+    if chosen in lesser:
+        lesser = lesser[: lesser.index(chosen)]
+    for design in lesser:
+        assert not meets_need(question, design, CLEARLY), (design.name, advice)
