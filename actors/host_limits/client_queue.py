@@ -57,7 +57,8 @@ class ClientQueue:
         self._unfinished: deque[tuple[float, float]] = deque()
         """The reservations that have not ended, oldest first, as (ends_at, amount)."""
         self._unfinished_amount = 0.0
-        self._last_finished_at = 0.0
+        self._last_ends = deque([0.0] * servers, maxlen=servers)
+        """When the latest finished reservations end, one for each server, the oldest first."""
         self._is_scheduled = False  # Pieces are being reserved, or a timer is set.
 
     def put(self, ready_at: float, amount: float, reserved: Callable[[float], None]) -> None:
@@ -77,7 +78,8 @@ class ClientQueue:
             # could find nothing due, and be set again for ever.
             now, early_s = self._timer.now(), self._early_s
             while self._unfinished and self._unfinished[0][0] - early_s <= now:
-                self._last_finished_at, piece = self._unfinished.popleft()
+                ended_at, piece = self._unfinished.popleft()
+                self._last_ends.append(ended_at)
                 self._unfinished_amount -= piece
             ready_at, amount, on_reserved = self._queue[0]
             if self._unfinished_amount >= self._unfinished_max:
@@ -88,7 +90,7 @@ class ClientQueue:
                 self._timer.call_at(due_at - early_s, self._reserve_due)
                 return
             piece = min(amount - self._reserved_of_first, self._ahead_max)
-            ends_at = self._reserve(max(ready_at, self._last_finished_at), piece)
+            ends_at = self._reserve(max(ready_at, self._last_ends[0]), piece)
             self._unfinished.append((ends_at, piece))
             self._unfinished_amount += piece
             self._reserved_of_first += piece

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from actors.protocols.config import CLIENTS_MAX
 from actors.services.kv_filling import filling_requests
+from experiments.advice.candidates import ONE_LEADER
 from experiments.advice.computing import first_trial, tuned_config
 from experiments.advice.design import Design, UnderLoad
 from experiments.advice.pipelining import pipelining
@@ -24,6 +25,9 @@ from experiments.suite.run_config import RunConfig, in_range
 
 FULL_TRIAL_CPU_S = 1.5
 """A trial of the search that costs more than this is shortened."""
+
+FULL_BASELINE_TRIAL_CPU_S = 4.0
+"""The same limit for the baseline, on whose peak all gains depend."""
 
 SHORT_WARMUP_LATENCIES = 2
 SHORT_MEASURED_LATENCIES = 5
@@ -104,7 +108,8 @@ def peak_case(question: Question, design: Design) -> Settings:
     case = design.settings | pipelining(question, design.settings)
     trial = first_trial(question, case)
     warmup_s, duration_s = trial.warmup_s, trial.duration_s
-    if cpu_s(trial) > FULL_TRIAL_CPU_S:
+    full_cpu_s = FULL_BASELINE_TRIAL_CPU_S if design.name == ONE_LEADER else FULL_TRIAL_CPU_S
+    if cpu_s(trial) > full_cpu_s:
         rate_rps = capacity(trial).throughput_rps
         latency_s = trial.clients / rate_rps  # By Little's law.
         warmup_s = SHORT_WARMUP_LATENCIES * latency_s + filling_requests(trial) / rate_rps

@@ -56,11 +56,24 @@ def assumption_notes(
         assumed.append("no disk")
     if assumed:
         yield f"Assumed, since you did not say: {listed(assumed)}."
+    if subject.tuning:
+        yield "Each row runs with tuned windows and batches. Your system may need them, too."
     for doubt in doubts:
-        outcome = f"the computed answer is {doubt.design}" if doubt.design else "none is enough"
+        outcome = _describe_outcome(question, designs, doubt.design)
         condition = describe_quantity(doubt.quantity, doubt.value)
         yield f"With {condition}, {outcome}. {_HOW_TO_MEASURE[doubt.quantity]}"
     yield from _parallel_execution(question, subject, [*doubts, *remedies])
+
+
+def _describe_outcome(question: Question, designs: Sequence[Design], other_name: str) -> str:
+    """Return how the recommendation may change. Which greater change would pass is not known."""
+    chosen = recommend(question, designs)
+    if not question.has_load_or_latency:
+        return f"the answer would be {other_name}"
+    names = [design.name for design in designs]
+    if chosen and other_name not in names[: names.index(chosen.name)]:
+        return f"{chosen.name} may no longer be clearly enough"
+    return f"{other_name} may be enough"
 
 
 def model_errors(question: Question, designs: Sequence[Design]) -> str:
@@ -68,9 +81,8 @@ def model_errors(question: Question, designs: Sequence[Design]) -> str:
     subject = _subject(question, designs)
     if subject is None:
         return ""
-    return " ".join(
-        [*_peak_errors(question, designs, subject), *_latency_errors(question, subject)]
-    )
+    errors = [*_peak_errors(question, designs, subject), *_latency_errors(question, subject)]
+    return " ".join([*errors, "A positive error means that the model was too high."])
 
 
 def _subject(question: Question, designs: Sequence[Design]) -> Design | None:

@@ -11,7 +11,7 @@ from experiments.advice.candidates import Candidate, candidates
 from experiments.advice.design import Design, UnderLoad
 from experiments.advice.pipelining import pipelining
 from experiments.advice.question import Question, Settings, conflict_of
-from experiments.advice.spending import spending
+from experiments.advice.spending import cpu_share, spending
 from experiments.results.capacity import capacity
 from experiments.results.guarantees import Guarantees
 from experiments.results.variants import Variant
@@ -95,5 +95,6 @@ def _computed_design(question: Question, candidate: Candidate) -> Design:
         is_steered=candidate.is_steered and question.has_regions,
         tuning=tuning_of(config),
         spending=spending(config, peak.limit.cause),
+        cpu_share=cpu_share(config, peak.throughput_rps),
         under_load=under_load,
     )

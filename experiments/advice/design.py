@@ -95,6 +95,8 @@ class Design(msgspec.Struct, frozen=True):
     """The windows, batches, options and buffers that the search for the peak has chosen."""
     spending: dict[str, float] = {}
     """The shares of the limiting resource, by the values of `spending.Use`."""
+    cpu_share: float = 0.0
+    """The utilization of the busiest CPU at the computed peak."""
     is_peak_skipped: bool = False
     """Whether the peak stays computed, because its simulation would take too long."""
     under_load: list[UnderLoad] = []

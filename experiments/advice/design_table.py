@@ -41,13 +41,13 @@ USUAL_LATENCIES = 3
 _TEXT_HEADINGS = ("design", "limited by", "verdict")
 """All other columns hold numbers."""
 
-SMALL_GAIN = "small gain"
+SMALL_GAIN = "no clear gain"
 UNTESTED = "untested"
 
 _VERDICT_LEGEND = {
     Verdict.NO_RESERVE.value: "the model has overestimated such peaks by more than is spare",
     Verdict.TOO_CLOSE.value: "the margin is within the noise of a short simulation",
-    SMALL_GAIN: "it is enough, but its lead over a simpler row may be an error of the model",
+    SMALL_GAIN: "enough, but not better than a simpler row by more than the model errs",
     UNTESTED: "its peak is high enough, but it has not run under this load",
 }
 
@@ -141,6 +141,7 @@ def _load_columns(question: Question, designs: Sequence[Design]) -> Columns:
         return COMPUTED + format_rounded(design.sustained_rps_in(design.degraded))
 
     return {
+        "peak req/s": lambda design: design.peak,
         "p99 ms": lambda design: p99_cell(design.healthy),
         "hosts down": lambda design: str(design.degraded.hosts_down) if design.degraded else "",
         "then peak req/s": degraded_peak_cell,
@@ -152,7 +153,7 @@ def _load_columns(question: Question, designs: Sequence[Design]) -> Columns:
 def verdict_cell(question: Question, design: Design, designs: Sequence[Design]) -> str:
     """Return whether a design meets the needed load and latency, in a few words."""
     if design.crashes_tolerated < (question.crashes or 0):
-        return "stops"
+        return "excluded"
     verdict = need.verdict(question, design)
     if verdict.meets_need and not is_clear_gain(question, design, designs):
         return SMALL_GAIN
@@ -206,22 +207,37 @@ def legend(question: Question, designs: Sequence[Design]) -> list[str]:
     if any(design.simulated_rps for design in designs):
         has_marks = bool(sentences)
         sentences.append(f"Peaks {'without a mark ' if has_marks else ''}are simulated.")
+    if best_cheap_design(question, designs) is not designs[0]:
+        sentences.append(f"The best setting is {best_cheap_design(question, designs).name}.")
     if designs[0].is_lower_bound:
-        sentences.append("So a gain is at most as shown, and one in parentheses is not known.")
+        sentences.append("So gains are at most as shown. One in parentheses compares two bounds.")
     if question.regions and not designs[0].tuning:  # As earlier releases have stored them.
         sentences.append("Peaks are those in one region. Between regions they need larger windows.")
     if any(design.leader_wait_s for design in designs):
-        sentences.append("Latency is at low load. Waits are the longest if such a host is silent.")
+        sentences.append(
+            "Latency is the mean at low load. A wait is the longest if that host is silent."
+        )
     if any(design.cut_short for design in designs):
         sentences.append(f"A wait with {AT_LEAST} lasted until its simulation ended.")
     if designs[0].under_load:
-        simulated_rps, _ = designs[0].curve.get(Purpose.LOAD.value, (0.0, 0.0))
-        if simulated_rps > (question.load_rps or 0):
-            sentences.append(
-                f"The load was simulated as {format_rounded(simulated_rps)} requests/s."
-            )
-        verdicts = {verdict_cell(question, design, designs) for design in designs}
-        for cell, meaning in _VERDICT_LEGEND.items():
-            if cell in verdicts:
-                sentences.append(f"{cell.capitalize()}: {meaning}.")
+        sentences += _legend_of_load(question, designs)
+    return sentences
+
+
+def _legend_of_load(question: Question, designs: Sequence[Design]) -> list[str]:
+    sentences = []
+    if any(design.degraded for design in designs):
+        sentences.append('"Then" is after the worst such crashes, once the failover is over.')
+    if any(design.degraded and design.is_steered for design in designs):
+        sentences.append(
+            "A row that places its leader also moves it to the best region after its crash. "
+            "In other rows, the worst host wins that election."
+        )
+    simulated_rps, _ = designs[0].curve.get(Purpose.LOAD.value, (0.0, 0.0))
+    if simulated_rps > (question.load_rps or 0):
+        sentences.append(f"The load was simulated as {format_rounded(simulated_rps)} requests/s.")
+    verdicts = {verdict_cell(question, design, designs) for design in designs}
+    for cell, meaning in _VERDICT_LEGEND.items():
+        if cell in verdicts:
+            sentences.append(f"{cell.capitalize()}: {meaning}.")
     return sentences

@@ -5,6 +5,8 @@ has the lowest and the highest error in each *situation*, such as a saturated li
 design over another is *clear* if it remains even with the least favourable of these errors.
 """
 
+from functools import cache
+
 from experiments.advice.candidates import RELAYS, ROTATING_OWNERS
 from experiments.advice.design import Design
 from experiments.advice.question import DEFAULT_REQUEST_BYTES, Question
@@ -29,14 +31,24 @@ def peak_situation(design: Design) -> Situation:
     return Situation.LINK
 
 
+@cache
+def _errors_of_peaks() -> dict[Situation, Errors]:
+    return shipped_validation().peak_errors()
+
+
 def peak_errors(design: Design) -> Errors:
     """Return how far the peak of a design may be off."""
-    return shipped_validation().peak_errors()[peak_situation(design)]
+    return _errors_of_peaks()[peak_situation(design)]
 
 
 def peak_error_max(question: Question, design: Design) -> float:
-    """Return the largest share by which the peak of a design may be too high."""
-    return max(peak_errors(design).highest, small_request_error(question, design))
+    """Return the largest share by which the peak of a design may be too high.
+
+    Even if a link is the limit in the model, a real CPU may be saturated before it.
+    """
+    of_cpu = _errors_of_peaks()[OVERESTIMATED.get(design.name, Situation.CPU)]
+    through_cpu = design.cpu_share * (1 + of_cpu.highest) - 1
+    return max(peak_errors(design).highest, through_cpu, small_request_error(question, design))
 
 
 def small_request_error(question: Question, design: Design) -> float:
@@ -47,7 +59,7 @@ def small_request_error(question: Question, design: Design) -> float:
     """
     if design.resource not in LINKS or question.profile:
         return 0.0
-    measured = shipped_validation().peak_errors()[Situation.SMALL_REQUESTS].highest
+    measured = _errors_of_peaks()[Situation.SMALL_REQUESTS].highest
     request_bytes = question.request_bytes or DEFAULT_REQUEST_BYTES
     return measured * min(1.0, SMALL_REQUEST_BYTES / request_bytes)
 

@@ -147,11 +147,6 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
         return bool(self.load_rps or self.p99_ms)
 
     @property
-    def knows_cpu(self) -> bool:
-        """Whether the user has said what a request costs a CPU, directly or with a profile."""
-        return self.cpu_us is not None or self.profile is not None
-
-    @property
     def has_regions(self) -> bool:
         """Whether the hosts are in several regions."""
         return bool(self.regions)
@@ -283,6 +278,8 @@ def describe(config: RunConfig) -> str:
     hosts = f"{config.replicas} modelled hosts with {', '.join(resources)}"
     kind = "records" if config.service == "kv" else "requests"
     text = f"{hosts}; {kind} of {config.request_bytes:,} bytes"
+    if config.workload in WORKLOADS and config.workload != NONE:
+        text += f" ({config.workload})"
     if config.regions:
         names = regions.parse(config.regions).names
         text += f"; clients in {len(names)} regions, host 0 in {names[0]}"

@@ -13,9 +13,9 @@ from collections.abc import Sequence
 
 from actors.plugins.spelling import counted
 from experiments.advice import need
-from experiments.advice.candidates import RELAYS, ROTATING_OWNERS
+from experiments.advice.candidates import ROTATING_OWNERS
 from experiments.advice.design import Design
-from experiments.advice.model_error import latency_gain_min, peak_gain_min
+from experiments.advice.model_error import latency_gain_min, peak_error_max, peak_gain_min
 from experiments.advice.need import Verdict
 from experiments.advice.question import Question
 from experiments.results.estimate import SAME_SHARE
@@ -61,12 +61,14 @@ def cheap_designs(question: Question, designs: Sequence[Design]) -> list[Design]
 
 def best_cheap_design(question: Question, designs: Sequence[Design]) -> Design:
     """Return the first of the `cheap_designs` whose peak is about the highest of them."""
-    return _first_with_highest_peak(cheap_designs(question, designs))
+    return _first_with_highest_peak(question, cheap_designs(question, designs))
 
 
-def _first_with_highest_peak(designs: Sequence[Design]) -> Design:
-    enough_rps = (1 - SAME_SHARE) * max(design.decisive_rps for design in designs)
-    return next(design for design in designs if design.decisive_rps >= enough_rps)
+def _first_with_highest_peak(question: Question, designs: Sequence[Design]) -> Design:
+    """Return the first design whose peak is about the highest, less the error of the model."""
+    safe_rps = [design.decisive_rps / (1 + peak_error_max(question, design)) for design in designs]
+    enough_rps = (1 - SAME_SHARE) * max(safe_rps)
+    return next(design for design, rps in zip(designs, safe_rps, strict=True) if rps >= enough_rps)
 
 
 def rivals(question: Question, design: Design, designs: Sequence[Design]) -> list[Design]:
@@ -131,7 +133,7 @@ def recommend(question: Question, designs: Sequence[Design]) -> Design | None:
         return None
     if not worthwhile:
         return None
-    chosen = _first_with_highest_peak(worthwhile)
+    chosen = _first_with_highest_peak(question, worthwhile)
     if chosen is designs[0]:  # Nothing raises the peak, but the latency may fall.
         return better_placed(question, designs) or chosen
     return chosen
@@ -160,11 +162,13 @@ def closest(question: Question, designs: Sequence[Design]) -> Design:
 
 
 def _by_preference(question: Question, designs: Sequence[Design]) -> list[Design]:
-    """Return the designs in their order, but with those last that suit the question less."""
-    ordered = list(designs)
-    if not question.knows_cpu:  # Whether relays are enough would rest on a guess.
-        ordered.sort(key=lambda design: design.name == RELAYS)
-    if question.regions:
-        # With rotating owners, clients use the nearest host, which lowers their latency.
-        ordered.sort(key=lambda design: design.needs_building and design.name != ROTATING_OWNERS)
-    return ordered
+    """Return the designs from the least change to the greatest.
+
+    In regions, rotating owners are the first to build, unless a needed latency decides: their
+    clients use the nearest host, and their requests need no second round trip.
+    """
+    if not question.has_regions or question.p99_ms:
+        return list(designs)
+    return sorted(
+        designs, key=lambda design: design.needs_building and design.name != ROTATING_OWNERS
+    )

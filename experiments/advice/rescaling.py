@@ -10,6 +10,7 @@ from experiments.advice.computing import tuned_config
 from experiments.advice.design import Design, UnderLoad
 from experiments.advice.layout import syncs_ms
 from experiments.advice.question import Question, Settings
+from experiments.advice.spending import cpu_share
 from experiments.results.capacity import capacity
 from experiments.suite.run_config import RunConfig
 
@@ -21,7 +22,8 @@ def with_changes(question: Question, design: Design, changes: Settings) -> Desig
     """Return what would be known of a design with some changed settings."""
     # A design with fewer replicas keeps their number.
     changes = {key: value for key, value in changes.items() if key not in design.settings}
-    peak = capacity(tuned_config(question, design, changes))
+    config = tuned_config(question, design, changes)
+    peak = capacity(config)
     factor = peak.throughput_rps / design.computed_rps
     return replace(
         design,
@@ -29,6 +31,7 @@ def with_changes(question: Question, design: Design, changes: Settings) -> Desig
         computed_limit=peak.limit.name,
         simulated_rps=factor * design.simulated_rps,
         simulated_limit=design.simulated_limit if factor == 1 else peak.limit.name,
+        cpu_share=cpu_share(config, peak.throughput_rps),
         under_load=[
             _changed_state(question, design, state, changes) for state in design.under_load
         ],

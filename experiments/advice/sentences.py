@@ -35,7 +35,8 @@ from experiments.advice.words import (
     describe_quantity,
 )
 from experiments.results.estimate import SAME_SHARE, format_rounded, format_significant
-from experiments.results.limits import Cause
+from experiments.results.limit_words import short_name
+from experiments.results.limits import Cause, Limit
 
 _USES = {
     Use.CLIENTS: "serving clients",
@@ -68,6 +69,8 @@ def headline(question: Question, designs: Sequence[Design]) -> str:
         action = f"{capitalized(describe_change(chosen))}, and change nothing else"
     if question.has_load_or_latency:
         return f"{action}: {_how_it_meets_need(question, chosen)}."
+    if chosen is not designs[0] and not chosen.moves_only_leader:
+        action = f"For the highest peak, {describe_change(chosen)}"
     return f"{action}: {_what_it_gains(question, chosen, designs)}."
 
 
@@ -85,7 +88,7 @@ def _how_it_meets_need(question: Question, chosen: Design) -> str:
     hosts_down = _also_with_hosts_down(chosen)
     if chosen.under_load and need.is_simulated(chosen):
         p99_ms = format_significant(need.highest_p99_ms(chosen))
-        return f"it serves {load} with a 99th percentile of at most {p99_ms} ms{hosts_down}"
+        return f"it serves {load} with a 99th percentile of {p99_ms} ms{hosts_down}"
     proviso = ", but its latency has yet to be simulated" if question.p99_ms else ""
     return f"its peak of {chosen.peak} requests/s is enough for {load}{hosts_down}{proviso}"
 
@@ -102,6 +105,9 @@ def _what_it_gains(question: Question, chosen: Design, designs: Sequence[Design]
     peak = f"{chosen.peak} requests/s"
     no_faster = "no design with the guarantees that you need is clearly faster"
     if chosen is baseline:
+        if baseline.is_lower_bound:
+            limit = short_name(Limit.named(baseline.computed_limit))
+            peak += f" ({COMPUTED}{format_rounded(baseline.computed_rps)} would saturate {limit})"
         return f"it reaches {peak}, and {no_faster}"
     if chosen.moves_only_leader:
         return f"{_compare_latencies(chosen, baseline)}, and {no_faster}"
@@ -197,7 +203,7 @@ def _describe_remedies(
         ]
         yield f"By computation, it would be enough to have {', or '.join(options)}."
         if nearest.degraded and any(remedy.quantity is Quantity.HOSTS for remedy in remedies):
-            yield "More hosts help only if no more of them may be down."
+            yield "That counts on no more hosts being down than before."
         return
     least_ms = max(state.least_ms for state in nearest.under_load)
     if question.p99_ms and question.p99_ms < least_ms:
@@ -218,10 +224,10 @@ def _describe_costs(question: Question, chosen: Design, designs: Sequence[Design
         rivals = cheap_designs(question, designs) if chosen.needs_building else [baseline]
         rival = min(rivals, key=lambda design: design.latency_ms)
         if chosen.latency_ms and rival.latency_ms:
-            of_rival = "" if rival is baseline else f" if you only {describe_change(rival)}"
+            of_rival = "" if rival is baseline else f" with the best setting ({rival.name})"
             yield f"{capitalized(_compare_latencies(chosen, rival))}{of_rival}."
     if chosen.is_steered and chosen.degraded:
-        yield "If the leader's host fails, move the leader to the best region that is left."
+        yield "If the leader's host fails, you must move the leader again: an election picks any."
     yield from _describe_waits(question, chosen)
 
 
@@ -248,13 +254,19 @@ def _describe_reserve(
     question: Question, chosen: Design, designs: Sequence[Design]
 ) -> Iterator[str]:
     """Yield how much the recommended design has to spare, and why the baseline is not enough."""
+    baseline = designs[0]
+    if not question.has_load_or_latency:
+        if chosen is not baseline and not chosen.moves_only_leader:
+            safe_rps = baseline.decisive_rps / (1 + peak_error_max(question, baseline))
+            yield f"Below about {format_rounded(safe_rps)} requests/s, your one leader is enough."
+            yield "Give your load to learn the least change for it."
+        return
     if question.load_rps:
         yield f"Its peak is {_describe_peaks(chosen)}."
     if not need.has_reserve(question, chosen):
         error = peak_error_max(question, chosen)
-        yield f"That leaves no safe reserve: the model has been up to {error:.0%} too high."
-    baseline = designs[0]
-    if chosen is baseline or not question.has_load_or_latency:
+        yield f"That leaves no safe reserve: the model may be {error:.0%} too high."
+    if chosen is baseline:
         return
     verdict = need.verdict(question, baseline)
     facts = []
@@ -270,21 +282,21 @@ def _describe_reserve(
 def _describe_spending(design: Design) -> str:
     """Return what the resource that limits the peak of a design is spent on; "" if not known."""
     shares = [
-        f"{share:.0%} on {_USES[Use(use)]}"
+        f"{_USES[Use(use)]} ({share:.0%})"
         for use, share in design.spending.items()
         if share >= _SMALLEST_SHOWN_SHARE
     ]
     if not shares:
         return ""
     resource = "disk's time" if design.resource is Cause.DISK else design.resource
-    return f"With {design.name}, the busiest {resource} is spent {listed(shares)}."
+    return f"At the peak with {design.name}, the busiest {resource} is spent on {listed(shares)}."
 
 
 def _describe_better_placement(
     question: Question, chosen: Design | None, designs: Sequence[Design]
 ) -> Iterator[str]:
     placed = better_placed(question, designs)
-    if placed and placed is not chosen:
+    if placed and placed is not chosen and not question.p99_ms:
         comparison = _compare_latencies(placed, designs[0])
         yield f"If the latency is all that matters, {describe_change(placed)}: {comparison}."
 

@@ -43,6 +43,11 @@ def spending(config: RunConfig, resource: Cause) -> dict[str, float]:
     return {use.value: costs[use] / total for use in largest_first if costs[use] > 0}
 
 
+def cpu_share(config: RunConfig, throughput_rps: float) -> float:
+    """Return the utilization of the busiest CPU at a throughput."""
+    return throughput_rps * _cost(config, Cause.CPU) / config.modelled_cores
+
+
 def _cost(config: RunConfig, resource: Cause, *, between_hosts: bool = True) -> float:
     """Return what a request takes of a resource, at the host that limits the peak."""
 

@@ -45,18 +45,19 @@ def answer_components(advice: Advice) -> Iterator[Any]:
     yield html.Div(bars, id="design-bars")
     if has_need_curves(advice):
         yield graph("latency-against-load", need_curves(advice), tools=[figure_help(need_curves)])
-    for texts in advice.tables():
+    peaks, *other_tables = advice.tables()
+    for texts in [_without_columns_of_bars(peaks), *other_tables]:
         yield dmc.Title(texts.title, order=2, fz="md")
-        yield _table(texts)
+        yield html.Div(table(texts.headings, texts.rows), className="design-table", tabIndex=0)
     yield dmc.Title("What the answer rests on", order=2, fz="md")
     for text in [*advice.notes, *advice.assumption_notes, advice.model_errors]:
         yield dmc.Text(text, size="sm")
 
 
-def _table(texts: TextTable) -> Any:
+def _without_columns_of_bars(texts: TextTable) -> TextTable:
     shown = [index for index, heading in enumerate(texts.headings) if heading not in _IN_BARS]
     headings, *rows = [[row[index] for index in shown] for row in [texts.headings, *texts.rows]]
-    return html.Div(table(headings, rows), className="design-table", tabIndex=0)
+    return TextTable(texts.title, headings, rows)
 
 
 def _bar(advice: Advice, design: Design, highest_rps: float) -> Any:

@@ -259,3 +259,10 @@ def test_a_tick_of_arrivals_adds_half_of_itself_to_the_latency() -> None:
     load = {"arrival_rate_rps": 2000, "window": 64, "warmup_s": 0.1, "duration_s": 0.5}
     run = measure(**load, protocol="raft", network_delay_ms=5, arrival_tick_ms=10)
     assert run["latency_ms_mean"] == pytest.approx(4 * 5 + 10 / 2, rel=0.03)
+
+
+def test_a_request_does_not_queue_while_a_core_is_idle() -> None:
+    """The load keeps three of eight cores busy."""
+    load = {"arrival_rate_rps": 3000, "window": 64, "warmup_s": 0.1, "duration_s": 0.3}
+    hosts = {"network_delay_ms": 0.1, "modelled_cores": 8, "cpu_us_per_client_request": 1000}
+    assert measure(**hosts, **load, protocol="raft")["latency_ms_p99"] < 3

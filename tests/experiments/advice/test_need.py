@@ -48,7 +48,7 @@ def test_a_lower_latency_counts_only_beyond_the_error_of_the_model(
 def test_a_built_design_must_clearly_beat_the_best_setting() -> None:
     """Relays double the peak of five replicas, but so do three replicas."""
     advice = computed(request_bytes=1000, cpu_us=12.7, crashes=1, load_rps=54_000)
-    assert advice.table.set_index("design")["verdict"]["relays"] == "small gain"
+    assert advice.table.set_index("design")["verdict"]["relays"] == "no clear gain"
     assert advice.recommended.name == "shared dissemination"
 
 

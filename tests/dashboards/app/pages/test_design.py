@@ -47,7 +47,7 @@ def test_a_link_has_the_needs_and_nothing_beyond_the_limits(
     browser: Browser, tmp_path: Path
 ) -> None:
     with open_site(browser, tmp_path) as site:
-        page = site.open("/design", one_order="yes")
+        page = site.open("/design", replicas="5", one_order="yes")
         expect(page.locator("#design-bars > div", has_text="excluded")).to_have_count(2)
         for wrong in ({"replicas": "201"}, {"regions": "/etc/passwd"}, {"link_mbit_s": "1e9"}):
             page = site.open("/design", **wrong)
@@ -118,4 +118,6 @@ def test_one_simulation_runs_at_a_time_can_be_cancelled_and_confirms_the_bars(
         expect(page.get_by_role("heading", level=1)).to_contain_text("500 requests/s")
         expect(page.locator("#design-bars .simulated")).to_have_count(5)
         expect(simulate).to_be_enabled()
-        expect(site.open("/").get_by_role("heading", level=1)).to_contain_text("Use shared")
+        expect(site.open("/").get_by_role("heading", level=1)).to_contain_text(
+            "Keep your one leader"
+        )
