@@ -207,8 +207,9 @@ def legend(question: Question, designs: Sequence[Design]) -> list[str]:
     if any(design.simulated_rps for design in designs):
         has_marks = bool(sentences)
         sentences.append(f"Peaks {'without a mark ' if has_marks else ''}are simulated.")
-    if best_cheap_design(question, designs) is not designs[0]:
-        sentences.append(f"The best setting is {best_cheap_design(question, designs).name}.")
+    best_cheap = best_cheap_design(question, designs)
+    if best_cheap is not designs[0]:
+        sentences.append(f"Of the settings, {best_cheap.name} has the highest peak.")
     if designs[0].is_lower_bound:
         sentences.append("So gains are at most as shown. One in parentheses compares two bounds.")
     if question.regions and not designs[0].tuning:  # As earlier releases have stored them.

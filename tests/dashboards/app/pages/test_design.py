@@ -32,7 +32,8 @@ def test_a_dashboard_without_results_answers_and_its_address_holds_the_form(
         page.get_by_role("link", name="Choose a design").click()
         page.get_by_label("Link (Mbit/s)").fill("2.5")
         page.get_by_label("Request (bytes)").fill("2 kB")
-        expect(_first_peak(page)).to_contain_text(re.compile(r"7[67]\."))  # 2.5 Mbit/s / (2 * 2,008 bytes)
+        # 2.5 Mbit/s / (2 * 2,008 bytes) is 77.8, less the headers of messages.
+        expect(_first_peak(page)).to_contain_text(re.compile(r"7[67]\."))
         expect(page.locator("#design-bars .computed")).to_have_count(5)
         expect(page.locator(".scatterlayer .trace")).to_have_count(5)
         expect(page.locator("#design-time")).to_contain_text(re.compile(r"\d+ s"))
