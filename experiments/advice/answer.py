@@ -208,8 +208,10 @@ class Advice(msgspec.Struct, frozen=True):
     @property
     def assumption_notes(self) -> list[str]:
         """What was assumed, and which of these assumptions decide the answer."""
-        found = self.assumptions, self.doubts, self.remedies
-        return list(caveats.assumption_notes(self.question, self.designs, *found))
+        notes = caveats.assumption_notes(
+            self.question, self.designs, self.assumptions, self.doubts, self.remedies
+        )
+        return list(notes)
 
     @property
     def model_errors(self) -> str:

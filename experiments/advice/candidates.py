@@ -48,7 +48,7 @@ class Candidate(NamedTuple):
     changes: Settings
     """The settings in which it differs from the system as it is, without those of `layout`."""
     layout: Layout
-    """Its hosts while all are up."""
+    """The hosts of the candidate while all are up."""
     is_steered: bool = False
     needs_building: bool = False
 

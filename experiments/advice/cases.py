@@ -27,7 +27,7 @@ FULL_TRIAL_CPU_S = 1.5
 """A trial of the search that costs more than this is shortened."""
 
 FULL_BASELINE_TRIAL_CPU_S = 4.0
-"""The same limit for the baseline, on whose peak all gains depend."""
+"""A trial of the baseline may cost more, since all gains depend on its peak."""
 
 SHORT_WARMUP_LATENCIES = 2
 SHORT_MEASURED_LATENCIES = 5
@@ -93,7 +93,7 @@ class WaitRun(NamedTuple):
     """
 
     timeouts: float
-    """Its length after the fault, in multiples of `suspect_timeout_ms`."""
+    """The length of the run after the fault, in multiples of `suspect_timeout_ms`."""
     low_load_share: float
     turn_s: float
     """There are so many clients that each sends one request in this time."""

@@ -39,7 +39,7 @@ USUAL_LATENCIES = 3
 
 
 _TEXT_HEADINGS = ("design", "limited by", "verdict")
-"""All other columns hold numbers."""
+"""The headings of the columns that hold words. All others hold numbers."""
 
 SMALL_GAIN = "no clear gain"
 UNTESTED = "untested"

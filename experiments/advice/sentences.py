@@ -106,8 +106,10 @@ def _what_it_gains(question: Question, chosen: Design, designs: Sequence[Design]
     no_faster = "no design with the guarantees that you need is clearly faster"
     if chosen is baseline:
         if baseline.is_lower_bound:
-            limit = short_name(Limit.named(baseline.computed_limit))
-            peak += f" ({COMPUTED}{format_rounded(baseline.computed_rps)} would saturate {limit})"
+            saturated = short_name(Limit.named(baseline.computed_limit))
+            peak += (
+                f" ({COMPUTED}{format_rounded(baseline.computed_rps)} would saturate {saturated})"
+            )
         return f"it reaches {peak}, and {no_faster}"
     if chosen.moves_only_leader:
         return f"{_compare_latencies(chosen, baseline)}, and {no_faster}"
@@ -236,9 +238,10 @@ def _describe_waits(question: Question, chosen: Design) -> Iterator[str]:
 
     Every design waits for a silent leader, so that is mentioned only beside a needed latency.
     """
-    role, wait_s = "follower", chosen.wait_s("follower_wait_s")
+    role = "host" if question.p99_ms else "follower"
+    wait_s = chosen.wait_s("follower_wait_s")
     if question.p99_ms:
-        role, wait_s = "host", max(wait_s, chosen.wait_s("leader_wait_s"))
+        wait_s = max(wait_s, chosen.wait_s("leader_wait_s"))
     if wait_s.may_be_higher or is_noticeable(question, chosen, wait_s.value):
         bound = "at least" if wait_s.may_be_higher else "up to"
         yield f"When a {role} falls silent, clients wait for {bound} {format_wait(wait_s.value)} s."

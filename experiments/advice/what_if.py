@@ -116,10 +116,10 @@ def remedies(question: Question, designs: Sequence[Design]) -> list[Outcome]:
     if recommend(question, designs) or not with_needed_guarantees(question, designs):
         return []
     single = (Quantity.LINK, Quantity.CORES, Quantity.DISK, Quantity.DELAY, Quantity.HOSTS)
-    found = [_least_remedy(question, designs, quantity) for quantity in single]
-    if not any(found):
-        found = [_least_remedy(question, designs, Quantity.ALL_HARDWARE)]
-    return [remedy for remedy in found if remedy]
+    least = [_least_remedy(question, designs, quantity) for quantity in single]
+    if not any(least):
+        least = [_least_remedy(question, designs, Quantity.ALL_HARDWARE)]
+    return [remedy for remedy in least if remedy]
 
 
 def _least_remedy(
