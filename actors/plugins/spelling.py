@@ -135,14 +135,6 @@ def counted(count: int, noun: str, plural: str = "") -> str:
     return f"{count:,} {noun}"
 
 
-def listed(words: Iterable[str], conjunction: str = "and") -> str:
-    """Join words as in "a, b and c". Return "" if there are none."""
-    items = list(words)
-    if len(items) <= 1:
-        return "".join(items)
-    return f"{', '.join(items[:-1])} {conjunction} {items[-1]}"
-
-
 def find_name(text: str, names: Iterable[str]) -> str:
     """Return the only name with the same letters and digits as `text`, or else `text` itself."""
     names = list(names)

@@ -1,6 +1,5 @@
 """Summarises results in words: the headline, the bottleneck behind it, and further facts."""
 
-from actors.plugins.spelling import listed
 from dashboards.findings.comparison import LOADS, VARIED, Comparison, compare, compared_point
 from dashboards.findings.delays import read_regions
 from dashboards.findings.facts import fastest
@@ -9,6 +8,7 @@ from dashboards.findings.measured_conditions import conditions
 from dashboards.findings.study import Fact, Findings
 from dashboards.findings.summary import find
 from dashboards.findings.usage import HostLoad, compared_runs, host_load
+from experiments.results.word_lists import listed
 
 __all__ = [
     "LOADS",

@@ -11,7 +11,6 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from actors.plugins.spelling import listed
 from dashboards.findings.comparison import limits_of
 from dashboards.style import theme
 from experiments.results.host_resources import RESOURCE_OF_USAGE
@@ -20,6 +19,7 @@ from experiments.results.limit_words import limit_in_words
 from experiments.results.limits import Cause, cause_of, is_peak
 from experiments.results.measurement_window import in_window, measured_window
 from experiments.results.rows import Run
+from experiments.results.word_lists import listed
 
 
 class BottleneckSummary(NamedTuple):

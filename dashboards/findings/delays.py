@@ -17,7 +17,6 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from actors.plugins.spelling import listed
 from dashboards.findings.last_suite import accepted_p99_ms
 from dashboards.findings.measured_conditions import conditions_of
 from dashboards.findings.study import Fact, Findings, Study
@@ -41,6 +40,7 @@ from experiments.results.measures import MEAN_LATENCY, MEASURES, WAIT
 from experiments.results.points import is_valid
 from experiments.results.rows import Point, cell, points_in
 from experiments.results.variants import with_variants
+from experiments.results.word_lists import listed
 
 _FAULT_NOUNS = {
     "kill": "crash",

@@ -19,7 +19,6 @@ from typing import Any
 
 import pandas as pd
 
-from actors.plugins.spelling import listed
 from dashboards.findings.comparison import (
     LOADS,
     Comparison,
@@ -53,6 +52,7 @@ from experiments.results.measures import MEAN_LATENCY as LATENCY
 from experiments.results.measures import THROUGHPUT
 from experiments.results.offered_load import sustained_load
 from experiments.results.rows import Point, as_point, cell, points_in
+from experiments.results.word_lists import listed
 
 NO_PEAK = "Peak not reached"
 

@@ -10,7 +10,6 @@ from collections.abc import Iterator, Sequence
 
 import pandas as pd
 
-from actors.plugins.spelling import listed
 from dashboards.findings.words import with_value
 from dashboards.plots.curves import varying_settings
 from dashboards.style.phrases import count, either, kind_of_intervals, span, values
@@ -19,6 +18,7 @@ from experiments.analysis.wording import sentences
 from experiments.results.host_resources import own_capacities
 from experiments.results.host_usage import has_single_leader
 from experiments.results.rows import Point, RunOrPoint, points_in
+from experiments.results.word_lists import listed
 from experiments.suite.run_config import config_of
 
 _UNITS = {

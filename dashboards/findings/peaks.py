@@ -12,7 +12,6 @@ from pathlib import Path
 
 import msgspec
 
-from actors.plugins.spelling import listed
 from dashboards.findings.comparison import limits_of
 from dashboards.findings.words import name_of
 from experiments.results import store
@@ -20,6 +19,7 @@ from experiments.results.host_resources import is_real
 from experiments.results.limit_words import limit_in_words
 from experiments.results.limits import Cause, Place, busiest_resource, cause_of, is_peak
 from experiments.results.rows import Point
+from experiments.results.word_lists import listed
 from experiments.suite import AUTO, Suite
 from experiments.suite.run_config import THROTTLES
 

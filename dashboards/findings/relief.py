@@ -16,7 +16,6 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from actors.plugins.spelling import listed
 from dashboards.findings.facts import NO_PEAK
 from dashboards.findings.measured_conditions import conditions_of
 from dashboards.findings.peaks import how_to_reach_peaks, what_limited
@@ -41,6 +40,7 @@ from experiments.results.intervals import Interval
 from experiments.results.limits import Cause, Limit, Place, busiest_resource, is_peak
 from experiments.results.peaks import has_peaks, with_most_clients
 from experiments.results.rows import points_in
+from experiments.results.word_lists import listed
 
 USUAL_HOSTS = 5
 """The number of hosts in the main sentence, if it was measured."""

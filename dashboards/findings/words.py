@@ -11,7 +11,6 @@ from html import unescape
 
 import pandas as pd
 
-from actors.plugins.spelling import listed
 from dashboards.findings.comparison import VARIED, Comparison, protocols_of
 from dashboards.plots.curves import split_into_curves
 from dashboards.style import theme
@@ -21,6 +20,7 @@ from experiments.results.estimate import SAME_SHARE, contrast, in_words, leading
 from experiments.results.gains import Gain
 from experiments.results.limit_detection import better_options
 from experiments.results.rows import Point, cell
+from experiments.results.word_lists import listed
 
 SAME = "About the same"
 UNCLEAR = "The difference may be noise"

@@ -11,8 +11,8 @@ from typing import Any
 
 import pandas as pd
 
-from actors.plugins.spelling import listed
 from experiments.results.precision import REPEATS_FOR_CONFIDENCE
+from experiments.results.word_lists import listed
 from experiments.suite.run_config import format_value
 
 READS = {

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from actors.plugins.spelling import listed
 from experiments.advice import need
 from experiments.advice.candidates import RELAYS
 from experiments.advice.design import Design
@@ -24,6 +23,7 @@ from experiments.advice.words import describe_quantity
 from experiments.results.estimate import format_rounded
 from experiments.results.limits import LINKS, Cause
 from experiments.results.model_errors import Situation, Statistic, shipped_validation
+from experiments.results.word_lists import listed
 from experiments.suite.profile_file import Profile
 
 _MEASURE_EXECUTION = "Measure it: divide a follower's CPU time by the requests."

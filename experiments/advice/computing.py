@@ -6,7 +6,6 @@ The windows and batches are those with which the search for the peak would begin
 
 from collections.abc import Mapping
 
-from actors.plugins.spelling import listed
 from experiments.advice.candidates import Candidate, candidates
 from experiments.advice.design import Design, UnderLoad
 from experiments.advice.pipelining import pipelining
@@ -15,6 +14,7 @@ from experiments.advice.spending import cpu_share, spending
 from experiments.results.capacity import capacity
 from experiments.results.guarantees import Guarantees
 from experiments.results.variants import Variant
+from experiments.results.word_lists import listed
 from experiments.runner.peak_settings import PeakSettings
 from experiments.suite.run_config import RunConfig, Value
 

@@ -6,7 +6,6 @@ them has a single leader, and is the baseline. A *peak* is the highest throughpu
 
 from collections.abc import Iterator, Sequence
 
-from actors.plugins.spelling import listed
 from experiments.advice import need
 from experiments.advice.design import COMPUTED, Design
 from experiments.advice.design_table import format_wait, is_noticeable
@@ -37,6 +36,7 @@ from experiments.advice.words import (
 from experiments.results.estimate import SAME_SHARE, format_rounded, format_significant
 from experiments.results.limit_words import short_name
 from experiments.results.limits import Cause, Limit
+from experiments.results.word_lists import listed
 
 _USES = {
     Use.CLIENTS: "serving clients",

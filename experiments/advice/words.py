@@ -3,12 +3,13 @@
 They name no option of the command, because the dashboard shows them, too.
 """
 
-from actors.plugins.spelling import counted, listed
+from actors.plugins.spelling import counted
 from experiments.advice import candidates
 from experiments.advice.design import Design
 from experiments.advice.question import Question, format_link
 from experiments.advice.what_if import Quantity
 from experiments.results.estimate import format_rounded
+from experiments.results.word_lists import listed
 
 _EXPLANATIONS = {
     candidates.ONE_LEADER: "The leader serves all clients, and sends each request to all hosts.",

@@ -10,10 +10,10 @@ from urllib.parse import parse_qsl
 import dash_mantine_components as dmc
 from dash import ALL
 
-from actors.plugins.spelling import listed
 from dashboards.app.components import help_button, select
 from experiments.advice.question import DISK_NAMES, REGION_NAMES, WORKLOAD_NAMES, Question
 from experiments.errors import ArgumentError, InputError
+from experiments.results.word_lists import listed
 
 FORM = {"design-field": ALL}
 """Matches the ids of all inputs. Dash passes their values in the order of `FIELDS`."""
