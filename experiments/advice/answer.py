@@ -208,9 +208,7 @@ class Advice(msgspec.Struct, frozen=True):
     @property
     def assumption_notes(self) -> list[str]:
         """What was assumed, and which of these assumptions decide the answer."""
-        notes = caveats.assumption_notes(
-            self.question, self.designs, self.assumptions, self.doubts, self.remedies
-        )
+        notes = caveats.assumption_notes(self.question, self.designs, self.assumptions, self.doubts)
         return list(notes)
 
     @property

@@ -114,7 +114,7 @@ def peak_case(question: Question, design: Design) -> Settings:
         latency_s = trial.clients / rate_rps  # By Little's law.
         warmup_s = SHORT_WARMUP_LATENCIES * latency_s + filling_requests(trial) / rate_rps
         duration_s = max(SHORT_MEASURED_LATENCIES * latency_s, SHORT_MEASURED_SHARE * duration_s)
-    times_s = _times(warmup_s, duration_s)
+    times_s = run_times(warmup_s, duration_s)
     return case | {key: times_s[key] for key in times_s if key not in question.settings}
 
 
@@ -132,7 +132,7 @@ def low_load_case(question: Question, design: Design) -> Settings:
     case = _open_loop_case(
         question, design, rate_rps, _spare_clients(rate_rps, _settling_s(baseline))
     )
-    return case | _times(_settling_s(baseline), duration_s)
+    return case | run_times(_settling_s(baseline), duration_s)
 
 
 def wait_case(question: Question, design: Design, cost: str) -> Settings:
@@ -148,7 +148,7 @@ def wait_case(question: Question, design: Design, cost: str) -> Settings:
     return {
         **_open_loop_case(question, design, rate_rps, clients=run.turn_s * rate_rps),
         **_timeouts_for_waits(question, config),
-        **_times(_settling_s(baseline), duration_s),
+        **run_times(_settling_s(baseline), duration_s),
         # The fault is repaired when the load ends. Ordinary requests are answered before that.
         "cooldown_s": round_up_to_bins(_settling_s(baseline)),
         "faults": f"{FAULT_AT_S} pause host {silent_host}",
@@ -183,7 +183,9 @@ def load_case(question: Question, design: Design, state: UnderLoad, rate_rps: fl
     if "arrival_tick_ms" not in question.settings:
         tick_ms = float(f"{state.least_ms / TICKS_PER_LATENCY:.1g}")
         case["arrival_tick_ms"] = max(tick_ms, RunConfig().arrival_tick_ms)
-    return case | state.settings | _times(max(warmup_s, LOAD_WARMUP_SHARE * duration_s), duration_s)
+    return (
+        case | state.settings | run_times(max(warmup_s, LOAD_WARMUP_SHARE * duration_s), duration_s)
+    )
 
 
 def needed_load_rps(question: Question) -> float:
@@ -215,6 +217,7 @@ def _settling_s(config: RunConfig) -> float:
     return SETTLING_ROUND_TRIPS * round_trip_s(config)
 
 
-def _times(warmup_s: float, duration_s: float) -> Settings:
+def run_times(warmup_s: float, duration_s: float) -> Settings:
+    """Return the settings for a warm-up and a measurement of at least these lengths."""
     times_s = {"warmup_s": warmup_s, "duration_s": duration_s}
     return {key: in_range(key, round_up_to_bins(time_s)) for key, time_s in times_s.items()}

@@ -19,7 +19,7 @@ from experiments.advice.recommendation import (
     with_needed_guarantees,
 )
 from experiments.advice.what_if import Outcome, Quantity
-from experiments.advice.words import describe_quantity
+from experiments.advice.words import describe_quantity, describe_single_thread
 from experiments.results.estimate import format_rounded
 from experiments.results.limits import LINKS, Cause
 from experiments.results.model_errors import Situation, Statistic, shipped_validation
@@ -45,7 +45,6 @@ def assumption_notes(
     designs: Sequence[Design],
     assumptions: Mapping[Quantity, float],
     doubts: Sequence[Outcome],
-    remedies: Sequence[Outcome],
 ) -> Iterator[str]:
     """Yield the assumptions, and then a paragraph for each one that decides the answer."""
     subject = _subject(question, designs)
@@ -62,7 +61,11 @@ def assumption_notes(
         outcome = _describe_outcome(question, designs, doubt.design)
         condition = describe_quantity(doubt.quantity, doubt.value)
         yield f"With {condition}, {outcome}. {_HOW_TO_MEASURE[doubt.quantity]}"
-    yield from _parallel_execution(question, subject, [*doubts, *remedies])
+    config = question.config()
+    if config.modelled_cores > 1:
+        yield from describe_single_thread(question, question.load_rps or subject.peak_rps)
+    if config.service == "kv" and config.kv_writes == "update" and config.kv_get_fraction < 1:
+        yield "As in YCSB, an update writes only a tenth of a record."
 
 
 def _describe_outcome(question: Question, designs: Sequence[Design], other_name: str) -> str:
@@ -90,26 +93,6 @@ def _subject(question: Question, designs: Sequence[Design]) -> Design | None:
     if not with_needed_guarantees(question, designs) or not are_peaks_known(designs):
         return None
     return recommend(question, designs) or closest(question, designs)
-
-
-def _parallel_execution(
-    question: Question, subject: Design, outcomes: Sequence[Outcome]
-) -> Iterator[str]:
-    """Yield a warning if the answer holds only for a service that executes on several cores."""
-    config = question.config()
-    more_cores = (Quantity.CORES, Quantity.ALL_HARDWARE)
-    counts_on_cores = config.modelled_cores > 1 or any(
-        outcome.quantity in more_cores for outcome in outcomes
-    )
-    executing_us_per_s = config.cpu_us_per_executed_request * (
-        question.load_rps or subject.peak_rps
-    )
-    if counts_on_cores and executing_us_per_s > 1e6:
-        one_thread_rps = format_rounded(1e6 / config.cpu_us_per_executed_request)
-        yield (
-            "Several cores are assumed to execute requests in parallel. A single thread executes "
-            f"only {one_thread_rps} requests/s."
-        )
 
 
 def _peak_errors(question: Question, designs: Sequence[Design], subject: Design) -> Iterator[str]:

@@ -45,6 +45,10 @@ OVERHEAD_S = 6.0
 WAIT_S_MAX = 100.0
 """A run with a fault is doubled in length at most until it lasts so long."""
 
+QUEUED_SHARE_MAX = 0.05
+LONGER_FACTOR = 3
+"""If requests queue for more than that share of a run under load, it runs so many times as long."""
+
 BELOW_PEAK_SHARE = 0.7
 """A design that cannot serve the needed load is shown under this share of its peak instead."""
 
@@ -77,6 +81,8 @@ class Case(NamedTuple):
     design: str
     purpose: Purpose
     settings: Settings
+    is_lengthened: bool = False
+    """Whether it repeats a run under load that was too short."""
 
     @property
     def name(self) -> str:
@@ -130,7 +136,11 @@ def further_cases(
         for case in _load_cases(question, design)
         if case.name not in earlier
     ]
-    loads = decisive or _optional_load_cases(question, designs, earlier)
+    loads = (
+        decisive
+        or list(_longer_loads(question, designs, earlier))
+        or _optional_load_cases(question, designs, earlier)
+    )
     return [*_longer_waits(designs, earlier), *loads]
 
 
@@ -213,6 +223,22 @@ def _below_peak_case(question: Question, design: Design) -> Case:
     assert design.healthy is not None
     settings = cases.load_case(question, design, design.healthy, rate_rps)
     return Case(design.name, Purpose.BELOW_PEAK, settings)
+
+
+def _longer_loads(
+    question: Question, designs: Sequence[Design], earlier: Mapping[str, Case]
+) -> Iterator[Case]:
+    """Yield longer runs for the design that the answer is about, if its queues may still grow."""
+    favourite = _favourite(question, designs)
+    for purpose, state in zip(LOADS, favourite.under_load, strict=False):
+        case = earlier.get(Case(favourite.name, purpose, {}).name)
+        if case is None or case.is_lengthened:
+            continue
+        times_s = {key: float(case.settings[key]) for key in ("warmup_s", "duration_s")}
+        queued_s = (state.p99_ms - state.p99_ms_min) / 1e3
+        if queued_s > QUEUED_SHARE_MAX * sum(times_s.values()):
+            longer = cases.run_times(*(LONGER_FACTOR * time_s for time_s in times_s.values()))
+            yield case._replace(settings=case.settings | longer, is_lengthened=True)
 
 
 def _longer_waits(designs: Sequence[Design], earlier: Mapping[str, Case]) -> Iterator[Case]:

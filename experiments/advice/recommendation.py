@@ -149,16 +149,17 @@ def better_placed(question: Question, designs: Sequence[Design]) -> Design | Non
 
 
 def closest(question: Question, designs: Sequence[Design]) -> Design:
-    """Return the design with the needed guarantees that misses the load and the latency least."""
-
-    def shortfall(design: Design) -> tuple[bool, float]:
-        if need.verdict(question, design) in (Verdict.OVERLOADED, Verdict.FAILED):
-            return True, -need.lowest_peak_rps(design)
-        if question.p99_ms:
-            return False, need.highest_p99_ms(design)
-        return False, -need.lowest_peak_rps(design)
-
-    return min(with_needed_guarantees(question, designs), key=shortfall)
+    """Return the first design with the needed guarantees that is about as near the need as any."""
+    acceptable = with_needed_guarantees(question, designs)
+    missing_load = (Verdict.OVERLOADED, Verdict.FAILED)
+    serving = [
+        design for design in acceptable if need.verdict(question, design) not in missing_load
+    ]
+    if serving and question.p99_ms:
+        return min(serving, key=need.highest_p99_ms)
+    nearest = serving or acceptable
+    enough_rps = (1 - need.PEAK_NOISE_SHARE) * max(map(need.lowest_peak_rps, nearest))
+    return next(design for design in nearest if need.lowest_peak_rps(design) >= enough_rps)
 
 
 def _by_preference(question: Question, designs: Sequence[Design]) -> list[Design]:

@@ -4,6 +4,8 @@ A simulated peak changes by the same factor as the computed one. A simulated lat
 round trips and syncs, which are computed anew, and the rest, which is scaled.
 """
 
+from functools import lru_cache
+
 from msgspec.structs import replace
 
 from experiments.advice.computing import tuned_config
@@ -14,6 +16,11 @@ from experiments.advice.spending import cpu_share
 from experiments.results.capacity import capacity
 from experiments.suite.run_config import RunConfig
 
+_cached_capacity = lru_cache(maxsize=256)(capacity)
+"""Every change is compared with the same unchanged settings."""
+
+_DISSEMINATION_WINDOW_MAX = 4
+
 _ONE_WAY_DELAYS = 4
 """A request crosses the network at least so often: to a host, to a quorum, and both ways back."""
 
@@ -22,16 +29,17 @@ def with_changes(question: Question, design: Design, changes: Settings) -> Desig
     """Return what would be known of a design with some changed settings."""
     # A design with fewer replicas keeps their number.
     changes = {key: value for key, value in changes.items() if key not in design.settings}
-    config = tuned_config(question, design, changes)
-    peak = capacity(config)
-    factor = peak.throughput_rps / design.computed_rps
+    before = _quick_to_compute(tuned_config(question, design))
+    after = _quick_to_compute(tuned_config(question, design, changes))
+    peak = _cached_capacity(after)
+    factor = peak.throughput_rps / _cached_capacity(before).throughput_rps
     return replace(
         design,
-        computed_rps=peak.throughput_rps,
+        computed_rps=factor * design.computed_rps,
         computed_limit=peak.limit.name,
         simulated_rps=factor * design.simulated_rps,
         simulated_limit=design.simulated_limit if factor == 1 else peak.limit.name,
-        cpu_share=cpu_share(config, peak.throughput_rps),
+        cpu_share=cpu_share(after, peak.throughput_rps),
         under_load=[
             _changed_state(question, design, state, changes) for state in design.under_load
         ],
@@ -41,10 +49,9 @@ def with_changes(question: Question, design: Design, changes: Settings) -> Desig
 def _changed_state(
     question: Question, design: Design, state: UnderLoad, changes: Settings
 ) -> UnderLoad:
-    before = tuned_config(question, design, state.settings)
-    after = tuned_config(question, design, state.settings | changes)
-    computed_rps = capacity(after).throughput_rps
-    speedup = computed_rps / state.computed_rps
+    before = _quick_to_compute(tuned_config(question, design, state.settings))
+    after = _quick_to_compute(tuned_config(question, design, state.settings | changes))
+    speedup = _cached_capacity(after).throughput_rps / _cached_capacity(before).throughput_rps
     least_ms = state.least_ms + _fixed_ms(after) - _fixed_ms(before)
 
     def scaled_ms(latency_ms: float, utilization: float) -> float:
@@ -57,12 +64,21 @@ def _changed_state(
     utilization = (question.load_rps or 0) / design.sustained_rps_in(state)
     return replace(
         state,
-        computed_rps=computed_rps,
+        computed_rps=speedup * state.computed_rps,
         least_ms=least_ms,
         low_load_ms=scaled_ms(state.low_load_ms, 0.0),
         p99_ms=scaled_ms(state.p99_ms, utilization),
         is_overloaded=state.is_overloaded and speedup <= 1,
     )
+
+
+def _quick_to_compute(config: RunConfig) -> RunConfig:
+    """Return settings whose capacity changes alike with the hosts, but takes less time to compute.
+
+    That computation encodes every batch of a dissemination window.
+    """
+    window = min(config.dissemination_window, _DISSEMINATION_WINDOW_MAX)
+    return replace(config, dissemination_window=window)
 
 
 def _fixed_ms(config: RunConfig) -> float:

@@ -98,7 +98,7 @@ def _with_load(design: Design, run: Run) -> Design:
     if not is_valid(run):
         result = {"has_failed": True}
     elif run["overloaded"] > 0:  # Its latency only says how long the run was.
-        result = {"is_overloaded": True}
+        result = {"is_overloaded": True, "p99_ms": 0.0}
     else:
         result = {"p99_ms": run["latency_ms_p99"]}
     simulated = design.degraded if run["hosts_down"] else design.healthy

@@ -32,6 +32,7 @@ from experiments.advice.words import (
     describe_hosts_down,
     describe_load,
     describe_quantity,
+    describe_single_thread,
 )
 from experiments.results.estimate import SAME_SHARE, format_rounded, format_significant
 from experiments.results.limit_words import short_name
@@ -204,8 +205,11 @@ def _describe_remedies(
             for remedy in remedies
         ]
         yield f"By computation, it would be enough to have {', or '.join(options)}."
+        more_cores = (Quantity.CORES, Quantity.ALL_HARDWARE)
+        if any(remedy.quantity in more_cores for remedy in remedies):
+            yield from describe_single_thread(question, question.load_rps or 0)
         if nearest.degraded and any(remedy.quantity is Quantity.HOSTS for remedy in remedies):
-            yield "That counts on no more hosts being down than before."
+            yield "With more hosts, the same number may be down."
         return
     least_ms = max(state.least_ms for state in nearest.under_load)
     if question.p99_ms and question.p99_ms < least_ms:
@@ -222,6 +226,8 @@ def _describe_costs(question: Question, chosen: Design, designs: Sequence[Design
     if chosen is not baseline:
         loss = chosen.loss_against(baseline)
         yield f"This {loss.in_words if loss else 'keeps all guarantees'}."
+        if chosen.needs_building:
+            yield "It is another protocol, which you would have to build."
         # A design that needs building competes with the best that settings can do.
         rivals = cheap_designs(question, designs) if chosen.needs_building else [baseline]
         rival = min(rivals, key=lambda design: design.latency_ms)

@@ -3,6 +3,8 @@
 They name no option of the command, because the dashboard shows them, too.
 """
 
+from collections.abc import Iterator
+
 from actors.plugins.spelling import counted
 from experiments.advice import candidates
 from experiments.advice.design import Design
@@ -88,6 +90,16 @@ def describe_quantity(quantity: Quantity, value: float) -> str:
         Quantity.ALL_HARDWARE: f"{number} times the links, the cores and the disks",
     }
     return phrases[quantity]
+
+
+def describe_single_thread(question: Question, load_rps: float) -> Iterator[str]:
+    """Yield a warning if a load needs a service that executes requests on several cores."""
+    execution_us = question.config().cpu_us_per_executed_request
+    if execution_us * load_rps > 1e6:
+        yield (
+            "Several cores help only if your service executes requests in parallel: one thread "
+            f"executes {format_rounded(1e6 / execution_us)} requests/s."
+        )
 
 
 def capitalized(text: str) -> str:

@@ -25,7 +25,7 @@ from dashboards.app.components import error_alert, graph, help_button, note, rep
 from dashboards.app.following import Change
 from dashboards.app.pages import design_form
 from dashboards.app.pages.design_answer import answer_components
-from dashboards.app.pages.design_form import FORM, FieldError
+from dashboards.app.pages.design_form import FORM
 from dashboards.app.result_index import ResultIndex
 from dashboards.plots.limit_curves import ALONG, limit_curves
 from experiments.advice import plan
@@ -105,8 +105,8 @@ def connect(app: Dash, results: ResultIndex) -> None:
             question = design_form.parse_question(values)
             computed = _computed(msgspec.json.encode(question))
         except InputError as error:
-            wrong_key = error.key if isinstance(error, FieldError) else ""
-            alert = error_alert("This cannot be answered", str(error))
+            wrong_key, reason = design_form.describe_error(error)
+            alert = error_alert("This cannot be answered", reason)
             return alert, [], no_update, True, [key == wrong_key for key in design_form.FIELDS]
         is_too_long = computed.expected_s > SIMULATION_S_MAX
         status = []

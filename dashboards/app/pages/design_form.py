@@ -39,14 +39,6 @@ class Field(NamedTuple):
     """The unit of a number that is typed without one."""
 
 
-class FieldError(InputError):
-    """The value of the field with this `key` is not valid."""
-
-    def __init__(self, key: str, reason: str) -> None:
-        super().__init__(f"{FIELDS[key].label}: {reason}")
-        self.key = key
-
-
 def _choices(*values: str) -> dict[str, str]:
     """Return choices that are labelled with their own values."""
     return {value: value for value in values}
@@ -121,20 +113,28 @@ def _input(key: str, value: str) -> Any:
 
 
 def parse_question(values: Sequence[Any]) -> Question:
-    """Return the question for the values of the form. Raise InputError, mostly a `FieldError`."""
+    """Return the question for the values of the form.
+
+    Raise InputError. If one field is wrong, that is an ArgumentError with its key as the name.
+    """
     given: dict[str, Any] = {}
     for (key, field), value in zip(FIELDS.items(), values, strict=True):
         text = "" if value is None else str(value).strip()
         # Only choices are accepted, since the command would take other names for files.
         if field.choices and text not in field.choices:
-            raise FieldError(key, f"must be {listed(field.choices.values(), 'or')}")
+            raise ArgumentError(key, text, f"must be {listed(field.choices.values(), 'or')}")
         if text not in ("", _NOT_GIVEN):
             given[key] = (text == "yes") if key == "one_order" else text
-    try:
-        question = Question.of(given, {})
-    except ArgumentError as error:
-        raise FieldError(error.name, error.reason) from error
+    question = Question.of(given, {})
     for key, field in FIELDS.items():
         if field.most and (getattr(question, key) or 0) > field.most:
-            raise FieldError(key, f"must be at most {field.most:,.0f} {field.unit}".strip())
+            reason = f"must be at most {field.most:,.0f} {field.unit}".strip()
+            raise ArgumentError(key, given[key], reason)
     return question
+
+
+def describe_error(error: InputError) -> tuple[str, str]:
+    """Return the key of the wrong field, if there is one, and the error in the form's words."""
+    if isinstance(error, ArgumentError):
+        return error.name, f"{FIELDS[error.name].label}: {error.reason}"
+    return "", str(error)

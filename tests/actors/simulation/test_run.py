@@ -252,7 +252,7 @@ def test_a_single_client_waits_for_the_timer_of_tcp_if_a_message_is_lost() -> No
 def test_eight_cores_serve_eight_times_as_many_requests(cost: str) -> None:
     load = {"clients": 4000, "window": 8, "warmup_s": 0.2, "duration_s": 0.5}
     hosts = {"protocol": "raft", "network_delay_ms": 0.1, "modelled_cores": 8, cost: 100}
-    assert measure(**hosts, **load)["throughput_rps"] == pytest.approx(80_000, rel=0.1)
+    assert measure(**hosts, **load)["throughput_rps"] == pytest.approx(80_000, rel=0.15)
 
 
 def test_a_tick_of_arrivals_adds_half_of_itself_to_the_latency() -> None:

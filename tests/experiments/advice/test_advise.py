@@ -47,7 +47,7 @@ def test_the_computed_peaks_are_those_of_the_links() -> None:
         ({"load_rps": 52_000, "cpu_us": 12.7, "request_bytes": 2200}, "shared dissemination", 0),
         ({"regions": "aws-2020"}, "rotating owners", 0),
         ({"request_bytes": 16_000, "cpu_us": 10}, "relays", 0),
-        ({"request_bytes": "200 kB"}, "shared dissemination", 0),
+        ({"request_bytes": "200 kB"}, "relays", 0),
     ],
 )
 def test_the_recommendation_gives_up_only_what_the_user_does_not_need(

@@ -66,10 +66,10 @@ def test_designs_are_tried_in_turn_until_one_passes() -> None:
 
     assert awaited() == ["one leader"]
     advice = with_p99(advice, {"one leader": 20.0})
+    assert awaited() == ["relays"]
+    advice = with_p99(advice, {"relays": 20.0})
     assert awaited() == ["shared dissemination"]
-    advice = with_p99(advice, {"shared dissemination": 20.0})
-    assert awaited() == ["rotating owners"]
-    advice = with_p99(advice, {"rotating owners": 2.0})
+    advice = with_p99(advice, {"shared dissemination": 2.0})
     assert awaited() == []
 
 
@@ -80,3 +80,16 @@ def test_a_failed_simulation_is_neither_recommended_nor_complete() -> None:
     advice.designs[0] = replace(leader, under_load=failed)
     assert advice.recommended is not advice.designs[0]
     assert not advice
+
+
+def test_a_run_whose_queues_may_still_grow_is_repeated_once_for_longer() -> None:
+    advice = computed(load_rps=10_000, p99_ms=100)
+    first = {case.name: case for case in plan.further_cases(advice.question, advice.designs, {})}
+    advice = with_p99(advice, {"one leader": 40.0})
+    again = {case.name: case for case in plan.further_cases(advice.question, advice.designs, first)}
+    assert again.keys() == first.keys()
+    assert all(
+        again[name].settings["duration_s"] > first[name].settings["duration_s"] for name in first
+    )
+    later = plan.further_cases(advice.question, advice.designs, again)
+    assert not any(case.design == "one leader" for case in later)

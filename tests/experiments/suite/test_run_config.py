@@ -26,6 +26,7 @@ TEXTS = {
     "workload": [*WORKLOADS],
     "regions": ["", "aws-2020", "paris tokyo 220.5", "a b 1000, a c 2, b c 3"],
     "kv_trace": ["", "trace.csv"],
+    "hosts_down": ["", "0", "3 4"],
     "faults": ["", "2 kill host leader", "1..2 every 3 slow host 0 by 2000ms; +1 heal"],
     "host_labels": ["", "a=b", "a!=b,c=d; ; e=f"],
     "client_labels": ["", "a=b", "a!=b,c=d"],

@@ -87,9 +87,9 @@ def test_the_page_has_its_own_words_and_no_empty_column(browser: Browser, tmp_pa
 def test_a_simulation_of_more_than_five_minutes_is_refused(
     browser: Browser, tmp_path: Path
 ) -> None:
-    huge = {"link_mbit_s": "400000", "cores": "256", "request_bytes": "64000", "delay_ms": "500"}
+    slow = {"replicas": "9", "link_mbit_s": "0.2", "request_bytes": "64000"}
     with open_site(browser, tmp_path) as site:
-        page = site.open("/design", load_rps="50000", **huge)
+        page = site.open("/design", p99_ms="9000", **slow)
         expect(page.locator("#design-status")).to_contain_text("5 minutes")
         expect(page.get_by_role("button", name="Simulate")).to_be_disabled()
 
