@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from experiments.advice.computing import tuned_config
 from experiments.advice.design import Design, UnderLoad
 from experiments.advice.layout import syncs_ms
+from experiments.advice.model_error import peak_gain_min
 from experiments.advice.question import Question, Settings
 from experiments.advice.spending import cpu_share
 from experiments.results.capacity import capacity
@@ -68,7 +69,8 @@ def _changed_state(
         least_ms=least_ms,
         low_load_ms=scaled_ms(state.low_load_ms, 0.0),
         p99_ms=scaled_ms(state.p99_ms, utilization),
-        is_overloaded=state.is_overloaded and speedup <= 1,
+        # The simulation has refuted the computed peak, so only a clear gain may end the overload.
+        is_overloaded=state.is_overloaded and speedup < peak_gain_min(design, design),
     )
 
 
