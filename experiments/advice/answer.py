@@ -50,8 +50,11 @@ class Advice(msgspec.Struct, frozen=True):
     """The numbers about the hosts and the requests that were left at their defaults."""
     doubts: list[Outcome] = []
     """The assumptions whose half or double would change the recommendation."""
-    remedies: list[Outcome] = []
-    """If no design is enough: the better hardware with which one would be."""
+    remedies: list[Outcome] | None = None
+    """If no design is enough: the better hardware with which one would be.
+
+    It is None until the last simulation has ended.
+    """
 
     @classmethod
     def computed(cls, question: Question) -> Self:

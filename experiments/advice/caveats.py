@@ -14,6 +14,7 @@ from experiments.advice.model_error import (
 from experiments.advice.question import Question
 from experiments.advice.recommendation import (
     are_peaks_known,
+    by_preference,
     closest,
     recommend,
     with_needed_guarantees,
@@ -73,7 +74,7 @@ def _describe_outcome(question: Question, designs: Sequence[Design], other_name:
     chosen = recommend(question, designs)
     if not question.has_load_or_latency:
         return f"the answer would be {other_name}"
-    names = [design.name for design in designs]
+    names = [design.name for design in by_preference(question, designs)]
     if chosen and other_name not in names[: names.index(chosen.name)]:
         return f"{chosen.name} may no longer be clearly enough"
     return f"{other_name} may be enough"

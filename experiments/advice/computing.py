@@ -26,7 +26,7 @@ TUNING = (
 )
 """The settings that are chosen for the peak, and that all other runs of a design keep."""
 
-_ONLY_FOR_PEAKS = ("clients", "warmup_s", "duration_s", "kv_keys")
+_ONLY_FOR_PEAKS = ("clients", "warmup_s", "duration_s", "cooldown_s", "run_length", "kv_keys")
 """The runs with open-loop clients choose these settings, even if the user has given them."""
 
 

@@ -47,7 +47,7 @@ UNTESTED = "untested"
 _VERDICT_LEGEND = {
     Verdict.NO_RESERVE.value: "the model has overestimated such peaks by more than is spare",
     Verdict.TOO_CLOSE.value: "the margin is within the noise of a short simulation",
-    SMALL_GAIN: "enough, but not better than a simpler row by more than the model errs",
+    SMALL_GAIN: "it beats a simpler row by less than the model may err",
     UNTESTED: "its peak is high enough, but it has not run under this load",
 }
 
@@ -209,7 +209,7 @@ def legend(question: Question, designs: Sequence[Design]) -> list[str]:
         sentences.append(f"Peaks {'without a mark ' if has_marks else ''}are simulated.")
     best_cheap = best_cheap_design(question, designs)
     if best_cheap is not designs[0]:
-        sentences.append(f"Of the settings, {best_cheap.name} has the highest peak.")
+        sentences.append(f"The best setting, by its peak and its simplicity, is {best_cheap.name}.")
     if designs[0].is_lower_bound:
         sentences.append("So gains are at most as shown. One in parentheses compares two bounds.")
     if question.regions and not designs[0].tuning:  # As earlier releases have stored them.

@@ -75,7 +75,13 @@ def rivals(question: Question, design: Design, designs: Sequence[Design]) -> lis
     """Return the lesser changes that a design has to beat clearly."""
     if design is designs[0]:
         return []
-    return cheap_designs(question, designs) if design.needs_building else [designs[0]]
+    if not design.needs_building:
+        return [designs[0]]
+    cheap = cheap_designs(question, designs)
+    if question.has_load_or_latency:
+        return cheap
+    # A setting that would not be recommended itself must not keep a faster design from it.
+    return [rival for rival in cheap if is_clear_gain(question, rival, designs)]
 
 
 def is_clear_gain(question: Question, design: Design, designs: Sequence[Design]) -> bool:
@@ -107,7 +113,7 @@ def are_peaks_known(designs: Sequence[Design]) -> bool:
 
 def failed_design(question: Question, designs: Sequence[Design]) -> Design | None:
     """Return a design whose failed simulation leaves the least change unknown, if there is one."""
-    for design in _by_preference(question, with_needed_guarantees(question, designs)):
+    for design in by_preference(question, with_needed_guarantees(question, designs)):
         verdict = need.verdict(question, design)
         if verdict is Verdict.FAILED:
             return design
@@ -122,7 +128,7 @@ def recommend(question: Question, designs: Sequence[Design]) -> Design | None:
         return None
     worthwhile = [
         design
-        for design in _by_preference(question, with_needed_guarantees(question, designs))
+        for design in by_preference(question, with_needed_guarantees(question, designs))
         if is_clear_gain(question, design, designs)
     ]
     if question.has_load_or_latency:
@@ -162,7 +168,7 @@ def closest(question: Question, designs: Sequence[Design]) -> Design:
     return next(design for design in nearest if need.lowest_peak_rps(design) >= enough_rps)
 
 
-def _by_preference(question: Question, designs: Sequence[Design]) -> list[Design]:
+def by_preference(question: Question, designs: Sequence[Design]) -> list[Design]:
     """Return the designs from the least change to the greatest.
 
     In regions, rotating owners are the first to build, unless a needed latency decides: their

@@ -126,7 +126,7 @@ def _what_it_gains(question: Question, chosen: Design, designs: Sequence[Design]
 
 
 def reasons(
-    question: Question, designs: Sequence[Design], remedies: Sequence[Outcome]
+    question: Question, designs: Sequence[Design], remedies: Sequence[Outcome] | None
 ) -> Iterator[str]:
     """Yield paragraphs on the costs of the recommendation, on its limit, and on alternatives."""
     if not eligible(question, designs) or not are_peaks_known(designs):
@@ -194,10 +194,10 @@ def _describe_p99(design: Design) -> str:
 
 
 def _describe_remedies(
-    question: Question, nearest: Design, remedies: Sequence[Outcome]
+    question: Question, nearest: Design, remedies: Sequence[Outcome] | None
 ) -> Iterator[str]:
     """Yield the better hardware with which a design would be enough, or why none would help."""
-    if not nearest.under_load:  # Earlier releases have stored no remedies.
+    if remedies is None:  # They are not computed yet, or an earlier release has stored the answer.
         return
     if remedies:
         options = [

@@ -121,7 +121,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
         stored = _stored_advice(results, question)
         advice = computed.advice if stored is None else computed.advice.with_results_of(stored)
         # Questions that differ only in their needs share a folder, whose report is on the last one.
-        has_report = bool(stored) and advice is stored
+        has_report = advice is stored and bool(advice) and advice.remedies is not None
         status += _simulation_status(advice, computed.expected_s, running, has_report=has_report)
         # An unchanged query would draw the figure again.
         query = no_update if question.query == known_query else question.query

@@ -4,6 +4,7 @@ import pytest
 from msgspec.structs import replace
 
 from experiments.advice import plan
+from experiments.advice.answer import Advice
 from experiments.advice.what_if import Quantity
 from tests.experiments.advice.questions import computed, named, with_p99
 
@@ -93,3 +94,10 @@ def test_a_run_whose_queues_may_still_grow_is_repeated_once_for_longer() -> None
     )
     later = plan.further_cases(advice.question, advice.designs, again)
     assert not any(case.design == "one leader" for case in later)
+
+
+def test_an_unfinished_answer_says_nothing_about_better_hardware() -> None:
+    question = computed(load_rps=80_000).question
+    unfinished = Advice.of_designs_alone(question)
+    assert unfinished.remedies is None
+    assert len(unfinished.reasons) == len(unfinished.with_what_ifs().reasons) - 1
