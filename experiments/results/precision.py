@@ -148,7 +148,8 @@ def rounding(run: Run | pd.DataFrame, measure: str) -> Any:
 def is_random(config: RunConfig, leader_changes: float = 0) -> bool:
     """Return whether repeats with other seeds can have other results.
 
-    Raft's timeouts are random, which matters once a run has had `leader_changes`.
+    Raft's timeouts are random, which matters once a run has had `leader_changes`. After a fault,
+    even an election that nobody wins may matter.
     Nothing is known about a protocol of the user's own.
     """
     protocol = PROTOCOLS.shipped().get(config.protocol)
@@ -159,7 +160,7 @@ def is_random(config: RunConfig, leader_changes: float = 0) -> bool:
         # A disk that is not modelled takes a random time from 0 to 2 ms to sync.
         or (config.crash_model != "crash_stop" and not config.models_disk)
         or ".." in config.faults  # A fault at a random time, as in "1..2 kill host 0".
-        or (protocol.specification == "raft" and leader_changes > 0)
+        or (protocol.specification == "raft" and (leader_changes > 0 or bool(config.faults)))
     )
 
 

@@ -32,3 +32,8 @@ def test_an_election_of_raft_is_random() -> None:
     runs = [results(**failover, seed=seed) for seed in (1, 2)]
     assert [run["throughput_rps"] for run in runs] == pytest.approx([94, 75], abs=1)
     assert is_random(point(**failover), runs[0]["leader_changes"])
+
+
+def test_an_election_that_nobody_wins_is_random_too() -> None:
+    faults = "0.2 pause host 0; 0.2 pause host 1"
+    assert is_random(point(protocol="raft", network_delay_ms=5, faults=faults), leader_changes=0)

@@ -83,10 +83,10 @@ def test_a_finished_search_runs_nothing_again(found) -> None:
 
 @pytest.mark.long
 def test_an_interrupted_search_goes_on_with_its_next_trial() -> None:
-    """Without a computed capacity for reads, the search needs several trials."""
+    """With a window of 1, the first trial stays far below the capacity."""
     base = {"backend": "simulation", "profile": "ethernet-10mbit", "network_delay_ms": 20}
-    base |= {"workload": "ycsb-c", "kv_keys": 20, "reads_from": "any_replica"}
-    suite = parse({"name": "reads", "peak": True, "base": base})
+    base |= {"window": 1, "request_bytes": 1000}
+    suite = parse({"name": "narrow", "peak": True, "base": base})
     plan, rows = PeakPlan(suite, {}), {}
     for _ in range(2):
         (trial,) = plan.expected
