@@ -60,7 +60,7 @@ class Candidate(NamedTuple):
         if 0 not in layout.down:
             return layout
         if self.is_steered:
-            return min(layout.with_each_leader(), key=lambda elected: elected.slowest_via_leader_ms)
+            return min(layout.with_each_leader(), key=lambda elected: elected.via_leader.slowest_ms)
         if layout.route.ends_at_host_0:  # The worst host may win.
             return max(layout.with_each_leader(), key=lambda elected: elected.slowest_ms)
         return layout
@@ -133,11 +133,9 @@ def _steered(question: Question, name: str, changes: Settings, replicas: int) ->
     The best has the lowest 99th percentile if the user needs one, and else the lowest mean latency.
     """
     layout = _layout(question, changes)
-    # Even if clients use the nearest host, their writes depend on the leader.
-    via_leader = layout if layout.route.ends_at_host_0 else layout._replace(route=Route.LEADER)
     options = [
         Candidate(name, changes, led, is_steered=True)
-        for kept in via_leader.with_fewer_hosts(replicas)
+        for kept in layout.via_leader.with_fewer_hosts(replicas)
         for led in kept.with_each_leader()
     ]
 

@@ -15,9 +15,8 @@ from experiments.advice.question import Question
 from experiments.advice.recommendation import (
     are_peaks_known,
     by_preference,
-    closest,
     recommend,
-    with_needed_guarantees,
+    subject_of_answer,
 )
 from experiments.advice.what_if import Outcome, Quantity
 from experiments.advice.words import describe_quantity, describe_single_thread
@@ -91,9 +90,7 @@ def model_errors(question: Question, designs: Sequence[Design]) -> str:
 
 def _subject(question: Question, designs: Sequence[Design]) -> Design | None:
     """Return the design that the answer is about, unless there is no answer."""
-    if not with_needed_guarantees(question, designs) or not are_peaks_known(designs):
-        return None
-    return recommend(question, designs) or closest(question, designs)
+    return subject_of_answer(question, designs) if are_peaks_known(designs) else None
 
 
 def _peak_errors(question: Question, designs: Sequence[Design], subject: Design) -> Iterator[str]:

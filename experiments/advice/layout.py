@@ -18,9 +18,6 @@ from actors.protocols.clients import regions
 from experiments.advice.question import Settings
 from experiments.suite.run_config import RunConfig
 
-_SAME_REGION_MS = 0.001
-"""The round trip between two names for one region. A table of regions has no zeros."""
-
 _CRASH_SETS_MAX = 500
 """With very many hosts, only so many ways to choose the crashed ones are compared."""
 
@@ -80,10 +77,9 @@ class Layout(NamedTuple):
         return max(self._latencies_ms())
 
     @property
-    def slowest_via_leader_ms(self) -> float:
-        """`slowest_ms` of the requests that depend on host 0, even if clients use other hosts."""
-        via_leader = self if self.route.ends_at_host_0 else self._replace(route=Route.LEADER)
-        return via_leader.slowest_ms
+    def via_leader(self) -> "Layout":
+        """The layout of the requests that depend on host 0, even if clients use other hosts."""
+        return self if self.route.ends_at_host_0 else self._replace(route=Route.LEADER)
 
     @property
     def settings(self) -> Settings:
@@ -189,6 +185,6 @@ class Layout(NamedTuple):
         ]
         round_trips = []
         for one, other in combinations(range(len(order)), 2):
-            round_trip_ms = 2 * table.delay_ms(order[one], order[other]) or _SAME_REGION_MS
+            round_trip_ms = 2 * table.delay_ms(order[one], order[other]) or regions.SAME_REGION_MS
             round_trips.append(f"{names[one]} {names[other]} {format_number(round_trip_ms)}")
         return ", ".join(round_trips)

@@ -9,7 +9,8 @@ makes batches, their messages saturate the CPUs. A short delay prevents both.
 from msgspec.structs import replace
 
 from experiments.advice.question import Question, Settings
-from experiments.results.capacity import batch_settings, usage_per_host
+from experiments.advice.spending import busiest_cpu_s
+from experiments.results.capacity import batch_settings
 from experiments.runner.peak_sizing import round_trip_s
 from experiments.suite.run_config import RunConfig
 
@@ -46,18 +47,14 @@ def pipelining(question: Question, design_settings: Settings) -> Settings:
 
 def _delay_for_cpu_ms(config: RunConfig, load_rps: float) -> float:
     """Return the delay with which the messages of all batches fit into the spare CPU time."""
-    request_s = _busiest_cpu_s(config)
+    request_s = busiest_cpu_s(config)
     unbatched = replace(
         config, batch_bytes_max=1, dissemination_batch_bytes_max=1, dissemination_window=1
     )
-    batch_s = _busiest_cpu_s(unbatched) - request_s
+    batch_s = busiest_cpu_s(unbatched) - request_s
     spare_share = max(SPARE_SHARE_MIN, 1 - load_rps * request_s / config.modelled_cores)
     cores_for_messages = MESSAGES_SHARE * spare_share * config.modelled_cores
     if load_rps * batch_s <= cores_for_messages:  # Even single requests are affordable.
         return 0.0
     # Each host sends one batch for each delay.
     return 1e3 * batch_settings(config).hosts * batch_s / cores_for_messages
-
-
-def _busiest_cpu_s(config: RunConfig) -> float:
-    return max(usage.cpu_s for usage in usage_per_host(config).values())

@@ -19,10 +19,10 @@ from experiments.advice.design import Design
 from experiments.advice.need import Verdict
 from experiments.advice.question import Question, Settings
 from experiments.advice.recommendation import (
-    closest,
     failed_design,
     recommend,
     rivals,
+    subject_of_answer,
     with_needed_guarantees,
 )
 from experiments.runner.simulation_cost import cpu_s
@@ -180,9 +180,7 @@ def expected_s(question: Question, designs: Sequence[Design]) -> float:
 
 def _favourite(question: Question, designs: Sequence[Design]) -> Design:
     """Return the design that the answer is about, as far as is known."""
-    if not with_needed_guarantees(question, designs):
-        return designs[0]
-    return recommend(question, designs) or closest(question, designs)
+    return subject_of_answer(question, designs) or designs[0]
 
 
 def _load_cases(question: Question, design: Design) -> list[Case]:

@@ -168,6 +168,13 @@ def closest(question: Question, designs: Sequence[Design]) -> Design:
     return next(design for design in nearest if need.lowest_peak_rps(design) >= enough_rps)
 
 
+def subject_of_answer(question: Question, designs: Sequence[Design]) -> Design | None:
+    """Return the recommended design, or else the closest; None if none has the guarantees."""
+    if not with_needed_guarantees(question, designs):
+        return None
+    return recommend(question, designs) or closest(question, designs)
+
+
 def by_preference(question: Question, designs: Sequence[Design]) -> list[Design]:
     """Return the designs from the least change to the greatest.
 

@@ -45,7 +45,12 @@ def spending(config: RunConfig, resource: Cause) -> dict[str, float]:
 
 def cpu_share(config: RunConfig, throughput_rps: float) -> float:
     """Return the utilization of the busiest CPU at a throughput."""
-    return throughput_rps * _cost(config, Cause.CPU) / config.modelled_cores
+    return throughput_rps * busiest_cpu_s(config) / config.modelled_cores
+
+
+def busiest_cpu_s(config: RunConfig) -> float:
+    """Return the CPU time that a request takes at the host that spends most."""
+    return max(usage.cpu_s for usage in usage_per_host(config).values())
 
 
 def _cost(config: RunConfig, resource: Cause, *, between_hosts: bool = True) -> float:
@@ -62,4 +67,5 @@ def _cost(config: RunConfig, resource: Cause, *, between_hosts: bool = True) -> 
 
     in_full = usage_per_host(config)
     busiest = max(in_full, key=lambda place: of_resource(in_full[place]))
-    return of_resource(usage_per_host(config, between_hosts=between_hosts)[busiest])
+    counted = in_full if between_hosts else usage_per_host(config, between_hosts=False)
+    return of_resource(counted[busiest])

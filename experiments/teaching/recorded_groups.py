@@ -31,6 +31,7 @@ from experiments.teaching.recorded_play import (
     Position,
     completed_rows,
     message_row,
+    refused_between,
     refused_in_raft,
     to_ms,
 )
@@ -106,11 +107,7 @@ def cut_out_groups(recording: GroupRecording, start: Position, end: Position) ->
         "messages": messages,
         "kinds": contents.kinds,
         "contents": contents.rows,
-        "refused": sorted(
-            number
-            for number, at_s in _refused(recording)
-            if number >= start.messages and at_s <= end.time_s
-        ),
+        "refused": refused_between(_refused(recording), start, end),
         "groups": recording.hosts_by_group,
         "members": _member_rows(recording, start, end, namings),
         "states": [],

@@ -22,7 +22,7 @@ The playground is a web page that steps through a run of a protocol, message by 
 
 from bisect import bisect_left
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from actors.protocols.messages import (
@@ -118,9 +118,7 @@ def cut_out(
         "messages": messages,
         "kinds": contents.kinds,
         "contents": contents.rows,
-        "refused": sorted(
-            number for number, at_s in refused if number >= start.messages and at_s <= end.time_s
-        ),
+        "refused": refused_between(refused, start, end),
         "states": states,
         "timers": [
             # `expires_s` is None for a timer that does not run.
@@ -141,6 +139,15 @@ def to_ms(seconds: float) -> float:
     """Return a time in milliseconds, rounded as all times of a play are."""
     rounded = round(1e3 * seconds, 3)
     return int(rounded) if rounded.is_integer() else rounded  # Shorter in JSON.
+
+
+def refused_between(
+    refused: Iterable[tuple[int, float]], start: Position, end: Position
+) -> list[int]:
+    """Return the numbers of the messages of a play that were refused, given when each one was."""
+    return sorted(
+        number for number, at_s in refused if number >= start.messages and at_s <= end.time_s
+    )
 
 
 def completed_rows(recording: Recording, start: Position, end: Position) -> list[tuple[float, int]]:

@@ -27,6 +27,9 @@ TABLES = {
 
 ROUND_TRIP_MS_MAX = 10_000
 
+SAME_REGION_MS = 0.001
+"""The round trip between two names for one region. A table of regions has no zeros."""
+
 _SEPARATORS = " \t\r\n,;"
 _ROUND_TRIP = re.compile(
     rf"([^\s,;]+)[\s,;]+([^\s,;]+)[\s,;]+({NUMBER}\s*(?:ms|s)?)(?![^\s,;])", re.IGNORECASE

@@ -11,15 +11,12 @@ from itertools import combinations
 
 from msgspec.structs import replace
 
-from actors.protocols.clients.regions import parse
+from actors.protocols.clients.regions import SAME_REGION_MS, parse
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.types import NodeId, RemoteProtocolError, ReplicaId
 
 _SEED_STEP = 0x9E37_79B9
 """Between the seeds of groups. With equal ones, the same member would win every election."""
-
-_SAME_REGION_MS = 0.001
-"""The round trip between two members in one region. A table of regions has no zeros."""
 
 
 class Group:
@@ -61,7 +58,7 @@ class Group:
         regions = parse(self._config.regions)
         return ", ".join(
             f"{regions.name(one)}-{one} {regions.name(other)}-{other} "
-            f"{2 * regions.delay_ms(one, other) or _SAME_REGION_MS:f}"
+            f"{2 * regions.delay_ms(one, other) or SAME_REGION_MS:f}"
             for one, other in combinations(self.hosts, 2)
         )
 
