@@ -11,6 +11,7 @@ from typing import Any
 
 import numpy as np
 import pandas as pd
+from msgspec.structs import replace
 
 from actors.host_limits.timeouts import timeout_conflict
 from actors.protocols.verdict.history_verdict import NO_KEYS
@@ -26,7 +27,8 @@ from experiments.results.precision import is_random
 from experiments.results.rows import Run, runs_in
 from experiments.results.tables import is_undecided
 from experiments.results.window_latency import PERCENTILES
-from experiments.suite.run_config import BIN_S, config_of
+from experiments.suite.revisions import options_today
+from experiments.suite.run_config import BIN_S, RunConfig, config_of
 
 ROUNDING = 1e-6
 """More than the rounding error of a count."""
@@ -99,9 +101,7 @@ def _facts_of_each_run(runs: pd.DataFrame) -> Columns:
     warmup_s, duration_s = windows.T
     batch_requests = np.array([requests for requests, _ in map(open_batches, configs)])
     answered_together = runs["in_flight"].clip(upper=np.minimum(batch_requests, runs["clients"]))
-    depends_on_seed = [
-        is_random(config, row["leader_changes"]) for config, row in zip(configs, rows, strict=True)
-    ]
+    depends_on_seed = [_was_random(config, row) for config, row in zip(configs, rows, strict=True)]
     return {
         "warmup_s": warmup_s,
         "duration_s": duration_s,
@@ -116,6 +116,12 @@ def _facts_of_each_run(runs: pd.DataFrame) -> Columns:
         "models_cpu": np.array([config.models_cpu for config in configs], bool),
         "measures_latency": np.array([limits.measures_latency(row) for row in rows], bool),
     }
+
+
+def _was_random(config: RunConfig, row: Run) -> bool:
+    """Return whether a run depended on its seed, by the rules of the release that stored it."""
+    options = options_today(config.protocol, config.protocol_options, row["revision"])
+    return is_random(replace(config, protocol_options=options), row["leader_changes"])
 
 
 def _weakness_of_verdict(run: Run) -> str:

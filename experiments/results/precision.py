@@ -41,6 +41,7 @@ from actors.services.kv_filling import FILLING_SHARE_MAX
 from experiments.results import offered_load
 from experiments.results.rows import Run, cell
 from experiments.results.window_latency import is_lower_bound
+from experiments.suite.revisions import elects_in_turn
 from experiments.suite.run_config import RunConfig, settings_with
 
 Floats = NDArray[np.float64]
@@ -148,19 +149,22 @@ def rounding(run: Run | pd.DataFrame, measure: str) -> Any:
 def is_random(config: RunConfig, leader_changes: float = 0) -> bool:
     """Return whether repeats with other seeds can have other results.
 
-    Raft's timeouts are random, which matters once a run has had `leader_changes`. After a fault,
-    even an election that nobody wins may matter.
-    Nothing is known about a protocol of the user's own.
+    The random election timeouts of Raft matter once a run has had `leader_changes`. After a fault,
+    even an election that nobody wins may matter. Nothing is known about a protocol of the user's
+    own, so it counts as random.
     """
     protocol = PROTOCOLS.shipped().get(config.protocol)
+    if protocol is None:
+        return True
+    is_raft = protocol.specification == "raft"
+    has_random_timeouts = is_raft and not elects_in_turn(config.protocol_options)
     return (
-        protocol is None
-        or config.backend != "simulation"
+        config.backend != "simulation"
         or any(getattr(config, key) != value for key, value in _DEFAULTS_WITHOUT_RANDOMNESS.items())
         # A disk that is not modelled takes a random time from 0 to 2 ms to sync.
         or (config.crash_model != "crash_stop" and not config.models_disk)
         or ".." in config.faults  # A fault at a random time, as in "1..2 kill host 0".
-        or (protocol.specification == "raft" and (leader_changes > 0 or bool(config.faults)))
+        or (has_random_timeouts and (leader_changes > 0 or bool(config.faults)))
     )
 
 

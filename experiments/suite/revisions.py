@@ -109,6 +109,11 @@ def options_today(protocol: str, options: str, revision: int) -> str:
     return options
 
 
+def elects_in_turn(options: str) -> bool:
+    """Return whether today's `protocol_options` of Raft replace its random timeouts by turns."""
+    return _HELPED in options or FORMER_PUBLISHED in options
+
+
 def identifying_options(protocol: str, options: str) -> str:
     """Return `protocol_options` as they enter the id of a run.
 

@@ -37,3 +37,14 @@ def test_an_election_of_raft_is_random() -> None:
 def test_an_election_that_nobody_wins_is_random_too() -> None:
     faults = "0.2 pause host 0; 0.2 pause host 1"
     assert is_random(point(protocol="raft", network_delay_ms=5, faults=faults), leader_changes=0)
+
+
+@pytest.mark.parametrize("protocol", ["raft", "pigraft", "sraft"])
+def test_an_election_in_turn_is_not_random(protocol: str) -> None:
+    load = {"protocol": protocol, "network_delay_ms": 5, "clients": 3, "warmup_s": 0.5}
+    failover = load | {"duration_s": 4, "faults": "0.5 kill host 0"}
+    failover |= {"protocol_options": "elections=helped"}
+    first, second = (results(**failover, seed=seed) for seed in (1, 2))
+    assert first["leader_changes"] > 0
+    assert second == pytest.approx(first, nan_ok=True)
+    assert not is_random(point(**failover), first["leader_changes"])

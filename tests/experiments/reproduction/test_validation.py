@@ -54,7 +54,10 @@ def test_the_shipped_scorecard_has_the_stored_measurements(study: Source) -> Non
     "names",
     [
         pytest.param(["etcd with syncs", "LogCabin"], marks=pytest.mark.slow, id="two studies"),
-        pytest.param([*STUDIES], marks=pytest.mark.long, id="all studies"),
+        # Alone, these take most of the usual limit. Other tests share the cores with them.
+        pytest.param(
+            [*STUDIES], marks=[pytest.mark.long, pytest.mark.timeout(1800)], id="all studies"
+        ),
     ],
 )
 def test_the_shipped_scorecard_is_what_the_validation_computes(
