@@ -5,6 +5,7 @@ The windows and batches are those with which the search for the peak would begin
 """
 
 from collections.abc import Mapping
+from functools import lru_cache
 
 from experiments.advice.candidates import Candidate, candidates
 from experiments.advice.design import Design, UnderLoad
@@ -46,7 +47,12 @@ def computed_designs(question: Question) -> tuple[list[Design], list[str]]:
 
 def first_trial(question: Question, case: Settings) -> RunConfig:
     """Return the settings with which the search for the peak of a case begins."""
-    trial = PeakSettings(question.config(case), {*question.base_settings, *case}).next_trial([])
+    return _first_trial(question.config(case), frozenset({*question.base_settings, *case}))
+
+
+@lru_cache(maxsize=256)  # Every estimate of the CPU time of a search needs its first trial again.
+def _first_trial(config: RunConfig, given_keys: frozenset[str]) -> RunConfig:
+    trial = PeakSettings(config, given_keys).next_trial([])
     assert trial is not None
     return trial
 

@@ -12,10 +12,11 @@ from urllib.parse import urlencode
 import msgspec
 from msgspec.structs import replace
 
-from actors.host_limits.profiles import DISKS, NONE
+from actors.host_limits.profiles import NONE
 from actors.plugins.spelling import counted, format_number
 from actors.protocols.clients import regions
 from actors.services.workloads import WORKLOADS
+from experiments.advice.form_limits import form_accepts
 from experiments.errors import ArgumentError, InputError
 from experiments.results.estimate import format_rounded
 from experiments.suite import Suite
@@ -47,10 +48,6 @@ _DEFAULT_SETTINGS: Mapping[str, Value] = {
     "accept_to": "all",
 }
 """The settings of all runs, unless the user or a design gives others."""
-
-DISK_NAMES = list(DISKS)
-WORKLOAD_NAMES = list(WORKLOADS)
-REGION_NAMES = [NONE, *regions.TABLES]
 
 _SETTING_OF: Mapping[str, str] = {
     "replicas": "replicas",
@@ -188,22 +185,18 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
 
         It is "" if the form on that page cannot express the question.
         """
-        if (
-            (self.workload or NONE) not in WORKLOAD_NAMES
-            or self.profile
-            or self.settings
-            or " " in self._given_fields.get("regions", "")  # Round trips, and not a table's name.
-        ):
+        given = self._given_fields
+        if not all(form_accepts(field, value) for field, value in given.items()):
             return ""
-        texts = {field: _format_for_form(value) for field, value in self._given_fields.items()}
+        texts = {field: _format_for_form(value) for field, value in given.items()}
         return f"?{urlencode(texts)}"
 
     @property
     def _given_fields(self) -> dict[str, Any]:
         """The fields that are given. Regions have the name of their table, if they have one."""
         given: dict[str, Any] = {"replicas": self.replicas} | msgspec.to_builtins(self)
-        names = {regions.normal_form(name): name for name in regions.TABLES}
-        if self.regions:
+        names = {"": NONE} | {regions.normal_form(name): name for name in regions.TABLES}
+        if self.regions is not None:
             given["regions"] = names.get(self.regions, self.regions)
         return given
 

@@ -8,7 +8,7 @@ from experiments.advice.computing import tuned_config, tuning_of
 from experiments.advice.design import COSTS, Design
 from experiments.advice.plan import LOADS, Purpose
 from experiments.advice.question import Question
-from experiments.advice.spending import spending
+from experiments.advice.spending import cpu_share, spending
 from experiments.results.capacity import capacity
 from experiments.results.limits import Limit
 from experiments.results.measures import MEAN_LATENCY, WAIT
@@ -60,6 +60,7 @@ def _with_peak(question: Question, design: Design, run: Run) -> Design:
         computed_rps=computed.throughput_rps,
         computed_limit=computed.limit.name,
         tuning=tuning_of(config),
+        cpu_share=cpu_share(config, computed.throughput_rps),
     )
     under_load = [
         replace(

@@ -11,7 +11,8 @@ import dash_mantine_components as dmc
 from dash import ALL
 
 from dashboards.app.components import help_button, select
-from experiments.advice.question import DISK_NAMES, REGION_NAMES, WORKLOAD_NAMES, Question
+from experiments.advice.form_limits import CHOICES, MAXIMA
+from experiments.advice.question import Question, format_link
 from experiments.errors import ArgumentError, InputError
 from experiments.results.word_lists import listed
 
@@ -33,37 +34,42 @@ class Field(NamedTuple):
     """The label of each choice, by its value. The first is the default. Empty for a number."""
     placeholder: str = ""
     """What an empty number means."""
-    most: float = 0
-    """The highest number, in `unit`. Computing the answer for a higher one could take long."""
     unit: str = ""
     """The unit of a number that is typed without one."""
 
 
-def _choices(*values: str) -> dict[str, str]:
-    """Return choices that are labelled with their own values."""
-    return {value: value for value in values}
+def _choices(key: str) -> dict[str, str]:
+    """Return the choices of a field, labelled with their own values."""
+    return {str(value): str(value) for value in CHOICES[key]}
 
+
+_DEFAULTS = Question().config()
+"""The settings for an empty form."""
 
 _SERVICE_FIELDS = {
-    "replicas": Field("Hosts", _choices("3", "5", "7", "9")),
-    "link_mbit_s": Field("Link", placeholder="1 Gbit/s", most=400_000, unit="Mbit/s"),
-    "request_bytes": Field("Request", placeholder="1 kB", most=65_536, unit="bytes"),
-    "workload": Field("Workload", _choices(*WORKLOAD_NAMES)),
-    "cpu_us": Field("CPU", placeholder="12.7 µs", most=100_000, unit="µs"),
-    "execution_us": Field("Execution", placeholder="1.4 µs", most=100_000, unit="µs"),
-    "cores": Field("Cores", placeholder="1", most=256),
-    "disk": Field("Disk", _choices(*DISK_NAMES)),
-    "delay_ms": Field("Delay", placeholder="0.1 ms", most=1000, unit="ms"),
-    "regions": Field("Regions", _choices(*REGION_NAMES)),
+    "replicas": Field("Hosts", _choices("replicas")),
+    "link_mbit_s": Field("Link", placeholder=format_link(_DEFAULTS.egress_mbit_s), unit="Mbit/s"),
+    "request_bytes": Field(
+        "Request", placeholder=f"{_DEFAULTS.request_bytes / 1000:g} kB", unit="bytes"
+    ),
+    "workload": Field("Workload", _choices("workload")),
+    "cpu_us": Field("CPU", placeholder=f"{_DEFAULTS.cpu_us_per_client_request:g} µs", unit="µs"),
+    "execution_us": Field(
+        "Execution", placeholder=f"{_DEFAULTS.cpu_us_per_executed_request:g} µs", unit="µs"
+    ),
+    "cores": Field("Cores", placeholder=str(_DEFAULTS.modelled_cores)),
+    "disk": Field("Disk", _choices("disk")),
+    "delay_ms": Field("Delay", placeholder=f"{_DEFAULTS.network_delay_ms:g} ms", unit="ms"),
+    "regions": Field("Regions", _choices("regions")),
 }
 
 _NEED_FIELDS = {
-    "load_rps": Field("Load", placeholder="the highest", most=1e8, unit="req/s"),
-    "p99_ms": Field("p99", placeholder="any", most=10_000, unit="ms"),
+    "load_rps": Field("Load", placeholder="the highest", unit="req/s"),
+    "p99_ms": Field("p99", placeholder="any", unit="ms"),
     "one_order": Field(
         "Total order", {_NOT_GIVEN: "not sure", "yes": "needed", "no": "not needed"}
     ),
-    "crashes": Field("Crashes", {_NOT_GIVEN: "not sure"} | _choices(*"01234")),
+    "crashes": Field("Crashes", {_NOT_GIVEN: "not sure"} | _choices("crashes")),
 }
 
 FIELDS = _SERVICE_FIELDS | _NEED_FIELDS
@@ -120,15 +126,14 @@ def parse_question(values: Sequence[Any]) -> Question:
     given: dict[str, Any] = {}
     for (key, field), value in zip(FIELDS.items(), values, strict=True):
         text = "" if value is None else str(value).strip()
-        # Only choices are accepted, since the command would take other names for files.
         if field.choices and text not in field.choices:
             raise ArgumentError(key, text, f"must be {listed(field.choices.values(), 'or')}")
         if text not in ("", _NOT_GIVEN):
             given[key] = (text == "yes") if key == "one_order" else text
     question = Question.of(given, {})
-    for key, field in FIELDS.items():
-        if field.most and (getattr(question, key) or 0) > field.most:
-            reason = f"must be at most {field.most:,.0f} {field.unit}".strip()
+    for key, most in MAXIMA.items():
+        if (getattr(question, key) or 0) > most:
+            reason = f"must be at most {most:,.0f} {FIELDS[key].unit}".strip()
             raise ArgumentError(key, given[key], reason)
     return question
 
