@@ -19,6 +19,7 @@ Nothing is sent here. `ActorLimits` reserves time on the host's network interfac
 - Headers and the costs of a real system are added if the host has any (`overheads`).
 """
 
+import math
 from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
@@ -86,7 +87,11 @@ class ActorLimits:
         )
         cpu_ahead_s = client_cpu_s(config)
         self._request_cpu_queue = ClientQueue(
-            timer, resources.reserve_cpu, cpu_ahead_s, cpu_ahead_s, config.modelled_cores
+            timer,
+            resources.reserve_cpu,
+            ahead_max=cpu_ahead_s,
+            early_s=cpu_ahead_s,
+            servers=config.modelled_cores,
         )
         self.to_clients = Pieces(config, timer, self._send_replies)
         """Takes replies, and calls back with the time at which they have left the host."""
@@ -94,6 +99,7 @@ class ActorLimits:
         """Takes requests, and calls back with the time at which the node can read them."""
         self._executor = executor
         self._executed_before = 0
+        self._last_processed_at = -math.inf
         self._cores = config.modelled_cores
         self.delay_s = config.network_delay_ms / 1e3
         """How long messages take between hosts."""
@@ -182,8 +188,14 @@ class ActorLimits:
         return size, 0.0, messages * self._cpu_s_per_message + size * self._cpu_s_per_byte
 
     def process(self, chunk: Chunk) -> float:
-        """Return when the CPU has processed a chunk that has arrived now."""
-        return self._resources.reserve_cpu(chunk.at, chunk.cpu_s)
+        """Return when the node can read a chunk that has arrived now.
+
+        A second core may finish a small chunk before an earlier, large one. The small one then
+        waits, because a connection keeps the order of its messages.
+        """
+        processed_at = self._resources.reserve_cpu(chunk.at, chunk.cpu_s)
+        self._last_processed_at = max(self._last_processed_at, processed_at)
+        return self._last_processed_at
 
     # --- Messages of clients ---
 

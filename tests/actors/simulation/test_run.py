@@ -255,6 +255,15 @@ def test_eight_cores_serve_eight_times_as_many_requests(cost: str) -> None:
     assert measure(**hosts, **load)["throughput_rps"] == pytest.approx(80_000, rel=0.15)
 
 
+@pytest.mark.parametrize("cores", [2, 4])
+def test_with_several_cores_raft_reaches_the_peak_that_its_uplink_allows(cores: int) -> None:
+    """If a small entry overtook a large one on another core, followers would reject it."""
+    load = {"clients": 1000, "request_bytes": 1000, "warmup_s": 0.1, "duration_s": 0.2}
+    run = measure(**load, protocol="raft", window=10, profile="srds12", modelled_cores=cores)
+    two_copies_rps = 1e9 / 8 / (2 * 1000)
+    assert run["throughput_rps"] == pytest.approx(two_copies_rps, rel=0.05)
+
+
 def test_a_tick_of_arrivals_adds_half_of_itself_to_the_latency() -> None:
     load = {"arrival_rate_rps": 2000, "window": 64, "warmup_s": 0.1, "duration_s": 0.5}
     run = measure(**load, protocol="raft", network_delay_ms=5, arrival_tick_ms=10)
