@@ -146,13 +146,17 @@ class Consensus(Part):
     # --- Followers ---
 
     def is_too_far_ahead(self, instance: Instance, value: bytes) -> bool:
-        """Return whether a follower must not accept `value` in `instance` yet.
+        """Return whether a follower must not accept `value` in `instance` yet."""
+        return instance >= self._log.first_undecided + self.open_instances_max(value)
+
+    def open_instances_max(self, value: bytes) -> int:
+        """Return how many undecided values a follower may hold, if `value` is among them.
 
         A promise contains all undecided values that its sender has accepted, and should fill at
-        most half a frame. An instance within the window is never too far ahead.
+        most half a frame. A whole window is always allowed.
         """
         self._value_bytes_max = max(self._value_bytes_max, len(value))
         instances_fitting = (
             self._config.frame_bytes_max // 2 // (self._value_bytes_max + ACCEPTED_BYTES)
         )
-        return instance >= self._log.first_undecided + max(self._config.window, instances_fitting)
+        return max(self._config.window, instances_fitting)

@@ -93,7 +93,8 @@ class RaftLog(LeaderLog):
         is_early = message.prev_log_index >= self.log.end
         if not (is_early and raft.follow(message.leader_id, message.term, now)):
             super().on_routed(sender, proposal, now)
-        elif not raft.is_too_far_ahead(message.instance, message.value):
+        # Count from the end of the log, since a follower learns of commits after its leader.
+        elif message.instance < self.log.end + raft.open_instances_max(message.value):
             if message.prev_log_index not in self._early:
                 heapq.heappush(self._early_indexes, message.prev_log_index)
             self._early[message.prev_log_index] = message

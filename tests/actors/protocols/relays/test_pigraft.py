@@ -11,6 +11,7 @@ from actors.simulation.simulator import Simulator
 from actors.simulation.system import System
 from tests.actors.protocols.manual_network import replica, replied
 from tests.actors.protocols.restartable_system import RestartableSystem
+from tests.support.simulated import measure
 
 
 def test_a_relay_votes_for_an_early_entry_as_soon_as_the_one_before_arrives() -> None:
@@ -81,3 +82,12 @@ def test_the_other_members_take_turns_if_one_has_crashed() -> None:
     system.crash(2)
     system.world.run(1.5)
     assert relays_in(system, recording, 0.5) == {1, 3, 4}
+
+
+def test_a_full_window_on_slow_disks_needs_no_retransmission() -> None:
+    """Followers learn commits late, so the leader's window reaches beyond theirs."""
+    hosts = {"replicas": 9, "network_delay_ms": 0.1, "disk": "cloud-volume", "crash_model": "full"}
+    batches = {"window": 16, "batch_bytes_max": 2**17, "frame_bytes_max": 2**22}
+    load = {"clients": 200, "request_bytes": 16_000, "warmup_s": 0.1, "duration_s": 0.4}
+    run = measure(protocol="pigraft", **hosts, **batches, **load)
+    assert run["latency_ms_p99"] < WorkloadConfig().catch_up_delay_ms
