@@ -9,6 +9,7 @@ import plotly.graph_objects as go
 
 from dashboards.style import theme
 from dashboards.style.markup import figure_text
+from experiments.advice import need
 from experiments.advice.answer import Advice
 from experiments.advice.design import Design
 from experiments.advice.plan import Purpose
@@ -31,7 +32,8 @@ def _has_curve(design: Design) -> bool:
     "Latency against load",
     "Each marker is a simulation with all hosts, and a hollow one is a simulation while hosts are "
     "down. A line that turns upwards ends at the peak of its design. "
-    "A design meets your need if its markers at your load are below the star.",
+    "A design meets your need if it is not overloaded, and if its markers at your load are below "
+    "the star.",
 )
 def need_curves(advice: Advice) -> go.Figure:
     """Plot a line for each design that has run, and the need as a point."""
@@ -55,7 +57,8 @@ def _add_design(figure: go.Figure, advice: Advice, design: Design) -> None:
     loads_rps, latencies_ms = zip(*shown, strict=True)
     rank = advice.designs.index(design)
     is_recommended = design is advice.recommended
-    name = figure_text(design.name)
+    is_overloaded = need.verdict(advice.question, design) is need.Verdict.OVERLOADED
+    name = figure_text(f"{design.name} (overloaded)" if is_overloaded else design.name)
     line = theme.line(design.variant, theme.dash(rank)) | {"width": 4 if is_recommended else 1.5}
     marker = theme.marker(design.variant, rank)
     figure.add_scatter(

@@ -15,7 +15,7 @@ import msgspec
 from msgspec.structs import replace
 
 from experiments.advice import plan
-from experiments.advice.answer import ADVICE_FILE, Advice
+from experiments.advice.answer import ADVICE_FILE, Advice, of_designs_alone, with_what_ifs
 from experiments.advice.plan import Case
 from experiments.advice.question import Question
 from experiments.advice.results import with_result
@@ -43,7 +43,7 @@ def advise(
     The simulations run on this machine, also if the environment names a cluster.
     """
     folder = folder or Path("results") / question.folder_name
-    computed = replace(Advice.of_designs_alone(question), folder=str(folder))
+    computed = replace(of_designs_alone(question), folder=str(folder))
     on_change(computed)
     peaks = plan.peak_cases(question, computed.designs)
     designs = [
@@ -89,7 +89,7 @@ class _Rounds(SweepObserver):
 
     def conclude(self) -> None:
         """Complete the answer after the last round."""
-        self.advice = self.advice.with_what_ifs()
+        self.advice = with_what_ifs(self.advice)
         self._publish()
 
     def finished(self, run: RunSpec, row: Run) -> None:

@@ -8,7 +8,7 @@ build the tables and the sentences.
 
 import math
 from pathlib import Path
-from typing import Any, ClassVar, Self
+from typing import Any, ClassVar
 
 import msgspec
 import pandas as pd
@@ -57,32 +57,9 @@ class Advice(msgspec.Struct, frozen=True):
     """
 
     @classmethod
-    def computed(cls, question: Question) -> Self:
+    def computed(cls, question: Question) -> "Advice":
         """Return the answer before any simulation."""
-        return cls.of_designs_alone(question).with_what_ifs()
-
-    @classmethod
-    def of_designs_alone(cls, question: Question) -> Self:
-        """Return the computed answer without `doubts` and `remedies`, which take longer."""
-        designs, notes = computed_designs(question)
-        assumptions = what_if.assumptions(question)
-        return cls(question, describe(question.config()), designs, notes, assumptions=assumptions)
-
-    def with_what_ifs(self) -> Self:
-        """Return the answer with `doubts` and `remedies` that fit its designs."""
-        doubts = list(what_if.doubts(self.question, self.designs))
-        return replace(self, doubts=doubts, remedies=what_if.remedies(self.question, self.designs))
-
-    def with_results_of(self, stored: "Advice") -> "Advice":
-        """Return this computed answer with what was simulated for the same hosts.
-
-        That is `stored` itself if it has the same needs. With other needs, only the peaks and the
-        costs of equal designs carry over.
-        """
-        if stored.question == self.question:
-            return stored
-        designs = [with_peak_and_costs(design, stored.designs) for design in self.designs]
-        return replace(self, designs=designs).with_what_ifs()
+        return with_what_ifs(of_designs_alone(question))
 
     @classmethod
     def stored(cls, folder: Path | None) -> "Advice | None":
@@ -218,3 +195,29 @@ class Advice(msgspec.Struct, frozen=True):
     def model_errors(self) -> str:
         """How far the model erred on real systems that resemble this one."""
         return caveats.model_errors(self.question, self.designs)
+
+
+def of_designs_alone(question: Question) -> Advice:
+    """Return the computed answer without `doubts` and `remedies`, which take longer."""
+    designs, notes = computed_designs(question)
+    assumptions = what_if.assumptions(question)
+    return Advice(question, describe(question.config()), designs, notes, assumptions=assumptions)
+
+
+def with_what_ifs(advice: Advice) -> Advice:
+    """Return an answer with `doubts` and `remedies` that fit its designs."""
+    doubts = list(what_if.doubts(advice.question, advice.designs))
+    remedies = what_if.remedies(advice.question, advice.designs)
+    return replace(advice, doubts=doubts, remedies=remedies)
+
+
+def with_stored_results(computed: Advice, stored: Advice) -> Advice:
+    """Return a computed answer with what was simulated for the same hosts.
+
+    That is `stored` itself if it has the same needs. With other needs, only the peaks and the costs
+    of equal designs carry over.
+    """
+    if stored.question == computed.question:
+        return stored
+    designs = [with_peak_and_costs(design, stored.designs) for design in computed.designs]
+    return with_what_ifs(replace(computed, designs=designs))

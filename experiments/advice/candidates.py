@@ -11,7 +11,7 @@ the system as it is begins in the first region, and after its crash any host may
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-from experiments.advice.layout import Layout, Route
+from experiments.advice.layout import Layout, Route, bypasses_log
 from experiments.advice.question import Question, Settings
 from experiments.results.capacity import read_share
 
@@ -36,9 +36,6 @@ _OFFLOADING: Mapping[str, tuple[Settings, Route]] = {
     GROUPS_OF_THREE: ({"groups": 0, "group_replicas": 3}, Route.EVERY_LEADER),
 }
 """The settings of each design that offloads the leader, and the route of its requests."""
-
-_READ_ONLY_SHARE = 0.99
-"""With more reads than this, writes do not reach the 99th percentile."""
 
 
 class Candidate(NamedTuple):
@@ -91,7 +88,9 @@ def _moved_leader(question: Question, as_it_is: Candidate) -> Candidate | None:
     steered = _steered(question, ONE_LEADER, {}, question.replicas)
     moves_leader = steered.layout.hosts != as_it_is.layout.hosts
     # Even the best region for the leader has a better and a worse successor.
-    if not moves_leader and _slowest_ms(question, steered) >= _slowest_ms(question, as_it_is):
+    if not moves_leader and _p99_to_lower_ms(question, steered) >= _p99_to_lower_ms(
+        question, as_it_is
+    ):
         return None
     return steered._replace(name=f"leader in {steered.layout.region_names[0]}")
 
@@ -141,14 +140,17 @@ def _steered(question: Question, name: str, changes: Settings, replicas: int) ->
 
     def latencies_ms(option: Candidate) -> tuple[float, ...]:
         with_all_hosts_ms = option.layout.slowest_ms if question.p99_ms else 0.0
-        return _slowest_ms(question, option), with_all_hosts_ms, option.layout.mean_ms
+        return _p99_to_lower_ms(question, option), with_all_hosts_ms, option.layout.mean_ms
 
     best = min(options, key=latencies_ms)
     return best._replace(layout=best.layout._replace(route=layout.route))
 
 
-def _slowest_ms(question: Question, candidate: Candidate) -> float:
-    """Return the least 99th percentile after the crashes to tolerate; 0 if none is needed."""
+def _p99_to_lower_ms(question: Question, candidate: Candidate) -> float:
+    """Return the least 99th percentile after the crashes to tolerate.
+
+    If the user needs no 99th percentile, it is 0 for all candidates, so that it decides nothing.
+    """
     if not question.p99_ms:
         return 0.0
     tolerated = len(candidate.layout.hosts) // 2
@@ -160,6 +162,6 @@ def _layout(question: Question, changes: Settings) -> Layout:
     """Return the user's hosts, running a protocol with one leader."""
     config = question.config(changes)
     route = Route.LEADER
-    if config.reads_from != "log" and read_share(config) > _READ_ONLY_SHARE:
+    if bypasses_log(config):
         route = Route.LEASE if config.reads_from == "leader" else Route.NEAREST_HOST
     return Layout.of(config, route)

@@ -13,8 +13,9 @@ from msgspec.structs import replace
 from actors.protocols.config import CLIENTS_MAX
 from actors.services.kv_filling import filling_requests
 from experiments.advice.candidates import ONE_LEADER
-from experiments.advice.computing import first_trial, tuned_config
+from experiments.advice.computing import tuned_config
 from experiments.advice.design import Design, UnderLoad
+from experiments.advice.first_trial import first_trial
 from experiments.advice.pipelining import pipelining
 from experiments.advice.question import Question, Settings
 from experiments.results.capacity import capacity
@@ -68,6 +69,9 @@ LOAD_LATENCIES = 3
 LOAD_WARMUP_SHARE = 0.2
 """The warm-up lasts at least this share of the measurement, so that queues can build up."""
 
+LONGER_FACTOR = 3
+"""A run under load that was too short is repeated with this multiple of its times."""
+
 TICKS_PER_LATENCY = 200
 """Requests that arrive within this fraction of the latency may be sent together."""
 
@@ -76,6 +80,9 @@ KEYS_MAX = 200
 
 LOADING_S_MAX = 0.05
 """At a low rate, the store is smaller still, so that the clients load it in about this time."""
+
+SPARE_SHARE_MIN = 0.2
+"""Even near the peak, the warm-up assumes that this share of the capacity works off a queue."""
 
 CLIENTS_PER_ACTOR_MIN = 10
 
@@ -132,7 +139,8 @@ def low_load_case(question: Question, design: Design) -> Settings:
     case = _open_loop_case(
         question, design, rate_rps, _spare_clients(rate_rps, _settling_s(baseline))
     )
-    return case | run_times(_settling_s(baseline), duration_s)
+    warmup_s = _loading_s(question.config(case)) + _settling_s(baseline)
+    return case | run_times(warmup_s, duration_s)
 
 
 def wait_case(question: Question, design: Design, cost: str) -> Settings:
@@ -183,9 +191,15 @@ def load_case(question: Question, design: Design, state: UnderLoad, rate_rps: fl
     if "arrival_tick_ms" not in question.settings:
         tick_ms = float(f"{state.least_ms / TICKS_PER_LATENCY:.1g}")
         case["arrival_tick_ms"] = max(tick_ms, RunConfig().arrival_tick_ms)
-    return (
-        case | state.settings | run_times(max(warmup_s, LOAD_WARMUP_SHARE * duration_s), duration_s)
-    )
+    case |= state.settings
+    warmup_s = max(warmup_s, LOAD_WARMUP_SHARE * duration_s) + _loading_s(question.config(case))
+    return case | run_times(warmup_s, duration_s)
+
+
+def lengthened(case: Settings) -> Settings:
+    """Return the settings of a run under load that lasts `LONGER_FACTOR` times as long."""
+    times_s = (LONGER_FACTOR * float(case[key]) for key in ("warmup_s", "duration_s"))
+    return case | run_times(*times_s)
 
 
 def needed_load_rps(question: Question) -> float:
@@ -205,6 +219,20 @@ def _open_loop_case(
     if config.service == "kv":
         case["kv_keys"] = min(config.kv_keys, KEYS_MAX, math.ceil(rate_rps * LOADING_S_MAX))
     return case
+
+
+def _loading_s(config: RunConfig) -> float:
+    """Return the time until open-loop clients have loaded their store, and its queue is gone.
+
+    Loading writes whole records through the log, which may cost far more than the later requests.
+    These queue up meanwhile, and only the spare capacity works them off.
+    """
+    if config.service != "kv":
+        return 0.0
+    whole_records = replace(config, service="null", reads_from="log")
+    writing_s = config.kv_keys / capacity(whole_records).throughput_rps
+    spare_share = 1 - config.arrival_rate_rps / capacity(config).throughput_rps
+    return writing_s / max(spare_share, SPARE_SHARE_MIN)
 
 
 def _spare_clients(rate_rps: float, latency_s: float) -> float:

@@ -56,7 +56,7 @@ def assumption_notes(
     if assumed:
         yield f"Assumed, since you did not say: {listed(assumed)}."
     if subject.tuning:
-        yield "Each row runs with tuned windows and batches. Your system may need them, too."
+        yield "Windows and batches were chosen for these hosts. Your system may need them, too."
     for doubt in doubts:
         outcome = _describe_outcome(question, designs, doubt.design)
         condition = describe_quantity(doubt.quantity, doubt.value)

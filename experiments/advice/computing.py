@@ -5,10 +5,10 @@ The windows and batches are those with which the search for the peak would begin
 """
 
 from collections.abc import Mapping
-from functools import lru_cache
 
 from experiments.advice.candidates import Candidate, candidates
 from experiments.advice.design import Design, UnderLoad
+from experiments.advice.first_trial import first_trial
 from experiments.advice.pipelining import pipelining
 from experiments.advice.question import Question, Settings, conflict_of
 from experiments.advice.spending import cpu_share, spending
@@ -16,7 +16,6 @@ from experiments.results.capacity import capacity
 from experiments.results.guarantees import Guarantees
 from experiments.results.variants import Variant
 from experiments.results.word_lists import listed
-from experiments.runner.peak_settings import PeakSettings
 from experiments.suite.run_config import RunConfig, Value
 
 TUNING = (
@@ -43,18 +42,6 @@ def computed_designs(question: Question) -> tuple[list[Design], list[str]]:
     if for_peaks := [key for key in _ONLY_FOR_PEAKS if key in question.settings]:
         notes.append(f"Only the runs for peaks have your {listed(for_peaks)}.")
     return designs, notes
-
-
-def first_trial(question: Question, case: Settings) -> RunConfig:
-    """Return the settings with which the search for the peak of a case begins."""
-    return _first_trial(question.config(case), frozenset({*question.base_settings, *case}))
-
-
-@lru_cache(maxsize=256)  # Every estimate of the CPU time of a search needs its first trial again.
-def _first_trial(config: RunConfig, given_keys: frozenset[str]) -> RunConfig:
-    trial = PeakSettings(config, given_keys).next_trial([])
-    assert trial is not None
-    return trial
 
 
 def tuning_of(config: RunConfig) -> Settings:

@@ -60,7 +60,12 @@ class UnderLoad(msgspec.Struct, frozen=True):
 
 
 class Design(msgspec.Struct, frozen=True):
-    """What is known of a design, as advice.json stores it. A number that is not known is 0."""
+    """What is known of a design, as advice.json stores it. A number that is not known is 0.
+
+    The computed and the simulated peak are combined in three ways. `peak_rps` is shown.
+    `decisive_rps` ranks designs, and ignores the noise of a simulation. `sustained_rps` is the
+    cautious one, against which a load is judged.
+    """
 
     name: str
     variant: str

@@ -16,7 +16,7 @@ from experiments.advice.design import COMPUTED, Design, UnderLoad
 from experiments.advice.need import Verdict
 from experiments.advice.plan import Purpose
 from experiments.advice.question import Question
-from experiments.advice.recommendation import best_cheap_design, is_clear_gain
+from experiments.advice.recommendation import best_cheap_design, is_clear_gain, missed_needs
 from experiments.advice.words import describe_load
 from experiments.results.estimate import (
     AT_LEAST,
@@ -152,12 +152,12 @@ def _load_columns(question: Question, designs: Sequence[Design]) -> Columns:
 
 def verdict_cell(question: Question, design: Design, designs: Sequence[Design]) -> str:
     """Return whether a design meets the needed load and latency, in a few words."""
-    if design.crashes_tolerated < (question.crashes or 0):
+    if missed_needs(question, design):
         return "excluded"
     verdict = need.verdict(question, design)
     if verdict.meets_need and not is_clear_gain(question, design, designs):
         return SMALL_GAIN
-    if verdict.meets_need and not need.is_simulated(design):
+    if verdict is Verdict.ENOUGH and not need.is_simulated(design):
         return UNTESTED
     return verdict.value
 

@@ -16,10 +16,14 @@ from msgspec.structs import replace
 from actors.plugins.spelling import format_number
 from actors.protocols.clients import regions
 from experiments.advice.question import Settings
+from experiments.results.capacity import read_share
 from experiments.suite.run_config import RunConfig
 
 _CRASH_SETS_MAX = 500
 """With very many hosts, only so many ways to choose the crashed ones are compared."""
+
+_READ_ONLY_SHARE = 0.99
+"""With more reads than this, writes do not reach the 99th percentile."""
 
 
 class Route(Enum):
@@ -40,9 +44,21 @@ class Route(Enum):
         return self in (Route.LEADER, Route.LEASE)
 
 
-def syncs_ms(config: RunConfig) -> float:
-    """Return how long every request waits for disks: for its proposer's, and then a follower's."""
-    return 2 * config.disk_sync_ms if config.reads_from == "log" else 0.0
+def bypasses_log(config: RunConfig) -> bool:
+    """Return whether even the slowest requests are reads that are not ordered in the log."""
+    return config.reads_from != "log" and read_share(config) > _READ_ONLY_SHARE
+
+
+def delays_and_syncs_ms(config: RunConfig) -> float:
+    """Return the part of the least latency that does not depend on the regions."""
+    has_lease = config.reads_from == "leader" and bypasses_log(config)
+    round_trips = 1 if has_lease else 2
+    return round_trips * 2 * config.network_delay_ms + _syncs_ms(config)
+
+
+def _syncs_ms(config: RunConfig) -> float:
+    """Return how long a request waits for disks: for its proposer's, and then a follower's."""
+    return 2 * config.disk_sync_ms if config.disk_sync_ms and not bypasses_log(config) else 0.0
 
 
 class Layout(NamedTuple):
@@ -165,7 +181,7 @@ class Layout(NamedTuple):
         peers = [self.hosts[peer] for peer in self._live_hosts if peer != host]
         round_trips_ms = sorted(self._round_trip_ms(self.hosts[host], peer) for peer in peers)
         peers_in_quorum = (self.config.group_replicas or len(self.hosts)) // 2
-        return round_trips_ms[peers_in_quorum - 1] + syncs_ms(self.config)
+        return round_trips_ms[peers_in_quorum - 1] + _syncs_ms(self.config)
 
     def _round_trip_ms(self, region: int, other: int) -> float:
         return 2 * (self._table.delay_ms(region, other) + self.config.network_delay_ms)

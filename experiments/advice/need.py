@@ -49,9 +49,14 @@ def verdict(question: Question, design: Design) -> Verdict:
         return Verdict.OVERLOADED
     if highest_p99_ms(design) > allowed_ms:
         return Verdict.TOO_SLOW
-    if load_rps > (1 - PEAK_NOISE_SHARE) * peak_rps or _noisy_p99_ms(design) > allowed_ms:
+    if not has_peak_for_load(question, design) or _noisy_p99_ms(design) > allowed_ms:
         return Verdict.TOO_CLOSE
     return Verdict.ENOUGH if has_reserve(question, design) else Verdict.NO_RESERVE
+
+
+def has_peak_for_load(question: Question, design: Design) -> bool:
+    """Return whether the peak of a design exceeds the load by more than a simulation's noise."""
+    return (question.load_rps or 0) <= (1 - PEAK_NOISE_SHARE) * lowest_peak_rps(design)
 
 
 def has_reserve(question: Question, design: Design) -> bool:
@@ -85,6 +90,11 @@ def highest_p99_ms(design: Design) -> float:
 def is_simulated(design: Design) -> bool:
     """Return whether a design has run under the needed load, if there is one."""
     return all(state.is_simulated for state in design.under_load)
+
+
+def has_simulated_p99(design: Design) -> bool:
+    """Return whether a design has kept up with the needed load, so that its latency is known."""
+    return all(state.p99_ms for state in design.under_load)
 
 
 def _noisy_p99_ms(design: Design) -> float:

@@ -1,13 +1,14 @@
 """Chooses the delay of batches, and the window for ids, of a design under less than its peak.
 
 The search for the peak cannot choose them, since it sees only full batches. Under a lower load,
-every few requests would leave as a batch of their own. Over a long distance, these use up the
-window early in each round trip, and the next requests wait for the rest of it. And if every host
-makes batches, their messages saturate the CPUs. A short delay prevents both.
+every few requests would leave as a batch of their own. These use up the window early in each round
+trip, and the next requests wait for the rest of it. And if every host makes batches, their messages
+saturate the CPUs. A short delay prevents both.
 """
 
 from msgspec.structs import replace
 
+from experiments.advice.first_trial import first_trial
 from experiments.advice.question import Question, Settings
 from experiments.advice.spending import busiest_cpu_s
 from experiments.results.capacity import batch_settings
@@ -34,8 +35,11 @@ def pipelining(question: Question, design_settings: Settings) -> Settings:
     round_trip_ms = 1e3 * round_trip_s(config)
     settings: Settings = {}
     delay_ms = round_trip_ms / BATCHES_PER_ROUND_TRIP
-    if names.hosts > 1 and question.load_rps:
-        delay_ms = max(delay_ms, _delay_for_cpu_ms(config, question.load_rps))
+    if question.load_rps:
+        guess = first_trial(question, design_settings)
+        delay_ms = max(delay_ms, _delay_for_window_ms(guess, question.load_rps))
+        if names.hosts > 1:
+            delay_ms = max(delay_ms, _delay_for_cpu_ms(config, question.load_rps))
     if delay_ms >= DELAY_MS_MIN:
         settings[names.delay] = float(f"{delay_ms:.1g}")
     if names.disseminates:
@@ -43,6 +47,18 @@ def pipelining(question: Question, design_settings: Settings) -> Settings:
         ordering_ms = round_trip_ms + 2 * config.disk_sync_ms
         settings["window"] = min(BATCHES_PER_ROUND_TRIP, config.window + int(ordering_ms))
     return {key: value for key, value in settings.items() if key not in question.settings}
+
+
+def _delay_for_window_ms(config: RunConfig, load_rps: float) -> float:
+    """Return the delay with which a window lasts until its first batch is done; 0 if any does.
+
+    The distance between regions is left out. It makes the search choose a large window.
+    """
+    names = batch_settings(config)
+    window: int = getattr(config, names.window)
+    open_ms = 2 * config.network_delay_ms + 2 * config.disk_sync_ms
+    arriving_requests = load_rps / names.hosts * open_ms / 1e3
+    return open_ms / window if arriving_requests > window else 0.0
 
 
 def _delay_for_cpu_ms(config: RunConfig, load_rps: float) -> float:

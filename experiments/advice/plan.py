@@ -9,16 +9,18 @@ The budgets are estimates of CPU time, and no clock is read. So every machine gi
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from enum import Enum
+from itertools import takewhile
 from typing import NamedTuple
 
 from actors.runtime.cores import available_cores
 from experiments.advice import cases, need
 from experiments.advice.candidates import ONE_LEADER
-from experiments.advice.computing import first_trial
-from experiments.advice.design import Design
+from experiments.advice.design import Design, UnderLoad
+from experiments.advice.first_trial import first_trial
 from experiments.advice.need import Verdict
 from experiments.advice.question import Question, Settings
 from experiments.advice.recommendation import (
+    by_preference,
     failed_design,
     recommend,
     rivals,
@@ -46,11 +48,10 @@ WAIT_S_MAX = 100.0
 """A run with a fault is doubled in length at most until it lasts so long."""
 
 QUEUED_SHARE_MAX = 0.05
-LONGER_FACTOR = 3
-"""If requests queue for more than that share of a run under load, it runs so many times as long."""
+"""A run under load is too short if its requests queue for more than this share of it."""
 
 BELOW_PEAK_SHARE = 0.7
-"""A design that cannot serve the needed load is shown under this share of its peak instead."""
+"""A design that cannot serve the needed load is shown under this share of its lowest peak."""
 
 
 class Purpose(Enum):
@@ -90,6 +91,10 @@ class Case(NamedTuple):
         if self.purpose is Purpose.PEAK:
             return self.design
         return f"{self.design}, {_COST_NAMES.get(self.purpose, self.purpose.value)}"
+
+    def lengthened(self) -> "Case":
+        """Return this run under load again, for longer."""
+        return self._replace(settings=cases.lengthened(self.settings), is_lengthened=True)
 
     def is_about(self, design: Design) -> bool:
         """Return whether the result holds for a design. A moved leader has the baseline's peak."""
@@ -137,7 +142,8 @@ def further_cases(
         if case.name not in earlier
     ]
     loads = (
-        decisive
+        list(_longer_overloads(question, designs, earlier))
+        or decisive
         or list(_longer_loads(question, designs, earlier))
         or _optional_load_cases(question, designs, earlier)
     )
@@ -147,22 +153,23 @@ def further_cases(
 def awaiting_load(question: Question, designs: Sequence[Design]) -> list[Design]:
     """Return the designs that must still run under the needed load before the answer stands.
 
-    These are the baseline, the design that is best so far, and the rivals that it must beat in
-    latency. A design whose peak is below the load needs no simulation.
+    These are the baseline, the design that is best so far, and the rivals that it must beat by
+    more than their peak. A design whose peak is below the load needs no simulation.
     """
     if failed_design(question, designs):
         return []
     if not question.p99_ms and recommend(question, designs) is None:
         return []  # No simulation can make a design enough.
     favourite = _favourite(question, designs)
-    too_slow = [
+    # A rival that may be enough is among them, since it may only gain too little to be the best.
+    undecided = [
         rival
         for rival in rivals(question, favourite, designs)
-        if need.lacks_latency(question, rival)
+        if need.lacks_latency(question, rival) or need.verdict(question, rival) is Verdict.ENOUGH
     ]
     return [
         design
-        for design in _without_repeats([designs[0], favourite, *too_slow])
+        for design in _without_repeats([designs[0], favourite, *undecided])
         if not need.is_simulated(design)
         and need.verdict(question, design) is not Verdict.OVERLOADED
     ]
@@ -217,7 +224,7 @@ def _optional_load_cases(
 
 
 def _below_peak_case(question: Question, design: Design) -> Case:
-    rate_rps = float(f"{BELOW_PEAK_SHARE * design.sustained_rps:.2g}")
+    rate_rps = float(f"{BELOW_PEAK_SHARE * need.lowest_peak_rps(design):.2g}")
     assert design.healthy is not None
     settings = cases.load_case(question, design, design.healthy, rate_rps)
     return Case(design.name, Purpose.BELOW_PEAK, settings)
@@ -227,16 +234,38 @@ def _longer_loads(
     question: Question, designs: Sequence[Design], earlier: Mapping[str, Case]
 ) -> Iterator[Case]:
     """Yield longer runs for the design that the answer is about, if its queues may still grow."""
-    favourite = _favourite(question, designs)
-    for purpose, state in zip(LOADS, favourite.under_load, strict=False):
-        case = earlier.get(Case(favourite.name, purpose, {}).name)
-        if case is None or case.is_lengthened:
-            continue
-        times_s = {key: float(case.settings[key]) for key in ("warmup_s", "duration_s")}
+    for state, case in _first_load_runs(_favourite(question, designs), earlier):
+        run_s = float(case.settings["warmup_s"]) + float(case.settings["duration_s"])
         queued_s = (state.p99_ms - state.p99_ms_min) / 1e3
-        if queued_s > QUEUED_SHARE_MAX * sum(times_s.values()):
-            longer = cases.run_times(*(LONGER_FACTOR * time_s for time_s in times_s.values()))
-            yield case._replace(settings=case.settings | longer, is_lengthened=True)
+        if queued_s > QUEUED_SHARE_MAX * run_s:
+            yield case.lengthened()
+
+
+def _longer_overloads(
+    question: Question, designs: Sequence[Design], earlier: Mapping[str, Case]
+) -> Iterator[Case]:
+    """Yield longer runs for the overloads that contradict a peak, and that the answer rests on.
+
+    Queues that are slow to reach their steady length look like an overload in a short run.
+    """
+    recommended = recommend(question, designs)
+    acceptable = by_preference(question, with_needed_guarantees(question, designs))
+    for design in takewhile(lambda design: design is not recommended, acceptable):
+        if not need.has_peak_for_load(question, design):
+            continue
+        for state, case in _first_load_runs(design, earlier):
+            if state.is_overloaded:
+                yield case.lengthened()
+
+
+def _first_load_runs(
+    design: Design, earlier: Mapping[str, Case]
+) -> Iterator[tuple[UnderLoad, Case]]:
+    """Yield each state in which a design has run under the load just once, with that case."""
+    for purpose, state in zip(LOADS, design.under_load, strict=False):
+        case = earlier.get(Case(design.name, purpose, {}).name)
+        if case and not case.is_lengthened:
+            yield state, case
 
 
 def _longer_waits(designs: Sequence[Design], earlier: Mapping[str, Case]) -> Iterator[Case]:

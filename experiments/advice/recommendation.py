@@ -86,20 +86,28 @@ def rivals(question: Question, design: Design, designs: Sequence[Design]) -> lis
 
 def is_clear_gain(question: Question, design: Design, designs: Sequence[Design]) -> bool:
     """Return whether a design beats all its `rivals` by more than the model may err."""
-    return all(_beats(question, design, rival) for rival in rivals(question, design, designs))
+    return all(
+        _beats(question, design, rival, designs) for rival in rivals(question, design, designs)
+    )
 
 
-def _beats(question: Question, design: Design, rival: Design) -> bool:
-    """Return whether a design is clearly better than a rival, in what that rival lacks."""
+def _beats(question: Question, design: Design, rival: Design, designs: Sequence[Design]) -> bool:
+    """Return whether a design is clearly better than a rival, in what is lacking.
+
+    That is what the rival lacks. If the rival lacks nothing, but gains too little to be
+    recommended, it is what the baseline lacks.
+    """
     if not question.has_load_or_latency:
         return design.decisive_rps >= peak_gain_min(design, rival) * rival.decisive_rps
-    verdict = need.verdict(question, rival)
-    if verdict is Verdict.ENOUGH:  # It is recommended first, unless it gains too little itself.
-        return True
+    lacking = rival
+    if need.verdict(question, rival) is Verdict.ENOUGH:
+        if is_clear_gain(question, rival, designs):
+            return True  # The rival is recommended first, so the design only has to be enough.
+        lacking = designs[0]
     needed_rps = peak_gain_min(design, rival) * need.lowest_peak_rps(rival)
-    if not need.has_reserve(question, rival) and need.lowest_peak_rps(design) >= needed_rps:
+    if not need.has_reserve(question, lacking) and need.lowest_peak_rps(design) >= needed_rps:
         return True
-    if need.lacks_latency(question, rival):
+    if need.lacks_latency(question, lacking):
         # Until the rival is simulated, only a lower bound of its latency is known.
         needed_ms = need.highest_p99_ms(rival) / latency_gain_min(question)
         return not need.is_simulated(rival) or need.highest_p99_ms(design) <= needed_ms
@@ -154,9 +162,20 @@ def better_placed(question: Question, designs: Sequence[Design]) -> Design | Non
     return None
 
 
+def passed_in_simulation(question: Question, designs: Sequence[Design]) -> Design | None:
+    """Return the first design that has run under the needed load, and has met the need."""
+    for design in designs:
+        has_run = bool(design.under_load) and need.is_simulated(design)
+        if has_run and need.verdict(question, design).meets_need:
+            return design
+    return None
+
+
 def closest(question: Question, designs: Sequence[Design]) -> Design:
     """Return the first design with the needed guarantees that is about as near the need as any."""
     acceptable = with_needed_guarantees(question, designs)
+    if passed := passed_in_simulation(question, acceptable):  # Its gain is too small.
+        return passed
     missing_load = (Verdict.OVERLOADED, Verdict.FAILED)
     serving = [
         design for design in acceptable if need.verdict(question, design) not in missing_load

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from experiments.advice.computing import tuned_config
 from experiments.advice.design import Design, UnderLoad
-from experiments.advice.layout import syncs_ms
+from experiments.advice.layout import delays_and_syncs_ms
 from experiments.advice.model_error import peak_gain_min
 from experiments.advice.question import Question, Settings
 from experiments.advice.spending import cpu_share
@@ -21,9 +21,6 @@ _cached_capacity = lru_cache(maxsize=256)(capacity)
 """Every change is compared with the same unchanged settings."""
 
 _DISSEMINATION_WINDOW_MAX = 4
-
-_ONE_WAY_DELAYS = 4
-"""A request crosses the network at least so often: to a host, to a quorum, and both ways back."""
 
 
 def with_changes(question: Question, design: Design, changes: Settings) -> Design:
@@ -53,7 +50,7 @@ def _changed_state(
     before = _quick_to_compute(tuned_config(question, design, state.settings))
     after = _quick_to_compute(tuned_config(question, design, state.settings | changes))
     speedup = _cached_capacity(after).throughput_rps / _cached_capacity(before).throughput_rps
-    least_ms = state.least_ms + _fixed_ms(after) - _fixed_ms(before)
+    least_ms = state.least_ms + delays_and_syncs_ms(after) - delays_and_syncs_ms(before)
 
     def scaled_ms(latency_ms: float, utilization: float) -> float:
         """Return a latency that was simulated at a utilization; 0 if it is no longer known."""
@@ -81,11 +78,6 @@ def _quick_to_compute(config: RunConfig) -> RunConfig:
     """
     window = min(config.dissemination_window, _DISSEMINATION_WINDOW_MAX)
     return replace(config, dissemination_window=window)
-
-
-def _fixed_ms(config: RunConfig) -> float:
-    """Return the part of a latency that is spent on the network's own delay, and on syncs."""
-    return _ONE_WAY_DELAYS * config.network_delay_ms + syncs_ms(config)
 
 
 def _queue_factor(

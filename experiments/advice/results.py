@@ -30,10 +30,9 @@ def with_result(question: Question, design: Design, purpose: Purpose, run: Run) 
         design = _with_low_load(design, run)
     elif run["faults"]:
         design = _with_wait(design, purpose.value, run)
-    if run["faults"] or run["hosts_down"] or run["overloaded"] > 0:
+    if run["faults"] or run["hosts_down"]:
         return design
-    point = run["arrival_rate_rps"] or run["throughput_rps"], run["latency_ms_p99"]
-    return replace(design, curve=design.curve | {purpose.value: point})
+    return _with_curve_point(design, purpose, run)
 
 
 def with_peak_and_costs(design: Design, simulated: Iterable[Design]) -> Design:
@@ -72,6 +71,18 @@ def _with_peak(question: Question, design: Design, run: Run) -> Design:
     return replace(design, under_load=under_load, spending=spending(config, design.resource))
 
 
+def _with_curve_point(design: Design, purpose: Purpose, run: Run) -> Design:
+    """Return a design whose curve has a run, in place of a shorter one with the same purpose.
+
+    An overloaded run has no point, since its latency only says how long it was.
+    """
+    curve = {key: point for key, point in design.curve.items() if key != purpose.value}
+    if not run["overloaded"] > 0:
+        load_rps = run["arrival_rate_rps"] or run["throughput_rps"]
+        curve[purpose.value] = load_rps, run["latency_ms_p99"]
+    return replace(design, curve=curve)
+
+
 def _with_low_load(design: Design, run: Run) -> Design:
     """Return a design with its latency at low load, which bounds that under the needed load."""
     # A run with so few requests may overstate the 99th percentile, but hardly with its 95th.
@@ -101,7 +112,7 @@ def _with_load(design: Design, run: Run) -> Design:
     elif run["overloaded"] > 0:  # Its latency only says how long the run was.
         result = {"is_overloaded": True, "p99_ms": 0.0}
     else:
-        result = {"p99_ms": run["latency_ms_p99"]}
+        result = {"is_overloaded": False, "p99_ms": run["latency_ms_p99"]}
     simulated = design.degraded if run["hosts_down"] else design.healthy
     under_load = [
         replace(state, **result) if state is simulated else state for state in design.under_load

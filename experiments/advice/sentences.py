@@ -22,6 +22,7 @@ from experiments.advice.recommendation import (
     failed_design,
     is_acceptable,
     is_clear_gain,
+    passed_in_simulation,
     recommend,
 )
 from experiments.advice.spending import Use
@@ -139,17 +140,19 @@ def reasons(
     if chosen is None:
         paragraphs = [
             [*_describe_shortfall(question, subject, designs)],
-            [*_describe_remedies(question, subject, remedies)],
+            [*_describe_remedies(question, subject, designs, remedies)],
         ]
     else:
         paragraphs = [
             [*_describe_costs(question, chosen, designs)],
             [*_describe_reserve(question, chosen, designs)],
+            [*_describe_setting_to_try(question, chosen, designs)],
         ]
     paragraphs += [
         [_describe_spending(baseline if chosen else subject)],
         [*_describe_better_placement(question, chosen, designs)],
-        [*_describe_waivers(question, subject, designs)],
+        [*_describe_waiver_for_peak(question, subject, designs)],
+        [] if chosen else [*_describe_waiver_for_latency(question, subject, designs)],
     ]
     yield from filter(None, (" ".join(paragraph) for paragraph in paragraphs))
 
@@ -194,22 +197,25 @@ def _describe_p99(design: Design) -> str:
 
 
 def _describe_remedies(
-    question: Question, nearest: Design, remedies: Sequence[Outcome] | None
+    question: Question,
+    nearest: Design,
+    designs: Sequence[Design],
+    remedies: Sequence[Outcome] | None,
 ) -> Iterator[str]:
     """Yield the better hardware with which a design would be enough, or why none would help."""
     if remedies is None:  # They are not computed yet, or an earlier release has stored the answer.
         return
     if remedies:
-        options = [
-            f"{describe_quantity(remedy.quantity, remedy.value)} ({remedy.design})"
-            for remedy in remedies
-        ]
-        yield f"By computation, it would be enough to have {', or '.join(options)}."
+        options = ", or ".join(_describe_remedy(remedy, nearest) for remedy in remedies)
+        with_latency = {design.name for design in designs if need.has_simulated_p99(design)}
+        if not question.p99_ms or all(remedy.design in with_latency for remedy in remedies):
+            yield f"By computation, it would be enough to have {options}."
+        else:
+            yield f"By computation, the load could be served with {options}."
+            yield "Ask again with such hosts to learn its latency."
         more_cores = (Quantity.CORES, Quantity.ALL_HARDWARE)
         if any(remedy.quantity in more_cores for remedy in remedies):
             yield from describe_single_thread(question, question.load_rps or 0)
-        if nearest.degraded and any(remedy.quantity is Quantity.HOSTS for remedy in remedies):
-            yield "With more hosts, the same number may be down."
         return
     least_ms = max(state.least_ms for state in nearest.under_load)
     if question.p99_ms and question.p99_ms < least_ms:
@@ -218,6 +224,14 @@ def _describe_remedies(
         yield f"Faster links or CPUs would not help: its {causes} take {least} ms."
     else:
         yield "Ten times the links, the cores and the disks would not be enough either."
+
+
+def _describe_remedy(remedy: Outcome, nearest: Design) -> str:
+    """Return some better hardware, and the design that would be enough on it."""
+    hardware = describe_quantity(remedy.quantity, remedy.value)
+    if remedy.quantity is Quantity.HOSTS and nearest.degraded:
+        hardware += f" of which at most {nearest.degraded.hosts_down} may be down"
+    return f"{hardware} ({remedy.design})"
 
 
 def _describe_costs(question: Question, chosen: Design, designs: Sequence[Design]) -> Iterator[str]:
@@ -288,6 +302,16 @@ def _describe_reserve(
         yield f"As it is, your one leader has {', and '.join(facts)}."
 
 
+def _describe_setting_to_try(
+    question: Question, chosen: Design, designs: Sequence[Design]
+) -> Iterator[str]:
+    """Yield a setting that has met the need, but by too small a gain to be recommended."""
+    setting = passed_in_simulation(question, cheap_designs(question, designs)[1:])
+    if chosen.needs_building and setting:
+        yield f"Before you build it, you may try to {describe_change(setting)}."
+        yield "That has met your need in the simulation, but within the error of the model."
+
+
 def _describe_spending(design: Design) -> str:
     """Return what the resource that limits the peak of a design is spent on; "" if not known."""
     shares = [
@@ -310,10 +334,10 @@ def _describe_better_placement(
         yield f"If the latency is all that matters, {describe_change(placed)}: {comparison}."
 
 
-def _describe_waivers(
+def _describe_waiver_for_peak(
     question: Question, subject: Design, designs: Sequence[Design]
 ) -> Iterator[str]:
-    """Yield what a design with fewer guarantees would gain, unless the load is served anyway."""
+    """Yield the peak of a design with fewer guarantees, unless the load is served anyway."""
     baseline = designs[0]
     if question.has_load_or_latency and need.verdict(question, subject) is not Verdict.OVERLOADED:
         return
@@ -324,3 +348,18 @@ def _describe_waivers(
     if is_clearly_faster and not is_acceptable(question, fastest, baseline):
         drawback = f"but that design {fastest.loss_against(baseline).in_words}"
         yield f"With {fastest.name} it would be {_describe_peaks(fastest)}, {drawback}."
+
+
+def _describe_waiver_for_latency(
+    question: Question, nearest: Design, designs: Sequence[Design]
+) -> Iterator[str]:
+    """Yield a design with fewer guarantees that may have the latency which all others miss."""
+    baseline = designs[0]
+    if not need.lacks_latency(question, nearest):
+        return
+    for design in eligible(question, designs):
+        may_be_enough = need.verdict(question, design).meets_need
+        if may_be_enough and not is_acceptable(question, design, baseline):
+            drawback = design.loss_against(baseline).in_words
+            yield f"The design {design.name} was not tried, because it {drawback}."
+            return

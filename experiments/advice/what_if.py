@@ -12,7 +12,9 @@ import msgspec
 from msgspec.structs import replace
 
 from actors.host_limits.profiles import NONE
+from experiments.advice import need
 from experiments.advice.design import Design
+from experiments.advice.need import Verdict
 from experiments.advice.question import Question, Settings
 from experiments.advice.recommendation import recommend, with_needed_guarantees
 from experiments.advice.rescaling import with_changes
@@ -139,9 +141,21 @@ def _least_remedy(
         ]
         steps = [(factor * unit, _scaled(config, quantity, factor)) for factor in factors]
     for value, changes in steps:
-        if name := _recommended_name(question, designs, changes):
-            return Outcome(quantity, value, name)
+        changed = [with_changes(question, design, changes) for design in designs]
+        recommended = recommend(question, changed)
+        if recommended and _has_improved(question, recommended, designs):
+            return Outcome(quantity, value, recommended.name)
     return None
+
+
+def _has_improved(question: Question, changed: Design, designs: Sequence[Design]) -> bool:
+    """Return whether a design that meets the need on other hosts has a worse verdict on these.
+
+    Otherwise the other hosts have only slowed its rivals down.
+    """
+    (unchanged,) = (design for design in designs if design.name == changed.name)
+    verdict = need.verdict(question, unchanged)
+    return verdict not in (Verdict.ENOUGH, need.verdict(question, changed))
 
 
 def _scaled(config: RunConfig, quantity: Quantity, factor: float) -> Settings:

@@ -167,7 +167,7 @@ def _observations(play: Mapping[str, Any]) -> Iterator[Moment]:
 
 
 def _describe_first_requests(play: Mapping[str, Any]) -> Iterator[Moment]:
-    """Yield where the first requests go, at the time of their arrival."""
+    """Yield where the first requests go, as the caption with which a play begins."""
     requests = [row for row in play["messages"] if row[2] == "Requests"]
     hosts_by_group: dict[int, ReplicaId] = {}
     first_sent_ms = None

@@ -15,7 +15,7 @@ from experiments.advice.answer import Advice
 from experiments.advice.computing import tuned_config
 from experiments.advice.design import Design, UnderLoad
 from experiments.advice.question import Question
-from experiments.advice.recommendation import cheap_designs
+from experiments.advice.recommendation import with_needed_guarantees
 from experiments.runner.peak_sizing import round_up_to_bins
 from experiments.runner.simulated_backend import simulate
 from experiments.runner.sweep import limit_of
@@ -39,6 +39,7 @@ def drawn_question(draw: Draw) -> Question:
         "disk": draw.choice((None, None, "cloud-volume")),
         "regions": draw.choice((None, None, "a b 90, a c 120, b c 30")),
         "crashes": draw.choice((None, 0, 1)),
+        "workload": draw.choice((None, None, "ycsb-b")),
     }
     leader = Advice.computed(Question.of(hosts | {"load_rps": 1}, {})).designs[0]
     least_ms = max(state.least_ms for state in leader.under_load)
@@ -56,6 +57,7 @@ def p99_ms(question: Question, design: Design, state: UnderLoad, load_rps: float
         seed=70,
         arrival_rate_rps=load_rps,
         clients=2000,
+        kv_keys=100,
         warmup_s=3.0,
         duration_s=round_up_to_bins(REQUESTS / load_rps),
     )
@@ -82,8 +84,8 @@ def test_the_recommended_design_is_the_least_that_meets_the_need(
     chosen = advice.recommended
     if chosen:
         assert meets_need(question, chosen), advice
-    lesser = cheap_designs(question, advice.designs)
-    if chosen in lesser:
+    lesser = with_needed_guarantees(question, advice.designs)
+    if chosen:
         lesser = lesser[: lesser.index(chosen)]
     for design in lesser:
         assert not meets_need(question, design, CLEARLY), (design.name, advice)

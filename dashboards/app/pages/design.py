@@ -29,7 +29,7 @@ from dashboards.app.pages.design_form import FORM
 from dashboards.app.result_index import ResultIndex
 from dashboards.plots.limit_curves import ALONG, limit_curves
 from experiments.advice import plan
-from experiments.advice.answer import Advice
+from experiments.advice.answer import Advice, with_stored_results
 from experiments.advice.question import Question
 from experiments.errors import InputError
 from experiments.results.store import ResultsError
@@ -119,7 +119,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
         # that ends in between would seem to have stopped without its last runs.
         running = activity.running_commands(results)
         stored = _stored_advice(results, question)
-        advice = computed.advice if stored is None else computed.advice.with_results_of(stored)
+        advice = computed.advice if stored is None else with_stored_results(computed.advice, stored)
         # Questions that differ only in their needs share a folder, whose report is on the last one.
         has_report = advice is stored and bool(advice) and advice.remedies is not None
         status += _simulation_status(advice, computed.expected_s, running, has_report=has_report)

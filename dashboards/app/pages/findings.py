@@ -43,6 +43,7 @@ from dashboards.plots.curves import KEYS, distinguishing_settings
 from dashboards.report import figures
 from dashboards.report.reproduction_report import published_claims
 from dashboards.style import theme
+from experiments.advice.answer import ADVICE_FILE
 from experiments.results.reproduction_files import read_scores
 from experiments.results.rows import cell
 from experiments.results.store import ResultsError
@@ -168,6 +169,9 @@ def _warnings(results: ResultIndex, name: str, comparison: Comparison | None) ->
     Warnings about other runs would seem to cast doubt on the headline, which does not use them.
     """
     warnings = results.warnings([name])
+    if (results.root / name / ADVICE_FILE).is_file():
+        # The runs of `paxoscope advise` are short on purpose. Its answer has margins for that.
+        return warnings[warnings["severity"] == "error"]
     if comparison is None:
         return warnings
     compared = compared_runs(results.runs([name]), comparison)

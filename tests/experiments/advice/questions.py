@@ -4,7 +4,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from experiments.advice.answer import Advice
+from experiments.advice.answer import Advice, with_what_ifs
 from experiments.advice.design import Design
 from experiments.advice.question import Question
 
@@ -30,4 +30,4 @@ def with_p99(advice: Advice, p99_ms: dict[str, float]) -> Advice:
         return replace(design, under_load=states)
 
     designs = [simulated(design) if design.name in p99_ms else design for design in advice.designs]
-    return replace(advice, designs=designs).with_what_ifs()
+    return with_what_ifs(replace(advice, designs=designs))

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from typer.testing import CliRunner
 
 import paxoscope
+from experiments.advice.answer import Advice
 from experiments.advice.design import COMPUTED
 from experiments.advice.question import Question
 from experiments.advice.what_if import Quantity
@@ -67,10 +68,14 @@ def test_a_service_has_one_answer_and_one_folder_however_it_is_written() -> None
     assert Question.of(hosts, {}).query == "?replicas=7&disk=ssd&regions=aws-2020"
 
 
+def cells_of_row(advice: Advice, row: int) -> set[str]:
+    return {cell for table in advice.tables() for cell in table.rows[row]}
+
+
 def test_a_wait_is_shown_although_large_requests_take_as_long() -> None:
     advice = computed()
     advice.designs[1] = replace(advice.designs[1], latency_ms=300.0, follower_wait_s=0.2)
-    assert "0.2" in advice.rows()[1]
+    assert "0.2" in cells_of_row(advice, 1)
 
 
 def test_a_bound_stays_a_bound_in_the_table_and_in_the_sentence() -> None:
@@ -88,7 +93,8 @@ def test_a_bound_stays_a_bound_in_the_table_and_in_the_sentence() -> None:
         cut_short=("follower_wait_s",),
     )
     assert advice.table["gain_bound"].tolist()[:3] == ["exact", "exact", "at least"]
-    assert {"≥45,000", "≥3.0x", "≥1.3"} <= set(advice.rows()[2])
+    assert {"≥45,000", "≥3.0x", "≥1.3"} <= cells_of_row(advice, 2)
+    assert set(advice.rows()[2]) - {""} <= cells_of_row(advice, 2)
     assert "at least 3 times" in advice.sentence
     assert "whose disk is" in advice.sentence
     assert "at least 1.3 s" in advice.details[0]

@@ -4,7 +4,8 @@ import pytest
 from msgspec.structs import replace
 
 from experiments.advice import plan
-from experiments.advice.answer import Advice
+from experiments.advice.answer import Advice, of_designs_alone, with_what_ifs
+from experiments.advice.design import COSTS
 from experiments.advice.what_if import Quantity
 from tests.experiments.advice.questions import computed, named, with_p99
 
@@ -75,12 +76,72 @@ def test_designs_are_tried_in_turn_until_one_passes() -> None:
 
 
 def test_a_failed_simulation_is_neither_recommended_nor_complete() -> None:
-    advice = computed(load_rps=10_000)
-    leader = named(advice, "one leader")
+    advice = with_p99(computed(load_rps=10_000), {"one leader": 2.0})
+    costs = dict.fromkeys(COSTS, 1.0)
+    advice.designs[:] = [replace(each, is_peak_skipped=True, **costs) for each in advice.designs]
+    assert advice
+    leader = advice.recommended
     failed = [replace(state, has_failed=True) for state in leader.under_load]
     advice.designs[0] = replace(leader, under_load=failed)
-    assert advice.recommended is not advice.designs[0]
+    assert advice.recommended is None
     assert not advice
+
+
+@pytest.mark.parametrize(("shared_ms", "recommended"), [(7.2, None), (2.0, "shared dissemination")])
+def test_a_built_design_must_clearly_beat_a_setting_that_gains_too_little(
+    shared_ms: float, recommended: str | None
+) -> None:
+    advice = computed(crashes=1, load_rps=10_000, p99_ms=10)
+    p99_ms = {design.name: 20.0 for design in advice.designs}
+    p99_ms |= {"one leader": 11.0, "3 replicas": 7.3, "shared dissemination": shared_ms}
+    advice = with_p99(advice, p99_ms)
+    assert (advice.recommended and advice.recommended.name) == recommended
+    assert any("3 replicas" in reason for reason in advice.reasons)
+    assert Quantity.HOSTS not in {remedy.quantity for remedy in advice.remedies}
+
+
+def test_a_design_that_gives_up_the_order_is_named_if_it_may_be_quick_enough() -> None:
+    def answer(**waiver: bool) -> Advice:
+        advice = computed(load_rps=10_000, p99_ms=10, **waiver)
+        return with_p99(advice, {each.name: 20.0 for each in advice.designs if each.total_order})
+
+    assert any("groups" in reason for reason in answer().reasons)
+    strict = answer(one_order=True)
+    assert not any("groups" in reason for reason in strict.reasons)
+    assert strict.table.set_index("design")["verdict"]["groups"] == "excluded"
+
+
+def test_a_peak_without_reserve_needs_no_simulation_to_be_called_so() -> None:
+    assert computed(load_rps=14_500).table["verdict"][0] == "no reserve"
+
+
+def test_writes_wait_for_the_disks_even_if_reads_do_not() -> None:
+    def least_ms(workload: str) -> float:
+        advice = computed(workload=workload, disk="cloud-volume", load_rps=1000)
+        return named(advice, "reads at the leader").healthy.least_ms
+
+    assert least_ms("ycsb-a") == pytest.approx(2 * 0.2 + 2 * 2)
+    assert least_ms("ycsb-c") == pytest.approx(0.2)
+
+
+def test_an_overloaded_design_is_shown_below_the_load_that_it_misses() -> None:
+    """Shared dissemination serves 6,000 requests/s with three hosts, and 4,000 with two."""
+    advice = computed(replicas=3, cpu_us=500, request_bytes=500, load_rps=4100)
+    shown = plan.further_cases(advice.question, advice.designs, {})
+    (case,) = (case for case in shown if case.design == "shared dissemination")
+    assert case.settings["arrival_rate_rps"] == pytest.approx(0.7 * 4000, rel=0.03)
+
+
+def test_an_overload_below_the_peak_is_believed_only_after_a_longer_run() -> None:
+    advice = computed(load_rps=10_000)
+    first = {case.name: case for case in plan.further_cases(advice.question, advice.designs, {})}
+    leader = advice.designs[0]
+    overloaded = [replace(state, is_overloaded=True) for state in leader.under_load]
+    advice.designs[0] = replace(leader, under_load=overloaded)
+    again = {case.name: case for case in plan.further_cases(advice.question, advice.designs, first)}
+    assert again == {name: case.lengthened() for name, case in first.items()}
+    later = plan.further_cases(advice.question, advice.designs, again)
+    assert {case.design for case in later} == {"relays"}
 
 
 def test_a_run_whose_queues_may_still_grow_is_repeated_once_for_longer() -> None:
@@ -98,6 +159,6 @@ def test_a_run_whose_queues_may_still_grow_is_repeated_once_for_longer() -> None
 
 def test_an_unfinished_answer_says_nothing_about_better_hardware() -> None:
     question = computed(load_rps=80_000).question
-    unfinished = Advice.of_designs_alone(question)
+    unfinished = of_designs_alone(question)
     assert unfinished.remedies is None
-    assert len(unfinished.reasons) == len(unfinished.with_what_ifs().reasons) - 1
+    assert len(unfinished.reasons) == len(with_what_ifs(unfinished).reasons) - 1

@@ -45,8 +45,30 @@ def test_asking_again_confirms_each_doubt(load_rps: int) -> None:
     assert advice.doubts
     for doubt in advice.doubts:
         again = computed(**asked | {fields[doubt.quantity]: f"{doubt.value:g}"}).recommended
-        assert bool(again) == bool(doubt.design)
-        assert (again is not None and again.name == "one leader") == (doubt.design == "one leader")
+        assert (again.name if again else "") == doubt.design
+
+
+@pytest.mark.parametrize(
+    "asked",
+    [
+        {"load_rps": 80_000, "crashes": 2},
+        {"replicas": 3, "cpu_us": 500, "request_bytes": 500, "load_rps": 6000, "crashes": 1},
+        {"workload": "ycsb-c", "delay_ms": 10, "p99_ms": 3, "crashes": 0},
+        {"workload": "ycsb-a", "delay_ms": 10, "p99_ms": 15, "crashes": 0},
+    ],
+)
+def test_asking_again_confirms_each_remedy(asked: dict[str, object]) -> None:
+    fields = {
+        Quantity.LINK: "link_mbit_s",
+        Quantity.CORES: "cores",
+        Quantity.DELAY: "delay_ms",
+        Quantity.HOSTS: "replicas",
+    }
+    remedies = computed(**asked).remedies
+    assert remedies
+    for remedy in remedies:
+        again = computed(**asked | {fields[remedy.quantity]: f"{remedy.value:g}"})
+        assert again.recommended.name == remedy.design
 
 
 def test_only_what_the_user_has_not_given_is_an_assumption() -> None:

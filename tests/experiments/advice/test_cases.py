@@ -1,0 +1,30 @@
+"""A run under load measures the steady latency of a design that suits that load."""
+
+import pytest
+
+from experiments.advice import cases
+from experiments.advice.answer import Advice
+from experiments.results.run_metrics import run_metrics
+from experiments.runner.simulated_backend import simulate
+from tests.experiments.advice.questions import computed
+
+pytestmark = pytest.mark.slow
+
+
+def p99_ms_of_one_leader(advice: Advice) -> float:
+    question, leader = advice.question, advice.designs[0]
+    config = question.config(cases.load_case(question, leader, leader.healthy, question.load_rps))
+    return run_metrics(config, simulate(config).tables)["latency_ms_p99"]
+
+
+def test_loading_the_store_does_not_count_as_latency() -> None:
+    """A whole record takes 1.1 ms to reach four followers, and those of the store 0.2 s."""
+    advice = computed(link_mbit_s=200, workload="ycsb-a", request_bytes=7000, load_rps=3500)
+    assert p99_ms_of_one_leader(advice) < 20
+
+
+def test_requests_do_not_wait_for_a_small_window() -> None:
+    """Two round trips take 8 ms. Waiting for a window could take a third one."""
+    advice = computed(request_bytes=1000, delay_ms=2, load_rps=20_000)
+    assert advice.designs[0].window < 20_000 * 0.004
+    assert p99_ms_of_one_leader(advice) < 10
