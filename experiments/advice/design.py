@@ -9,7 +9,8 @@ import math
 
 import msgspec
 
-from actors.protocols.registry import PROTOCOLS
+from actors.protocols.registry import PROTOCOLS, parse_options
+from actors.protocols.relays import pigraft
 from experiments.advice.question import Settings
 from experiments.results import model_errors
 from experiments.results.bounds import Bounded
@@ -183,6 +184,14 @@ class Design(msgspec.Struct, frozen=True):
     def batch_delay_ms(self) -> float:
         """How long a request may wait for others to join its batch."""
         return float(self.tuning.get(f"{self._batching_prefix}batch_delay_ms", 0))
+
+    @property
+    def relay_groups(self) -> int:
+        """How many relays get each request from the leader; 0 if the design has none."""
+        if Variant.named(self.variant).protocol != pigraft.PROTOCOL.name or not self.tuning:
+            return 0
+        options = str(self.tuning["protocol_options"])
+        return parse_options(options, pigraft.PigRaftOptions).relay_groups
 
     @property
     def _batching_prefix(self) -> str:

@@ -120,6 +120,7 @@ def _cost_columns(question: Question) -> Columns:
         "batch delay ms": lambda design: (
             f"{design.batch_delay_ms:g}" if design.batch_delay_ms else ""
         ),
+        "relay groups": lambda design: str(design.relay_groups or ""),
         "latency ms": lambda design: _number_cell(design.latency_ms),
         "leader wait s": lambda design: _wait_cell(question, design, "leader_wait_s"),
         "follower wait s": lambda design: _wait_cell(question, design, "follower_wait_s"),

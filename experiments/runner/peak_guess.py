@@ -111,6 +111,8 @@ def _choose_batch_size(sizing: Sizing, config: RunConfig) -> RunConfig:
     rate_per_host_rps = sizing.capacity_rps(config, LARGE_BATCH_BYTES) / batching_hosts
     bytes_per_s = rate_per_host_rps * request_bytes_in_batch(config)
     preferred_bytes = min(_DEFAULT_BATCH_BYTES, bytes_per_s * _BATCH_INTERVAL_S)
+    if _may_take_turns(sizing, config):
+        preferred_bytes = 0  # So the smallest efficient size is chosen below.
     in_flight_bytes = bytes_per_s * _batch_open_s(config)
     needed_bytes = max(preferred_bytes, in_flight_bytes / _OPEN_BATCHES_MAX)
     batch_bytes = next((size for size in _BATCH_SIZES if size >= needed_bytes), LARGE_BATCH_BYTES)
@@ -124,7 +126,8 @@ def _choose_window(sizing: Sizing, config: RunConfig) -> RunConfig:
     in_flight_requests = _WINDOW_MARGIN * rate_rps * _batch_open_s(config)
     open_batches = in_flight_requests / sizing.requests_per_batch(config)
     # Each busy host works on one batch, and should have the next one waiting.
-    open_batches += 2 * _count_busy_hosts(config, rate_rps)
+    busy_hosts = 1 if _may_take_turns(sizing, config) else _count_busy_hosts(config, rate_rps)
+    open_batches += 2 * busy_hosts
     # Each host that makes batches has a window of its own.
     window = math.ceil(open_batches / sizing.batch_settings.hosts) + 1
     return sizing.change(config, {sizing.batch_settings.window: window})
@@ -204,6 +207,20 @@ def _efficient_batch_bytes(sizing: Sizing, config: RunConfig) -> int:
         if GAIN * sizing.capacity_rps(config, size, open_batches=1) >= best_rps:
             return size
     return LARGE_BATCH_BYTES
+
+
+def _may_take_turns(sizing: Sizing, config: RunConfig) -> bool:
+    """Return whether a single leader and its followers spend most of their CPU time on execution.
+
+    A follower then votes only after it has executed the last commits, while the leader waits, and
+    the other way round. Few and small batches in flight keep these waits short. That does not work
+    with a disk, whose syncs need many requests in flight.
+    """
+    if sizing.batch_settings.hosts > 1 or config.crash_model == "full":
+        return False
+    rate_rps = sizing.capacity_rps(config, LARGE_BATCH_BYTES)
+    executing_cores = rate_rps * config.cpu_us_per_executed_request * 1e-6
+    return executing_cores > config.modelled_cores / 2
 
 
 def _count_busy_hosts(config: RunConfig, rate_rps: float) -> float:

@@ -53,6 +53,21 @@ def test_the_search_fills_the_batches_of_groups_on_a_busy_cpu() -> None:
     assert peak["limited_by"] == "CPU"
 
 
+@pytest.mark.parametrize(
+    ("protocol", "client_us", "execution_us"),
+    [("pigraft", 400, 0), ("pigraft", 200, 200), ("pigraft", 10, 400), ("raft", 10, 400)],
+)
+def test_no_guess_beats_the_search_by_5_percent_on_a_busy_cpu(
+    protocol: str, client_us: float, execution_us: float
+) -> None:
+    """No settings serve more requests than the leader's CPU has time for."""
+    hosts = {"protocol": protocol, "replicas": 5, "network_delay_ms": 0.1, "request_bytes": 400}
+    costs = {"cpu_us_per_client_request": client_us, "cpu_us_per_executed_request": execution_us}
+    times = {"warmup_s": 0.4, "duration_s": 1.5}
+    peak = peak_of(hosts | costs | times | {"cpu_us_per_message": 5})
+    assert 1.05 * peak["throughput_rps"] >= 1e6 / (client_us + execution_us)
+
+
 def test_a_search_keeps_the_latency_well_below_a_fixed_duration() -> None:
     """A disk of 2 MB/s writes at most 995 requests of 2,010 bytes in a second."""
     disk = {"crash_model": "full", "disk_sync_ms": 12, "disk_mb_s": 2, "network_delay_ms": 0.5}
