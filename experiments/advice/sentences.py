@@ -169,7 +169,7 @@ def _describe_shortfall(
         yield f"Its 99th percentile is {_describe_p99(nearest)}."
     if verdict is Verdict.TOO_CLOSE:
         yield "That is too close to call."
-    if not is_clear_gain(question, nearest, designs):
+    if verdict.meets_need and not is_clear_gain(question, nearest, designs):
         yield "Its gain over a lesser change is within the error of the model."
 
 
@@ -214,7 +214,8 @@ def _describe_remedies(
             yield f"By computation, the load could be served with {options}."
             yield "Ask again with such hosts to learn its latency."
         more_cores = (Quantity.CORES, Quantity.ALL_HARDWARE)
-        if any(remedy.quantity in more_cores for remedy in remedies):
+        has_one_core = question.config().modelled_cores == 1  # Otherwise the caveats say it.
+        if has_one_core and any(remedy.quantity in more_cores for remedy in remedies):
             yield from describe_single_thread(question, question.load_rps or 0)
         return
     least_ms = max(state.least_ms for state in nearest.under_load)
@@ -245,8 +246,10 @@ def _describe_costs(question: Question, chosen: Design, designs: Sequence[Design
         # A design that needs building competes with the best that settings can do.
         rivals = cheap_designs(question, designs) if chosen.needs_building else [baseline]
         rival = min(rivals, key=lambda design: design.latency_ms)
+        if rival.latency_ms > (1 - SAME_SHARE) * baseline.latency_ms:
+            rival = baseline
         if chosen.latency_ms and rival.latency_ms:
-            of_rival = "" if rival is baseline else f" with the best setting ({rival.name})"
+            of_rival = "" if rival is baseline else f" with the quickest setting ({rival.name})"
             yield f"{capitalized(_compare_latencies(chosen, rival))}{of_rival}."
     if chosen.is_steered and chosen.degraded:
         yield "If the leader's host fails, you must move the leader again: an election picks any."
@@ -270,6 +273,8 @@ def _describe_waits(question: Question, chosen: Design) -> Iterator[str]:
 def _compare_latencies(design: Design, other: Design) -> str:
     design_ms = format_significant(design.latency_ms)
     other_ms = format_significant(other.latency_ms)
+    if design_ms == other_ms:
+        return f"at low load, a request still takes {design_ms} ms"
     return f"at low load, a request takes {design_ms} ms instead of {other_ms} ms"
 
 

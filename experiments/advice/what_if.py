@@ -5,8 +5,10 @@ would change the recommendation. A *remedy* is better hardware with which some d
 enough, if none is.
 """
 
+from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence
 from enum import StrEnum
+from functools import cache
 
 import msgspec
 from msgspec.structs import replace
@@ -20,8 +22,8 @@ from experiments.advice.recommendation import recommend, with_needed_guarantees
 from experiments.advice.rescaling import with_changes
 from experiments.suite.run_config import RunConfig, in_range
 
-EXECUTED_SHARE = 0.9
-"""If the user gives only the CPU time of a request, this share of it might be its execution."""
+EXECUTED_SHARES = tuple(percent / 100 for percent in range(5, 100, 5))
+"""If the user gives only the CPU time of a request, such a share of it might be its execution."""
 
 _REMEDY_FACTORS = (2, 4, 10)
 _MORE_HOSTS = (2, 4, 8)
@@ -41,7 +43,7 @@ class Quantity(StrEnum):
     HOSTS_DOWN = "hosts down"
     """How many hosts may be down while the load and the latency are still needed."""
     CPU_IS_EXECUTION = "cpu is execution"
-    """`EXECUTED_SHARE` of the user's CPU time is spent by every replica."""
+    """A part of the user's CPU time is spent by every replica."""
     ALL_HARDWARE = "all hardware"
     """The links, the cores and the disks together."""
 
@@ -101,13 +103,27 @@ def doubts(question: Question, designs: Sequence[Design]) -> Iterator[Outcome]:
                 yield Outcome(quantity, factor * value, name)
                 break
     if question.cpu_us and Quantity.EXECUTION in assumed:
-        execution_us = EXECUTED_SHARE * question.cpu_us
+        yield from _least_deciding_execution(question, designs, question.cpu_us)
+
+
+def _least_deciding_execution(
+    question: Question, designs: Sequence[Design], cpu_us: float
+) -> Iterator[Outcome]:
+    """Yield the least part of `cpu_us` that changes the recommendation if it is execution."""
+
+    @cache
+    def name_with(share: float) -> str:
         shifted: Settings = {
-            "cpu_us_per_client_request": question.cpu_us - execution_us,
-            "cpu_us_per_executed_request": execution_us,
+            "cpu_us_per_client_request": (1 - share) * cpu_us,
+            "cpu_us_per_executed_request": share * cpu_us,
         }
-        if (name := _recommended_name(question, designs, shifted)) != recommended:
-            yield Outcome(Quantity.CPU_IS_EXECUTION, execution_us, name)
+        return _recommended_name(question, designs, shifted)
+
+    recommended = _recommended_name(question, designs, {})
+    first = bisect_left(EXECUTED_SHARES, True, key=lambda share: name_with(share) != recommended)
+    if first < len(EXECUTED_SHARES):
+        share = EXECUTED_SHARES[first]
+        yield Outcome(Quantity.CPU_IS_EXECUTION, share * cpu_us, name_with(share))
 
 
 def remedies(question: Question, designs: Sequence[Design]) -> list[Outcome]:

@@ -243,7 +243,7 @@ def submit(
 
 @app.command(rich_help_panel=_START)
 def advise(
-    replicas: Annotated[int, option("N", "Number of hosts.")] = 3,
+    replicas: Annotated[int, option("N", "Number of hosts, which is odd.")] = 3,
     link: Annotated[str | None, option("RATE", "Of each host. Default: 1 Gbit/s.")] = None,
     request: Annotated[str | None, option("SIZE", "Such as 2 kB. Default: 1,000 bytes.")] = None,
     cpu: Annotated[str | None, option("TIME", "To serve a request. Default: 12.7 µs.")] = None,

@@ -4,17 +4,23 @@ import pytest
 
 from experiments.advice import cases
 from experiments.advice.answer import Advice
+from experiments.advice.design import Design, UnderLoad
 from experiments.results.run_metrics import run_metrics
 from experiments.runner.simulated_backend import simulate
-from tests.experiments.advice.questions import computed
+from tests.experiments.advice.questions import computed, named
 
 pytestmark = pytest.mark.slow
 
 
-def p99_ms_of_one_leader(advice: Advice) -> float:
-    question, leader = advice.question, advice.designs[0]
-    config = question.config(cases.load_case(question, leader, leader.healthy, question.load_rps))
+def p99_ms(advice: Advice, design: Design, state: UnderLoad) -> float:
+    question = advice.question
+    config = question.config(cases.load_case(question, design, state, question.load_rps))
     return run_metrics(config, simulate(config).tables)["latency_ms_p99"]
+
+
+def p99_ms_of_one_leader(advice: Advice) -> float:
+    leader = advice.designs[0]
+    return p99_ms(advice, leader, leader.healthy)
 
 
 def test_loading_the_store_does_not_count_as_latency() -> None:
@@ -28,3 +34,11 @@ def test_requests_do_not_wait_for_a_small_window() -> None:
     advice = computed(request_bytes=1000, delay_ms=2, load_rps=20_000)
     assert advice.designs[0].window < 20_000 * 0.004
     assert p99_ms_of_one_leader(advice) < 10
+
+
+def test_distant_relays_carry_the_load_while_hosts_are_down() -> None:
+    """The leader's uplink would be saturated if it sent each request twice, and some again."""
+    hosts = {"regions": "aws-2020", "link_mbit_s": 200, "request_bytes": 32_000}
+    advice = computed(**hosts, load_rps=320)
+    relays = named(advice, "relays")
+    assert p99_ms(advice, relays, relays.degraded) < 3 * relays.degraded.least_ms

@@ -23,13 +23,21 @@ def test_a_cpu_time_that_may_be_execution_is_named() -> None:
     (doubt,) = advice.doubts
     assert (doubt.quantity, doubt.value, doubt.design) == (
         Quantity.CPU_IS_EXECUTION,
-        180,
+        130,
         "one leader",
     )
     executed = computed(cpu_us=20, execution_us=180, request_bytes=1000)
     assert executed.recommended.name == "one leader"
     assert executed.table["gain"][2] == pytest.approx(1.1, abs=0.03)
     assert executed.doubts == []
+
+
+def test_the_least_share_of_execution_that_decides_is_named() -> None:
+    """Four hosts of two cores serve 2 / (45 + 105 / 4 µs) = 28,000 requests/s: no reserve."""
+    hosts = {"link_mbit_s": 10_000, "request_bytes": 200, "cpu_us": 150, "cores": 2}
+    (doubt,) = computed(**hosts, load_rps=25_000, crashes=1).doubts
+    assert doubt.quantity == Quantity.CPU_IS_EXECUTION
+    assert 35 < doubt.value < 55
 
 
 @pytest.mark.parametrize("load_rps", [20_000, 40_000, 90_000])
