@@ -63,13 +63,15 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
     _summary, introduction = split_description(description)
     if warnings is None:
         warnings = check_results(runs)
+    # Each design of an advice orders the regions in its own way, and is described by itself.
+    notes_on_regions = _notes_on_regions(runs) if advice is None else []
     return html.render(
         "suite.html",
         title=f"Paxoscope: {runs['suite'].iloc[0]}",
         period=_period(runs),
         **main_finding,
         introduction=introduction,
-        notes=[*_notes_on_predictions(runs), *_notes_on_regions(runs)],
+        notes=[*_notes_on_predictions(runs), *notes_on_regions],
         unread=read_error,
         failures=failures,
         warnings=group_by_rule(at_percentile(warnings), runs),

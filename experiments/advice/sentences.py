@@ -259,15 +259,16 @@ def _describe_costs(question: Question, chosen: Design, designs: Sequence[Design
 def _describe_waits(question: Question, chosen: Design) -> Iterator[str]:
     """Yield how long clients wait for a silent host.
 
-    Every design waits for a silent leader, so that is mentioned only beside a needed latency.
+    Every design waits for a silent leader. So without a needed latency, the wait is mentioned only
+    if any other host causes one, too.
     """
-    role = "host" if question.p99_ms else "follower"
-    wait_s = chosen.wait_s("follower_wait_s")
-    if question.p99_ms:
-        wait_s = max(wait_s, chosen.wait_s("leader_wait_s"))
-    if wait_s.may_be_higher or is_noticeable(question, chosen, wait_s.value):
-        bound = "at least" if wait_s.may_be_higher else "up to"
-        yield f"When a {role} falls silent, clients wait for {bound} {format_wait(wait_s.value)} s."
+    follower_wait_s = chosen.wait_s("follower_wait_s")
+    longest_wait_s = max(follower_wait_s, chosen.wait_s("leader_wait_s"))
+    deciding_wait_s = longest_wait_s if question.p99_ms else follower_wait_s
+    if deciding_wait_s.may_be_higher or is_noticeable(question, chosen, deciding_wait_s.value):
+        bound = "at least" if longest_wait_s.may_be_higher else "up to"
+        seconds = format_wait(longest_wait_s.value)
+        yield f"When a host falls silent, clients wait for {bound} {seconds} s."
 
 
 def _compare_latencies(design: Design, other: Design) -> str:
@@ -334,7 +335,9 @@ def _describe_better_placement(
     question: Question, chosen: Design | None, designs: Sequence[Design]
 ) -> Iterator[str]:
     placed = better_placed(question, designs)
-    if placed and placed is not chosen and not question.p99_ms:
+    if placed is None or placed is chosen or question.p99_ms:
+        return
+    if need.verdict(question, placed) is not Verdict.OVERLOADED:
         comparison = _compare_latencies(placed, designs[0])
         yield f"If the latency is all that matters, {describe_change(placed)}: {comparison}."
 

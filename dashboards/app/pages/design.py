@@ -24,7 +24,7 @@ from dashboards.app.command_controls import copyable_command, running_notice
 from dashboards.app.components import error_alert, graph, help_button, note, report_link, sync_url
 from dashboards.app.following import Change
 from dashboards.app.pages import design_form
-from dashboards.app.pages.design_answer import answer_components
+from dashboards.app.pages.design_answer import answer_components, stored_advice
 from dashboards.app.pages.design_form import FORM
 from dashboards.app.result_index import ResultIndex
 from dashboards.plots.limit_curves import ALONG, limit_curves
@@ -32,7 +32,6 @@ from experiments.advice import plan
 from experiments.advice.answer import Advice, with_stored_results
 from experiments.advice.question import Question
 from experiments.errors import InputError
-from experiments.results.store import ResultsError
 from experiments.runner.time_estimate import format_duration
 
 PATH = "/design"
@@ -118,7 +117,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
         # Look for running commands before reading the results. In the other order, a simulation
         # that ends in between would seem to have stopped without its last runs.
         running = activity.running_commands(results)
-        stored = _stored_advice(results, question)
+        stored = stored_advice(results.root / question.folder_name)
         advice = computed.advice if stored is None else with_stored_results(computed.advice, stored)
         # Questions that differ only in their needs share a folder, whose report is on the last one.
         has_report = advice is stored and bool(advice) and advice.remedies is not None
@@ -150,14 +149,6 @@ def _computed(question_json: bytes) -> _Computed:
     question = msgspec.json.decode(question_json, type=Question)
     advice = Advice.computed(question)
     return _Computed(advice, plan.expected_s(question, advice.designs))
-
-
-def _stored_advice(results: ResultIndex, question: Question) -> Advice | None:
-    """Return what has been simulated for a question, or None if nothing can be read."""
-    try:
-        return Advice.stored(results.root / question.folder_name)
-    except ResultsError:
-        return None
 
 
 def _task(question: Question) -> Task:

@@ -1,6 +1,7 @@
-"""Shows an `Advice` on the page "Design": the recommendation, its numbers, and what it rests on."""
+"""Shows an `Advice` in the dashboard: the recommendation, its numbers, and what it rests on."""
 
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
 
@@ -15,6 +16,7 @@ from experiments.advice.answer import Advice
 from experiments.advice.design import Design
 from experiments.advice.design_table import TextTable
 from experiments.advice.words import explain
+from experiments.results.store import ResultsError
 from experiments.results.variants import Variant
 
 _LESSON_ON_LOAD = "2"
@@ -31,10 +33,26 @@ _IN_BARS = ("peak req/s", "limited by")
 """The columns that the bars show."""
 
 
+def stored_advice(folder: Path) -> Advice | None:
+    """Return the answer that `paxoscope advise` has stored in a folder, if one can be read."""
+    try:
+        return Advice.stored(folder)
+    except ResultsError:
+        return None
+
+
 def answer_components(advice: Advice) -> Iterator[Any]:
     """Yield the recommendation and its reasons, the bars, the tables, a figure, and the caveats."""
     yield dmc.Title(advice.sentence, order=1, fz={"base": 20, "sm": 24})
     yield from (dmc.Text(reason, size="sm") for reason in advice.reasons)
+    yield from number_components(advice)
+    yield dmc.Title("What the answer rests on", order=2, fz="md")
+    for text in [*advice.notes, *advice.assumption_notes, advice.model_errors]:
+        yield dmc.Text(text, size="sm")
+
+
+def number_components(advice: Advice) -> Iterator[Any]:
+    """Yield the hosts, the bars of the peaks, the figure of the need, and the tables."""
     explanations = list(advice.remarks)
     if not advice:
         explanations.append("Simulate to confirm the peaks, and to measure latencies and waits.")
@@ -49,9 +67,6 @@ def answer_components(advice: Advice) -> Iterator[Any]:
     for texts in [_without_columns_of_bars(peaks), *other_tables]:
         yield dmc.Title(texts.title, order=2, fz="md")
         yield html.Div(table(texts.headings, texts.rows), className="design-table", tabIndex=0)
-    yield dmc.Title("What the answer rests on", order=2, fz="md")
-    for text in [*advice.notes, *advice.assumption_notes, advice.model_errors]:
-        yield dmc.Text(text, size="sm")
 
 
 def _without_columns_of_bars(texts: TextTable) -> TextTable:

@@ -33,6 +33,7 @@ from dashboards.app.components import (
 )
 from dashboards.app.figure_code import figure_code
 from dashboards.app.pages import findings_latency
+from dashboards.app.pages.design_answer import number_components, stored_advice
 from dashboards.app.pages.runs.url_state import PROTOCOL, RunsState, filter_by
 from dashboards.app.result_index import ResultIndex
 from dashboards.findings import Comparison, Fact, Findings, compared_runs
@@ -43,7 +44,6 @@ from dashboards.plots.curves import KEYS, distinguishing_settings
 from dashboards.report import figures
 from dashboards.report.reproduction_report import published_claims
 from dashboards.style import theme
-from experiments.advice.answer import ADVICE_FILE
 from experiments.results.reproduction_files import read_scores
 from experiments.results.rows import cell
 from experiments.results.store import ResultsError
@@ -125,11 +125,17 @@ def _page(results: ResultIndex, names: list[str], name: str, percentile: str) ->
     yield dmc.Group(
         [_playground_button(findings.comparison), see_runs, report_link(name)], gap="xs"
     )
-    yield conditions_line(findings.conditions)
-
-    yield from _graphs_and_cards(results, name, percentile, compared_settings)
 
     warnings = _warnings(results, name, findings.comparison)
+    advice = stored_advice(results.path(name))
+    if advice is None or findings.plot:  # The advice of earlier releases has a figure of its own.
+        yield conditions_line(findings.conditions)
+        yield from _graphs_and_cards(results, name, percentile, compared_settings)
+    else:
+        yield from number_components(advice)
+        yield from (dmc.Text(text, size="sm") for text in advice.assumption_notes)
+        # Its runs are short on purpose, and the answer has margins for that.
+        warnings = warnings[warnings["severity"] == "error"]
     if alert := warnings_alert(warnings, results.runs([name])):
         yield alert
 
@@ -169,9 +175,6 @@ def _warnings(results: ResultIndex, name: str, comparison: Comparison | None) ->
     Warnings about other runs would seem to cast doubt on the headline, which does not use them.
     """
     warnings = results.warnings([name])
-    if (results.root / name / ADVICE_FILE).is_file():
-        # The runs of `paxoscope advise` are short on purpose. Its answer has margins for that.
-        return warnings[warnings["severity"] == "error"]
     if comparison is None:
         return warnings
     compared = compared_runs(results.runs([name]), comparison)

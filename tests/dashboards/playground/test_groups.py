@@ -150,6 +150,34 @@ def test_groups_of_three_survive_one_crash_but_two_stop_the_groups_that_had_both
     assert play["safety"] == "ok"
 
 
+@pytest.mark.parametrize("key", ["groups", "groups-of-three"])
+def test_every_caption_is_true_at_every_step_and_fits_the_screen(key: str) -> None:
+    play = lesson(key)
+    members_by_group = dict(enumerate(play["groups"]))
+    kills = [(ms, int(host.removeprefix("host-"))) for ms, _, host, _ in play["faults"]]
+    for at_ms in sorted({0, *(at_ms for at_ms, *_ in play["members"]), play["duration_ms"]}):
+        killed = {host for ms, host in kills if ms <= at_ms}
+        without_majority = {
+            group
+            for group, members in members_by_group.items()
+            if 2 * len(set(members) - killed) <= len(members)
+        }
+        with_leader = {group for group, _ in leaders(play, at_ms)} - without_majority
+        true_groups = {
+            "no_majority": without_majority,
+            "no_leader": members_by_group.keys() - with_leader - without_majority,
+            "commits": with_leader,
+        }
+        text = caption(play, at_ms)
+        claims = group_claims(text)
+        assert len(text) <= 280
+        if "all_commit" in claims or not killed:
+            assert with_leader == members_by_group.keys()
+        else:
+            said = {kind: claims[kind].groups if kind in claims else set() for kind in true_groups}
+            assert said == true_groups, at_ms
+
+
 def test_groups_on_all_five_hosts_survive_the_same_two_crashes() -> None:
     play = lesson("groups-of-three", group_replicas=0)
     assert told(play, "no_majority") == []
