@@ -5,7 +5,6 @@ requests arrive as a Poisson process. Each request takes a free client, or waits
 latency starts when it arrives, so that it includes this wait.
 """
 
-from collections import deque
 from typing import NamedTuple
 
 import numpy as np
@@ -61,7 +60,10 @@ class OpenLoop:
         self._tick_s = tick_s
         self._mean_s = 1.0 / rate_rps
         self._rng = rng
-        self._free: deque[U32s] = deque()
+        self._in_turn: U32s = np.empty(0, U32)
+        """The free clients that get the next requests, in this order."""
+        self._released: list[U32s] = []
+        """The other free clients. Their turn comes when `_in_turn` is used up."""
         self._free_count = 0
         self._arrivals: Floats = np.empty(0)  # Sampled, but not sent yet.
         self._arrived = 0  # How many of them have arrived.
@@ -75,7 +77,7 @@ class OpenLoop:
 
     def release(self, clients: U32s) -> None:
         """Mark clients as free that have received their replies."""
-        self._free.append(clients)
+        self._released.append(clients)
         self._free_count += len(clients)
 
     def take_ready(self, now: float) -> ReadyClients:
@@ -110,16 +112,18 @@ class OpenLoop:
         return after + np.cumsum(self._rng.exponential(self._mean_s, PREFETCH))
 
     def _take(self, count: int) -> U32s:
-        """Return the clients that have been free for the longest time."""
-        taken: list[U32s] = []
+        """Return the next free clients. They take turns in the order of their ids.
+
+        Neighbouring ids belong to different hosts. In the order of their replies, the clients of
+        one host would bunch more with each turn, and that host would get its requests in bursts.
+        """
         self._free_count -= count
-        while count:
-            oldest = self._free.popleft()
-            taken.append(oldest[:count])
-            if len(oldest) > count:
-                self._free.appendleft(oldest[count:])
-            count -= len(taken[-1])
-        return np.concatenate(taken) if taken else np.empty(0, U32)
+        if count > len(self._in_turn):
+            next_turn = np.sort(np.concatenate(self._released))
+            self._in_turn = np.concatenate((self._in_turn, next_turn))
+            self._released.clear()
+        taken, self._in_turn = self._in_turn[:count], self._in_turn[count:]
+        return taken
 
 
 ArrivalProcess = ClosedLoop | OpenLoop

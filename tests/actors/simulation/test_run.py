@@ -264,6 +264,15 @@ def test_with_several_cores_raft_reaches_the_peak_that_its_uplink_allows(cores: 
     assert run["throughput_rps"] == pytest.approx(two_copies_rps, rel=0.05)
 
 
+def test_the_latency_under_an_open_loop_does_not_depend_on_how_often_clients_are_reused() -> None:
+    """If the clients of one host came to follow each other, that host would get bursts."""
+    hosts = {"protocol": "spaxos", "network_delay_ms": 0.1, "cpu_us_per_client_request": 1000}
+    load = {"arrival_rate_rps": 2200, "arrival_tick_ms": 1, "warmup_s": 0.1, "duration_s": 3}
+    settings = hosts | load | {"dissemination_batch_delay_ms": 10}
+    reused, fresh = (measure(**settings, clients=clients) for clients in (300, 12_000))
+    assert reused["latency_ms_p99"] == pytest.approx(fresh["latency_ms_p99"], rel=0.1)
+
+
 def test_a_tick_of_arrivals_adds_half_of_itself_to_the_latency() -> None:
     load = {"arrival_rate_rps": 2000, "window": 64, "warmup_s": 0.1, "duration_s": 0.5}
     run = measure(**load, protocol="raft", network_delay_ms=5, arrival_tick_ms=10)

@@ -68,12 +68,14 @@ def test_requests_wait_for_a_free_client_and_keep_their_arrival_time() -> None:
     assert loop.queued_requests == waiting - 1
 
 
-def test_the_client_that_was_free_for_longest_sends_first() -> None:
+def test_free_clients_take_turns_in_the_order_of_their_ids() -> None:
     loop = open_loop(rate_rps=100.0)
-    loop.start(clients(0, 1, 2), 0.0)
-    loop.release(clients(3, 4))
-    sent = loop.take_ready(1.0).clients.tolist()
-    assert sent == [0, 1, 2, 3, 4]
+    loop.start(clients(0, 1, 2, 3), 0.0)
+    sent = [loop.take_ready(loop.next_arrival_at).clients.item() for _ in range(3)]
+    loop.release(clients(2, 0))
+    loop.release(clients(1))
+    sent += loop.take_ready(1.0).clients.tolist()
+    assert sent == [0, 1, 2, 3, 0, 1, 2]
 
 
 def test_the_next_poll_is_at_the_next_arrival_but_not_immediately() -> None:
