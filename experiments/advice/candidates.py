@@ -8,7 +8,9 @@ In several regions, a *steered* leader is kept in the best region whose host is 
 the system as it is begins in the first region, and after its crash any host may win the election.
 """
 
+import math
 from collections.abc import Iterator, Mapping
+from functools import partial
 from typing import NamedTuple
 
 from experiments.advice.layout import Layout, Route, bypasses_log
@@ -24,6 +26,9 @@ SHARED_DISSEMINATION = "shared dissemination"
 ROTATING_OWNERS = "rotating owners"
 GROUPS = "groups"
 GROUPS_OF_THREE = "groups of three"
+
+AMPLE_MARGIN = 1.25
+"""Queues and batches add less than this factor to the round trips between regions."""
 
 _READ_PATHS = {READS_AT_LEADER: "leader", READS_AT_FOLLOWERS: "any_replica"}
 """The value of the setting `reads_from` for each change of the way that reads take."""
@@ -77,7 +82,7 @@ def candidates(question: Question) -> Iterator[Candidate]:
             yield Candidate(name, changes, _layout(question, changes))
     replicas = _fewest_replicas(question)
     if replicas < question.replicas:
-        yield _steered(question, f"{replicas} replicas", {}, replicas)
+        yield _on_kept_hosts(question, f"{replicas} replicas", {}, replicas)
     if has_reads and (moved_leader or replicas < question.replicas):
         yield _combined(question, replicas)
     yield from _offloading_designs(question)
@@ -104,8 +109,8 @@ def _fewest_replicas(question: Question) -> int:
 
 def _combined(question: Question, replicas: int) -> Candidate:
     """Return all cheap changes at once. Followers read, unless that misses the needed latency."""
-    at_leader = _steered(question, COMBINED, {"reads_from": "leader"}, replicas)
-    at_followers = _steered(question, COMBINED, {"reads_from": "any_replica"}, replicas)
+    at_leader = _on_kept_hosts(question, COMBINED, {"reads_from": "leader"}, replicas)
+    at_followers = _on_kept_hosts(question, COMBINED, {"reads_from": "any_replica"}, replicas)
     if at_leader.layout.slowest_ms <= (question.p99_ms or 0) < at_followers.layout.slowest_ms:
         return at_leader
     return at_followers
@@ -126,24 +131,40 @@ def _offloading_designs(question: Question) -> Iterator[Candidate]:
         yield design._replace(needs_building=True)
 
 
-def _steered(question: Question, name: str, changes: Settings, replicas: int) -> Candidate:
-    """Return a candidate on the best `replicas` of the user's hosts, with the best leader.
+def _on_kept_hosts(question: Question, name: str, changes: Settings, replicas: int) -> Candidate:
+    """Return a candidate on the best `replicas` of the user's hosts.
 
-    The best has the lowest 99th percentile if the user needs one, and else the lowest mean latency.
+    If hosts are removed for a load, the leader stays where it is, unless the latency needs more.
     """
+    if replicas < question.replicas and question.has_load_or_latency:
+        layout = _layout(question, changes)
+        with_own_leader = [
+            Candidate(name, changes, kept)
+            for kept in layout.with_fewer_hosts(replicas)
+            if kept.hosts[0] == layout.hosts[0]
+        ]
+        best = min(with_own_leader, key=partial(_latencies_ms, question))
+        if AMPLE_MARGIN * _p99_to_lower_ms(question, best) <= (question.p99_ms or math.inf):
+            return best
+    return _steered(question, name, changes, replicas)
+
+
+def _steered(question: Question, name: str, changes: Settings, replicas: int) -> Candidate:
+    """Return a candidate on the best `replicas` of the user's hosts, with the best leader."""
     layout = _layout(question, changes)
     options = [
         Candidate(name, changes, led, is_steered=True)
         for kept in layout.via_leader.with_fewer_hosts(replicas)
         for led in kept.with_each_leader()
     ]
-
-    def latencies_ms(option: Candidate) -> tuple[float, ...]:
-        with_all_hosts_ms = option.layout.slowest_ms if question.p99_ms else 0.0
-        return _p99_to_lower_ms(question, option), with_all_hosts_ms, option.layout.mean_ms
-
-    best = min(options, key=latencies_ms)
+    best = min(options, key=partial(_latencies_ms, question))
     return best._replace(layout=best.layout._replace(route=layout.route))
+
+
+def _latencies_ms(question: Question, candidate: Candidate) -> tuple[float, ...]:
+    """Return what ranks placements: the 99th percentile if one is needed, and then the mean."""
+    with_all_hosts_ms = candidate.layout.slowest_ms if question.p99_ms else 0.0
+    return _p99_to_lower_ms(question, candidate), with_all_hosts_ms, candidate.layout.mean_ms
 
 
 def _p99_to_lower_ms(question: Question, candidate: Candidate) -> float:

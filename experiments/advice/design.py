@@ -9,8 +9,10 @@ import math
 
 import msgspec
 
-from actors.protocols.registry import PROTOCOLS, parse_options
+from actors.protocols.config import Config
+from actors.protocols.registry import LEADER, PROTOCOLS, parse_options
 from actors.protocols.relays import pigraft
+from actors.protocols.relays.pigpaxos import split
 from experiments.advice.question import Settings
 from experiments.results import model_errors
 from experiments.results.bounds import Bounded
@@ -190,8 +192,9 @@ class Design(msgspec.Struct, frozen=True):
         """How many relays get each request from the leader; 0 if the design has none."""
         if Variant.named(self.variant).protocol != pigraft.PROTOCOL.name or not self.tuning:
             return 0
-        options = str(self.tuning["protocol_options"])
-        return parse_options(options, pigraft.PigRaftOptions).relay_groups
+        options = parse_options(str(self.tuning["protocol_options"]), pigraft.PigRaftOptions)
+        hosts = 2 * self.crashes_tolerated + 1
+        return len(split(LEADER, Config(replicas=hosts), options.relay_groups))
 
     @property
     def _batching_prefix(self) -> str:

@@ -14,6 +14,7 @@ from experiments.advice.advise import advise
 from experiments.advice.answer import Advice
 from experiments.advice.computing import tuned_config
 from experiments.advice.design import Design, UnderLoad
+from experiments.advice.design_table import SMALL_GAIN, verdict_cell
 from experiments.advice.question import Question
 from experiments.advice.recommendation import with_needed_guarantees
 from experiments.runner.peak_sizing import round_up_to_bins
@@ -88,4 +89,6 @@ def test_the_recommended_design_is_the_least_that_meets_the_need(
     if chosen:
         lesser = lesser[: lesser.index(chosen)]
     for design in lesser:
+        if design.needs_building and verdict_cell(question, design, advice.designs) == SMALL_GAIN:
+            continue  # Building it is never recommended for a gain within the error of the model.
         assert not meets_need(question, design, CLEARLY), (design.name, advice)

@@ -72,8 +72,9 @@ def cells_of_row(advice: Advice, row: int) -> set[str]:
     return {cell for table in advice.tables() for cell in table.rows[row]}
 
 
-def test_the_settings_say_how_many_copies_a_leader_with_relays_sends() -> None:
-    advice = computed(request_bytes=16_000)
+@pytest.mark.parametrize("replicas", [3, 5, 9])
+def test_the_settings_say_how_many_copies_a_leader_with_relays_sends(replicas: int) -> None:
+    advice = computed(replicas=replicas, request_bytes=16_000)
     _, settings = advice.tables()
     groups = int(settings.rows[1][settings.headings.index("relay groups")])
     assert advice.designs[1].peak_rps == pytest.approx(1e9 / 8 / 16_000 / groups, rel=0.02)

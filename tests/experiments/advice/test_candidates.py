@@ -90,3 +90,14 @@ def test_no_design_moves_a_host_or_a_client_to_another_region(seed: int) -> None
             for one, other in combinations(range(config.replicas), 2):
                 delay_ms = given.delay_ms(names.index(placed[one]), names.index(placed[other]))
                 assert table.delay_ms(one, other) == pytest.approx(delay_ms, abs=0.001)
+
+
+@pytest.mark.parametrize(("p99_ms", "moves_leader"), [(None, False), (700, False), (330, True)])
+def test_fewer_replicas_keep_their_leader_unless_the_latency_needs_another(
+    p99_ms: float | None, moves_leader: bool
+) -> None:
+    hosts = {"regions": "aws-2021", "link_mbit_s": 100, "request_bytes": 3000}
+    chosen = computed(**hosts, crashes=1, load_rps=1500, p99_ms=p99_ms).recommended
+    assert chosen.name == "3 replicas"
+    assert chosen.is_steered == moves_leader
+    assert (chosen.host_regions[0] != "ireland") == moves_leader
