@@ -355,7 +355,7 @@ def _describe_waiver_for_peak(
     )
     if is_clearly_faster and not is_acceptable(question, fastest, baseline):
         drawback = f"but that design {fastest.loss_against(baseline).in_words}"
-        yield f"With {fastest.name} it would be {_describe_peaks(fastest)}, {drawback}."
+        yield f"On these hosts, {fastest.name} would reach {_describe_peaks(fastest)}, {drawback}."
 
 
 def _describe_waiver_for_latency(

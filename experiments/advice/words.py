@@ -86,7 +86,7 @@ def describe_quantity(quantity: Quantity, value: float) -> str:
         Quantity.DISK: f"disks that are {number} times as fast",
         Quantity.HOSTS: f"{number} hosts",
         Quantity.HOSTS_DOWN: f"{counted(round(value), 'host') if value else 'no host'} down",
-        Quantity.CPU_IS_EXECUTION: f"{number} µs or more of your CPU time spent on execution",
+        Quantity.CPU_IS_EXECUTION: f"about {number} µs or more of your CPU time spent on execution",
         Quantity.ALL_HARDWARE: f"{number} times the links, the cores and the disks",
     }
     return phrases[quantity]
