@@ -191,7 +191,7 @@ class ActorLimits:
         """Return when the node can read a chunk that has arrived now.
 
         A second core may finish a small chunk before an earlier, large one. The small one then
-        waits, because a connection keeps the order of its messages.
+        waits: a node has one inbox for all peers, which keeps the order of each connection.
         """
         processed_at = self._resources.reserve_cpu(chunk.at, chunk.cpu_s)
         self._last_processed_at = max(self._last_processed_at, processed_at)

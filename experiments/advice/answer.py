@@ -49,7 +49,10 @@ class Advice(msgspec.Struct, frozen=True):
     assumptions: dict[Quantity, float] = {}
     """The numbers about the hosts and the requests that were left at their defaults."""
     doubts: list[Outcome] = []
-    """The assumptions whose half or double would change the recommendation."""
+    """The assumptions whose half or double would change the recommendation.
+
+    If only the CPU time of a request was given, also the part of it that would do so as execution.
+    """
     remedies: list[Outcome] | None = None
     """If no design is enough: the better hardware with which one would be.
 

@@ -93,9 +93,8 @@ def _moved_leader(question: Question, as_it_is: Candidate) -> Candidate | None:
     steered = _steered(question, ONE_LEADER, {}, question.replicas)
     moves_leader = steered.layout.hosts != as_it_is.layout.hosts
     # Even the best region for the leader has a better and a worse successor.
-    if not moves_leader and _p99_to_lower_ms(question, steered) >= _p99_to_lower_ms(
-        question, as_it_is
-    ):
+    is_quicker_after_crashes = _least_p99_ms(question, steered) < _least_p99_ms(question, as_it_is)
+    if not moves_leader and not is_quicker_after_crashes:
         return None
     return steered._replace(name=f"leader in {steered.layout.region_names[0]}")
 
@@ -134,7 +133,7 @@ def _offloading_designs(question: Question) -> Iterator[Candidate]:
 def _on_kept_hosts(question: Question, name: str, changes: Settings, replicas: int) -> Candidate:
     """Return a candidate on the best `replicas` of the user's hosts.
 
-    If hosts are removed for a load, the leader stays where it is, unless the latency needs more.
+    With fewer hosts and a needed load or latency, the leader moves only if that latency needs it.
     """
     if replicas < question.replicas and question.has_load_or_latency:
         layout = _layout(question, changes)
@@ -144,7 +143,7 @@ def _on_kept_hosts(question: Question, name: str, changes: Settings, replicas: i
             if kept.hosts[0] == layout.hosts[0]
         ]
         best = min(with_own_leader, key=partial(_latencies_ms, question))
-        if AMPLE_MARGIN * _p99_to_lower_ms(question, best) <= (question.p99_ms or math.inf):
+        if AMPLE_MARGIN * _least_p99_ms(question, best) <= (question.p99_ms or math.inf):
             return best
     return _steered(question, name, changes, replicas)
 
@@ -164,10 +163,10 @@ def _steered(question: Question, name: str, changes: Settings, replicas: int) ->
 def _latencies_ms(question: Question, candidate: Candidate) -> tuple[float, ...]:
     """Return what ranks placements: the 99th percentile if one is needed, and then the mean."""
     with_all_hosts_ms = candidate.layout.slowest_ms if question.p99_ms else 0.0
-    return _p99_to_lower_ms(question, candidate), with_all_hosts_ms, candidate.layout.mean_ms
+    return _least_p99_ms(question, candidate), with_all_hosts_ms, candidate.layout.mean_ms
 
 
-def _p99_to_lower_ms(question: Question, candidate: Candidate) -> float:
+def _least_p99_ms(question: Question, candidate: Candidate) -> float:
     """Return the least 99th percentile after the crashes to tolerate.
 
     If the user needs no 99th percentile, it is 0 for all candidates, so that it decides nothing.

@@ -58,7 +58,7 @@ def assumption_notes(
     if subject.tuning:
         yield "Windows and batches were chosen for these hosts. Your system may need them, too."
     for doubt in doubts:
-        outcome = _describe_outcome(question, designs, doubt.design)
+        outcome = _describe_outcome(question, designs, doubt)
         condition = describe_quantity(doubt.quantity, doubt.value)
         yield f"With {condition}, {outcome}. {_HOW_TO_MEASURE[doubt.quantity]}"
     config = question.config()
@@ -68,10 +68,13 @@ def assumption_notes(
         yield "As in YCSB, an update writes only a tenth of a record."
 
 
-def _describe_outcome(question: Question, designs: Sequence[Design], other_name: str) -> str:
+def _describe_outcome(question: Question, designs: Sequence[Design], doubt: Outcome) -> str:
     """Return how the recommendation may change. Which greater change would pass is not known."""
     chosen = recommend(question, designs)
+    other_name = doubt.design
     if not question.has_load_or_latency:
+        if doubt.quantity is Quantity.CPU_IS_EXECUTION:  # A larger part may change it again.
+            return f"the answer may change, at first to {other_name}"
         return f"the answer would be {other_name}"
     names = [design.name for design in by_preference(question, designs)]
     if chosen and other_name not in names[: names.index(chosen.name)]:

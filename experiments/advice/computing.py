@@ -6,6 +6,8 @@ The windows and batches are those with which the search for the peak would begin
 
 from collections.abc import Mapping
 
+from actors.protocols.registry import LEADER, parse_options
+from actors.protocols.relays import pigpaxos, pigraft
 from experiments.advice.candidates import Candidate, candidates
 from experiments.advice.design import Design, UnderLoad
 from experiments.advice.first_trial import first_trial
@@ -49,6 +51,14 @@ def tuning_of(config: RunConfig) -> Settings:
     return {key: getattr(config, key) for key in TUNING}
 
 
+def relay_groups_of(config: RunConfig) -> int:
+    """Return how many groups of relays a run has. Few hosts have fewer than its option asks for."""
+    if config.protocol != pigraft.PROTOCOL.name:
+        return 0
+    options = parse_options(config.protocol_options, pigraft.PigRaftOptions)
+    return len(pigpaxos.split(LEADER, config, options.relay_groups))
+
+
 def tuned_config(
     question: Question, design: Design, changes: Mapping[str, Value] | None = None
 ) -> RunConfig:
@@ -90,4 +100,5 @@ def _computed_design(question: Question, candidate: Candidate) -> Design:
         spending=spending(config, peak.limit.cause),
         cpu_share=cpu_share(config, peak.throughput_rps),
         under_load=under_load,
+        relay_groups=relay_groups_of(config),
     )

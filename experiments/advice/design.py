@@ -9,10 +9,7 @@ import math
 
 import msgspec
 
-from actors.protocols.config import Config
-from actors.protocols.registry import LEADER, PROTOCOLS, parse_options
-from actors.protocols.relays import pigraft
-from actors.protocols.relays.pigpaxos import split
+from actors.protocols.registry import PROTOCOLS
 from experiments.advice.question import Settings
 from experiments.results import model_errors
 from experiments.results.bounds import Bounded
@@ -111,6 +108,8 @@ class Design(msgspec.Struct, frozen=True):
     """With a needed load or latency: with all hosts, and then while some are down."""
     curve: dict[str, tuple[float, float]] = {}
     """The load and the 99th percentile of its runs with all hosts, by the purpose of the run."""
+    relay_groups: int = 0
+    """How many relays get each request from the leader, with this tuning; 0 without relays."""
 
     @property
     def guarantees(self) -> Guarantees:
@@ -186,15 +185,6 @@ class Design(msgspec.Struct, frozen=True):
     def batch_delay_ms(self) -> float:
         """How long a request may wait for others to join its batch."""
         return float(self.tuning.get(f"{self._batching_prefix}batch_delay_ms", 0))
-
-    @property
-    def relay_groups(self) -> int:
-        """How many relays get each request from the leader; 0 if the design has none."""
-        if Variant.named(self.variant).protocol != pigraft.PROTOCOL.name or not self.tuning:
-            return 0
-        options = parse_options(str(self.tuning["protocol_options"]), pigraft.PigRaftOptions)
-        hosts = 2 * self.crashes_tolerated + 1
-        return len(split(LEADER, Config(replicas=hosts), options.relay_groups))
 
     @property
     def _batching_prefix(self) -> str:

@@ -4,7 +4,7 @@ from collections.abc import Iterable
 
 from msgspec.structs import replace
 
-from experiments.advice.computing import tuned_config, tuning_of
+from experiments.advice.computing import relay_groups_of, tuned_config, tuning_of
 from experiments.advice.design import COSTS, Design
 from experiments.advice.plan import LOADS, Purpose
 from experiments.advice.question import Question
@@ -16,6 +16,12 @@ from experiments.results.rows import Run
 from experiments.results.tables import is_valid
 from experiments.results.window_latency import is_lower_bound
 from experiments.suite.run_config import config_of
+
+_PEAK_AND_COSTS = (
+    *("simulated_rps", "simulated_limit", "is_lower_bound", "tuning", "relay_groups"),
+    *(*COSTS, "cut_short"),
+)
+"""The fields of a design that simulations fill in, and that do not depend on the need."""
 
 
 def with_result(question: Question, design: Design, purpose: Purpose, run: Run) -> Design:
@@ -41,8 +47,7 @@ def with_peak_and_costs(design: Design, simulated: Iterable[Design]) -> Design:
         # The delay of batches depends on the needed load.
         is_equal = (other.name, other.settings) == (design.name, design.settings)
         if is_equal and other.tuning and other.batch_delay_ms == design.batch_delay_ms:
-            fields = ("simulated_rps", "simulated_limit", "is_lower_bound", "tuning", "cut_short")
-            return replace(design, **{field: getattr(other, field) for field in (*fields, *COSTS)})
+            return replace(design, **{field: getattr(other, field) for field in _PEAK_AND_COSTS})
     return design
 
 
@@ -59,6 +64,7 @@ def _with_peak(question: Question, design: Design, run: Run) -> Design:
         computed_rps=computed.throughput_rps,
         computed_limit=computed.limit.name,
         tuning=tuning_of(config),
+        relay_groups=relay_groups_of(config),
         cpu_share=cpu_share(config, computed.throughput_rps),
     )
     under_load = [

@@ -218,6 +218,10 @@ def _describe_remedies(
         if has_one_core and any(remedy.quantity in more_cores for remedy in remedies):
             yield from describe_single_thread(question, question.load_rps or 0)
         return
+    if need.verdict(question, nearest).meets_need:  # It lacks no hardware, but a clear gain.
+        if not nearest.needs_building:
+            yield f"It costs little to try: {describe_change(nearest)}."
+        return
     least_ms = max(state.least_ms for state in nearest.under_load)
     if question.p99_ms and question.p99_ms < least_ms:
         causes = "round trips and syncs" if question.has_disk else "round trips"
@@ -263,12 +267,15 @@ def _describe_waits(question: Question, chosen: Design) -> Iterator[str]:
     if any other host causes one, too.
     """
     follower_wait_s = chosen.wait_s("follower_wait_s")
-    longest_wait_s = max(follower_wait_s, chosen.wait_s("leader_wait_s"))
-    deciding_wait_s = longest_wait_s if question.p99_ms else follower_wait_s
-    if deciding_wait_s.may_be_higher or is_noticeable(question, chosen, deciding_wait_s.value):
-        bound = "at least" if longest_wait_s.may_be_higher else "up to"
-        seconds = format_wait(longest_wait_s.value)
-        yield f"When a host falls silent, clients wait for {bound} {seconds} s."
+    waits_s = [chosen.wait_s("leader_wait_s"), follower_wait_s]
+    deciding_waits_s = waits_s if question.p99_ms else [follower_wait_s]
+    if any(
+        wait_s.may_be_higher or is_noticeable(question, chosen, wait_s.value)
+        for wait_s in deciding_waits_s
+    ):
+        bound = "at least" if any(wait_s.may_be_higher for wait_s in waits_s) else "up to"
+        longest_s = format_wait(max(wait_s.value for wait_s in waits_s))
+        yield f"When a host falls silent, clients wait for {bound} {longest_s} s."
 
 
 def _compare_latencies(design: Design, other: Design) -> str:
@@ -369,5 +376,5 @@ def _describe_waiver_for_latency(
         may_be_enough = need.verdict(question, design).meets_need
         if may_be_enough and not is_acceptable(question, design, baseline):
             drawback = design.loss_against(baseline).in_words
-            yield f"The design {design.name} was not tried, because it {drawback}."
+            yield f"Your load was not tried with {design.name}, because that design {drawback}."
             return

@@ -1,8 +1,8 @@
 """Computes what `paxoscope advise` would recommend on other hosts, without simulating again.
 
 That serves two purposes. A *doubt* is a number that the user did not give, and whose half or double
-would change the recommendation. A *remedy* is better hardware with which some design would be
-enough, if none is.
+would change the recommendation. So is the part of a given CPU time that might be execution. A
+*remedy* is better hardware with which some design would be enough, if none is.
 """
 
 from bisect import bisect_left
@@ -109,7 +109,10 @@ def doubts(question: Question, designs: Sequence[Design]) -> Iterator[Outcome]:
 def _least_deciding_execution(
     question: Question, designs: Sequence[Design], cpu_us: float
 ) -> Iterator[Outcome]:
-    """Yield the least part of `cpu_us` that changes the recommendation if it is execution."""
+    """Yield the part of `cpu_us` from which on the recommendation changes, if it is execution.
+
+    The search is binary, so it may miss a change that a slightly larger part takes back.
+    """
 
     @cache
     def name_with(share: float) -> str:
@@ -165,9 +168,9 @@ def _least_remedy(
 
 
 def _has_improved(question: Question, changed: Design, designs: Sequence[Design]) -> bool:
-    """Return whether a design that meets the need on other hosts has a worse verdict on these.
+    """Return whether other hosts, on which a design meets the need, have improved its verdict.
 
-    Otherwise the other hosts have only slowed its rivals down.
+    If it was enough before, or keeps its verdict, they have only slowed its rivals down.
     """
     (unchanged,) = (design for design in designs if design.name == changed.name)
     verdict = need.verdict(question, unchanged)

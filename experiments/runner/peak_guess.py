@@ -110,11 +110,11 @@ def _choose_batch_size(sizing: Sizing, config: RunConfig) -> RunConfig:
     batching_hosts = sizing.batch_settings.hosts
     rate_per_host_rps = sizing.capacity_rps(config, LARGE_BATCH_BYTES) / batching_hosts
     bytes_per_s = rate_per_host_rps * request_bytes_in_batch(config)
-    preferred_bytes = min(_DEFAULT_BATCH_BYTES, bytes_per_s * _BATCH_INTERVAL_S)
-    if _may_take_turns(sizing, config):
-        preferred_bytes = 0  # So the smallest efficient size is chosen below.
     in_flight_bytes = bytes_per_s * _batch_open_s(config)
-    needed_bytes = max(preferred_bytes, in_flight_bytes / _OPEN_BATCHES_MAX)
+    needed_bytes = in_flight_bytes / _OPEN_BATCHES_MAX
+    if not _may_take_turns(sizing, config):
+        preferred_bytes = min(_DEFAULT_BATCH_BYTES, bytes_per_s * _BATCH_INTERVAL_S)
+        needed_bytes = max(needed_bytes, preferred_bytes)
     batch_bytes = next((size for size in _BATCH_SIZES if size >= needed_bytes), LARGE_BATCH_BYTES)
     batch_bytes = max(batch_bytes, _efficient_batch_bytes(sizing, config))
     return sizing.change(config, {sizing.batch_settings.size: batch_bytes})
@@ -214,7 +214,7 @@ def _may_take_turns(sizing: Sizing, config: RunConfig) -> bool:
 
     A follower then votes only after it has executed the last commits, while the leader waits, and
     the other way round. Few and small batches in flight keep these waits short. That does not work
-    with a disk, whose syncs need many requests in flight.
+    if replicas sync their log, because syncs need many requests in flight.
     """
     if sizing.batch_settings.hosts > 1 or config.crash_model == "full":
         return False

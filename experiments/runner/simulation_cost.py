@@ -193,11 +193,22 @@ def _client_frames_per_second(config: RunConfig, load: _Load) -> float:
     # Open-loop clients send each request when it arrives. In an overload, all of them are soon
     # waiting for replies, and they act as closed-loop clients for the rest of the run.
     ticks_per_s = config.client_actors * 1e3 / config.arrival_tick_ms
-    open_loop_frames = min(config.arrival_rate_rps, ticks_per_s)
+    open_loop_frames = min(config.arrival_rate_rps, ticks_per_s * _frames_per_tick(config))
     unanswered_requests = (config.arrival_rate_rps - load.rate_rps) * config.load_s
     # The open loop lasts until as many requests are unanswered as there are clients.
     open_loop_share = config.clients / max(config.clients, unanswered_requests)
     return open_loop_share * open_loop_frames + (1 - open_loop_share) * closed_loop_frames
+
+
+def _frames_per_tick(config: RunConfig) -> float:
+    """Return the cost of the requests that open-loop clients send together, in frames.
+
+    Each host that serves clients may get a frame. Each further one counts half, because the
+    requests of all are made in one step.
+    """
+    reads_anywhere = config.reads_from == "any_replica"
+    serving_hosts = config.replicas if reads_anywhere else batch_settings(config).hosts
+    return (1 + serving_hosts) / 2
 
 
 def _batches_per_second(config: RunConfig, load: _Load, frames: float) -> float:

@@ -1,7 +1,8 @@
 """The recommended design meets the need in a longer run with another seed. No lesser one does.
 
 The longer runs share only the settings of a design, and the hosts that are down, with the advice.
-Their clients and their times are their own.
+Their clients and their times are their own. A design that needs building may be passed over if it
+gains no more than the model may err.
 """
 
 import math
@@ -14,9 +15,9 @@ from experiments.advice.advise import advise
 from experiments.advice.answer import Advice
 from experiments.advice.computing import tuned_config
 from experiments.advice.design import Design, UnderLoad
-from experiments.advice.design_table import SMALL_GAIN, verdict_cell
+from experiments.advice.model_error import latency_gain_min
 from experiments.advice.question import Question
-from experiments.advice.recommendation import with_needed_guarantees
+from experiments.advice.recommendation import cheap_designs, with_needed_guarantees
 from experiments.runner.peak_sizing import round_up_to_bins
 from experiments.runner.simulated_backend import simulate
 from experiments.runner.sweep import limit_of
@@ -76,6 +77,17 @@ def meets_need(question: Question, design: Design, margin: float = 1) -> bool:
     )
 
 
+def gains_little_over_a_setting(advice: Advice, design: Design) -> bool:
+    """Return whether a setting serves the load with a latency that is not clearly higher."""
+    question, load_rps = advice.question, advice.question.load_rps
+
+    def worst_ms(each: Design) -> float:
+        return max(p99_ms(question, each, state, load_rps) for state in each.under_load)
+
+    similar_ms = CLEARLY * latency_gain_min(question) * worst_ms(design)
+    return any(worst_ms(rival) <= similar_ms for rival in cheap_designs(question, advice.designs))
+
+
 def test_the_recommended_design_is_the_least_that_meets_the_need(
     draw: Draw, tmp_path: Path
 ) -> None:
@@ -89,6 +101,6 @@ def test_the_recommended_design_is_the_least_that_meets_the_need(
     if chosen:
         lesser = lesser[: lesser.index(chosen)]
     for design in lesser:
-        if design.needs_building and verdict_cell(question, design, advice.designs) == SMALL_GAIN:
-            continue  # Building it is never recommended for a gain within the error of the model.
-        assert not meets_need(question, design, CLEARLY), (design.name, advice)
+        if meets_need(question, design, CLEARLY):
+            assert design.needs_building, (design.name, advice)
+            assert gains_little_over_a_setting(advice, design), (design.name, advice)

@@ -1,6 +1,6 @@
 """Shows an `Advice` in the dashboard: the recommendation, its numbers, and what it rests on."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
@@ -45,18 +45,16 @@ def answer_components(advice: Advice) -> Iterator[Any]:
     """Yield the recommendation and its reasons, the bars, the tables, a figure, and the caveats."""
     yield dmc.Title(advice.sentence, order=1, fz={"base": 20, "sm": 24})
     yield from (dmc.Text(reason, size="sm") for reason in advice.reasons)
-    yield from number_components(advice)
+    hint = "Simulate to confirm the peaks, and to measure latencies and waits."
+    yield from number_components(advice, [] if advice else [hint])
     yield dmc.Title("What the answer rests on", order=2, fz="md")
     for text in [*advice.notes, *advice.assumption_notes, advice.model_errors]:
         yield dmc.Text(text, size="sm")
 
 
-def number_components(advice: Advice) -> Iterator[Any]:
-    """Yield the hosts, the bars of the peaks, the figure of the need, and the tables."""
-    explanations = list(advice.remarks)
-    if not advice:
-        explanations.append("Simulate to confirm the peaks, and to measure latencies and waits.")
-    help_on_answer = help_button("this answer", *explanations)
+def number_components(advice: Advice, hints: Sequence[str] = ()) -> Iterator[Any]:
+    """Yield the hosts, the bars, the figure of the need and the tables. `hints` add to the help."""
+    help_on_answer = help_button("this answer", *advice.remarks, *hints)
     yield dmc.Group([note(advice.hosts), help_on_answer], gap="xs", wrap="nowrap")
     highest_rps = max(design.peak_rps for design in advice.designs)
     bars = [_bar(advice, design, highest_rps) for design in advice.designs]

@@ -62,6 +62,16 @@ _GRAPH_NAMES: Mapping[theme.Plot[...], str] = {
 }
 """The names of the graphs of a comparison. The graph of any other finding is named "findings"."""
 
+_RULES_COVERED_BY_ADVICE = (
+    # Its runs are short on purpose, and the answer has margins for that.
+    *("no-warmup", "too-short", "few-batches", "few-repeats"),
+    # Its runs with a silent host end during the failover.
+    *("late-retry", "uneven-leaders", "unanswered-requests"),
+    # Its tables mark overloads and lower bounds.
+    *("offered-rate-missed", "growing-queue", "full-window", "peak-not-reached"),
+)
+"""The warnings that are not shown beside an answer of `paxoscope advise`."""
+
 _LESSON_ON_LOAD = "2"
 _LESSON_ON_CRASH = "3"
 """The keys of two lessons of the playground."""
@@ -133,9 +143,8 @@ def _page(results: ResultIndex, names: list[str], name: str, percentile: str) ->
         yield from _graphs_and_cards(results, name, percentile, compared_settings)
     else:
         yield from number_components(advice)
-        yield from (dmc.Text(text, size="sm") for text in advice.assumption_notes)
-        # Its runs are short on purpose, and the answer has margins for that.
-        warnings = warnings[warnings["severity"] == "error"]
+        yield from (dmc.Text(text, size="sm") for text in [*advice.notes, *advice.assumption_notes])
+        warnings = warnings[~warnings["rule"].isin(_RULES_COVERED_BY_ADVICE)]
     if alert := warnings_alert(warnings, results.runs([name])):
         yield alert
 

@@ -97,6 +97,7 @@ def test_a_bound_stays_a_bound_in_the_table_and_in_the_sentence() -> None:
         simulated_rps=45_000.0,
         simulated_limit="window",
         is_lower_bound=True,
+        leader_wait_s=2.0,
         follower_wait_s=1.3,
         cut_short=("follower_wait_s",),
     )
@@ -105,7 +106,7 @@ def test_a_bound_stays_a_bound_in_the_table_and_in_the_sentence() -> None:
     assert set(advice.rows()[2]) - {""} <= cells_of_row(advice, 2)
     assert "at least 3 times" in advice.sentence
     assert "whose disk is" in advice.sentence
-    assert "at least 1.3 s" in advice.details[0]
+    assert "at least 2 s" in advice.details[0]
 
 
 def test_one_leader_is_kept_if_every_host_must_execute_slow_requests() -> None:

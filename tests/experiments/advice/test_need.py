@@ -87,17 +87,33 @@ def test_a_failed_simulation_is_neither_recommended_nor_complete() -> None:
     assert not advice
 
 
-@pytest.mark.parametrize(("shared_ms", "recommended"), [(7.2, None), (2.0, "shared dissemination")])
-def test_a_built_design_must_clearly_beat_a_setting_that_gains_too_little(
-    shared_ms: float, recommended: str | None
-) -> None:
+def with_a_setting_that_gains_too_little(shared_ms: float) -> Advice:
     advice = computed(crashes=1, load_rps=10_000, p99_ms=10)
     p99_ms = {design.name: 20.0 for design in advice.designs}
     p99_ms |= {"one leader": 11.0, "3 replicas": 7.3, "shared dissemination": shared_ms}
-    advice = with_p99(advice, p99_ms)
-    assert (advice.recommended and advice.recommended.name) == recommended
-    assert any("3 replicas" in reason for reason in advice.reasons)
-    assert Quantity.HOSTS not in {remedy.quantity for remedy in advice.remedies}
+    return with_p99(advice, p99_ms)
+
+
+def test_a_built_design_must_clearly_beat_a_setting_that_gains_too_little() -> None:
+    assert with_a_setting_that_gains_too_little(shared_ms=7.2).recommended is None
+    advice = with_a_setting_that_gains_too_little(shared_ms=2.0)
+    assert advice.recommended.name == "shared dissemination"
+    assert any("keep only 3 replicas" in reason for reason in advice.reasons)
+
+
+def test_more_hosts_are_no_remedy_if_they_only_slow_the_baseline_down() -> None:
+    remedies = with_a_setting_that_gains_too_little(shared_ms=20.0).remedies
+    assert (Quantity.LINK, "one leader") in {(each.quantity, each.design) for each in remedies}
+    assert "3 replicas" not in {each.design for each in remedies}
+
+
+def test_a_setting_that_has_met_the_need_is_offered_if_nothing_is_recommended() -> None:
+    hosts = {"replicas": 3, "regions": "a b 100, a c 104, b c 101", "crashes": 0}
+    advice = computed(**hosts, load_rps=100, p99_ms=204)
+    p99_ms = {design.name: 210.0 for design in advice.designs}
+    advice = with_p99(advice, p99_ms | {"one leader": 205.4, "leader in b": 202.4})
+    assert (advice.recommended, advice.remedies) == (None, [])
+    assert any("move the leader to b" in reason for reason in advice.reasons)
 
 
 def test_a_design_that_gives_up_the_order_is_named_if_it_may_be_quick_enough() -> None:

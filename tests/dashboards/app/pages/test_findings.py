@@ -11,6 +11,7 @@ from playwright.sync_api import expect
 from dashboards.app.pages import findings
 from dashboards.app.result_index import ResultIndex
 from dashboards.plots import headline
+from experiments.analysis.rules import RULES
 from tests.dashboards.app.browsing import Site, click_a_point
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import at_peak, results_with_faults, runs_of
@@ -96,3 +97,7 @@ def test_links_do_not_filter_by_the_settings_that_a_search_chose(tmp_path: Path)
     found = links(findings.layout(ResultIndex(tmp_path), ""))
     (linked,) = (to for words, to in found.items() if words.startswith("JPaxos |"))
     assert "window" not in linked[0]
+
+
+def test_the_warnings_that_an_advice_covers_exist() -> None:
+    assert set(findings._RULES_COVERED_BY_ADVICE) <= RULES.keys()
