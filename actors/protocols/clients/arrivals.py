@@ -60,24 +60,26 @@ class OpenLoop:
         self._tick_s = tick_s
         self._mean_s = 1.0 / rate_rps
         self._rng = rng
-        self._in_turn: U32s = np.empty(0, U32)
-        """The free clients that get the next requests, in this order."""
-        self._released: list[U32s] = []
-        """The other free clients. Their turn comes when `_in_turn` is used up."""
+        self._clients: U32s = np.empty(0, U32)
+        self._is_free = bytearray()
+        """1 for each of `_clients` that is free, else 0. A `bytearray` is quick to search."""
+        self._next_in_turn = 0  # A position in `_clients`.
         self._free_count = 0
         self._arrivals: Floats = np.empty(0)  # Sampled, but not sent yet.
         self._arrived = 0  # How many of them have arrived.
         self._last_polled_at = 0.0
 
     def start(self, clients: U32s, now: float) -> None:
-        """Start with all clients free. The first request arrives after `now`."""
+        """Start with all clients free. Their ids are consecutive. Requests arrive after `now`."""
+        self._clients = clients
+        self._is_free = bytearray(len(clients))
         self.release(clients)
         self._arrivals = self._sample_arrivals(now)
         self._last_polled_at = now
 
     def release(self, clients: U32s) -> None:
         """Mark clients as free that have received their replies."""
-        self._released.append(clients)
+        np.frombuffer(self._is_free, np.bool_)[clients - self._clients[:1]] = True
         self._free_count += len(clients)
 
     def take_ready(self, now: float) -> ReadyClients:
@@ -112,18 +114,29 @@ class OpenLoop:
         return after + np.cumsum(self._rng.exponential(self._mean_s, PREFETCH))
 
     def _take(self, count: int) -> U32s:
-        """Return the next free clients. They take turns in the order of their ids.
+        """Return the next free clients. They take turns by their ids, and a busy one is skipped.
 
         Neighbouring ids belong to different hosts. In the order of their replies, the clients of
         one host would bunch more with each turn, and that host would get its requests in bursts.
         """
+        taken: list[U32s] = []
         self._free_count -= count
-        if count > len(self._in_turn):
-            next_turn = np.sort(np.concatenate(self._released))
-            self._in_turn = np.concatenate((self._in_turn, next_turn))
-            self._released.clear()
-        taken, self._in_turn = self._in_turn[:count], self._in_turn[count:]
-        return taken
+        while count:
+            start, stop = self._next_free_range(count)
+            self._is_free[start:stop] = bytes(stop - start)
+            self._next_in_turn = stop
+            taken.append(self._clients[start:stop])
+            count -= stop - start
+        return np.concatenate(taken) if taken else np.empty(0, U32)
+
+    def _next_free_range(self, count_max: int) -> tuple[int, int]:
+        """Return the positions of the next free clients, up to the first that is busy."""
+        start = self._is_free.find(1, self._next_in_turn)
+        if start < 0:  # The next turn begins.
+            start = self._is_free.index(1)
+        stop = min(start + count_max, len(self._is_free))
+        first_busy = self._is_free.find(0, start, stop)
+        return start, stop if first_busy < 0 else first_busy
 
 
 ArrivalProcess = ClosedLoop | OpenLoop

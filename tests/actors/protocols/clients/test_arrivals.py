@@ -112,3 +112,15 @@ def test_each_request_is_sent_once_and_in_order(
     reference = open_loop(seed=seed)
     reference.start(np.arange(100_000, dtype=U32), 0.0)
     assert arrived == len(reference.take_ready(now).since)
+
+
+def test_clients_that_are_free_again_before_their_turn_all_send_equally_often() -> None:
+    """A store is loaded only when every client has had its turns."""
+    loop = open_loop(rate_rps=1.0)
+    loop.start(np.arange(10, 20, dtype=U32), 0.0)
+    sent: list[int] = []
+    while len(sent) < 100:
+        sent.append(loop.take_ready(loop.next_arrival_at).clients.item())
+        if len(sent) > 3:
+            loop.release(clients(sent[-4]))
+    assert sent == [*range(10, 20)] * 10
