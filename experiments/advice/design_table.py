@@ -25,6 +25,7 @@ from experiments.results.estimate import (
     format_significant,
     marked,
 )
+from experiments.results.word_lists import listed
 
 HEADINGS = (
     "design", "peak req/s", "gain", "limited by", "latency ms", "leader wait s",
@@ -230,10 +231,10 @@ def _legend_of_load(question: Question, designs: Sequence[Design]) -> list[str]:
     sentences = []
     if any(design.degraded for design in designs):
         sentences.append('"Then" is after the worst such crashes, once the failover is over.')
-    if any(design.degraded and design.is_steered for design in designs):
+    if steered := [design.name for design in designs if design.degraded and design.is_steered]:
         sentences.append(
-            "A row that places its leader also moves it to the best region after its crash. "
-            "In other rows, the worst host wins that election."
+            f"A crashed leader is replaced by the best host in these rows: {listed(steered)}. "
+            "In the others, the worst host wins the election."
         )
     simulated_rps, _ = designs[0].curve.get(Purpose.LOAD.value, (0.0, 0.0))
     if simulated_rps > (question.load_rps or 0):

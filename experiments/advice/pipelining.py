@@ -8,6 +8,7 @@ saturate the CPUs. A short delay prevents both.
 
 from msgspec.structs import replace
 
+from actors.protocols.relays import pigraft
 from experiments.advice.first_trial import first_trial
 from experiments.advice.question import Question, Settings
 from experiments.advice.spending import busiest_cpu_s
@@ -17,6 +18,9 @@ from experiments.suite.run_config import RunConfig
 
 BATCHES_PER_ROUND_TRIP = 64
 """About the window that the search chooses for a long distance."""
+
+RELAYED_ROUND_TRIPS = 3
+"""A batch that passes a relay is open for two round trips, and while the relay sends its copies."""
 
 DELAY_MS_MIN = 0.1
 """A shorter delay is left out."""
@@ -56,7 +60,8 @@ def _delay_for_window_ms(config: RunConfig, load_rps: float) -> float:
     """
     names = batch_settings(config)
     window: int = getattr(config, names.window)
-    open_ms = 2 * config.network_delay_ms + 2 * config.disk_sync_ms
+    round_trips = RELAYED_ROUND_TRIPS if config.protocol == pigraft.PROTOCOL.name else 1
+    open_ms = round_trips * 2 * config.network_delay_ms + 2 * config.disk_sync_ms
     arriving_requests = load_rps / names.hosts * open_ms / 1e3
     return open_ms / window if arriving_requests > window else 0.0
 
