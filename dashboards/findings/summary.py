@@ -8,7 +8,6 @@ medians of its valid runs. A *suite* is the file that describes the runs.
 """
 
 import math
-from contextlib import suppress
 from pathlib import Path
 
 import pandas as pd
@@ -24,12 +23,11 @@ from dashboards.plots.designs import designs
 from dashboards.plots.tuning import has_many_settings, within_bound
 from dashboards.style import theme
 from dashboards.style.phrases import checked_replies
-from experiments.advice.answer import Advice
+from experiments.advice.answer import stored_advice
 from experiments.analysis.wording import sentences
 from experiments.results.health import trouble
 from experiments.results.points import is_valid
 from experiments.results.rows import Run, runs_in
-from experiments.results.store import ResultsError
 from experiments.results.tables import OK
 from experiments.results.variants import with_variants
 
@@ -51,13 +49,12 @@ def find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None = None) -
 
 def _findings_of_advice(points: pd.DataFrame, folder: Path | None) -> Findings | None:
     """Return the answer that `paxoscope advise` has stored in a folder, if there is one."""
-    with suppress(ResultsError):
-        advice = Advice.stored(folder)
-        if advice is not None:
-            plot = designs if designs.suits(points) else None
-            details = " ".join([*advice.reasons, advice.model_errors]).strip()
-            return Findings(advice.sentence, details, plot=plot, conditions=f"On {advice.hosts}.")
-    return None
+    advice = stored_advice(folder)
+    if advice is None:
+        return None
+    plot = designs if designs.suits(points) else None
+    details = " ".join([*advice.reasons, advice.model_errors]).strip()
+    return Findings(advice.sentence, details, plot=plot, conditions=f"On {advice.hosts}.")
 
 
 def _findings_of_last_suite(

@@ -23,6 +23,7 @@ from experiments.advice.recommendation import missed_needs, recommend
 from experiments.advice.results import with_peak_and_costs
 from experiments.advice.what_if import Outcome, Quantity
 from experiments.results.model_errors import read
+from experiments.results.store import ResultsError
 
 ADVICE_FILE = "advice.json"
 
@@ -198,6 +199,14 @@ class Advice(msgspec.Struct, frozen=True):
     def model_errors(self) -> str:
         """How far the model erred on real systems that resemble this one."""
         return caveats.model_errors(self.question, self.designs)
+
+
+def stored_advice(folder: Path | None) -> Advice | None:
+    """Return the answer that `paxoscope advise` has stored in a folder, if one can be read."""
+    try:
+        return Advice.stored(folder)
+    except ResultsError:
+        return None
 
 
 def of_designs_alone(question: Question) -> Advice:

@@ -20,7 +20,12 @@ from experiments.advice.pipelining import pipelining
 from experiments.advice.question import Question, Settings
 from experiments.results.capacity import capacity
 from experiments.runner.peak_settings import TUNED
-from experiments.runner.peak_sizing import round_trip_s, round_up, round_up_to_bins
+from experiments.runner.peak_sizing import (
+    TIMEOUT_LATENCIES,
+    round_trip_s,
+    round_up,
+    round_up_to_bins,
+)
 from experiments.runner.simulation_cost import cpu_s
 from experiments.suite.run_config import RunConfig, in_range
 
@@ -71,12 +76,6 @@ LOAD_WARMUP_SHARE = 0.2
 
 LONGER_FACTOR = 3
 """A run under load that was too short is repeated with this multiple of its times."""
-
-RETRANSMIT_LATENCIES = 2
-"""Under the needed load, hosts retransmit only after so many latencies.
-
-Between regions, an earlier timeout would make a leader abandon its relays, and overload its uplink.
-"""
 
 TICKS_PER_LATENCY = 200
 """Requests that arrive within this fraction of the latency may be sent together."""
@@ -198,7 +197,8 @@ def load_case(question: Question, design: Design, state: UnderLoad, rate_rps: fl
         tick_ms = float(f"{state.least_ms / TICKS_PER_LATENCY:.1g}")
         case["arrival_tick_ms"] = max(tick_ms, RunConfig().arrival_tick_ms)
     if "retransmit_timeout_ms" not in question.settings:
-        timeout_ms = round_up(RETRANSMIT_LATENCIES * state.least_ms)
+        # Between regions, an early timeout would make a leader abandon its relays.
+        timeout_ms = round_up(TIMEOUT_LATENCIES["retransmit_timeout_ms"] * state.least_ms)
         case["retransmit_timeout_ms"] = max(timeout_ms, RunConfig().retransmit_timeout_ms)
     case |= state.settings
     warmup_s = max(warmup_s, LOAD_WARMUP_SHARE * duration_s) + _loading_s(question.config(case))

@@ -172,6 +172,11 @@ class Design(msgspec.Struct, frozen=True):
         return next((state for state in self.under_load if state.hosts_down), None)
 
     @property
+    def needs_successor(self) -> bool:
+        """Whether its latency while hosts are down rests on a well-placed new leader."""
+        return self.is_steered and self.degraded is not None
+
+    @property
     def window(self) -> int:
         """How many batches of requests a host may have open."""
         return int(self.tuning.get(f"{self._batching_prefix}window", 0))

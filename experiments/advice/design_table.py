@@ -53,7 +53,7 @@ _VERDICT_LEGEND = {
 }
 
 Columns = Mapping[str, Callable[[Design], str]]
-"""For each heading, the function that returns the cell of a design."""
+"""The columns of a table by their headings. Each returns the cell of a design."""
 
 
 class TextTable(NamedTuple):
@@ -231,7 +231,7 @@ def _legend_of_load(question: Question, designs: Sequence[Design]) -> list[str]:
     sentences = []
     if any(design.degraded for design in designs):
         sentences.append('"Then" is after the worst such crashes, once the failover is over.')
-    if steered := [design.name for design in designs if design.degraded and design.is_steered]:
+    if steered := [design.name for design in designs if design.needs_successor]:
         sentences.append(
             f"A crashed leader is replaced by the best host in these rows: {listed(steered)}. "
             "In the others, the worst host wins the election."

@@ -62,7 +62,7 @@ _SETTING_OF: Mapping[str, str] = {
     "workload": "workload",
     "profile": "profile",
 }
-"""For each field of `Question` about the hosts and the requests, the setting of a run."""
+"""The setting of a run for each field of `Question` about the hosts and the requests."""
 
 _CHECKED_AS = {
     **_SETTING_OF,
@@ -70,7 +70,7 @@ _CHECKED_AS = {
     "load_rps": "arrival_rate_rps",
     "p99_ms": "network_delay_ms",
 }
-"""For each field, a setting with the same type and range, whose check the field borrows."""
+"""The setting whose check each field borrows, because it has the same type and range."""
 
 _CHOSEN_SETTINGS = (
     *("protocol", "protocol_options", "groups", "group_replicas"),

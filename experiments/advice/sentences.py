@@ -68,18 +68,13 @@ def headline(question: Question, designs: Sequence[Design]) -> str:
     elif chosen.needs_building:
         action = capitalized(describe_change(chosen))
     else:
-        successor = ", choose its successor after a crash" if _needs_successor(chosen) else ""
+        successor = ", choose its successor after a crash" if chosen.needs_successor else ""
         action = f"{capitalized(describe_change(chosen))}{successor}, and change nothing else"
     if question.has_load_or_latency:
         return f"{action}: {_how_it_meets_need(question, chosen)}."
     if chosen is not designs[0] and not chosen.moves_only_leader:
         action = f"For the highest peak, {describe_change(chosen)}"
     return f"{action}: {_what_it_gains(question, chosen, designs)}."
-
-
-def _needs_successor(design: Design) -> bool:
-    """Return whether the latency while hosts are down rests on a well-placed new leader."""
-    return design.is_steered and design.degraded is not None
 
 
 def _none_is_enough(question: Question, nearest: Design) -> str:
@@ -261,7 +256,7 @@ def _describe_costs(question: Question, chosen: Design, designs: Sequence[Design
         if chosen.latency_ms and rival.latency_ms:
             of_rival = "" if rival is baseline else f" with the quickest setting ({rival.name})"
             yield f"{capitalized(_compare_latencies(chosen, rival))}{of_rival}."
-    if _needs_successor(chosen):
+    if chosen.needs_successor:
         yield "If the leader's host fails, you must move the leader again: an election picks any."
     yield from _describe_waits(question, chosen)
 

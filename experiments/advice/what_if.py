@@ -103,11 +103,11 @@ def doubts(question: Question, designs: Sequence[Design]) -> Iterator[Outcome]:
                 yield Outcome(quantity, factor * value, name)
                 break
     if question.cpu_us and Quantity.EXECUTION in assumed:
-        yield from _least_deciding_execution(question, designs, question.cpu_us)
+        yield from _least_deciding_execution(question, designs, question.cpu_us, recommended)
 
 
 def _least_deciding_execution(
-    question: Question, designs: Sequence[Design], cpu_us: float
+    question: Question, designs: Sequence[Design], cpu_us: float, recommended: str
 ) -> Iterator[Outcome]:
     """Yield the part of `cpu_us` from which on the recommendation changes, if it is execution.
 
@@ -122,7 +122,6 @@ def _least_deciding_execution(
         }
         return _recommended_name(question, designs, shifted)
 
-    recommended = _recommended_name(question, designs, {})
     first = bisect_left(EXECUTED_SHARES, True, key=lambda share: name_with(share) != recommended)
     if first < len(EXECUTED_SHARES):
         share = EXECUTED_SHARES[first]
@@ -160,8 +159,7 @@ def _least_remedy(
         ]
         steps = [(factor * unit, _scaled(config, quantity, factor)) for factor in factors]
     for value, changes in steps:
-        changed = [with_changes(question, design, changes) for design in designs]
-        recommended = recommend(question, changed)
+        recommended = _recommend_with(question, designs, changes)
         if recommended and _has_improved(question, recommended, designs):
             return Outcome(quantity, value, recommended.name)
     return None
@@ -196,7 +194,14 @@ def _scaled(config: RunConfig, quantity: Quantity, factor: float) -> Settings:
 
 def _recommended_name(question: Question, designs: Sequence[Design], changes: Settings) -> str:
     """Return the name of the design to use if some settings were different; "" for none."""
+    recommended = _recommend_with(question, designs, changes)
+    return recommended.name if recommended else ""
+
+
+def _recommend_with(
+    question: Question, designs: Sequence[Design], changes: Settings
+) -> Design | None:
+    """Return the design to use if some settings were different, with its numbers for them."""
     if changes:
         designs = [with_changes(question, design, changes) for design in designs]
-    recommended = recommend(question, designs)
-    return recommended.name if recommended else ""
+    return recommend(question, designs)

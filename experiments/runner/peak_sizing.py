@@ -46,7 +46,7 @@ GAIN = 1.02
 SIMULATION_S_MAX = 300.0
 """A search tries no load whose simulation is expected to take longer."""
 
-_TIMEOUT_LATENCIES = {
+TIMEOUT_LATENCIES = {
     "retransmit_timeout_ms": 2,
     "catch_up_delay_ms": 2,
     "fetch_delay_ms": 2,
@@ -116,7 +116,7 @@ class Sizing:
         """Return the least value of each timeout and buffer size that this load needs."""
         timeouts_ms = {
             key: 1e3 * latencies * config.clients / rate_rps
-            for key, latencies in _TIMEOUT_LATENCIES.items()
+            for key, latencies in TIMEOUT_LATENCIES.items()
         }
         in_flight_bytes = config.clients * request_bytes_in_batch(config)
         window_bytes = config.window * value_bytes_max(config) + ENVELOPE_BYTES

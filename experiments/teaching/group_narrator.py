@@ -79,7 +79,7 @@ class _GroupNarrator:
         self._scene = Scene(play, quorums, counts_votes=False)
         self._faults = Faults(self._scene)
         self._members: list[dict[ReplicaId, Member]] = [{} for _ in play["groups"]]
-        """For each group, its members that are up."""
+        """The members of each group that are up."""
         self._group_size = len(play["groups"][0])
         self._majority = self._group_size // 2 + 1
         self._news: list[Claim] = []

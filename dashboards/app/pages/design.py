@@ -24,12 +24,12 @@ from dashboards.app.command_controls import copyable_command, running_notice
 from dashboards.app.components import error_alert, graph, help_button, note, report_link, sync_url
 from dashboards.app.following import Change
 from dashboards.app.pages import design_form
-from dashboards.app.pages.design_answer import answer_components, stored_advice
+from dashboards.app.pages.design_answer import answer_components
 from dashboards.app.pages.design_form import FORM
 from dashboards.app.result_index import ResultIndex
 from dashboards.plots.limit_curves import ALONG, limit_curves
 from experiments.advice import plan
-from experiments.advice.answer import Advice, with_stored_results
+from experiments.advice.answer import Advice, stored_advice, with_stored_results
 from experiments.advice.question import Question
 from experiments.errors import InputError
 from experiments.runner.time_estimate import format_duration

@@ -1,7 +1,6 @@
 """Shows an `Advice` in the dashboard: the recommendation, its numbers, and what it rests on."""
 
 from collections.abc import Iterator, Sequence
-from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
 
@@ -16,7 +15,6 @@ from experiments.advice.answer import Advice
 from experiments.advice.design import Design
 from experiments.advice.design_table import TextTable
 from experiments.advice.words import explain
-from experiments.results.store import ResultsError
 from experiments.results.variants import Variant
 
 _LESSON_ON_LOAD = "2"
@@ -31,14 +29,6 @@ _OWN_LESSONS = {
 
 _IN_BARS = ("peak req/s", "limited by")
 """The columns that the bars show."""
-
-
-def stored_advice(folder: Path) -> Advice | None:
-    """Return the answer that `paxoscope advise` has stored in a folder, if one can be read."""
-    try:
-        return Advice.stored(folder)
-    except ResultsError:
-        return None
 
 
 def answer_components(advice: Advice) -> Iterator[Any]:

@@ -33,7 +33,7 @@ from dashboards.app.components import (
 )
 from dashboards.app.figure_code import figure_code
 from dashboards.app.pages import findings_latency
-from dashboards.app.pages.design_answer import number_components, stored_advice
+from dashboards.app.pages.design_answer import number_components
 from dashboards.app.pages.runs.url_state import PROTOCOL, RunsState, filter_by
 from dashboards.app.result_index import ResultIndex
 from dashboards.findings import Comparison, Fact, Findings, compared_runs
@@ -44,6 +44,7 @@ from dashboards.plots.curves import KEYS, distinguishing_settings
 from dashboards.report import figures
 from dashboards.report.reproduction_report import published_claims
 from dashboards.style import theme
+from experiments.advice.answer import stored_advice
 from experiments.results.reproduction_files import read_scores
 from experiments.results.rows import cell
 from experiments.results.store import ResultsError
