@@ -7,18 +7,16 @@ protocol that differ in a single setting, and becomes one line. A column is eith
 """
 
 import math
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple, Self
 
 import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
+from numpy.typing import NDArray
 
 from dashboards.plots.bar_groups import grouped_bars, groups_layout, measure_axis
-from dashboards.plots.curves import Curve, split_into_curves
-from dashboards.plots.guides import guide, legend_entry
-from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from experiments.results.measures import MEASURES, THROUGHPUT
 from experiments.suite.run_config import DECLARED
@@ -29,7 +27,7 @@ CAPACITY_LABEL = "computed limit"
 Place = dict[str, int]
 """The `row` and the `col` of a panel."""
 
-_CAPACITY_STYLE = {"dash": "dot", "width": 1.2}
+_TICKS_MAX = 12
 
 _LOGARITHMIC = ("clients", "request_bytes", "batch_bytes_max")
 """Columns whose axes are always logarithmic."""
@@ -78,6 +76,25 @@ class Axis:
             axis.pop("rangemode", None)  # The axis need not start at zero.
         return axis
 
+    def fitted(self, values: NDArray[np.float64], *, is_setting: bool = False) -> dict[str, Any]:
+        """Return the layout of the Plotly axis for some finite values.
+
+        The axis of a setting has a tick at each value, if these are few and far enough apart.
+        """
+        positive = values[values > 0]
+        is_log = self.is_log and len(positive) > 0
+        if not is_log:
+            axis = theme.linear_axis(self.title, self.ticks)
+        elif is_setting:
+            axis = theme.log_axis(self.title, positive, self.ticks)
+        else:
+            axis = theme.padded_log_axis(self.title, positive, self.ticks)
+        distinct = np.unique(positive if is_log else values)
+        if is_setting and _are_apart(np.log(distinct) if is_log else distinct):
+            axis |= {"tickvals": distinct.tolist(), "ticktext": [f"{v:,.12g}" for v in distinct]}
+            axis.pop("rangemode", None)  # The axis need not start at zero.
+        return axis
+
     def missing(self, points: pd.DataFrame) -> Iterator[str]:
         """Yield notes about points that the axis cannot show, or why it is not logarithmic."""
         values = points[self.column]
@@ -94,48 +111,17 @@ class Axis:
             yield f"{self.title}: the logarithmic axis cannot show {hidden_count:,} of the points."
 
 
+def _are_apart(places: NDArray[np.float64]) -> bool:
+    """Return whether ticks at these ascending places leave room for their labels."""
+    return len(places) < 2 or bool(np.diff(places).min() >= np.ptp(places) / _TICKS_MAX)
+
+
 class Panel(NamedTuple):
     """A measure of some points. Panels whose axes have the same title share their scale."""
 
     points: pd.DataFrame
     y: Axis
     title: str = ""
-
-
-def lines(
-    title: str,
-    x: Axis,
-    panels: Sequence[Panel],
-    *,
-    along: str = "",
-    line: Callable[[Curve, str, str], dict[str, Any]] = measured_line,
-    has_capacity: bool = False,
-    **grid: Any,
-) -> go.Figure:
-    """Plot each panel against `x`, with a `line` for each curve.
-
-    Lines connect points in the order of `along`, by default that of `x`. `line` returns the trace
-    of a curve, given the columns of both axes. With `has_capacity`, panels of the throughput show
-    the computed limit. `grid` is as for `_empty_grid`.
-    """
-    figure, places = _empty_grid(title, panels, **grid)
-    shows_capacity = False
-    for panel, place in zip(panels, places, strict=True):
-        y = panel.y
-        curves = split_into_curves(panel.points, along or x.column)
-        traces = [line(curve, x.column, y.column) for curve in _with_values(curves, y.column)]
-        if has_capacity and y.column == THROUGHPUT:
-            for curve in _with_values(curves, "capacity_rps"):
-                traces.append(_capacity_line(curve, x.column))
-                shows_capacity = True
-        figure.add_traces(traces, rows=place["row"], cols=place["col"])
-        figure.update_yaxes(_shared_y_layout(y, panels), **place)
-    theme.deduplicate_legend(figure)
-    if shows_capacity:
-        figure.add_trace(legend_entry(CAPACITY_LABEL, line=_CAPACITY_STYLE))
-    all_x = pd.concat(panel.points[[x.column]] for panel in panels)
-    figure.update_xaxes(x.layout(all_x))
-    return _remove_inner_titles(figure, places)
 
 
 def bars(title: str, panels: Sequence[Panel], **grid: Any) -> go.Figure:
@@ -184,12 +170,6 @@ def place_in_grid(index: int, columns: int) -> Place:
     return {"row": row + 1, "col": column + 1}
 
 
-def _shared_y_layout(y: Axis, panels: Sequence[Panel]) -> dict[str, Any]:
-    """Return the layout of an axis that fits all panels whose axes have its title."""
-    values = pd.concat(panel.points[panel.y.column] for panel in panels if panel.y.title == y.title)
-    return y.layout(values.to_frame(y.column))
-
-
 def _remove_inner_titles(figure: go.Figure, places: Sequence[Place]) -> go.Figure:
     """Keep the titles of axes only on the left, and below the lowest panel of each column."""
     for place in places:
@@ -201,16 +181,3 @@ def _remove_inner_titles(figure: go.Figure, places: Sequence[Place]) -> go.Figur
         if place["col"] > 1:
             figure.update_yaxes(title_text="", **place)
     return figure
-
-
-def _with_values(curves: Sequence[Curve], column: str) -> list[Curve]:
-    """Return the curves that have at least one finite value in a column."""
-    return [curve for curve in curves if np.isfinite(curve.rows[column].to_numpy(float)).any()]
-
-
-def _capacity_line(curve: Curve, x: str) -> go.Scatter:
-    """Return the computed limit of a curve. The legend shows and hides both together."""
-    name = f"{curve.name}, {CAPACITY_LABEL}"
-    line = _CAPACITY_STYLE | {"color": theme.colour(curve.protocol)}
-    limit = guide(curve.rows[x], curve.rows["capacity_rps"], name, line=line)
-    return limit.update(legendgroup=curve.name, showlegend=False)

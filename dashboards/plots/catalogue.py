@@ -9,6 +9,7 @@ figure is that of its function. To add a figure, write the function and add an `
 experiments of the S-Paxos paper, each from a *suite*, a file that describes runs.
 """
 
+import inspect
 from collections.abc import Callable, Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -24,6 +25,7 @@ from dashboards.plots.designs import designs
 from dashboards.plots.distribution import at_highest_load, latency_cdf, latency_distribution
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.latency_under_load import latency_under_load
+from dashboards.plots.layout import AUTOMATIC, View
 from dashboards.plots.relief import relief
 from dashboards.plots.scatter import custom
 from dashboards.plots.time_series.events import has_faults, select_runs
@@ -32,6 +34,7 @@ from dashboards.plots.time_series.partitions import costs_of_broken_links
 from dashboards.plots.time_series.run import run_over_time
 from dashboards.plots.transport_cost import cost_per_curve, transport_costs
 from dashboards.style import theme
+from experiments.errors import InputError
 from experiments.reproduction.figures import FIGURES as OF_REPRODUCTION
 from experiments.results import store
 from experiments.results.points import aggregate_repeats, is_valid
@@ -93,10 +96,27 @@ class Entry(NamedTuple):
         """Whether it needs no other table than the points."""
         return self.read is _read_points
 
-    def draw(self, folder: Path, runs: pd.DataFrame, **options: object) -> go.Figure:
-        """Draw the figure from some runs of a folder. Raises ResultsError for unreadable tables."""
+    @property
+    def takes_view(self) -> bool:
+        """Whether it has a `Layout`. Of any other figure, a view can only choose the runs."""
+        return "view" in inspect.signature(self.plot).parameters
+
+    def draw(
+        self, folder: Path, runs: pd.DataFrame, view: View = AUTOMATIC, **options: object
+    ) -> go.Figure:
+        """Draw the figure from some runs of a folder.
+
+        Raises ResultsError for unreadable tables, and InputError if the view does not fit.
+        """
         if "p99_ms_max" in self.options:  # By default, use the latency bound of these results.
             options.setdefault("p99_ms_max", accepted_p99_ms(folder))
+        if self.takes_view:
+            options["view"] = view
+        elif view.x or view.rows or view.columns:
+            name = self.plot.__name__
+            raise InputError(f"figure {name!r} has fixed axes and panels; choose only with where")
+        if view.where and not (self.takes_view and self.takes_points):
+            runs = runs[view.is_shown(runs)]
         return self.plot(*self.read(folder, runs), **options)
 
 

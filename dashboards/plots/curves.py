@@ -48,6 +48,9 @@ SETTINGS = ("replicas", *(key for key in CONFIGURATION_COLUMNS if key in POINT))
 KEYS = ("protocol", "clients", *SETTINGS, "folder")
 """Columns that can distinguish two points: the whole configuration, and the folder."""
 
+LOADS = ("clients", "arrival_rate_rps")
+"""The settings that define the load."""
+
 _LINES_MAX = 12
 """More curves cannot be told apart in one figure."""
 
@@ -91,7 +94,7 @@ def split_into_curves(table: pd.DataFrame, along: str = "clients", *ignored: str
     The settings `ignored` distinguish no curves.
     """
     table = variants.with_variants(table)
-    left_out = {along, *ignored, *_named_by_variants(table)}
+    left_out = {along, *ignored, *named_by_variants(table)}
     keys = [key for key in ("clients", *SETTINGS) if key not in left_out]
     if along != "clients":
         table = without_lower_loads(table)
@@ -113,7 +116,7 @@ def split_into_curves(table: pd.DataFrame, along: str = "clients", *ignored: str
     descriptions = number_duplicates(_describe(swept, values, services) for values in rank_of)
 
     # Each pair of a protocol and a combination is one curve.
-    records = _records(ordered)
+    records = records_of(ordered)
     groups: Any = ordered.groupby([ordered["protocol"], ranks])  # The stubs lack the types of keys.
     positions = groups.indices
     curves = []
@@ -130,13 +133,13 @@ def _describe(keys: Sequence[str], values: Sequence[object], services: Iterable[
     return ", ".join(label for label in labels if label)
 
 
-def _records(table: pd.DataFrame) -> list[Any]:
+def records_of(table: pd.DataFrame) -> list[Any]:
     """Return the rows of a table as dicts, much faster than `to_dict("records")`."""
     columns = list(table.columns)
     return [dict(zip(columns, row, strict=True)) for row in table.to_numpy(object).tolist()]
 
 
-def _named_by_variants(table: pd.DataFrame) -> Sequence[str]:
+def named_by_variants(table: pd.DataFrame) -> Sequence[str]:
     """Return the settings that need no label, because the column `protocol` names the variant."""
     if not variants.has_groups(table):
         return ()

@@ -10,6 +10,8 @@ result. A *trial* is one of many runs with the same fault at a random time.
 
 import math
 from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
 from typing import Any
 
 import numpy as np
@@ -17,20 +19,24 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots import world_map
-from dashboards.plots.bar_groups import group_names, in_groups, measured_bars
-from dashboards.plots.builders import Axis, Panel, bars, lines
+from dashboards.plots.bar_groups import group_names, measured_bars
+from dashboards.plots.builders import Axis
 from dashboards.plots.curves import (
     LATENCIES,
+    LOADS,
     PERCENTILES,
     Curve,
     has_closed_loads,
-    split_into_curves,
 )
 from dashboards.plots.distribution import (  # Released programs import it from here.
     latency_distribution as latency_distribution,  # noqa: PLC0414
 )
+from dashboards.plots.facets import Shown, bars, can_share, lines, title_against
+from dashboards.plots.grid import Subplot, draw_grid
 from dashboards.plots.guides import halo, legend_entry
+from dashboards.plots.layout import AUTOMATIC, Direction, View, place_settings, usual_load
 from dashboards.plots.open_loop import has_offered_loads
+from dashboards.plots.scatter import latency_axis
 from dashboards.plots.time_series.partitions import has_partitions
 from dashboards.plots.traces import measured_line, step_line
 from dashboards.style import theme
@@ -48,69 +54,65 @@ from experiments.results.variants import with_variants
 
 @theme.plot(
     "Latency percentiles against clients",
-    "All panels have the same axes. A protocol has a long tail if its line is much higher at "
-    "p99.9 than at p50. Beyond saturation, more clients only increase the latency. "
-    f"{theme.ERROR_BARS}",
+    "A protocol has a long tail if its line is much higher at a high percentile than at the "
+    "median. Beyond saturation, more clients only increase the latency.",
     caption="Latency percentiles against the number of clients.",
     suits=has_closed_loads,
 )
-def latency_by_clients(points: pd.DataFrame) -> go.Figure:
-    """Plot the latency against the clients, with one panel per percentile."""
-    panels = [
-        Panel(points, Axis.of(measure, "Latency (ms)", is_log=True), name)
-        for name, measure in PERCENTILES.items()
-    ]
-    x = Axis.of("clients")
-    figure = lines(latency_by_clients.title, x, panels, columns=2, vertical_spacing=0.09)
-    return figure.update_layout(height=680)
+def latency_by_clients(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
+    """Plot the latency against the clients, with a column for each percentile or the chosen one."""
+    if view.percentile:
+        layout = place_settings(points, view, x="clients")
+        measures = [Shown(replace(latency_axis(view.percentile), is_log=True))]
+    else:
+        layout = place_settings(points, view, x="clients", directions=["rows"])
+        measures = [
+            Shown(Axis.of(measure, "Latency (ms)", is_log=True), name)
+            for name, measure in PERCENTILES.items()
+        ]
+    title = title_against(layout, "clients", latency_by_clients.title, "Latency percentiles")
+    return lines(title, layout, measures, measures_in="columns")
 
 
 # --- Against throughput -------------------------------------------------------------------------
 
 
+_KNEE = "knee"
+_KNEE_MEANING = (
+    "A pale disc marks the knee of the median, where throughput divided by latency is highest."
+)
 _KNEE_PERCENTILE = "p50"
 _KNEE_MEASURE = PERCENTILES[_KNEE_PERCENTILE]
 
 
 @theme.plot(
     "Latency against throughput",
-    "Lower and further right is better. Each line runs from few clients to many. A pale disc "
-    "marks the knee of the median, where throughput divided by latency is highest. Beyond it, "
-    f"latency grows faster than throughput. {theme.ERROR_BARS}",
-    caption="Median (solid) and 99th percentile (dashed) of the latency against throughput, with "
-    "a point for each number of clients.",
+    "Lower and further right is better.",
+    caption="Latency against throughput.",
     suits=has_closed_loads,
 )
-def latency_by_throughput(points: pd.DataFrame, percentile: str = "p99") -> go.Figure:
+def latency_by_throughput(
+    points: pd.DataFrame, percentile: str = "p99", view: View = AUTOMATIC
+) -> go.Figure:
     """Plot the median latency and another `percentile` against throughput.
 
-    Lines connect the points from few clients to many. `percentile` is a key of `curves.LATENCIES`.
+    Lines connect the points from low to high load. `percentile` is a key of `curves.LATENCIES`.
     """
+    percentile = view.percentile or percentile
+    further = latency_axis(percentile).column
     percentiles = list(dict.fromkeys([_KNEE_PERCENTILE, percentile]))  # They may be the same.
-    latencies = points[[LATENCIES[name] for name in percentiles]]
-    figure = theme.figure(
+    layout = place_settings(points, view, x=usual_load(points))
+    has_knees = layout.x in LOADS and layout.is_x_numeric
+    marks = {name: (legend_entry(name, **_look(name)), "") for name in percentiles}
+    marks[_KNEE] = halo(None, None, theme.MUTED, _KNEE), _KNEE_MEANING
+    return lines(
         latency_by_throughput.title,
-        xaxis=Axis.of(THROUGHPUT).layout(points),
-        yaxis=theme.log_axis("Latency (ms)", latencies, theme.PLAIN_TICKS),
+        layout,
+        [Shown(Axis.of(_KNEE_MEASURE, "Latency (ms)", is_log=True), further=[further])],
+        x=Axis.of(THROUGHPUT),
+        draw=partial(_latency_lines, percentiles=percentiles, has_knee=has_knees),
+        marks=marks,
     )
-    curves = split_into_curves(points)
-    knee_marks = []
-    traces = []
-    for curve in curves:
-        rates = curve.rows["throughput_rps"].tolist()
-        medians = curve.rows[_KNEE_MEASURE].tolist()
-        knee_index = knee(rates, medians)
-        traces += [_latency_line(curve, name, knee_index) for name in percentiles]
-        if knee_index is not None:
-            colour = theme.colour(curve.protocol)
-            disc = halo(rates[knee_index], medians[knee_index], colour, f"{curve.name}, knee")
-            knee_marks.append(disc.update(legendgroup=curve.name, showlegend=False))
-    # The legend has an entry for each curve and for each percentile, not for each pair.
-    legend = [_legend_entry_of(curve) for curve in curves]
-    legend += [legend_entry(name, line={"dash": _dash(name)}) for name in percentiles]
-    if knee_marks:
-        legend.append(halo(None, None, theme.MUTED, "knee"))
-    return figure.add_traces([*knee_marks, *traces, *legend])
 
 
 def knee(throughput_rps: Sequence[float], latency_ms: Sequence[float]) -> int | None:
@@ -128,49 +130,56 @@ def knee(throughput_rps: Sequence[float], latency_ms: Sequence[float]) -> int | 
     return None if best in (known[0], known[-1]) else best
 
 
-def _latency_line(curve: Curve, percentile: str, knee_index: int | None) -> dict[str, Any]:
-    trace = measured_line(curve, "throughput_rps", LATENCIES[percentile])
-    if knee_index is not None:
-        trace["hovertext"][knee_index] += f"<br><b>Knee of the {_KNEE_PERCENTILE} line</b>"
-    line = theme.line(curve.protocol, _dash(percentile))
-    return trace | {"name": f"{curve.name}, {percentile}", "line": line, "showlegend": False}
+def _latency_lines(
+    curve: Curve, x: str, _: str, *, percentiles: Sequence[str], has_knee: bool
+) -> list[dict[str, Any]]:
+    """Return a line for each percentile of a curve, and the mark of its knee.
+
+    The legend has an entry for each curve and for each percentile, not for each pair.
+    """
+    rates, medians = curve.rows[x].tolist(), curve.rows[_KNEE_MEASURE].tolist()
+    index = knee(rates, medians) if has_knee else None
+    traces = []
+    for name in percentiles:
+        trace = measured_line(curve, x, LATENCIES[name]) | {"meta": name}
+        if name != _KNEE_PERCENTILE:
+            trace["line"] |= _look(name)["line"]
+            trace["marker"]["size"] = _look(name)["marker"]["size"]
+            trace |= {"name": f"{curve.name}, {name}", "showlegend": False}
+        if index is not None:
+            trace["hovertext"][index] += f"<br><b>Knee of the {_KNEE_PERCENTILE} line</b>"
+        traces.append(trace)
+    if index is not None:
+        disc = halo(rates[index], medians[index], theme.colour(curve.protocol))
+        names = {"name": f"{curve.name}, {_KNEE}", "legendgroup": curve.name, "meta": _KNEE}
+        traces.append(disc.to_plotly_json() | names | {"showlegend": False})
+    return traces
 
 
-def _legend_entry_of(curve: Curve) -> go.Scatter:
-    """Return an entry that shows and hides all lines of a curve."""
-    line = theme.line(curve.protocol)
-    marker = theme.marker(curve.protocol, curve.rank)
-    return legend_entry(curve.name, line=line, marker=marker).update(legendgroup=curve.name)
-
-
-def _dash(percentile: str) -> str:
-    return "solid" if percentile == _KNEE_PERCENTILE else "dash"
+def _look(percentile: str) -> dict[str, Any]:
+    """Return the line and the marker that tell the median from another percentile."""
+    if percentile == _KNEE_PERCENTILE:
+        return {"line": {"dash": "solid"}, "marker": {"size": 8}}
+    return {"line": {"dash": "dot"}, "marker": {"size": 4}}
 
 
 # --- Without load -------------------------------------------------------------------------------
-
-
-_VOTES = {"all": "votes to all", "leader": "votes to the leader"}
-"""The words for each value of `accept_to`, which says who receives the phase 2b messages."""
 
 
 @theme.plot(
     "Latency without load",
     "The load is so low that no request queues, so the latency consists of message delays and "
     "processing time. A percentage compares a protocol with JPaxos, for the same number of "
-    f"replicas n and the same receivers of phase 2b messages. {theme.ERROR_BARS}",
+    "replicas and the same receivers of phase 2b messages.",
     caption="Mean latency without load, by the number of replicas and the receivers of phase 2b "
     "messages. Percentages are relative to JPaxos.",
 )
-def latency_without_load(points: pd.DataFrame) -> go.Figure:
+def latency_without_load(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the mean latency by n and `accept_to`. Each protocol has one point per combination."""
-    ordered = points.sort_values(["accept_to", "replicas", "protocol"])
-    pairs = zip(ordered["replicas"], ordered["accept_to"], strict=True)
-    bar_points = ordered.assign(group=[f"n = {n}<br>{_VOTES[accept_to]}" for n, accept_to in pairs])
-    numbers = list(map(_unloaded_label, bar_points[MEAN_LATENCY], relative_to_jpaxos(bar_points)))
-    panel = Panel(bar_points.assign(number=numbers), Axis.of(MEAN_LATENCY))
-    legend = {"text": "% relative to JPaxos", "font": {"size": 13}}
-    return bars(latency_without_load.title, [panel]).update_layout(legend_title=legend)
+    numbers = list(map(_unloaded_label, points[MEAN_LATENCY], relative_to_jpaxos(points)))
+    layout = place_settings(points.assign(number=numbers), view, x="replicas")
+    figure = bars(latency_without_load.title, layout, [Shown(Axis.of(MEAN_LATENCY))])
+    return figure.update_layout(legend_title={"text": "% relative to JPaxos", "font": {"size": 13}})
 
 
 def relative_to_jpaxos(points: pd.DataFrame) -> "pd.Series[float]":
@@ -225,16 +234,18 @@ def _has_few_delays(points: pd.DataFrame) -> bool:
 @theme.plot(
     "Delays side by side",
     "Bars show how long clients waited: on average or, after a fault that stops a host or a link, "
-    f"at most. {theme.ERROR_BARS}",
+    "at most.",
     caption="Mean latency or, after a fault that stops a host or a link, the longest wait.",
     suits=_has_few_delays,
 )
-def delays(points: pd.DataFrame) -> go.Figure:
+def delays(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot a bar for each point with faults or, if there are none, for each point."""
     faulty = points[points["faults"] != ""]
-    bar_points = in_groups(faulty if len(faulty) else points)
-    measures = sorted({delay_measure_for(faults) for faults in bar_points["faults"]})
-    return bars(delays.title, [Panel(bar_points, Axis.of(measure)) for measure in measures])
+    points = faulty if len(faulty) else points
+    measures = sorted({delay_measure_for(faults) for faults in points["faults"]})
+    directions: list[Direction] = ["columns", "rows"] if len(measures) == 1 else ["columns"]
+    layout = place_settings(points, view, directions=directions)
+    return bars(delays.title, layout, [Shown(Axis.of(measure)) for measure in measures])
 
 
 # --- Over many trials ---------------------------------------------------------------------------
@@ -255,13 +266,13 @@ def has_trials(points: pd.DataFrame) -> bool:
 @theme.plot(
     "Distribution of the failover time",
     "Each step is a trial with a fault at a random time. A line shows the share of trials that "
-    "took at most the given time. Left: from the fault until another replica leads. Right: the "
-    "longest time that a client waited for a reply. A silent crash breaks no connection, so only "
-    "a timeout detects it. A line ends below 100% if trials failed.",
+    "took at most the given time. The time without a leader counts from the fault until another "
+    "replica leads. The longest wait is that of a client for a reply. A line ends below 100% if "
+    "trials failed.",
     caption="Cumulative distribution of the failover time, over {trials} per line. {faults}",
     suits=has_trials,
 )
-def waits_after_faults(trials: pd.DataFrame) -> go.Figure:
+def waits_after_faults(trials: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the distributions of the time without a leader and of the longest wait over runs.
 
     `trials` are all runs with faults, including those that failed.
@@ -269,26 +280,36 @@ def waits_after_faults(trials: pd.DataFrame) -> go.Figure:
     # A failed trial has no times, but counts towards the total. So its line ends below 100%.
     times_of_valid_trials = {key: trials[key].where(is_valid(trials)) for key in _FAILOVER_TIMES}
     trials = trials.assign(**times_of_valid_trials)
-    title_by_measure = {
-        key: MEASURES[key].title for key in _FAILOVER_TIMES if trials[key].notna().any()
+    measures = [key for key in _FAILOVER_TIMES if trials[key].notna().any()]
+    layout = place_settings(trials, view, x="", directions=["rows"])
+    share_axis = {"title": {"text": "Share of trials (%)"}, "tickformat": ".0%"}
+    times = {
+        key: [panel.points[key].dropna().to_numpy(float) for panel in layout.panels]
+        for key in measures
     }
-    figure = theme.panels(
-        waits_after_faults.title,
-        cols=len(title_by_measure),
-        shared_yaxes=True,
-        horizontal_spacing=0.05,
-    )
-    for column, (measure, title) in enumerate(title_by_measure.items(), 1):
-        for curve in split_into_curves(trials, "protocol"):
-            rows = curve.rows.dropna(subset=measure).sort_values(measure)
-            rows = pd.concat([rows.head(1), rows])  # The line rises from 0 at the shortest time.
-            hover = "%{y:.0%} of the trials: at most %{x:.3~g} s<extra></extra>"
-            shares = np.arange(len(rows)) / len(curve.rows)
-            line = step_line(curve, rows[measure], shares, hover, is_first=column == 1)
-            figure.add_trace(line.update(customdata=list(rows.index), cliponaxis=False), 1, column)
-        figure.update_xaxes(theme.linear_axis(title, theme.PLAIN_TICKS), col=column)
-    figure.update_yaxes(tickformat=".0%")
-    return figure.update_yaxes(title_text="Share of trials (%)", col=1)
+    subplots = []
+    for panel in layout.panels:
+        for index, measure in enumerate(measures):
+            traces = [_trials_line(curve, measure) for curve in panel.curves]
+            time_axis = theme.linear_axis(MEASURES[measure].title, theme.PLAIN_TICKS)
+            if view.log_x:
+                time_axis = theme.log_axis(
+                    MEASURES[measure].title, np.concatenate(times[measure]), theme.PLAIN_TICKS
+                )
+            scale = measure if can_share(times[measure]) else ""
+            place = panel.row, panel.column * len(measures) + index, panel.labels
+            subplots.append(Subplot(*place, traces, time_axis, share_axis, scale, "share"))
+    return draw_grid(waits_after_faults.title, layout, subplots)
+
+
+def _trials_line(curve: Curve, measure: str) -> dict[str, Any]:
+    """Return the distribution of a measure over the trials of one point."""
+    rows = curve.rows.dropna(subset=measure).sort_values(measure)
+    rows = pd.concat([rows.head(1), rows])  # The line rises from 0 at the shortest time.
+    hover = "%{y:.0%} of the trials: at most %{x:.3~g} s<extra></extra>"
+    shares = np.arange(len(rows)) / len(curve.rows)
+    line = step_line(curve, rows[measure], shares, hover, is_first=True)
+    return dict(line.update(customdata=list(rows.index), cliponaxis=False).to_plotly_json())
 
 
 # --- By region ----------------------------------------------------------------------------------
@@ -297,8 +318,7 @@ def waits_after_faults(trials: pd.DataFrame) -> go.Figure:
 _MARKS = {"p50": {"type": "bar"}, "p99": {"type": "scatter", "mode": "markers"}}
 """How each percentile is drawn. These attributes replace those of a bar."""
 
-_REGION_PANEL_PIXELS = 260
-_REGION_MARGINS_PIXELS = 120
+_REGION_PANEL_PIXELS = 220
 
 
 def has_regions(points: pd.DataFrame) -> bool:
@@ -314,39 +334,38 @@ def has_map(points: pd.DataFrame) -> bool:
 
 @theme.plot(
     "Latency by region",
-    "Bars show the median latency of the clients in each region, and dots the 99th percentile. "
-    f"{theme.ERROR_BARS}",
+    "Bars show the median latency of the clients in each region, and dots the 99th percentile.",
     caption="Median (bars) and 99th percentile (dots) of the latency of the clients in each "
     "region.",
     suits=has_regions,
 )
-def latency_by_region(regions: pd.DataFrame) -> go.Figure:
+def latency_by_region(regions: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the latency by region. `regions` is the result of `latency_tables.latency_by_region`."""
     regions = regions.assign(group=group_names(regions["region"].map(world_map.place_name)))
-    host_counts = sorted(regions["replicas"].unique())
-    figure = theme.panels(
+    layout = place_settings(regions.set_index("run"), view, x="", directions=["rows"])
+    x_axis = theme.categories(regions["group"])
+    y = Axis("latency_ms_p99", "Latency (ms)", theme.PLAIN_TICKS, is_log=bool(view.log_y))
+    highest = [panel.points[y.column].dropna().to_numpy(float) for panel in layout.panels]
+    y_axis, y_scale = y.layout(layout.points), "latency" if can_share(highest) else ""
+    subplots = []
+    for panel in layout.panels:
+        traces = [_region_trace(curve, name) for curve in panel.curves for name in _MARKS]
+        place = panel.row, panel.column, panel.labels
+        subplots.append(Subplot(*place, traces, x_axis, y_axis, "region", y_scale))
+    return draw_grid(
         latency_by_region.title,
-        rows=len(host_counts),
-        shared_xaxes=True,
-        shared_yaxes="all",
-        subplot_titles=[f"{hosts} hosts" for hosts in host_counts],
-        vertical_spacing=0.1,
+        layout,
+        subplots,
+        legend=[legend_entry("p99", marker={"size": 6})],
+        panel_height=_REGION_PANEL_PIXELS,
+        barmode="group",
+        scattermode="group",
     )
-    for (hosts, protocol), rows in regions.set_index("run").groupby(["replicas", "protocol"]):
-        for percentile in _MARKS:
-            trace = _region_trace(str(protocol), rows, percentile)
-            figure.add_trace(trace, row=host_counts.index(hosts) + 1, col=1)
-    figure.add_trace(legend_entry("p99", marker={"size": 6}))
-    theme.deduplicate_legend(figure)
-    figure.update_xaxes(theme.categories(regions["group"]))
-    figure.update_yaxes(theme.linear_axis("Latency (ms)", theme.PLAIN_TICKS))
-    height = _REGION_MARGINS_PIXELS + _REGION_PANEL_PIXELS * len(host_counts)
-    return figure.update_layout(height=height, barmode="group", scattermode="group")
 
 
-def _region_trace(protocol: str, rows: pd.DataFrame, percentile: str) -> dict[str, Any]:
+def _region_trace(curve: Curve, percentile: str) -> dict[str, Any]:
     """Return the bars or the dots of one protocol in all regions."""
-    name = theme.label(protocol)
+    protocol, name, rows = curve.protocol, curve.name, curve.rows
     measure = PERCENTILES[percentile]
     hovers = [
         f"{name}, {percentile}: {theme.measured(row, measure, 'ms')}" for row in points_in(rows)

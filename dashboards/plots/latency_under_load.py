@@ -7,20 +7,23 @@ A *point* is one combination of settings, with the medians of its runs. A *curve
 one protocol at different loads. The table `latency` has a histogram for each time bin of each run.
 """
 
+import math
+from typing import Any
+
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.findings import VARIED
 from dashboards.plots.builders import Axis
 from dashboards.plots.curves import Curve, points_with, split_into_curves
+from dashboards.plots.facets import Shown, lines
 from dashboards.plots.hover import hover_text
+from dashboards.plots.layout import AUTOMATIC, View, place_settings, usual_load
 from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from experiments.errors import InputError
 from experiments.results.estimate import Estimate
 from experiments.results.measurement_window import measured_window
 from experiments.results.measures import THROUGHPUT
-from experiments.results.peaks import as_asked
 from experiments.results.rows import Point, runs_in
 from experiments.results.window_latency import (
     is_lower_bound,
@@ -36,47 +39,47 @@ PERCENTILES = ("p50", "p90", "p99")
 DEFAULT_PERCENTILE = "p99"
 
 _P90 = "latency_ms_p90"
-_HEIGHT_PIXELS = 330
+_SINGLE_PANEL_PIXELS = 220
 
 
 @theme.plot(
     "Latency against throughput",
     "Lower and further right is better. A line that turns upwards has reached its peak: more load "
-    f"only increases the latency. Overloaded points are left out. {theme.ERROR_BARS}",
+    "only increases the latency.",
     caption="A percentile of the latency against throughput.",
 )
 def latency_under_load(
-    runs: pd.DataFrame, latency: pd.DataFrame, percentile: str = DEFAULT_PERCENTILE
+    runs: pd.DataFrame,
+    latency: pd.DataFrame,
+    percentile: str = DEFAULT_PERCENTILE,
+    view: View = AUTOMATIC,
 ) -> go.Figure:
     """Plot p50, p90 or p99 of the latency against throughput, with a line for each curve.
 
     Raises InputError for another `percentile`.
     """
+    percentile = view.percentile or percentile
     if percentile not in PERCENTILES:
         raise InputError(f"percentile {percentile!r}: {one_of(percentile, PERCENTILES)}")
     measure = f"latency_ms_{percentile}"
-    runs = runs.assign(**{_P90: percentile_of_runs(runs, latency, 90.0)})
-    points = points_with(runs, _P90)
-    figure = theme.figure(
+    if percentile == "p90":
+        points = points_with(runs.assign(**{_P90: percentile_of_runs(runs, latency, 90.0)}), _P90)
+    else:  # This saves going through the histograms of all runs.
+        points = points_with(runs.assign(**{_P90: math.nan}), _P90)
+    layout = place_settings(points, view, x=usual_load(points))
+    return lines(
         f"{latency_under_load.title}, {percentile}",
-        height=_HEIGHT_PIXELS,
-        margin={"l": 56, "b": 48},
-        xaxis=Axis.of(THROUGHPUT).layout(points),
-        yaxis=theme.padded_log_axis(
-            f"Latency, {percentile} (ms)", points[measure], theme.PLAIN_TICKS
-        ),
+        layout,
+        [Shown(Axis(measure, f"Latency, {percentile} (ms)", theme.PLAIN_TICKS, is_log=True))],
+        x=Axis.of(THROUGHPUT),
+        draw=_line,
+        panel_height=_SINGLE_PANEL_PIXELS if len(layout.panels) == 1 else 0,
     )
-    for curve in curves_along_load(points):
-        hovers = [_hover_text(curve.name, point) for point in curve.records]
-        figure.add_trace(measured_line(curve, THROUGHPUT, measure) | {"hovertext": hovers})
-    return figure
 
 
 def curves_along_load(points: pd.DataFrame) -> list[Curve]:
-    """Split points into curves along that setting of `VARIED` which has the most values."""
-    asked = as_asked(points)
-    along = max(VARIED, key=lambda key: asked[key].nunique())
-    return split_into_curves(points, along)
+    """Split points into curves along the setting of the load that varies."""
+    return split_into_curves(points, usual_load(points))
 
 
 def percentile_of_runs(runs: pd.DataFrame, latency: pd.DataFrame, percent: float) -> list[float]:
@@ -90,6 +93,13 @@ def percentile_of_runs(runs: pd.DataFrame, latency: pd.DataFrame, percent: float
         waiting = waiting_at(run_histograms, start_s + length_s)
         latencies_ms.append(percentiles_ms(answered, waiting, {"wanted": percent})["wanted"])
     return latencies_ms
+
+
+def _line(curve: Curve, x: str, y: str) -> list[dict[str, Any]]:
+    trace = measured_line(curve, x, y)
+    if y == _P90:
+        trace["hovertext"] = [_hover_text(curve.name, point) for point in curve.records]
+    return [trace]
 
 
 def _hover_text(name: str, point: Point) -> str:

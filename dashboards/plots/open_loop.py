@@ -10,15 +10,16 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.builders import Axis, Panel, lines
+from dashboards.plots.builders import Axis
 from dashboards.plots.curves import Curve, split_into_curves
+from dashboards.plots.facets import Shown, lines, title_against
 from dashboards.plots.guides import legend_entry
 from dashboards.plots.hover import hover_text
+from dashboards.plots.layout import AUTOMATIC, View, place_settings
 from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from experiments.results.offered_load import sustained_load
 from experiments.results.rows import Point, cell
-from experiments.results.variants import with_variants
 
 
 def open_loop_points(points: pd.DataFrame) -> pd.DataFrame:
@@ -37,13 +38,12 @@ def open_loop_points(points: pd.DataFrame) -> pd.DataFrame:
 
 
 def has_offered_loads(points: pd.DataFrame) -> bool:
-    """Return whether the offered load varies, and each protocol has one curve."""
-    offered = with_variants(points[points["arrival_rate_rps"] > 0])
-    return (
-        offered["arrival_rate_rps"].nunique() > 1
-        and len(split_into_curves(offered, "arrival_rate_rps")) == offered["protocol"].nunique()
-    )
+    """Return whether something was measured at several offered loads."""
+    offered = points[points["arrival_rate_rps"] > 0]
+    return any(len(curve.records) > 1 for curve in split_into_curves(offered, "arrival_rate_rps"))
 
+
+_OVERLOADED = "overloaded"
 
 LOAD_PANELS = {
     "latency_ms_p50": "p50 from arrival",
@@ -54,35 +54,42 @@ LOAD_PANELS = {
 
 @theme.plot(
     "Latency at the same offered load",
-    "Left and middle: the latency from the arrival of a request. Right: the service time from "
-    "when it was sent, which is all that closed-loop clients measure. At hollow points the system "
-    f"is overloaded, so the latency grows with the length of the run. {theme.ERROR_BARS}",
+    "The latency counts from the arrival of a request. The service time counts from when it was "
+    "sent, which is all that closed-loop clients measure.",
     caption="Latency against offered load: the median and the 99th percentile from the arrival of "
     "a request, and the 99th percentile from when it was sent (service time).",
     suits=has_offered_loads,
 )
-def latency_at_equal_load(points: pd.DataFrame) -> go.Figure:
+def latency_at_equal_load(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the latency and service time of open-loop points against the offered load."""
-    offered = open_loop_points(points)
-    panels = [
-        Panel(offered, Axis.of(measure, "Latency (ms)", is_log=True), title)
-        for measure, title in LOAD_PANELS.items()
+    rate = "arrival_rate_rps"
+    layout = place_settings(open_loop_points(points), view, x=rate, directions=["rows"])
+    measures = [
+        Shown(Axis.of(measure, "Latency (ms)", is_log=True), label)
+        for measure, label in LOAD_PANELS.items()
     ]
-    rate = Axis.of("arrival_rate_rps")
-    figure = lines(latency_at_equal_load.title, rate, panels, line=_load_line, columns=len(panels))
-    if not offered["kept_up"].all():
-        hollow = {"size": 9, "symbol": "circle-open", "line": {"width": 2}}
-        figure.add_trace(legend_entry("overloaded", marker=hollow), row=1, col=1)
-    return figure
+    hollow = legend_entry(
+        _OVERLOADED, marker={"size": 9, "symbol": "circle-open", "line": {"width": 2}}
+    )
+    meaning = "At hollow points the system is overloaded, so the latency grows with time."
+    return lines(
+        title_against(layout, rate, latency_at_equal_load.title, "Latency"),
+        layout,
+        measures,
+        measures_in="columns",
+        draw=_load_line,
+        marks={_OVERLOADED: (hollow, meaning)},
+    )
 
 
-def _load_line(curve: Curve, x: str, y: str) -> dict[str, Any]:
+def _load_line(curve: Curve, x: str, y: str) -> list[dict[str, Any]]:
     """Return the line of a curve, with hollow markers where the system is overloaded."""
     colour = theme.colour(curve.protocol)
     symbols = ["circle" if kept_up else "circle-open" for kept_up in curve.rows["kept_up"]]
     marker = {"color": colour, "size": 9, "symbol": symbols, "line": {"width": 2, "color": colour}}
     hovers = [*map(_load_hover_text, curve.records)]
-    return measured_line(curve, x, y) | {"marker": marker, "hovertext": hovers}
+    kind = None if curve.rows["kept_up"].all() else _OVERLOADED
+    return [measured_line(curve, x, y) | {"marker": marker, "hovertext": hovers, "meta": kind}]
 
 
 def _load_hover_text(row: Point) -> str:

@@ -5,23 +5,22 @@ medians of its runs, and a *measure* is one of its results, such as the throughp
 the points of one protocol that differ only in the setting `along`.
 """
 
-import math
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import PurePosixPath
 
 import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots.builders import Axis as Axis  # noqa: PLC0414 # Released programs import it here.
-from dashboards.plots.builders import Panel, lines
-from dashboards.plots.curves import KEYS, LATENCIES, SETTINGS, rows_of, varying_settings
+from dashboards.plots.curves import LATENCIES, SETTINGS
+from dashboards.plots.facets import Shown, lines, setting_axis
+from dashboards.plots.layout import AUTOMATIC, View, place_settings
+from dashboards.plots.view import such_as
 from dashboards.style import theme
-from dashboards.style.setting_labels import label
-from experiments.results.measures import THROUGHPUT
-from experiments.suite.run_config import RunConfig
-
-FACETS_PER_ROW = 3
-
+from experiments.errors import InputError
+from experiments.results.measures import MEASURES, THROUGHPUT
+from experiments.suite.run_config import RunConfig, one_of
 
 LATENCY = "latency"
 """The name of an axis that shows whichever percentile of the latency the reader has chosen."""
@@ -33,67 +32,68 @@ NUMBERS = tuple(dict.fromkeys([*_USUAL, *_NUMERIC]))
 """The settings that are numbers. Those that are usually varied come first."""
 
 
-@theme.plot("Custom", f"Each point is the median of its repeats. {theme.ERROR_BARS}")
+@theme.plot("Custom", "Each marker is the median of the repeats of one point.")
 def scatter_plot(
     points: pd.DataFrame, x: Axis, y: Axis, *, along: str = "clients", facet: str = ""
 ) -> go.Figure:
     """Plot `y` against `x`, with one line per curve.
 
     `points` is a nonempty result of `points.aggregate_repeats`. Lines connect them in the order
-    of `along`. With `facet`, each value of that setting has its own panel.
+    of `along`. With `facet`, each value of that setting has its own column of panels.
     """
-    if facet:
-        values = sorted(points[facet].unique())
-        panels = [Panel(points[points[facet] == value], y, label(facet, value)) for value in values]
-    else:
-        panels = [Panel(points, y)]
-    columns = min(FACETS_PER_ROW, len(panels))
-    rows = math.ceil(len(panels) / columns)
-    title = f"{y.name} against {x.name}"
-    spacing = min(0.12, 0.6 / rows)
-    figure = lines(title, x, panels, along=along, columns=columns, vertical_spacing=spacing)
-    if not figure.data:
-        theme.add_placeholder_text(figure, f"not measured: {y.title}", 1, 1)
-    return figure.update_layout(height=theme.HEIGHT_PIXELS if rows == 1 else 320 * rows)
+    layout = place_settings(points, View(columns=facet), x=along)
+    return lines(f"{y.name} against {x.name}", layout, [Shown(y)], x=x)
 
 
 @theme.plot(scatter_plot.title, scatter_plot.description)
 def custom(
-    points: pd.DataFrame, x: str = "", y: str = THROUGHPUT, percentile: str = "p99", facet: str = ""
+    points: pd.DataFrame,
+    x: str = "",
+    y: str = THROUGHPUT,
+    percentile: str = "p99",
+    facet: str = "",
+    *,
+    view: View = AUTOMATIC,
 ) -> go.Figure:
-    """Draw `scatter_plot` of these measures or settings. `x` is by default `usual_x`."""
-    along = x if x in NUMBERS else usual_x(points)
-    x_axis = axis_of(x or along, percentile)
+    """Plot a measure or a numeric setting `y` against a measure or a setting `x`.
+
+    `facet` is another name for the columns of the view. Raises InputError for an unknown name.
+    """
+    percentile = view.percentile or percentile
+    is_against_measure = x == LATENCY or x in MEASURES
+    along = view.x if is_against_measure else view.x or x
+    layout = place_settings(points, replace(view, x=along, columns=view.columns or facet))
+    x_axis = axis_of(x, percentile) if is_against_measure else setting_axis(layout)
     y_axis = axis_of(y, percentile)
-    return scatter_plot(points, x_axis, y_axis, along=along, facet=facet)
+    return lines(f"{y_axis.name} against {x_axis.name}", layout, [Shown(y_axis)], x=x_axis)
 
 
 def axis_of(key: str, percentile: str = "p99") -> Axis:
-    """Return the axis of a measure, of a setting, or of a percentile of the `LATENCY`."""
+    """Return the axis of a measure, of a numeric setting, or of a percentile of the `LATENCY`."""
     if key == LATENCY:
-        return Axis.of(LATENCIES[percentile], f"Latency, {percentile} (ms)")
+        return latency_axis(percentile)
+    if key not in MEASURES and key not in NUMBERS:
+        advice = such_as(key, [LATENCY, *MEASURES, *NUMBERS])
+        raise InputError(f"axis {key!r}: must be a measure or a numeric setting, {advice}")
     return Axis.of(key)
 
 
-def usual_x(points: pd.DataFrame) -> str:
-    """Return the first of `NUMBERS` along which some points form a line, or else `clients`.
+def latency_axis(percentile: str) -> Axis:
+    """Return the axis of a key of `LATENCIES`. Raises InputError for another percentile."""
+    if percentile not in LATENCIES:
+        raise InputError(f"percentile {percentile!r}: {one_of(percentile, LATENCIES)}")
+    return Axis.of(LATENCIES[percentile], f"Latency, {percentile} (ms)")
 
-    Two points form a line along a setting if they differ in nothing else.
-    """
-    swept = varying_settings(points, points.columns.intersection(list(KEYS)))
-    for key in NUMBERS:
-        if key in swept:
-            other_settings = [setting for setting in swept if setting != key]
-            line_count = len(set(rows_of(points, other_settings)))
-            if line_count < len(points):
-                return key
-    return "clients"
+
+def usual_x(points: pd.DataFrame) -> str:
+    """Return the setting that `custom` puts on the x axis by default."""
+    return place_settings(points).x
 
 
 def label_by_folder(points: pd.DataFrame) -> pd.DataFrame:
     """Add the folder to the `case` of points or runs if there are several folders.
 
-    Figures then draw separate curves for each folder, as they do for each case.
+    Figures then give each folder its place, as they do for each case.
     """
     folders = points["folder"].unique().tolist()
     if len(folders) < 2:

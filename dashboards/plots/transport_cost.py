@@ -12,9 +12,11 @@ from typing import Any, NamedTuple
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.builders import Axis, Panel, lines
+from dashboards.plots.builders import Axis
 from dashboards.plots.curves import Curve, points_with
+from dashboards.plots.facets import Shown, lines
 from dashboards.plots.hover import hover_text
+from dashboards.plots.layout import AUTOMATIC, View, place_settings
 from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from experiments.results.estimate import ratio_in_words
@@ -34,11 +36,6 @@ PANELS = {
 
 _MAY_VARY = ("backend", "transport", "case")
 """Settings that distinguish curves, in addition to the protocol and its replicas."""
-
-_TOP_MARGIN_PIXELS = 56 + theme.TITLE_PIXELS
-"""Space for the buttons above the titles of the panels."""
-
-_LEGEND_BELOW = {"orientation": "h", "x": 0, "xanchor": "left", "y": -0.2, "yanchor": "top"}
 
 
 class _Style(NamedTuple):
@@ -112,41 +109,28 @@ def summary_sentences(table: pd.DataFrame) -> Iterator[str]:
 
 @theme.plot(
     "Cost of the actor runtime",
-    "The same code runs with messages over sockets (solid) and as Ray calls (dashed). The "
-    "distance between two lines of one colour is the cost of Ray calls. Grey is a single host "
-    "without replication, and dotted is an actor that does nothing, called by closed-loop "
-    "clients. A message can contain many requests, and a call many messages. All axes are "
-    f"logarithmic. {theme.ERROR_BARS}",
+    "The same code runs with messages over sockets and as Ray calls. The distance between two "
+    "lines of one colour is the cost of Ray calls. A message can contain many requests, and a "
+    "call many messages.",
     caption="Throughput, median latency and CPU time per message against the number of clients, "
-    "for each transport. All axes are logarithmic.",
+    "for each transport.",
     suits=has_both_transports,
 )
-def transport_costs(table: pd.DataFrame) -> go.Figure:
+def transport_costs(table: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the table of `cost_per_curve` against the clients, with one panel per measure.
 
-    `layout.meta` has `summary_sentences`.
+    `layout.meta["sentences"]` has `summary_sentences`.
     """
-    panels = [
-        Panel(table, Axis.of(measure, title, is_log=True), title)
-        for measure, title in PANELS.items()
-    ]
-    figure = lines(
-        transport_costs.title,
-        Axis.of("clients"),
-        panels,
-        line=_line,
-        columns=len(panels),
-        horizontal_spacing=0.09,
-        shared_yaxes=False,
-    )
-    figure.update_xaxes(dtick=1).update_yaxes(title_text="")
-    sentences = list(summary_sentences(table))
+    layout = place_settings(table, view, x="clients", directions=["rows"], in_legend=_MAY_VARY)
+    measures = [Shown(Axis.of(measure, title, is_log=True)) for measure, title in PANELS.items()]
+    figure = lines(transport_costs.title, layout, measures, measures_in="columns", draw=_line)
+    sentences = list(summary_sentences(layout.points))
     return figure.update_layout(
-        height=500, legend=_LEGEND_BELOW, margin_t=_TOP_MARGIN_PIXELS, meta=sentences
+        legend=theme.LEGEND_BELOW, meta=figure.layout.meta | {"sentences": sentences}
     )
 
 
-def _line(curve: Curve, x: str, y: str) -> dict[str, Any]:
+def _line(curve: Curve, x: str, y: str) -> list[dict[str, Any]]:
     """Return the line of a curve, with the name and the style of its transport."""
     first_point = curve.records[0]
     style = _STYLES[first_point["backend"], first_point["transport"]]
@@ -156,9 +140,9 @@ def _line(curve: Curve, x: str, y: str) -> dict[str, Any]:
         )
         for row in curve.records
     ]
-    return {
-        **measured_line(replace(curve, label=cell(first_point, "curve")), x, y),
+    look = {
         "line": theme.line(curve.protocol, style.dash),
         "marker": theme.marker(curve.protocol, style.marker_rank),
         "hovertext": hovers,
     }
+    return [measured_line(replace(curve, label=cell(first_point, "curve")), x, y) | look]

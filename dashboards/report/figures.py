@@ -8,6 +8,7 @@ headline, is the one sentence that sums up its runs, and has one or two figures.
 """
 
 from collections.abc import Iterator, Mapping
+from dataclasses import fields
 from functools import partial
 from pathlib import Path
 
@@ -19,11 +20,12 @@ from dashboards.findings.questions import of_report
 from dashboards.findings.usage import read_load
 from dashboards.plots import headline
 from dashboards.plots.catalogue import CATALOGUE, current_name, entry_of, read_by_region
+from dashboards.plots.layout import AUTOMATIC, View
 from dashboards.report.failures import Failure, attempt
 from dashboards.style import theme
 from experiments.errors import InputError
 from experiments.results import store
-from experiments.results.points import aggregate_repeats
+from experiments.results.points import aggregate_repeats, is_valid
 from experiments.suite.run_config import one_of
 
 BY_NAME_ONLY = ("custom", "latency_under_load", "run_over_time", "latency_distribution")
@@ -42,29 +44,47 @@ def names(folder: Path, runs: pd.DataFrame | None = None) -> list[str]:
 
 
 def figure(
-    folder: Path, name: str = "", runs: pd.DataFrame | None = None, **options: object
+    folder: Path,
+    name: str = "",
+    runs: pd.DataFrame | None = None,
+    view: View | None = None,
+    **options: object,
 ) -> go.Figure:
     """Draw a figure of a result folder, or of some of its runs; by default the first of `names`.
 
-    Raises InputError if it does not suit them, or ResultsError if a table cannot be read.
+    Without a `view`, its fields can be among the `options`. Raises InputError if the figure or the
+    view does not suit the runs, or ResultsError if a table cannot be read.
     """
     if runs is None:
         runs = store.runs(folder)
-    suitable = _suitable_figures(folder, runs)
-    if not suitable:
-        raise InputError(f"{folder}: no run is valid, so there is nothing to draw")
-    if name in BY_NAME_ONLY:
-        suitable = {name: (CATALOGUE[name].plot, runs)}
-    default_name = next(iter(suitable))
-    name = current_name(name, suitable) or default_name  # `name` may be from an earlier release.
-    if name not in suitable:
-        raise InputError(f"{folder}: figure {name!r}: {one_of(name, suitable)}")
-    plot, runs_to_draw = suitable[name]
-    entry = entry_of(plot)
+    name, runs = _choose(folder, name, runs)
+    entry = CATALOGUE[name]
+    if view is None:
+        # The option `x` of the figure with custom axes may also be a measure.
+        own = {"x": options.pop("x")} if "x" in options and "x" in entry.options else {}
+        view = View.taken_from(options)
+        options |= own
     for key in options:
         if key not in entry.options:
-            raise InputError(f"figure {name!r}: option {key!r}: {one_of(key, entry.options)}")
-    return entry.draw(folder, runs_to_draw, **options)
+            known = dict.fromkeys([*entry.options, *(each.name for each in fields(View))])
+            raise InputError(f"figure {name!r}: option {key!r}: {one_of(key, known)}")
+    return entry.draw(folder, runs, view, **options)
+
+
+def _choose(folder: Path, name: str, runs: pd.DataFrame) -> tuple[str, pd.DataFrame]:
+    """Return today's name of a figure, and the runs to draw it from."""
+    if not is_valid(runs).any():
+        raise InputError(f"{folder}: no run is valid, so there is nothing to draw")
+    # This saves finding the headline, and testing all other figures.
+    if name in BY_NAME_ONLY or (
+        name in CATALOGUE and CATALOGUE[name].suits(aggregate_repeats(runs))
+    ):
+        return name, runs
+    suitable = _suitable_figures(folder, runs)
+    name = current_name(name, suitable) or next(iter(suitable))  # It may be of an earlier release.
+    if name not in suitable:
+        raise InputError(f"{folder}: figure {name!r}: {one_of(name, suitable)}")
+    return name, suitable[name][1]
 
 
 def _suitable_figures(
@@ -110,7 +130,11 @@ def draw_headline(
 
 
 def draw(
-    plot: theme.Plot[...], folder: Path, runs: pd.DataFrame, regions: pd.DataFrame | None = None
+    plot: theme.Plot[...],
+    folder: Path,
+    runs: pd.DataFrame,
+    regions: pd.DataFrame | None = None,
+    view: View = AUTOMATIC,
 ) -> go.Figure:
     """Draw a figure from some runs of a result folder.
 
@@ -118,6 +142,6 @@ def draw(
     ResultsError if another table that the figure needs cannot be read.
     """
     entry = entry_of(plot)
-    if entry.read is read_by_region and regions is not None:
+    if entry.read is read_by_region and regions is not None and view == AUTOMATIC:
         return plot(regions)
-    return entry.draw(folder, runs)
+    return entry.draw(folder, runs, view)

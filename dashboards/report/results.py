@@ -106,21 +106,30 @@ class Results:
     def figure(self, name: str = "", **options: object) -> go.Figure:
         """Draw a figure, and return it as a Plotly figure.
 
-        `name` is one of `figures`. Without it, you get the figure of the main finding. Some figures
-        take `options`, such as `percentile`, which the reference of figures lists. Raise
-        `InputError` if the figure does not suit these runs, or does not have such an option.
-        """
-        return figures.figure(self.folder, name, self.runs, **options)
+        `name` is one of `figures`. Without it, you get the figure of the main finding. Each setting
+        that varies gets a place in the figure, and these `options` change that:
 
-    def save_figure(self, file: str | PathLike[str], name: str = "", width: str = "8.4cm") -> Path:
+        - `x`, `rows` and `columns` name the settings of the x axis and of the panels.
+        - `where` gives the value or the values to draw of some settings: `{"replicas": [3, 5]}`.
+        - `percentile` is that of the latency, such as "p50".
+        - `log_x` and `log_y` make an axis logarithmic, or linear.
+
+        The reference of figures lists further options. Raise `InputError` if the figure or an
+        option does not suit these runs.
+        """
+        return figures.figure(self.folder, name, self.runs, None, **options)
+
+    def save_figure(
+        self, file: str | PathLike[str], name: str = "", width: str = "8.4cm", **options: object
+    ) -> Path:
         """Draw a figure in the style of a paper, write it to a file, and return the file's path.
 
         The ending of `file` selects PDF, SVG or PNG. `name` is one of `figures`, by default that of
-        the main finding. `width` is the width of the paper's column in cm, mm, in or pt. Drawing
-        needs Chrome or Chromium.
+        the main finding. `width` is the width of the paper's column in cm, mm, in or pt. `options`
+        are those of `figure`. Drawing needs Chrome or Chromium.
         """
         path = Path(expanduser(file))
-        images.save({path: self.figure(name)}, images.parse_width(width))
+        images.save({path: self.figure(name, **options)}, images.parse_width(width))
         return path
 
     def latex_table(self) -> str:

@@ -27,6 +27,24 @@ _SHORT_NAMES = {"replicas": "n", "batch_bytes_max": "batch size"}
 _UNITS = {"request_bytes": "bytes", "batch_bytes_max": "bytes"}
 """The units to show after values. Other settings have their unit at the end of their name."""
 
+_PHRASES = {
+    **dict.fromkeys(("case", "folder", "protocol", "protocol_options", "workload"), "{text}"),
+    "arrival_rate_rps": "{text} requests/s offered",
+    "request_bytes": "{text}-byte {item}s",
+}
+"""The values of these settings are clear without their names."""
+
+_WORDS_FOR_NONE = {
+    "arrival_rate_rps": "closed loop",
+    "case": "no case",
+    "egress_mbit_s": "unlimited uplink",
+    "faults": "no faults",
+    "ingress_mbit_s": "unlimited downlink",
+    "protocol_options": "default options",
+    "regions": "one region",
+}
+"""What it means if one of these settings is 0 or empty."""
+
 
 def sized_item(services: Iterable[str]) -> str:
     """Return what `request_bytes` is the size of with these services: a record or a request."""
@@ -61,6 +79,46 @@ def label(key: str, value: object, services: Iterable[str] = ()) -> str:
     # `CHOSEN` stands for whichever values a search for the peak has chosen.
     text = AUTO if value == CHOSEN else format_html(key, value)
     return f"{name} = {text}"
+
+
+def phrase(key: str, value: Any, services: Iterable[str] = ()) -> str:
+    """Return a setting with its value as plain text for the title of a panel, such as "3 hosts"."""
+    if key == "tuned":
+        return "tuned for the peak" if value else "as set"
+    if value in (CHOSEN, AUTO) and key != "case":
+        return "at the peak" if key == "clients" else f"{key} = {AUTO}"
+    if not value and key in _WORDS_FOR_NONE:
+        return _WORDS_FOR_NONE[key]
+    if key in ("replicas", "clients"):
+        return count([value], "host" if key == "replicas" else "client")
+    text = " ".join(value.split()) or "none" if isinstance(value, str) else format_value(value)
+    if key == "protocol":
+        text = theme.short_name(value)
+    name, unit = _name_and_unit(key)
+    template = _PHRASES.get(key, "{name} = {text} {unit}")
+    return template.format(name=name, text=text, unit=unit, item=sized_item(services)).strip()
+
+
+def noun(key: str) -> str:
+    """Return the name of a setting within a sentence, such as "request size in bytes"."""
+    name, unit = _name_and_unit(key)
+    return f"{name} in {unit}" if unit else name
+
+
+def is_quantity(key: str, value: object) -> bool:
+    """Return whether a value has a place on a scale, unlike a name, or a 0 for "unlimited"."""
+    if isinstance(value, str | bool) or value == CHOSEN:
+        return False
+    return bool(value) or key not in _WORDS_FOR_NONE
+
+
+def _name_and_unit(key: str) -> tuple[str, str]:
+    """Split the title of a setting. A unit that only counts something is left out."""
+    name, _, unit = (DECLARED[key].title if key in DECLARED else key).partition(" (")
+    if not name[:2].isupper():
+        name = name[0].lower() + name[1:]
+    unit = unit.removesuffix(")")
+    return name, "" if unit in ("count", "open instances") else unit
 
 
 def format_html(key: str, value: object) -> str:

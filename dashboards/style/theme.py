@@ -133,8 +133,12 @@ _LABELLED_VALUES = np.outer(10.0 ** np.arange(-6, 12), [1, 2, 5]).ravel()
 
 def label(protocol: str) -> str:
     """Return the display name of a protocol or of a `Variant`, shortened, as HTML for figures."""
-    name = protocol_name(Variant.named(protocol).protocol)
-    return figure_text(shorten(name) + _groups_suffix(protocol))
+    return figure_text(short_name(protocol))
+
+
+def short_name(protocol: str) -> str:
+    """Return the display name of a protocol or of a `Variant`, shortened, as plain text."""
+    return shorten(protocol_name(Variant.named(protocol).protocol)) + _groups_suffix(protocol)
 
 
 def protocol_name(protocol: str) -> str:
@@ -248,18 +252,23 @@ class Plot(Generic[P]):
         update_wrapper(self, draw)
         self._draw = draw
         self.title = title
-        self.description = description
-        """How to read the figure, for the dashboard and reports."""
+        self.description = description.replace(ERROR_BARS, "").strip()
+        """How to read the figure, whatever it has drawn. `describe` adds its marks."""
         self.caption = caption or f"{title}."
         """The caption for a paper. `dashboards.paper.captions` fills in the names in braces."""
         self.suits = suits
         """Returns whether the figure applies to a table of points, which is never empty."""
 
-    def describe(self, *, has_intervals: bool) -> str:
-        """Return the description, without `ERROR_BARS` if the figure has none."""
-        if has_intervals:
-            return self.description
-        return self.description.replace(ERROR_BARS, "").strip()
+    def describe(self, figure: go.Figure | None = None, *, has_intervals: bool = False) -> str:
+        """Return the description, with a sentence for each kind of mark that a figure has drawn.
+
+        Without the figure, `has_intervals` says whether it has error bars.
+        """
+        marks = []
+        if figure is not None:
+            marks = list((figure.layout.meta or {}).get("marks", ()))
+            has_intervals = has_error_bars(figure)
+        return " ".join([self.description, *marks, *([ERROR_BARS] if has_intervals else [])])
 
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> go.Figure:
         """Draw the figure."""
@@ -273,9 +282,15 @@ def plot(
     return lambda draw: Plot(draw, title, description, caption, suits)
 
 
-def figure(title: str, **layout: Any) -> go.Figure:
-    """Return an empty figure in this theme."""
-    return go.Figure(layout={**_layout(title), **layout})
+def has_error_bars(figure: go.Figure) -> bool:
+    """Return whether a figure shows any error bar."""
+    bars = (getattr(trace, axis, None) for trace in figure.data for axis in ("error_x", "error_y"))
+    return any(each is not None and each.visible for each in bars)
+
+
+def figure(title: str, traces: Iterable[Any] = (), **layout: Any) -> go.Figure:
+    """Return a figure in this theme."""
+    return go.Figure(list(traces), {**_layout(title), **layout})
 
 
 def panels(title: str, **grid: Any) -> go.Figure:

@@ -38,19 +38,16 @@ def points() -> pd.DataFrame:
     )
 
 
-def test_bars_are_sorted_by_receivers_of_votes_then_by_replicas(points: pd.DataFrame) -> None:
-    assert list(latency_without_load(points).layout.xaxis.categoryarray) == [
-        "n = 3<br>votes to all",
-        "n = 5<br>votes to all",
-        "n = 3<br>votes to the leader",
-        "n = 5<br>votes to the leader",
-    ]
+def test_each_receiver_of_votes_has_a_panel_of_bars_by_replicas(points: pd.DataFrame) -> None:
+    layout = latency_without_load(points).layout
+    assert layout.meta["columns"] == "accept_to"
+    assert list(layout.xaxis.categoryarray) == ["3 hosts", "5 hosts"]
 
 
 def test_bars_show_the_extra_latency_over_jpaxos_in_percent(points: pd.DataFrame) -> None:
-    _, jpaxos, _, spaxos = latency_without_load(points).data
-    assert list(jpaxos.text) == ["3.00", "5.00"] * 2
-    assert list(spaxos.text) == ["4.00<br><b>+33%</b>", "6.00<br><b>+20%</b>"] * 2
+    _, jpaxos, _, spaxos = latency_without_load(points).data[:4]
+    assert list(jpaxos.text) == ["3.00", "5.00"]
+    assert list(spaxos.text) == ["4.00<br><b>+33%</b>", "6.00<br><b>+20%</b>"]
 
 
 def test_latency_is_compared_with_jpaxos_at_the_same_settings(points: pd.DataFrame) -> None:
@@ -66,7 +63,7 @@ def test_latency_is_compared_with_jpaxos_at_the_same_settings(points: pd.DataFra
 
 def test_without_jpaxos_there_is_nothing_to_compare_with(points: pd.DataFrame) -> None:
     figure = latency_without_load(points[points["protocol"] == "spaxos"])
-    assert list(figure.data[1].text) == ["4.00", "6.00"] * 2
+    assert list(figure.data[1].text) == ["4.00", "6.00"]
 
 
 def test_the_latency_axis_has_a_unit(points: pd.DataFrame) -> None:
@@ -152,16 +149,16 @@ def test_each_percentile_has_a_panel_with_one_line_per_protocol(closed_loop: pd.
     assert len({trace.xaxis for trace in figure.data}) == len(LATENCIES)
 
 
-def test_latency_over_throughput_has_a_solid_median_and_a_dashed_p99(
+def test_latency_over_throughput_has_a_solid_median_and_a_dotted_p99(
     closed_loop: pd.DataFrame,
 ) -> None:
     figure = latency_by_throughput(closed_loop)
     lines = [trace for trace in with_data(figure) if "lines" in trace.mode]
     assert [(trace.name, trace.line.dash) for trace in lines] == [
-        ("JPaxos, p50", "solid"),
-        ("JPaxos, p99", "dash"),
-        ("S-Paxos, p50", "solid"),
-        ("S-Paxos, p99", "dash"),
+        ("JPaxos", "solid"),
+        ("JPaxos, p99", "dot"),
+        ("S-Paxos", "solid"),
+        ("S-Paxos, p99", "dot"),
     ]
     tail = lines[3]
     assert list(tail.x) == column_of(closed_loop, "spaxos", "throughput_rps")
@@ -169,13 +166,16 @@ def test_latency_over_throughput_has_a_solid_median_and_a_dashed_p99(
 
 
 def test_another_percentile_can_be_drawn_beside_the_median(closed_loop: pd.DataFrame) -> None:
-    _, p95, *_ = latency_by_throughput(closed_loop, "p95").select_traces({"mode": "lines+markers"})
+    p95, *_ = latency_by_throughput(closed_loop, "p95").select_traces({"mode": "lines+markers"})
     assert (p95.name, list(p95.y)) == (
         "JPaxos, p95",
         column_of(closed_loop, "jpaxos", "latency_ms_p95"),
     )
     names = [trace.name for trace in with_data(latency_by_throughput(closed_loop, "p50"))]
-    assert [name for name in names if name.endswith("p50")] == ["JPaxos, p50", "S-Paxos, p50"]
+    assert [name for name in names if "Paxos" in name and "knee" not in name] == [
+        "JPaxos",
+        "S-Paxos",
+    ]
     assert not [name for name in names if name.endswith("p99")]
 
 
@@ -229,7 +229,7 @@ def test_a_disc_behind_the_data_marks_the_knee_of_each_median_line(
         (disc,) = [trace for trace in data if trace.name == f"{name}, knee"]
         assert (*disc.x, *disc.y) == (rates[at_knee], latencies[at_knee])
         assert data.index(disc) < 2, "the discs are drawn first"
-        (line,) = [trace for trace in data if trace.name == f"{name}, p50"]
+        (line,) = [trace for trace in data if trace.name == name]
         assert ["Knee" in text for text in line.hovertext] == [
             index == at_knee for index in range(len(rates))
         ]

@@ -82,8 +82,8 @@ def test_the_legend_names_each_curve_once(plot: theme.Plot[...], points: pd.Data
 
 
 @pytest.mark.parametrize("plot", FIGURES)
-def test_curves_of_one_protocol_differ_in_name_and_marker(plot: theme.Plot[...]) -> None:
-    points = aggregate_repeats(runs_of(("jpaxos",), replicas=(3, 5)))
-    traces = [trace for trace in plot(points).data if "lines" in trace.mode]
-    assert {trace.marker.symbol for trace in traces if "n = 3" in trace.name} == {"circle"}
-    assert {trace.marker.symbol for trace in traces if "n = 5" in trace.name} == {"square"}
+def test_curves_of_one_protocol_have_their_own_panels(plot: theme.Plot[...]) -> None:
+    figure = plot(aggregate_repeats(runs_of(("jpaxos",), replicas=(3, 5))))
+    titles = {panel["xaxis"]: panel["title"] for panel in figure.layout.meta["panels"]}
+    for trace in figure.select_traces({"hoverinfo": "text"}):
+        assert all(f"Replicas: {titles[trace.xaxis][0]}" in text for text in trace.hovertext)

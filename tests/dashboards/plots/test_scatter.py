@@ -40,12 +40,8 @@ def test_a_logarithmic_axis_reports_points_at_0() -> None:
 
 def test_curves_in_several_panels_have_one_legend_entry() -> None:
     figure = scatter_plot(points_of(replicas=(3, 5, 7, 9), clients=(1, 10)), X, Y, facet="protocol")
-    assert [each.text for each in figure.layout.annotations] == [
-        "JPaxos",
-        "S-Paxos",
-    ]
-    named = [line.name for line in figure.data if line.showlegend]
-    assert len(named) == len(set(named)) == 8
+    assert (figure.layout.meta["columns"], figure.layout.meta["rows"]) == ("protocol", "replicas")
+    assert [line.name for line in figure.data if line.showlegend] == ["JPaxos", "S-Paxos"]
 
 
 def test_a_measure_without_any_value_is_marked_as_missing() -> None:
@@ -61,13 +57,13 @@ def test_a_mark_refers_to_the_row_of_its_point() -> None:
         assert points.loc[list(line.customdata), "clients"].tolist() == list(line.x)
 
 
-def test_curves_of_several_folders_have_the_folder_in_their_name() -> None:
+def test_curves_of_several_folders_have_a_panel_for_each_folder() -> None:
     both = pd.concat(
         [points_of(clients=(1, 10)).assign(folder=each) for each in ("a/x", "b/y")],
         ignore_index=True,
     )
-    names = {line.name for line in scatter_plot(label_by_folder(both), X, Y).data}
-    assert names == {"JPaxos, x", "JPaxos, y", "S-Paxos, x", "S-Paxos, y"}
+    panels = scatter_plot(label_by_folder(both), X, Y).layout.meta["panels"]
+    assert [panel["title"] for panel in panels] == ["x", "y"]
     one = both[both["folder"] == "a/x"]
     assert label_by_folder(one) is one
 

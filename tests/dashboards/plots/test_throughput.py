@@ -91,12 +91,12 @@ def test_each_protocol_has_a_line_over_the_measured_replicas() -> None:
     assert list(figure.layout.xaxis.tickvals) == [3, 7, 11]
 
 
-def test_each_number_of_clients_has_its_own_line() -> None:
+def test_each_number_of_clients_has_its_own_panel() -> None:
     points: pd.DataFrame = aggregate_repeats(
         runs_of(("jpaxos",), replicas=(3, 5), clients=(1, 4_000))
     )
-    names = [trace.name for trace in throughput_by_replicas(points).data]
-    assert names == ["JPaxos, clients = 1", "JPaxos, clients = 4,000"]
+    titles = [note.text for note in throughput_by_replicas(points).layout.annotations]
+    assert titles == ["1 client", "4,000 clients"]
 
 
 SIZES = (20, 1_024, 8_192)
@@ -186,8 +186,8 @@ def test_each_protocol_has_a_line_for_each_measure_and_request_size(
     assert len(measured) == 2 * 3 * 2
     assert {tuple(trace.x) for trace in measured} == {(3, 5)}
     assert sum(bool(trace.showlegend) for trace in measured) == 2
-    headings = [each.text for each in figure.layout.annotations]
-    assert headings == ["20 bytes", "4,096 bytes"]
+    headings = [panel["title"] for panel in figure.layout.meta["panels"]]
+    assert headings == ["20-byte requests", "4,096-byte requests"] * 3
 
 
 def test_a_protocol_without_small_requests_is_in_the_legend_too(

@@ -18,6 +18,7 @@ from markdown_it import MarkdownIt
 from dashboards.app.export import figure_to_table, to_csv
 from dashboards.paper.tables import to_latex, to_markdown
 from dashboards.plots.latency import latency_by_region
+from dashboards.plots.layout import View
 from dashboards.plots.throughput import throughput_by_clients, throughput_by_workload
 from dashboards.plots.time_series.faults import runs_with_faults
 from dashboards.plots.tuning import ablation
@@ -183,9 +184,10 @@ def test_names_have_places_of_their_own_even_if_they_begin_and_end_alike() -> No
 def test_an_exported_figure_has_the_names_of_users() -> None:
     short = [name for name in AWKWARD if len(name) < 20]
     tables = [runs_of(("jpaxos",), clients=(10,), repeats=1).assign(case=name) for name in short]
-    figure = throughput_by_clients(aggregate_repeats(pd.concat(tables, ignore_index=True)))
+    points = aggregate_repeats(pd.concat(tables, ignore_index=True))
+    figure = throughput_by_clients(points, View(columns="case"))
     rows = [*csv.DictReader(io.StringIO(to_csv(figure_to_table(figure.to_dict()))))]
-    assert {row["trace"] for row in rows} == {f"JPaxos, {name}" for name in short}
+    assert {row["panel"].removeprefix("'") for row in rows} == {n.removeprefix("'") for n in short}
 
 
 @pytest.mark.long

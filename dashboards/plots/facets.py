@@ -1,0 +1,362 @@
+"""Draws measures in the panels of a `Layout`, as `lines` or as `bars`, with error bars.
+
+A figure of several measures repeats its panels for each, in the direction that it names.
+"""
+
+import math
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, NamedTuple
+
+import numpy as np
+import pandas as pd
+import plotly.graph_objects as go
+
+from dashboards.plots.bar_groups import bar_labels, measure_axis, measured_bars
+from dashboards.plots.builders import CAPACITY_LABEL, Axis
+from dashboards.plots.curves import Curve, size_name
+from dashboards.plots.grid import Json, Subplot, draw_grid, wrapped
+from dashboards.plots.guides import legend_entry
+from dashboards.plots.hover import hover_text
+from dashboards.plots.layout import Direction, Layout, Panel
+from dashboards.plots.marker_labels import label_markers, labels_note
+from dashboards.plots.traces import measured_line
+from dashboards.style import theme
+from dashboards.style.markup import figure_text
+from experiments.results.measures import THROUGHPUT
+from experiments.results.rows import cell
+
+Draw = Callable[[Curve, str, str], Sequence[Json]]
+"""Returns the traces of a curve, given the columns of both axes. The first one has its markers."""
+
+_CAPACITY_STYLE = {"dash": "dot", "width": 1.2}
+_CAPACITY_MARK = {"symbol": "line-ew-open", "size": 18}
+_OWN_SCALES = "The panels have different scales."
+
+_READABLE_SHARE = 0.25
+"""Panels share an axis if the values of each reach over at least this much of it."""
+_READABLE_DECADES = 2
+"""They also share a logarithmic axis that spans no more powers of ten than this."""
+
+_TICK_CHARACTERS = 110
+"""The characters of names that fit side by side below all panels."""
+
+
+class Shown(NamedTuple):
+    """A measure on the y axis. Those whose axes have the same title may share their scale."""
+
+    y: Axis
+    label: str = ""
+    """What the titles of its panels call it, as plain text."""
+    further: Sequence[str] = ()
+    """Other columns that are drawn on this axis."""
+
+
+class _Cell(NamedTuple):
+    """A measure of a panel, at its place in the figure."""
+
+    row: int
+    column: int
+    panel: Panel
+    shown: Shown
+
+    @property
+    def labels(self) -> list[str]:
+        return [*self.panel.labels, *filter(None, [self.shown.label])]
+
+
+def one_line(curve: Curve, x: str, y: str) -> list[Json]:
+    """Return the usual trace of a curve."""
+    return [measured_line(curve, x, y)]
+
+
+def lines(
+    title: str,
+    layout: Layout,
+    measures: Sequence[Shown],
+    *,
+    x: Axis | None = None,
+    measures_in: Direction = "rows",
+    draw: Draw = one_line,
+    has_capacity: bool = False,
+    marks: Mapping[str, tuple[go.Scatter, str]] = {},
+    notes: Iterable[str] = (),
+    **options: Any,
+) -> go.Figure:
+    """Plot measures against the setting `layout.x`, or against the measure `x`.
+
+    Against a measure, numbers beside the markers give the value of the setting. Markers are not
+    joined if the setting has no scale. With `has_capacity`, throughputs have their computed limit.
+
+    `marks` has an entry of the legend and a sentence for each kind of mark that `draw` may add. A
+    trace names its kind in `meta`, and only the kinds that were drawn are explained.
+    """
+    x = _with_scale(x or setting_axis(layout), layout.view.log_x)
+    measures = [each._replace(y=_with_scale(each.y, layout.view.log_y)) for each in measures]
+    cells = _cells(layout, measures, measures_in)
+    is_against_setting = x.column == layout.x
+    has_names = is_against_setting and not layout.is_x_numeric
+    ticks = _ticks(layout, cells) if has_names else {}
+
+    y_axes = _y_axes(cells, lambda each: _y_values(each, has_capacity=has_capacity))
+    if has_names:
+        x_axes = [(_axis_of_names(ticks), "x")] * len(cells)
+    else:
+        x_values = [_numbers(each.panel.points, [x.column]) for each in cells]
+        x_axes = _scales(x, x_values, is_always_shared=is_against_setting)
+
+    subplots = []
+    for each, (x_axis, x_scale), (y_axis, y_scale) in zip(cells, x_axes, y_axes, strict=True):
+        y = each.shown.y.column
+        curves = [c for c in each.panel.curves if len(_numbers(c.rows, [y]))]
+        drawn = [draw(curve, x.column, y) for curve in curves]
+        if not is_against_setting:
+            markers = [traces[0] for traces in drawn]
+            label_markers(layout, curves, markers, x_axis, y_axis)
+        if has_capacity and y == THROUGHPUT:
+            limited = [c for c in each.panel.curves if len(_numbers(c.rows, ["capacity_rps"]))]
+            drawn += [[_capacity_line(curve, x.column)] for curve in limited]
+            curves += limited
+        if not layout.is_x_numeric:
+            for curve, traces in zip(curves, drawn, strict=True):
+                _separate_markers(curve, traces, ticks)
+        traces = sorted((trace for traces in drawn for trace in traces), key=_is_opaque)
+        place = each.row, each.column, each.labels
+        subplots.append(Subplot(*place, traces, x_axis, y_axis, x_scale, y_scale))
+
+    kinds = {trace.get("meta") for subplot in subplots for trace in subplot.traces}
+    known = {CAPACITY_LABEL: _capacity_mark(layout), **marks}
+    explained = [mark for kind, mark in known.items() if kind in kinds]
+    notes = [*notes, *_gaps(layout, x, measures), _scales_note(subplots)]
+    if not is_against_setting:
+        notes.insert(0, labels_note(layout))
+    if has_names:
+        options |= {"scattermode": "group", "scattergap": 0.6}
+    legend = [entry for entry, _ in explained]
+    sentences = [sentence for _, sentence in explained if sentence]
+    return draw_grid(
+        title, layout, subplots, legend=legend, notes=notes, marks=sentences, **options
+    )
+
+
+def bars(
+    title: str,
+    layout: Layout,
+    measures: Sequence[Shown],
+    *,
+    measures_in: Direction = "rows",
+    numbers: Mapping[str, str] = {},
+    **options: Any,
+) -> go.Figure:
+    """Plot measures as a group of bars for each value of `layout.x`, with a number above each.
+
+    `numbers` names the column with these texts for a measure. By default they are its medians.
+    """
+    if layout.view.log_y:
+        return lines(title, replace(layout, is_x_numeric=False), measures, measures_in=measures_in)
+    cells = _cells(layout, measures, measures_in)
+    ticks = _ticks(layout, cells)
+    y_axes = _y_axes(cells, lambda each: _y_values(each, has_capacity=False))
+    subplots = []
+    for each, (y_axis, y_scale) in zip(cells, y_axes, strict=True):
+        y = each.shown.y
+        traces = [
+            trace
+            for curve in each.panel.curves
+            for trace in _curve_bars(curve, y.column, ticks, numbers.get(y.column, ""))
+        ]
+        sharing = [c for c, (_, scale) in zip(cells, y_axes, strict=True) if scale == y_scale]
+        tops = [_y_values(c, has_capacity=False) for c in (sharing if y_scale else [each])]
+        highest = pd.DataFrame({"bar_high": [np.concatenate(tops).max(initial=0.0) or 1.0]})
+        axis = y_axis | {"range": measure_axis(highest, "bar", y.title)["range"]}
+        place = each.row, each.column, each.labels
+        subplots.append(Subplot(*place, traces, _axis_of_names(ticks), axis, "x", y_scale))
+    notes = [*options.pop("notes", ()), _scales_note(subplots)]
+    options |= {"barmode": "group", "scattermode": "group"}
+    return draw_grid(title, layout, subplots, notes=notes, **options)
+
+
+def setting_axis(layout: Layout) -> Axis:
+    """Return the axis of the setting `layout.x`. It is logarithmic if its values span decades."""
+    if layout.x == "request_bytes":
+        return Axis.of(layout.x, f"{size_name(layout.points)} (bytes)")
+    if not layout.is_x_numeric:
+        return Axis(layout.x, layout.x) if layout.x == "folder" else Axis.of(layout.x)
+    values = layout.points[layout.x]
+    return Axis.of(layout.x, is_log=values.min() > 0 and values.max() >= 30 * values.min())
+
+
+def title_against(layout: Layout, usual_x: str, usual_title: str, measure: str) -> str:
+    """Return the usual title of a figure, or another if the user has changed its x axis."""
+    if layout.x == usual_x:
+        return usual_title
+    name = setting_axis(layout).name
+    return f"{measure} against {name[0].lower()}{name[1:]}"
+
+
+# --- Places and axes ----------------------------------------------------------------------------
+
+
+def _cells(layout: Layout, measures: Sequence[Shown], direction: Direction) -> list[_Cell]:
+    """Return each measure of each panel, row by row."""
+    count = len(measures)
+    cells = []
+    for panel in layout.panels:
+        for index, shown in enumerate(measures):
+            if len(layout.panels) == 1 and count == 4:
+                row, column = divmod(index, 2)
+            elif direction == "rows":
+                row, column = panel.row * count + index, panel.column
+            else:
+                row, column = panel.row, panel.column * count + index
+            cells.append(_Cell(row, column, panel, shown))
+    return sorted(cells, key=lambda each: (each.row, each.column))
+
+
+def _with_scale(axis: Axis, is_log: bool | None) -> Axis:
+    return axis if is_log is None else replace(axis, is_log=is_log)
+
+
+def _numbers(points: pd.DataFrame, columns: Iterable[str]) -> Any:
+    """Return the finite values in those of the columns that the points have."""
+    values = np.concatenate([points[key].to_numpy(float) for key in columns if key in points])
+    return values[np.isfinite(values)]
+
+
+def _y_values(each: _Cell, *, has_capacity: bool) -> Any:
+    columns = [each.shown.y.column, *each.shown.further]
+    columns += [f"{column}{end}" for column in columns for end in ("_low", "_high")]
+    if has_capacity and columns[0] == THROUGHPUT:
+        columns.append("capacity_rps")
+    return _numbers(each.panel.points, columns)
+
+
+def _y_axes(cells: Sequence[_Cell], values_of: Callable[[_Cell], Any]) -> list[tuple[Json, str]]:
+    """Return the y axis of each cell, and the name of its scale."""
+    is_low = cells[-1].row > 1
+    axes: dict[int, tuple[Json, str]] = {}
+    for y in {each.shown.y.title: each.shown.y for each in cells}.values():
+        indices = [index for index, each in enumerate(cells) if each.shown.y.title == y.title]
+        values = [values_of(cells[index]) for index in indices]
+        axes |= dict(zip(indices, _scales(y.in_two_lines if is_low else y, values), strict=True))
+    return [axes[index] for index in range(len(cells))]
+
+
+def _scales(
+    axis: Axis, values: Sequence[Any], *, is_always_shared: bool = False
+) -> list[tuple[Json, str]]:
+    """Return an axis for the values of each panel: the same one if all stay readable on it."""
+
+    def fitted(numbers: Any) -> Json:
+        return axis.fitted(numbers, is_setting=is_always_shared)
+
+    if is_always_shared or can_share(values, is_log=axis.is_log):
+        return [(fitted(np.concatenate(values)), axis.title)] * len(values)
+    return [(fitted(numbers), "") for numbers in values]
+
+
+def can_share(values: Sequence[Any], *, is_log: bool = False) -> bool:
+    """Return whether panels with these arrays of values all stay readable on one axis."""
+    positive = [numbers[numbers > 0] for numbers in values if (numbers > 0).any()]
+    if not positive:
+        return True
+    highest = max(numbers.max() for numbers in positive)
+    if not is_log:
+        return bool(min(numbers.max() for numbers in positive) >= _READABLE_SHARE * highest)
+    decades = math.log10(highest / min(numbers.min() for numbers in positive))
+    narrowest = min(math.log10(numbers.max() / numbers.min()) for numbers in positive)
+    return decades <= _READABLE_DECADES or narrowest >= _READABLE_SHARE * decades
+
+
+def _scales_note(subplots: Sequence[Subplot]) -> str:
+    return "" if all(each.x_scale and each.y_scale for each in subplots) else _OWN_SCALES
+
+
+def _ticks(layout: Layout, cells: Sequence[_Cell]) -> dict[str, str]:
+    """Return the text below each value of `layout.x`, as HTML, by its label."""
+    columns = max(each.column for each in cells) + 1
+    length = max(12, _TICK_CHARACTERS // (columns * len(layout.x_labels)))
+    return {label: wrapped(label, length) or " " for label in layout.x_labels}
+
+
+def _axis_of_names(ticks: Mapping[str, str]) -> Json:
+    return theme.categories(pd.Series(list(ticks.values()))) | {"range": [-0.5, len(ticks) - 0.5]}
+
+
+def _gaps(layout: Layout, x: Axis, measures: Sequence[Shown]) -> Iterator[str]:
+    """Yield a note on the points that have no marker, with the reason."""
+    points = layout.points
+    axes = [each.y for each in measures] + ([] if x.column == layout.x else [x])
+    values = points[[axis.column for axis in axes]].to_numpy(float)
+    is_missing = ~np.isfinite(values).all(axis=1) & np.isfinite(values).any()
+    if is_missing.any():
+        is_overloaded = "overloaded" in points and (points["overloaded"][is_missing] > 0).all()
+        reason = "overloaded" if is_overloaded else "without a value"
+        yield f"Not drawn: {is_missing.sum():,} of {len(points):,} points, {reason}."
+    for axis in [*axes, x] if layout.is_x_numeric else axes:
+        numbers = _numbers(points, [axis.column])
+        if axis.is_log and (numbers <= 0).any() and (numbers > 0).any():
+            yield "Not drawn: values of 0, on a logarithmic axis."
+            return
+
+
+# --- Traces -------------------------------------------------------------------------------------
+
+
+def _is_opaque(trace: Json) -> bool:
+    """Return a sort key that puts pale marks behind the others."""
+    return "opacity" not in trace.get("marker", {})
+
+
+def _separate_markers(curve: Curve, traces: Sequence[Json], ticks: Mapping[str, str]) -> None:
+    """Remove the lines between the markers of a curve, and put them at any named `ticks`."""
+    for trace in traces:
+        trace["mode"] = "markers+text" if "text" in trace["mode"] else "markers"
+        if trace.get("meta") == CAPACITY_LABEL:
+            trace["marker"] = _CAPACITY_MARK | {"color": trace["line"]["color"]}
+        if ticks:
+            trace["x"] = [ticks[label] for label in curve.rows["x_label"]]
+            trace["offsetgroup"] = curve.name
+
+
+def _capacity_line(curve: Curve, x: str) -> Json:
+    """Return the computed limit of a curve. The legend shows and hides both together."""
+    return {
+        "type": "scatter",
+        "x": curve.rows[x].tolist(),
+        "y": curve.rows["capacity_rps"].tolist(),
+        "mode": "lines" if len(curve.records) > 1 else "markers",
+        "line": _CAPACITY_STYLE | {"color": theme.colour(curve.protocol)},
+        "marker": _CAPACITY_MARK | {"color": theme.colour(curve.protocol)},
+        "name": f"{curve.name}, {CAPACITY_LABEL}",
+        "meta": CAPACITY_LABEL,
+        "legendgroup": curve.name,
+        "showlegend": False,
+        "hoverinfo": "skip",
+    }
+
+
+def _capacity_mark(layout: Layout) -> tuple[go.Scatter, str]:
+    if layout.is_x_numeric and len(layout.x_labels) > 1:
+        entry = legend_entry(CAPACITY_LABEL, line=_CAPACITY_STYLE)
+        return entry, "Dotted lines show the computed limit of the modelled hosts."
+    entry = legend_entry(CAPACITY_LABEL, marker=_CAPACITY_MARK)
+    return entry, "Short lines show the computed limit of the modelled hosts."
+
+
+def _curve_bars(curve: Curve, measure: str, ticks: Mapping[str, str], number: str) -> list[Json]:
+    """Return the bars of a curve, and the numbers above them from the column `number`, if any."""
+    rows = curve.rows.assign(group=curve.rows["x_label"].map(ticks))
+    if number:
+        rows = rows.assign(number=rows[number])
+    hovers = [
+        hover_text(f"{curve.name}, {figure_text(cell(point, 'x_label'))}", point)
+        for point in curve.records
+    ]
+    names = {"name": curve.name, "legendgroup": curve.name, "offsetgroup": curve.name}
+    # Bars have no dashes, so further contenders with the same protocol are paler.
+    marker = {"color": theme.with_opacity(curve.protocol, 0.6**curve.rank)}
+    return [
+        measured_bars(rows, measure, hovers).to_plotly_json() | names | {"marker": marker},
+        bar_labels(rows, measure).to_plotly_json() | names,
+    ]

@@ -1,0 +1,221 @@
+"""Assembles a figure from a grid of subplots, with their titles and the printed values.
+
+The figure is built from dicts in one step, because Plotly validates all of it at each update.
+
+`layout.meta` of the figure is a dict with `Layout.facts` and these further keys:
+
+- `shape`: the number of rows and of columns of the grid.
+- `panels`: for each subplot its `row`, `column`, `title`, `xaxis`, `yaxis`, `x_title` and
+  `y_title`. The texts are plain.
+- `notes`: the lines of plain text above the panels, which are one annotation named `NOTES`.
+- `marks`: sentences that explain the marks that were drawn.
+"""
+
+import textwrap
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
+
+import plotly.graph_objects as go
+
+from dashboards.plots.layout import Layout
+from dashboards.style import theme
+from dashboards.style.markup import figure_text, plain_text
+
+NOTES = "notes"
+"""The name of the annotation with the printed values."""
+
+Json = dict[str, Any]
+
+# All sizes are in pixels.
+_LINE = 17
+_TICKS, _X_TITLE = 26, 38
+_GAP = 14
+_MARGIN_BELOW = 64
+_PANEL_HEIGHTS = {1: 300, 2: 210}
+_LOW_PANEL_HEIGHT = 160
+"""The height of a panel by the number of rows, and with more rows."""
+
+_COLUMN_GAP, _COLUMN_GAP_WITH_TICKS, _COLUMN_GAP_WITH_TITLE = 0.03, 0.06, 0.1
+"""Shares of the figure's width."""
+_LINE_LENGTH = 100
+"""The characters of a line that fit across all panels."""
+
+
+class Subplot(NamedTuple):
+    """The traces of a panel, and its axes as Plotly takes them."""
+
+    row: int
+    column: int
+    labels: Sequence[str]
+    """The parts of its title, as plain text."""
+    traces: Sequence[Json]
+    x: Json
+    y: Json
+    x_scale: str = ""
+    y_scale: str = ""
+    """Subplots with the same name here share the range of that axis. With "", it is their own."""
+
+
+def draw_grid(
+    title: str,
+    layout: Layout,
+    subplots: Sequence[Subplot],
+    *,
+    legend: Iterable[Any] = (),
+    notes: Iterable[str] = (),
+    marks: Iterable[str] = (),
+    panel_height: int = 0,
+    **options: Any,
+) -> go.Figure:
+    """Return a figure of subplots, which are given row by row.
+
+    `legend` has traces that only add entries to the legend. `notes` are printed after the values of
+    the layout. `options` are further attributes of Plotly's layout.
+    """
+    rows = subplots[-1].row + 1
+    columns = max(subplot.column for subplot in subplots) + 1
+    headings = [_heading(subplot.labels, _LINE_LENGTH // columns) for subplot in subplots]
+    heading_height = _LINE * max(map(len, headings))
+    axes = _axes(subplots)
+    lines = [line for line in (layout.note, *notes) if line]
+    note_lines = [part for line in lines for part in textwrap.wrap(line, _LINE_LENGTH)]
+
+    panel_height = panel_height or _PANEL_HEIGHTS.get(rows, _LOW_PANEL_HEIGHT)
+    upper_axes = [x for (x, _), each in zip(axes, subplots, strict=True) if each.row < rows - 1]
+    row_gap = _GAP + heading_height + max(map(_height_below, upper_axes), default=0)
+    inner_height = rows * panel_height + (rows - 1) * row_gap
+    inner_axes = [y for (_, y), each in zip(axes, subplots, strict=True) if each.column]
+    column_gap = min(max(map(_gap_before, inner_axes), default=0.0), 0.5 / columns)
+    width = (1 - (columns - 1) * column_gap) / columns
+
+    traces, annotations, panels = [], [], []
+    for index, (subplot, (x, y), heading) in enumerate(zip(subplots, axes, headings, strict=True)):
+        suffix = _suffix(index)
+        left = subplot.column * (width + column_gap)
+        top = 1 - subplot.row * (panel_height + row_gap) / inner_height
+        x |= {"anchor": f"y{suffix}", "domain": [left, min(1, left + width)]}
+        y |= {"anchor": f"x{suffix}", "domain": [max(0, top - panel_height / inner_height), top]}
+        options |= {f"xaxis{suffix}": x, f"yaxis{suffix}": y}
+        on_axes = {"xaxis": f"x{suffix}", "yaxis": f"y{suffix}"}
+        traces += [trace | on_axes for trace in subplot.traces]
+        if heading:
+            place = {"x": left + width / 2, "y": top, "xanchor": "center"}
+            annotations.append(_text_above(heading) | place)
+        if not subplot.traces:
+            annotations.append(_placeholder(subplot, suffix))
+        panels.append(_facts(subplot) | on_axes)
+    if note_lines:
+        place = {"x": 0, "y": 1, "xanchor": "left", "yshift": heading_height + 6, "align": "left"}
+        annotations.append(_text_above(note_lines) | place | {"name": NOTES})
+
+    margin_above = theme.TITLE_PIXELS + 26 + heading_height + _LINE * len(note_lines)
+    facts = {"shape": [rows, columns], "panels": panels, "notes": lines, "marks": list(marks)}
+    return theme.figure(
+        title,
+        [*_named_once(traces), *legend],
+        annotations=annotations,
+        height=margin_above + inner_height + _MARGIN_BELOW,
+        margin={"t": margin_above, "b": _MARGIN_BELOW},
+        meta=layout.facts | facts,
+        **options,
+    )
+
+
+def facts_of(figure: go.Figure) -> Mapping[str, Any]:
+    """Return what a figure records about its layout. It is empty if the figure has no `Layout`."""
+    return figure.layout.meta or {}
+
+
+def wrapped(text: str, length: int) -> str:
+    """Return plain text as HTML, in lines of about `length` characters."""
+    return "<br>".join(map(figure_text, _lines(text, length)))
+
+
+def _lines(text: str, length: int) -> list[str]:
+    return textwrap.wrap(text, length, break_long_words=False, break_on_hyphens=False)
+
+
+def _heading(labels: Sequence[str], length: int) -> list[str]:
+    """Return the lines of a panel's title. If it needs several, each label begins a new one."""
+    in_one_line = ", ".join(labels)
+    if len(in_one_line) <= length:
+        return [in_one_line] if labels else []
+    return [line for label in labels for line in _lines(label, length)]
+
+
+def _suffix(index: int) -> str:
+    """Return what follows "x" and "y" in the names of the axes of a subplot."""
+    return str(index + 1) if index else ""
+
+
+def _axes(subplots: Sequence[Subplot]) -> list[tuple[Json, Json]]:
+    """Return the axes of each subplot, without the titles and ticks that its neighbours show."""
+    at = {(subplot.row, subplot.column): subplot for subplot in subplots}
+    first_with: dict[tuple[str, str], int] = {}
+    axes = []
+    for index, subplot in enumerate(subplots):
+        x, y = dict(subplot.x), dict(subplot.y)
+        for letter, axis, scale in (("x", x, subplot.x_scale), ("y", y, subplot.y_scale)):
+            first = first_with.setdefault((letter, scale), index)
+            if scale and first != index:
+                axis["matches"] = letter + _suffix(first)
+        below = at.get((subplot.row + 1, subplot.column))
+        if below and _title_of(below.x) == _title_of(x):
+            x["title"] = {"text": ""}
+            if subplot.x_scale and subplot.x_scale == below.x_scale:
+                x["showticklabels"] = False
+        before = at.get((subplot.row, subplot.column - 1))
+        if before and _title_of(before.y) == _title_of(y):
+            y["title"] = {"text": ""}
+            if subplot.y_scale and subplot.y_scale == before.y_scale:
+                y["showticklabels"] = False
+        axes.append((x, y))
+    return axes
+
+
+def _title_of(axis: Json) -> str:
+    return str(axis.get("title", {}).get("text", ""))
+
+
+def _height_below(x: Json) -> int:
+    if x.get("showticklabels") is False:
+        return 0
+    further_lines = max((str(name).count("<br>") for name in x.get("categoryarray", ())), default=0)
+    return _TICKS + _LINE * further_lines + (_X_TITLE if _title_of(x) else 0)
+
+
+def _gap_before(y: Json) -> float:
+    if _title_of(y):
+        return _COLUMN_GAP_WITH_TITLE
+    return _COLUMN_GAP if y.get("showticklabels") is False else _COLUMN_GAP_WITH_TICKS
+
+
+def _text_above(lines: Sequence[str]) -> Json:
+    text = "<br>".join(map(figure_text, lines))
+    return {"text": text, "xref": "paper", "yref": "paper", "yanchor": "bottom", "showarrow": False}
+
+
+def _placeholder(subplot: Subplot, suffix: str) -> Json:
+    text = "not measured" if subplot.labels else f"not measured: {_title_of(subplot.y)}"
+    middle = {"x": 0.5, "y": 0.5, "xref": f"x{suffix} domain", "yref": f"y{suffix} domain"}
+    return {"text": text, "font": {"color": theme.MUTED}, "showarrow": False, **middle}
+
+
+def _facts(subplot: Subplot) -> Json:
+    return {
+        "row": subplot.row,
+        "column": subplot.column,
+        "title": ", ".join(subplot.labels),
+        "x_title": plain_text(_title_of(subplot.x)),
+        "y_title": plain_text(_title_of(subplot.y)),
+    }
+
+
+def _named_once(traces: Sequence[Json]) -> Sequence[Json]:
+    """Show each name in the legend once, although each panel has a trace with it."""
+    named: set[str] = set()
+    for trace in traces:
+        if trace.get("showlegend") is not False:
+            trace["showlegend"] = trace.get("name", "") not in named
+            named.add(trace.get("name", ""))
+    return traces
