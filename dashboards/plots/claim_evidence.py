@@ -6,6 +6,8 @@ did not reach its peak throughput. Inexact values are hollow or hatched.
 """
 
 import math
+from collections.abc import Sequence
+from itertools import pairwise
 from typing import Any
 
 import plotly.graph_objects as go
@@ -17,8 +19,8 @@ from experiments.results.claim_evidence import Evidence, Mark, Series
 
 HEIGHT_PIXELS = 300
 
-_LABELLED_VALUES_MAX = 6
-"""An axis with up to so many values has a label at each of them."""
+_LABEL_SHARE = 1 / 6
+"""The share of the horizontal axis that a label may need."""
 
 _SECONDARY_OPACITY = 0.5
 _MARGIN = {"l": 8, "r": 16, "t": 20 + theme.TITLE_PIXELS, "b": 8}
@@ -106,9 +108,17 @@ def _x_axis(evidence: Evidence) -> dict[str, Any]:
     axis = theme.linear_axis(title)
     if evidence.is_x_log:
         return axis | {"type": "log", "dtick": 1}
-    if len(numbers) <= _LABELLED_VALUES_MAX:
+    if _have_room_for_labels(numbers):
         axis |= {"tickvals": numbers, "rangemode": "normal"}
     return axis
+
+
+def _have_room_for_labels(ascending: Sequence[float]) -> bool:
+    """Return whether values are far enough apart on a linear axis for a label at each."""
+    return all(
+        higher - lower >= _LABEL_SHARE * (ascending[-1] - ascending[0])
+        for lower, higher in pairwise(ascending)
+    )
 
 
 def _y_axis(evidence: Evidence) -> dict[str, Any]:

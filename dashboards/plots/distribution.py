@@ -15,7 +15,7 @@ import plotly.graph_objects as go
 from dashboards.plots.curves import Curve, busiest, has_few_settings, split_into_curves
 from dashboards.plots.traces import step_line
 from dashboards.style import theme
-from experiments.results.latency_tables import distribution
+from experiments.results.latency_tables import distribution, histogram
 from experiments.results.measurement_window import in_window, measured_window
 from experiments.results.rows import Run, as_run
 from experiments.results.window_latency import waiting_at
@@ -133,11 +133,12 @@ def latency_distribution(
     run: "pd.Series[Any]", latency: pd.DataFrame, timeline: pd.DataFrame
 ) -> go.Figure:
     """Plot the latencies of one run. The tables contain only that run."""
-    buckets = distribution(_window_histograms(as_run(run), timeline, latency))
+    measured = _window_histograms(as_run(run), timeline, latency)
+    buckets = distribution(measured)
     figure = theme.panels(latency_distribution.title, cols=2, horizontal_spacing=0.1)
     line = theme.line(run["protocol"])
     figure.add_traces(_percentile_curve(buckets, line), rows=1, cols=1)
-    figure.add_trace(_histogram(buckets, line), 1, 2)
+    figure.add_trace(_histogram_line(histogram(measured), line), 1, 2)
     figure.update_xaxes(
         title={"text": "Percentile (%)"},
         type="log",
@@ -175,7 +176,7 @@ def _percentile_curve(buckets: pd.DataFrame, line: dict[str, Any]) -> list[go.Sc
     ]
 
 
-def _histogram(buckets: pd.DataFrame, line: dict[str, Any]) -> go.Scatter:
+def _histogram_line(buckets: pd.DataFrame, line: dict[str, Any]) -> go.Scatter:
     return go.Scatter(
         x=buckets["latency_ms"],
         y=buckets["count"],

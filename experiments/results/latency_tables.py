@@ -88,6 +88,18 @@ def distribution(latency: pd.DataFrame) -> pd.DataFrame:
     return table.assign(share=table["count"].cumsum() / table["count"].sum())
 
 
+def histogram(latency: pd.DataFrame) -> pd.DataFrame:
+    """Return latency_ms and count of each bucket, even if empty, from the fastest to the slowest.
+
+    `latency` is as for `distribution`.
+    """
+    buckets = latency["bucket"].to_numpy(np.int64)
+    counts = latency_histogram.merge(buckets, latency["count"].to_numpy(np.int64))
+    spanned = np.arange(buckets.min(initial=len(counts)), buckets.max(initial=-1) + 1)
+    latency_ms = 1000 * latency_histogram.bucket_value_s(spanned)
+    return pd.DataFrame({"latency_ms": latency_ms, "count": counts[spanned]})
+
+
 def region_names(runs: pd.DataFrame) -> set[str]:
     """Return the names of the regions in which hosts and clients are."""
     return {name for text in runs["regions"].unique() for name in parse(text).names}

@@ -4,7 +4,12 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from dashboards.plots.distribution import FEW_REQUESTS, at_highest_load, latency_cdf
+from dashboards.plots.distribution import (
+    FEW_REQUESTS,
+    at_highest_load,
+    latency_cdf,
+    latency_distribution,
+)
 from experiments.results.latency_tables import percentiles
 from experiments.results.measurement_window import in_window, measured_window
 from tests.dashboards.result_set import legend_of, results_with_faults, runs_of
@@ -38,3 +43,11 @@ def test_only_the_highest_load_is_shown() -> None:
     assert {*at_highest_load(closed)["clients"]} == {100}
     offered = pd.concat([closed.assign(arrival_rate_rps=rate) for rate in (1e3, 2e3)])
     assert {*at_highest_load(offered)["arrival_rate_rps"]} == {2e3}
+
+
+def test_empty_buckets_of_the_histogram_have_no_height() -> None:
+    runs, timeline, _, _ = results_with_faults("", protocols=("jpaxos",), repeats=1)
+    rows = {"client_actor": 0, "bin": 25, "bucket": [400, 401, 405], "count": [900, 80, 1]}
+    *_, histogram = latency_distribution(runs.iloc[0], pd.DataFrame(rows), timeline).data
+    assert list(histogram.y) == [900, 80, 0, 0, 0, 1]
+    assert np.diff(np.log10(histogram.x)) == pytest.approx([1 / 128] * 5)
