@@ -119,7 +119,13 @@ def test_the_example_runs_on_ray_without_a_computed_capacity(
     (tmp_path / f"actors/protocols/{NAME}.py").write_text(example())
     settings = (f"protocol={NAME}", "clients=10", "duration_s=0.5", "case=100 Mbit/s hosts")
     options = [word for each in settings for word in ("--set", each)]
-    options += ["--no-report", "--address", ray.get_runtime_context().gcs_address]
+    options += [
+        "--set",
+        "backend=ray",
+        "--no-report",
+        "--address",
+        ray.get_runtime_context().gcs_address,
+    ]
     command = [sys.executable, "-m", "experiments", "run", "demo", "--out=results", *options]
     environment = os.environ | {"PYTHONPATH": str(tmp_path)}
     done = subprocess.run(

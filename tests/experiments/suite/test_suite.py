@@ -413,8 +413,8 @@ RENAMED = {
     ("ethernet_100mbit", "replicas=3"): ["n = 3", "replicas = 3, clients = 12,000"],
     ("ethernet_100mbit", "replicas=[7, 9]", "clients=10"): ["replicas = 7 or 9"],
     ("ethernet_100mbit", "clients=10"): ["n = 3", "n = 5"],
-    ("demo", "profile=ethernet-10mbit"): ["profile = ethernet-10mbit"],
-    ("demo", "profile=none"): ["this machine"],
+    ("demo", "profile=ethernet-10mbit", "backend=ray"): ["profile = ethernet-10mbit"],
+    ("demo", "profile=none", "backend=ray"): ["this machine"],
     ("demo", "egress_mbit_s=1000"): [
         "this machine",
         "profile = ethernet-100mbit, egress_mbit_s = 1,000",
