@@ -56,6 +56,9 @@ COUNTS = Path(MESSAGES) / "counts.parquet"
 _ONE_REQUEST_LESSON = "1"
 """The key of the playground's lesson that animates the messages of a single request."""
 
+_PROTOCOLS_OF_PAPER = ("multipaxos", "jpaxos", "spaxos")
+"""The protocols that the S-Paxos paper and the claims about its messages compare."""
+
 
 def available_figures(folder: Path) -> list[Figure]:
     """Return the figures whose results are in a reproduction, those of its evaluation first."""
@@ -115,6 +118,9 @@ def render(folder: Path, figures: Sequence[Figure]) -> str:
     scores = read_scores(folder)
     # The template shows a main finding only if its variable `found` is set.
     main_finding = _main_finding(folder / suites[0]) if suites else {"found": None}
+    sections = [_figure_section(folder, figure) for figure in figures]
+    # The main finding is about the first suite, and so about the first figure that has suites.
+    main_figure = next((section for section in sections if section["suites"]), None)
     return html.render(
         "reproduction.html",
         title=f"Paxoscope: {evaluation.title}",
@@ -129,7 +135,8 @@ def render(folder: Path, figures: Sequence[Figure]) -> str:
         groups=in_groups(scores),
         outdated=outdated_note(scores),
         draw_evidence=draw_evidence,
-        figures=[_figure_section(folder, figure) for figure in figures],
+        main_figure=main_figure,
+        figures=[section for section in sections if section is not main_figure],
         provenance=_provenance(_runs(folder, suites), figures) if suites else None,
         commands=provenance.commands(folder),
         suites=suites,
@@ -279,7 +286,10 @@ def _figure_section(folder: Path, figure: Figure) -> Mapping[str, Any]:
 
 def _messages_section(folder: Path, figure: Figure) -> Mapping[str, Any]:
     """Return the values for the table of messages per request, and for an animation of them."""
-    counts = to_pandas(read_table(folder / COUNTS, folder)).to_dict("records")
+    table = to_pandas(read_table(folder / COUNTS, folder))
+    if evaluation_of(folder) is EVALUATIONS[DEFAULT]:
+        table = table[table["protocol"].isin(_PROTOCOLS_OF_PAPER)]
+    counts = table.to_dict("records")
     one_request = next(lesson for lesson in LESSONS if lesson.key == _ONE_REQUEST_LESSON)
     recording = player.record(one_request, ["jpaxos", "spaxos"])
     return {**figure._asdict(), "counts": counts, "played": recording, "description": ""}

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pandas as pd
 import pytest
+from playwright.sync_api import Browser, expect
 
 from dashboards.plots.catalogue import CATALOGUE
 from dashboards.report import folder_report, plotly_script, reproduction_report
@@ -82,14 +83,39 @@ def page(tmp_path_factory: pytest.TempPathFactory) -> str:
 SUMMARY = "What the paper claims: 2 of 4 reproduced, 1 as a trend"
 
 
-def test_the_page_has_the_finding_then_claims_then_figures_then_the_rest(page: str) -> None:
-    titles = [FIGURES[each].title for each in SHARED_FIGURES]
-    assert Page(page).headings == [SUMMARY, *titles, *PROVENANCE]
-    assert page.index("<h1>") < page.index("plotly-graph-div") < page.index(SUMMARY)
+def test_the_main_figure_and_the_contents_come_first_and_the_rest_is_folded(page: str) -> None:
+    main, other = (FIGURES[each].title for each in SHARED_FIGURES)
+    folded = [SUMMARY, "The main finding in detail", other, *PROVENANCE]
+    assert Page(page).headings == [main, "Contents", *folded]
+    unfolded = re.sub(r"<details>.*?</details>", "", page, flags=re.DOTALL)
+    assert Page(unfolded).headings == [main, "Contents"]
+    assert unfolded.count("plotly-graph-div") == 1
+
+
+def test_the_contents_lead_to_each_claim_and_each_folded_section(page: str) -> None:
+    contents = page[page.index("<nav") : page.index("</nav>")]
+    targets = re.findall(r'<(?:summary><h2|article class="claim") id="([^"]+)"', page)
+    assert sorted(re.findall(r'href="#([^"]+)"', contents)) == sorted(targets)
+
+
+def test_a_link_opens_its_section_with_figures_of_the_full_width(
+    browser: Browser, folder: Path
+) -> None:
+    write_suite(folder, "srds12_clients", runs_of(clients=(1, 100), repeats=1))
+    figures = [FIGURES["throughput_by_clients"], FIGURES["latency_by_clients"]]
+    report = folder / "report.html"
+    report.write_text(reproduction_report.render(folder, figures), "utf-8")
+    with browser.new_page(viewport={"width": 1000, "height": 800}) as tab:
+        tab.goto(report.as_uri())
+        drawing = tab.locator("details:has(#latency_by_clients) .main-svg").first
+        expect(drawing).to_be_hidden()
+        tab.get_by_role("link", name=figures[1].title).click()
+        expect(drawing).to_be_in_viewport()
+        expect(drawing).to_have_attribute("width", "936")
 
 
 def test_each_claim_has_a_row_with_a_coloured_verdict(page: str) -> None:
-    assert re.findall(r'class="verdict (\w+)">([\w ]+)<', page) == [
+    assert re.findall(r'class="verdict (\w+)">([\w ]+)<', page[page.index("</nav>") :]) == [
         *(("green", "reproduced"), ("yellow", "trend"), ("red", "not reproduced")),
         ("green", "reproduced"),
     ]
@@ -170,16 +196,19 @@ def test_messages_have_a_table_with_formulas_and_a_play_of_a_request(folder: Pat
     message_counts.write(folder / "messages")
     html = render(folder, "messages")
     assert '<td class="number">n² + n + 2</td>' in html
-    assert html.count('<span class="verdict green">equal</span>') == 56
+    assert {*re.findall(r"<tr><td>([^<]+)", html)} == {"MultiPaxos", "JPaxos", "S-Paxos"}
+    assert html.count('<span class="verdict green">equal</span>') == html.count("<tr><td>")
     assert '"protocol": "spaxos"' in html[html.index('id="recorded"') :]
-    assert Page(html).headings == [SUMMARY, FIGURES["messages"].title, "Repeating the runs"]
+    assert Page(html).headings[1:] == [SUMMARY, FIGURES["messages"].title, "Repeating the runs"]
+    (folder / "kind.json").write_text('{"evaluation": "family"}')
+    assert render(folder, "messages").count('<span class="verdict green">equal</span>') == 56
 
 
 def test_a_count_that_differs_from_its_formula_is_marked(folder: Path) -> None:
     message_counts.write(folder / "messages")
     path = folder / "messages" / "counts.parquet"
     counts = pd.read_parquet(path)
-    counts.loc[0, "messages"] += 1
+    counts.loc[counts["protocol"].eq("spaxos").idxmax(), "messages"] += 1
     counts.to_parquet(path)
     assert render(folder, "messages").count('<span class="verdict red">differs</span>') == 1
 
