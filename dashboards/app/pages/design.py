@@ -39,6 +39,9 @@ PATH = "/design"
 SIMULATION_S_MAX = 300.0
 """The page starts no simulation that is expected to take longer."""
 
+_OUTDATED = "outdated"
+"""The CSS class that hides what does not answer the form as it is now."""
+
 
 class _Computed(NamedTuple):
     """The answer before any simulation, and how long its simulation should take."""
@@ -58,10 +61,11 @@ def layout(_results: ResultIndex, query: str) -> Any:
     symbols = "Circles are limited by a CPU, triangles by a link, and squares by a disk."
     axis_choice = dmc.SegmentedControl(id="design-along", data=x_axes, value=x_axes[0]["value"])
     figure_help = help_button("the figure", symbols, "The grey line marks your service.")
+    figure = [dmc.Group([axis_choice, figure_help], mb="sm"), graph("where-the-limit-moves")]
     answer = [
+        html.Div("Computing the answer\N{HORIZONTAL ELLIPSIS}", id="design-wait", role="status"),
         dmc.Stack(id="design-answer", gap="sm"),
-        dmc.Group([axis_choice, figure_help]),
-        graph("where-the-limit-moves"),
+        html.Div(figure, id="design-figure", className=_OUTDATED),
     ]
     return html.Div(
         [
@@ -71,7 +75,8 @@ def layout(_results: ResultIndex, query: str) -> Any:
             # A hidden button that the browser clicks whenever new runs were written.
             following.trigger("design-runs", Change.RUNS),
         ],
-        className="design",
+        id="design",
+        className=f"design {_OUTDATED}",
     )
 
 
@@ -84,8 +89,15 @@ def _without_unit(title: str) -> str:
 def connect(app: Dash, results: ResultIndex) -> None:
     """Answer whenever the form changes or the simulation advances."""
     sync_url(app, "design-query", PATH)
+    # As outputs of a callback, these classes would wait for the answer.
+    app.clientside_callback(
+        f"_ => {{ dash_clientside.set_props('design', {{ className: 'design {_OUTDATED}' }});"
+        f" dash_clientside.set_props('design-figure', {{ className: '{_OUTDATED}' }}); }}",
+        Input(FORM, "value"),
+    )
 
     @app.callback(
+        Output("design", "className"),
         Output("design-answer", "children"),
         Output("design-status", "children"),
         Output("design-query", "data"),
@@ -106,7 +118,8 @@ def connect(app: Dash, results: ResultIndex) -> None:
         except InputError as error:
             wrong_key, reason = design_form.describe_error(error)
             alert = error_alert("This cannot be answered", reason)
-            return alert, [], no_update, True, [key == wrong_key for key in design_form.FIELDS]
+            errors = [key == wrong_key for key in design_form.FIELDS]
+            return "design", alert, [], no_update, True, errors
         is_too_long = computed.expected_s > SIMULATION_S_MAX
         status = []
         if "design-simulate.n_clicks" in ctx.triggered_prop_ids and not is_too_long:
@@ -122,25 +135,28 @@ def connect(app: Dash, results: ResultIndex) -> None:
         # Questions that differ only in their needs share a folder, whose report is on the last one.
         has_report = advice is stored and bool(advice) and advice.remedies is not None
         status += _simulation_status(advice, computed.expected_s, running, has_report=has_report)
-        # An unchanged query would draw the figure again.
-        query = no_update if question.query == known_query else question.query
+        # The query draws the figure again, which the progress of a simulation does not change.
+        is_progress = ctx.triggered_prop_ids.keys() == {"design-runs.n_clicks"}
+        query = no_update if is_progress and question.query == known_query else question.query
         is_button_disabled = bool(running) or has_report or is_too_long
         no_errors = [False] * len(values)
-        return list(answer_components(advice)), status, query, is_button_disabled, no_errors
+        answer = list(answer_components(advice))
+        return "design", answer, status, query, is_button_disabled, no_errors
 
     @app.callback(
         Output({"graph": "where-the-limit-moves"}, "figure"),
+        Output("design-figure", "className"),
         # The query changes after the answer is shown, so the answer does not wait for this figure.
         Input("design-query", "data"),
         Input("design-along", "value"),
         State(FORM, "value"),
     )
-    def draw_figure(_query: str, along: str, values: list[Any]) -> Any:
+    def draw_figure(_query: str, along: str, values: list[Any]) -> tuple[Any, str]:
         try:
             computed = _computed(msgspec.json.encode(design_form.parse_question(values)))
         except InputError:
-            return no_update
-        return limit_curves(computed.advice, along) if along in ALONG else no_update
+            return no_update, _OUTDATED
+        return limit_curves(computed.advice, along) if along in ALONG else no_update, ""
 
 
 @lru_cache(maxsize=64)

@@ -1,6 +1,6 @@
 """Shows an `Advice` in the dashboard: the recommendation, its numbers, and what it rests on."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from typing import Any
 from urllib.parse import urlencode
 
@@ -33,18 +33,29 @@ _IN_BARS = ("peak req/s", "limited by")
 
 def answer_components(advice: Advice) -> Iterator[Any]:
     """Yield the recommendation and its reasons, the bars, the tables, a figure, and the caveats."""
+    if not advice or advice.remedies is None:
+        yield _why_preliminary(advice)
     yield dmc.Title(advice.sentence, order=1, fz={"base": 20, "sm": 24})
     yield from (dmc.Text(reason, size="sm") for reason in advice.reasons)
-    hint = "Simulate to confirm the peaks, and to measure latencies and waits."
-    yield from number_components(advice, [] if advice else [hint])
+    yield from number_components(advice)
     yield dmc.Title("What the answer rests on", order=2, fz="md")
     for text in [*advice.notes, *advice.assumption_notes, advice.model_errors]:
         yield dmc.Text(text, size="sm")
 
 
-def number_components(advice: Advice, hints: Sequence[str] = ()) -> Iterator[Any]:
-    """Yield the hosts, the bars, the figure of the need and the tables. `hints` add to the help."""
-    help_on_answer = help_button("this answer", *advice.remarks, *hints)
+def _why_preliminary(advice: Advice) -> Any:
+    """Return the note on an answer that simulations may still change."""
+    if advice.simulated_share:
+        text = "Some of its simulations are missing, so the answer may change."
+    else:
+        text = "The answer is only computed. Simulate to confirm peaks and to measure latencies."
+    badge = dmc.Badge("Preliminary", color="yellow", variant="light")
+    return dmc.Group([badge, dmc.Text(text, size="sm")], gap="xs", className="preliminary")
+
+
+def number_components(advice: Advice) -> Iterator[Any]:
+    """Yield the hosts, the bars, the figure of the need and the tables."""
+    help_on_answer = help_button("this answer", *advice.remarks)
     yield dmc.Group([note(advice.hosts), help_on_answer], gap="xs", wrap="nowrap")
     highest_rps = max(design.peak_rps for design in advice.designs)
     bars = [_bar(advice, design, highest_rps) for design in advice.designs]

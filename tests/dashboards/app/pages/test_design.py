@@ -2,11 +2,13 @@
 
 import re
 from pathlib import Path
+from threading import Event
 
 import psutil
 import pytest
 from playwright.sync_api import Browser, Page, expect
 
+from dashboards.app.pages import design
 from tests.dashboards.app.browsing import open_site
 
 SMALL = {"replicas": "3", "link_mbit_s": "100", "request_bytes": "8000", "load_rps": "1000"}
@@ -42,6 +44,32 @@ def test_a_dashboard_without_results_answers_and_its_address_holds_the_form(
         page.reload()
         expect(_first_peak(page)).to_contain_text(re.compile(r"7[67]\."))
         expect(page.locator("#design-command")).to_contain_text("--request 2000")
+
+
+def test_no_answer_is_shown_for_an_earlier_form_and_a_computed_one_is_preliminary(
+    browser: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    may_compute = Event()
+    compute = design._computed
+    with open_site(browser, tmp_path) as site:
+        page = site.open("/design")
+        headline, figure = page.locator("#design-answer h1"), page.locator("#design-figure .legend")
+        expect(figure).to_be_visible()
+        expect(page.locator("#design-answer .preliminary")).to_be_visible()
+        monkeypatch.setattr(design, "_computed", lambda text: may_compute.wait() and compute(text))
+        try:
+            page.get_by_label("Load (req/s)").fill("9000000")
+            expect(page.locator("#design-wait")).to_be_visible()
+            expect(headline).to_be_hidden()
+            expect(figure).to_be_hidden()
+        finally:
+            may_compute.set()
+        expect(page.get_by_role("heading", level=1)).to_contain_text("9,000,000")
+        expect(page.locator("#design-wait")).to_be_hidden()
+        for load, has_figure in (("much", False), ("9000000", True)):
+            page.get_by_label("Load (req/s)").fill(load)
+            expect(page.get_by_role("alert")).to_have_count(0 if has_figure else 1)
+            expect(figure).to_be_visible(visible=has_figure)
 
 
 def test_a_link_has_the_needs_and_nothing_beyond_the_limits(
@@ -114,6 +142,7 @@ def test_one_simulation_runs_at_a_time_can_be_cancelled_and_confirms_the_bars(
         simulate.click()
         expect(page.get_by_role("link", name="Report")).to_be_visible(timeout=300_000)
         expect(page.locator("#design-bars .simulated")).to_have_count(5)
+        expect(page.locator("#design-answer .preliminary")).to_have_count(0)
         expect(page.locator("#design-answer .legend")).to_contain_text("one leader")
         page.get_by_label("Load (req/s)").fill("500")  # Another need keeps the simulated peaks.
         expect(page.get_by_role("heading", level=1)).to_contain_text("500 requests/s")
