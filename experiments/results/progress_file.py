@@ -57,11 +57,18 @@ class CurrentRun(Struct, frozen=True, kw_only=True):
     """The latest samples, in order."""
     events: tuple[EventRow, ...] = ()
     """The latest faults and their consequences, in order, as in the table of events."""
+    repeat_reason: str = ""
+    """Why the run was started again, or was added to the repeats that the suite asks for."""
 
     @property
     def is_live(self) -> bool:
         """Whether the run has `moments`. Runs in virtual time have none."""
         return self.config.backend == "ray"
+
+    @property
+    def has_lines(self) -> bool:
+        """Whether the run has enough `moments` to be plotted."""
+        return len(self.moments) > 1
 
 
 class Progress(Struct, frozen=True, kw_only=True):
@@ -84,6 +91,8 @@ class Progress(Struct, frozen=True, kw_only=True):
     """The run in progress that started first."""
     other_running: int = 0
     """The number of other runs in progress."""
+    previous_run: CurrentRun | None = None
+    """The last run with lines, unless that is `run`."""
 
     @property
     def title(self) -> str:

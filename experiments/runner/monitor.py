@@ -114,6 +114,8 @@ class ProgressWriter(SweepProgress):
         self._suite = suite
         self._sweep_folder = "."
         self._failed = 0
+        self._repeat_reasons: dict[str, str] = {}  # By run_id.
+        self._last_with_lines: progress_file.CurrentRun | None = None
         self._samples: deque[progress_file.ProgressSample] = deque()
         self._latencies: Counts  # The histogram of the current run at its last sample.
         self._lock = Lock()  # Keeps a late sample of one run out of the samples of the next run.
@@ -144,6 +146,10 @@ class ProgressWriter(SweepProgress):
             self._samples = deque(maxlen=samples_max)
             self._latencies = np.zeros(BUCKETS, np.int64)
             super().started(run)
+
+    def repeated(self, run: RunSpec, reason: str) -> None:
+        """Show why `run` starts again."""
+        self._repeat_reasons[run.run_id] = reason
 
     def finished(self, run: RunSpec, row: Run) -> None:
         """Count `run` among those that ended."""
@@ -188,6 +194,9 @@ class ProgressWriter(SweepProgress):
         self._export(run, update)
 
     def _progress(self, under_way: Sequence[RunSpec]) -> progress_file.Progress:
+        run = self._describe_current_run(under_way[0]) if under_way else None
+        if run and run.has_lines:
+            self._last_with_lines = run
         return progress_file.Progress(
             suite=self._suite.name,
             name=self._name,
@@ -197,8 +206,9 @@ class ProgressWriter(SweepProgress):
             failed=self._failed,
             updated_at_s=time.time(),
             remaining_s=self.remaining_s(),
-            run=self._describe_current_run(under_way[0]) if under_way else None,
+            run=run,
             other_running=max(0, len(under_way) - 1),
+            previous_run=None if self._last_with_lines is run else self._last_with_lines,
         )
 
     def _describe_current_run(self, run: RunSpec) -> progress_file.CurrentRun:
@@ -208,7 +218,15 @@ class ProgressWriter(SweepProgress):
             config=run.config,
             moments=tuple(self._samples),
             events=tuple(self.telemetry.events[-EVENTS_MAX:]),
+            repeat_reason=self._repeat_reason(run),
         )
+
+    def _repeat_reason(self, run: RunSpec) -> str:
+        if run.run_id in self._repeat_reasons:
+            return self._repeat_reasons[run.run_id]
+        if self._suite.precision and run.repeat >= self._suite.repeats:
+            return f"the point is repeated for a precision of {self._suite.precision:g}%"
+        return ""
 
     def _export(self, run: RunSpec, update: TelemetryUpdate) -> None:
         """Set the Prometheus metrics of `run`."""

@@ -1,7 +1,7 @@
 """The page "Live", which watches one running `paxoscope` command.
 
-At the top, `status` shows the current run of the command, or how the command has ended. Below it is
-a figure of the finished runs, which a callback redraws after each run.
+At the top is a figure of the finished runs, which a callback redraws after each run. Below it,
+`status` shows the current run. Once the command has ended, `status` says how, and comes first.
 
 A command is identified by the `folder` into which it writes. For a single suite, that is the result
 folder. A reproduction runs several suites, and has a result folder for each inside its `folder`.
@@ -36,11 +36,13 @@ def layout(results: ResultIndex, query: str) -> Any:
         folder = running[0].folder
     parts = [status(results, running, folder)]
     if folder:
-        parts += [
+        finished = [
             dcc.Store(id="live-folder", data=folder),
             following.trigger("live-runs", Change.RUNS),
             dmc.Stack(id="live-finished", gap="xs"),
         ]
+        is_running = any(command.folder == folder for command in running)
+        parts = [*finished, *parts] if is_running else [*parts, *finished]
     return dmc.Stack(parts, maw=1180, mx="auto")
 
 

@@ -43,6 +43,7 @@ def legend_above(figure: go.Figure, row: int, column: int) -> dict[str, Any]:
         "x": left if column == 1 else right,
         "xanchor": "left" if column == 1 else "right",
         "y": top,
+        "yref": "paper",  # On a phone, the template places legends in the container.
         "yanchor": "bottom",
         "orientation": "h",
         "font": {"size": 11},

@@ -1,11 +1,11 @@
 """Plots a run while it goes on, from the samples in its progress file.
 
 The left column has the throughput and the latency, and the right column the CPU and network usage
-of each host. `run_in_progress` draws the samples so far, which are called *moments*. The dashboard
-then appends the `new_data` of later moments to the lines, without drawing the figure again.
+of each host. A narrow figure has them in one column. `run_in_progress` draws the *moments* so far.
+The dashboard then appends the `new_data` of later ones, without drawing the figure again.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import product
 from typing import Any, NamedTuple
 
@@ -28,33 +28,37 @@ MAX_EVENTS = 40
 
 
 class _Panel(NamedTuple):
-    """A panel: its y axis, its place in the grid, and how many rows of the grid it takes."""
+    """A panel: its y axis, and Plotly's name for the legend above it, if it has one."""
 
     y: Axis
+    legend: str | None = None
+
+
+class _Cell(NamedTuple):
+    """The place of a panel in the grid, and how many rows it takes."""
+
     row: int
     column: int
-    rows: int
-    legend: str | None = None
-    """Plotly's name for the legend above the panel, if it has one."""
+    rows: int = 1
 
 
-_ROWS = 6
-_COLUMNS = 2
-_THROUGHPUT = _Panel(Axis.of(THROUGHPUT), row=1, column=1, rows=3)
+_THROUGHPUT = _Panel(Axis.of(THROUGHPUT))
 # A fault can increase latency a thousandfold. A linear axis would make all other values flat.
-_LATENCY = _Panel(
-    Axis.of("latency_ms_p50", "Latency (ms)", is_log=True),
-    row=4,
-    column=1,
-    rows=3,
-    legend="legend2",
-)
+_LATENCY = _Panel(Axis.of("latency_ms_p50", "Latency (ms)", is_log=True), legend="legend2")
 _HOST_PANELS = (  # They share the legend of the first.
-    _Panel(Axis.of("cpu_cores", "CPU by host (cores)"), row=1, column=2, rows=2, legend="legend"),
-    _Panel(Axis.of("network_mbit_s_out", "Network out (Mbit/s)"), row=3, column=2, rows=2),
-    _Panel(Axis.of("network_mbit_s_in", "Network in (Mbit/s)"), row=5, column=2, rows=2),
+    _Panel(Axis.of("cpu_cores", "CPU by host (cores)"), legend="legend"),
+    _Panel(Axis.of("network_mbit_s_out", "Network out (Mbit/s)")),
+    _Panel(Axis.of("network_mbit_s_in", "Network in (Mbit/s)")),
 )
-_HEIGHT_PIXELS = 560
+_WIDE = {
+    _THROUGHPUT: _Cell(1, 1, rows=3),
+    _LATENCY: _Cell(4, 1, rows=3),
+    **{panel: _Cell(1 + 2 * index, 2, rows=2) for index, panel in enumerate(_HOST_PANELS)},
+}
+_NARROW = {panel: _Cell(row, 1) for row, panel in enumerate(_WIDE, start=1)}
+_WIDE_HEIGHT_PIXELS = 560
+_NARROW_HEIGHT_PIXELS = 860
+_GAP_PIXELS = 32
 _FAULT_MARK = "\N{BLACK DOWN-POINTING SMALL TRIANGLE}"
 _OTHER_MARK = "\N{WHITE DOWN-POINTING SMALL TRIANGLE}"
 
@@ -74,19 +78,23 @@ class _Line(NamedTuple):
     "which are not measured. A coloured area lasts as long as a fault, and dotted lines mark its "
     "consequences. Point at a triangle for details.",
 )
-def run_in_progress(run: CurrentRun) -> go.Figure:
+def run_in_progress(run: CurrentRun, *, is_narrow: bool = False) -> go.Figure:
     """Plot a run so far. `new_data` returns the updates of the figure."""
-    figure = _empty_figure()
+    cells = _NARROW if is_narrow else _WIDE
+    figure = _empty_figure(cells, _NARROW_HEIGHT_PIXELS if is_narrow else _WIDE_HEIGHT_PIXELS)
+    if is_narrow:  # Above its panel, the legend of the hosts would wrap into the panel before.
+        figure.update_layout(legend=theme.LEGEND_BELOW)
     times_s = [moment.time_s for moment in run.moments]
     for name, panel, look, values in _lines(run, run.moments):
         # Plotly cannot extend lines without points.
         line = line_over_time([0.0, *times_s], [None, *values], name, look)
         line.update(legendgroup=name, showlegend=bool(panel.legend), legend=panel.legend)
-        figure.add_trace(line, panel.row, panel.column)
+        figure.add_trace(line, cells[panel].row, cells[panel].column)
     figure.update_xaxes(range=[0, run.config.load_s])
     events = fault_events(run)[-MAX_EVENTS:]
     # Each shape spans a whole column of panels.
-    columns = [{"xref": axis, "yref": "paper", "y0": 0, "y1": 1} for axis in ("x", "x2")]
+    top_axes = ["x"] if is_narrow else ["x", "x2"]
+    columns = [{"xref": axis, "yref": "paper", "y0": 0, "y1": 1} for axis in top_axes]
     window_s = run.config.warmup_s, run.config.warmup_s + run.config.duration_s
     return figure.update_layout(
         shapes=list(phase_shapes(columns, window_s, run.config.load_s, events)),
@@ -128,26 +136,33 @@ def _lines(run: CurrentRun, moments: Sequence[ProgressSample]) -> Iterator[_Line
 # --- Drawing ------------------------------------------------------------------------------------
 
 
-def _empty_figure() -> go.Figure:
+def _empty_figure(cells: Mapping[_Panel, _Cell], height_pixels: int) -> go.Figure:
     """Return the empty figure, with its panels, axes and legends."""
-    specs: list[list[dict[str, int] | None]] = [[None] * _COLUMNS for _ in range(_ROWS)]
-    panels = _THROUGHPUT, _LATENCY, *_HOST_PANELS
-    for panel in panels:
-        specs[panel.row - 1][panel.column - 1] = {"rowspan": panel.rows}
+    all_rows = max(cell.row + cell.rows - 1 for cell in cells.values())
+    columns = max(cell.column for cell in cells.values())
+    specs: list[list[dict[str, int] | None]] = [[None] * columns for _ in range(all_rows)]
+    for row, column, rows in cells.values():
+        specs[row - 1][column - 1] = {"rowspan": rows}
+    margin = {"t": 64, "b": 48}
     figure = theme.panels(
-        "", rows=_ROWS, cols=_COLUMNS, specs=specs, vertical_spacing=0.07, horizontal_spacing=0.09
+        "",
+        rows=all_rows,
+        cols=columns,
+        specs=specs,
+        vertical_spacing=_GAP_PIXELS / (height_pixels - sum(margin.values())),
+        horizontal_spacing=0.14,
     )
     figure.update_xaxes(matches="x", showticklabels=False)
-    for y, row, column, rows, legend in panels:
+    for (y, legend), (row, column, rows) in cells.items():
         axis = theme.linear_axis(y.in_two_lines.title, y.ticks)
         figure.update_yaxes(axis, type="log" if y.is_log else None, row=row, col=column)
-        is_lowest = row + rows > _ROWS
+        is_lowest = row + rows > all_rows
         if is_lowest:
             time = "Time since the clients started (s)"
             figure.update_xaxes(title_text=time, showticklabels=True, row=row, col=column)
         if legend:
             figure.update_layout({legend: legend_above(figure, row, column)})
-    return figure.update_layout(height=_HEIGHT_PIXELS, margin={"t": 64, "b": 48})
+    return figure.update_layout(height=height_pixels, margin=margin)
 
 
 def _event_triangle(event: Event) -> dict[str, Any]:

@@ -299,3 +299,42 @@ def test_metrics_are_labelled_with_their_run(
         monitor._export(run, update(1.5, [1e-3], {0: HOST | REPLICA}))
     of_runs = {tuple(dict(labels)[label] for label in RUN_LABELS) for _, labels in recorded}
     assert of_runs == {("small", run.run_id, run.config.protocol) for run in RUNS}
+
+
+def test_the_previous_run_is_kept_until_the_current_one_has_lines(
+    tmp_path: Path, watched: Watched
+) -> None:
+    def sample_twice(run: RunSpec) -> Progress:
+        for count in (1, 2):
+            watched.latest = update(count, [1e-3])
+            seen = watched.wait_for(
+                lambda now, count=count: bool(
+                    now.run and (now.run.run_id, len(now.run.moments)) == (run.run_id, count)
+                )
+            )
+        watched.latest = None
+        return seen
+
+    with ProgressWriter(tmp_path, SUITE, RUNS) as monitor:
+        monitor.started(RUNS[0])
+        first = sample_twice(RUNS[0])
+        monitor.finished(RUNS[0], ROW)
+        monitor.started(RUNS[1])
+        starting = watched.wait_for(lambda now: bool(now.run and not now.run.moments))
+        second = sample_twice(RUNS[1])
+    assert starting.previous_run == first.run
+    assert first.previous_run is second.previous_run is None
+
+
+def test_a_repeated_run_has_its_reason(tmp_path: Path, watched: Watched) -> None:
+    suite = Suite(name="small", repeats=1, precision=5.0)
+    first, second, *_ = runs = expand(suite)
+    with ProgressWriter(tmp_path, suite, runs) as monitor:
+        monitor.started(first)
+        watched.wait_for(lambda now: bool(now.run and not now.run.repeat_reason))
+        monitor.repeated(first, "too slow")
+        monitor.started(first)
+        watched.wait_for(lambda now: bool(now.run and now.run.repeat_reason == "too slow"))
+        monitor.finished(first, ROW)
+        monitor.started(second)
+        watched.wait_for(lambda now: bool(now.run and "5%" in now.run.repeat_reason))

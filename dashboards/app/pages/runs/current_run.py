@@ -1,8 +1,7 @@
-"""Shows the progress of a sweep, which executes a set of runs, and the metrics of its current run.
+"""Shows the current run of a sweep with its metrics. The activity bar has the sweep's progress.
 
 `view` returns empty components: a head with texts, and a figure. A callback fills them whenever the
-sweep reports progress. A run `is_live` if it runs in real time. Only then does it have `moments`,
-the samples of its throughput and latency so far.
+sweep reports progress. While the actors of a run start, the metrics are those of the previous run.
 
 The callback sends only new samples, so that it hardly disturbs a run on the same machine. It sends
 a whole figure only for a new run or a new event, such as a crash.
@@ -34,6 +33,9 @@ from experiments.runner.time_estimate import format_duration
 EVENTS_LISTED = 6
 """Number of events in the list. It holds the latest ones."""
 
+_TWO_COLUMNS_PIXELS_MIN = 900
+"""In a narrower window, the titles of the right column would cover the left one."""
+
 
 def view(folder: str) -> Any:
     """Return the view of the sweep in a folder."""
@@ -43,6 +45,7 @@ def view(folder: str) -> Any:
             following.trigger("current-clock", following.Change.METRICS),
             dcc.Store(id="current-folder", data=folder),
             dcc.Store(id="current-drawn", data={}),
+            dcc.Store(id="current-is-narrow"),
             html.Div(id="current-head"),
             html.Div(figure, id="current-run", hidden=True),
         ]
@@ -57,6 +60,11 @@ def connect(app: Dash, results: ResultIndex) -> None:
         "_ => { dash_clientside.activity.fireAgain('current-clock'); }",
         Input("current-run", "hidden"),
     )
+    app.clientside_callback(
+        f"_ => innerWidth < {_TWO_COLUMNS_PIXELS_MIN}",
+        Output("current-is-narrow", "data"),
+        Input("current-folder", "data"),
+    )
 
     @app.callback(
         output={
@@ -68,6 +76,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
         },
         inputs={
             "_clicks": Input("current-clock", "n_clicks"),
+            "is_narrow": Input("current-is-narrow", "data"),
             "folder": State("current-folder", "data"),
             "drawn": State("current-drawn", "data"),
             "was_hidden": State("current-run", "hidden"),
@@ -75,7 +84,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
         running=following.one_at_a_time("current-clock"),
     )
     def update_view(
-        _clicks: int, folder: str, drawn: Mapping[str, Any], *, was_hidden: bool
+        _clicks: int, folder: str, drawn: Mapping[str, Any], *, was_hidden: bool, is_narrow: bool
     ) -> dict[str, Any]:
         """Return the callback's outputs. The store `drawn` remembers what the figure shows."""
         keys = ("head", "is_hidden", "drawn", "figure", "added")
@@ -85,19 +94,29 @@ def connect(app: Dash, results: ResultIndex) -> None:
             text = "All its runs are in the table."
             return {**outputs, "head": dmc.Alert(text, title="The sweep has ended", color="teal")}
         outputs["head"] = _head(sweep)
-        run = sweep.progress.run
-        if run is None:  # Between two runs, the figure of the previous one stays.
-            return outputs
-        shall_hide = not run.is_live
+        run = _plotted_run(sweep.progress)
+        shall_hide = run is None
         # Setting `hidden`, even to the same value, triggers another call, and so an endless loop.
         if shall_hide != was_hidden:
             outputs["is_hidden"] = shall_hide
-        if not was_hidden:  # A figure that this call unhides is drawn by the next call.
-            outputs |= _figure_updates(run, drawn)
+        if run and not was_hidden:  # A figure that this call unhides is drawn by the next call.
+            outputs |= _figure_updates(run, drawn, is_narrow=is_narrow)
         return outputs
 
 
-def _figure_updates(run: CurrentRun, drawn: Mapping[str, Any]) -> dict[str, Any]:
+def _plotted_run(progress: Progress) -> CurrentRun | None:
+    """Return the run whose metrics are shown: the current one, or the previous until it has any."""
+    run = progress.run
+    if run and run.has_lines:
+        return run
+    if run and not run.is_live:
+        return None
+    return progress.previous_run
+
+
+def _figure_updates(
+    run: CurrentRun, drawn: Mapping[str, Any], *, is_narrow: bool
+) -> dict[str, Any]:
     """Return the outputs that update the figure: none, the new samples, or a whole new figure.
 
     `drawn` says what the figure shows: its run, its number of events, and its last sample.
@@ -106,7 +125,7 @@ def _figure_updates(run: CurrentRun, drawn: Mapping[str, Any]) -> dict[str, Any]
     latest = {
         "run_id": run.run_id,
         "events": len(run.events),
-        "last": sample_keys[-1] if sample_keys else None,
+        "last": sample_keys[-1],
     }
     if drawn == latest:
         return {}
@@ -118,7 +137,7 @@ def _figure_updates(run: CurrentRun, drawn: Mapping[str, Any]) -> dict[str, Any]
         and drawn["events"] == latest["events"]
     )
     if not can_extend:
-        return {"figure": run_in_progress(run), "drawn": latest}
+        return {"figure": run_in_progress(run, is_narrow=is_narrow), "drawn": latest}
     first_new = sample_keys.index(drawn["last"]) + 1
     added = new_data(run, run.moments[first_new:])
     trace_numbers = list(range(len(added["y"])))
@@ -146,36 +165,39 @@ def describe(sweep: WatchedSweep) -> str:
 
 
 def _head(sweep: WatchedSweep) -> Any:
-    progress = sweep.progress
     if sweep.was_killed:
         text = "The sweep was probably killed. Finished runs are saved."
         return error_alert(describe(sweep), text)
-    bar = dmc.Progress(
-        value=100 * progress.ended / max(1, progress.runs),
-        color="red" if progress.failed else "blue",
-        **{"aria-label": "Runs that have ended"},
-    )
-    failed = [dmc.Badge(f"{progress.failed} failed", color="red")] if progress.failed else []
-    return dmc.Stack(
-        [dmc.Group([dmc.Text(describe(sweep)), *failed]), bar, *_current_run_details(progress)],
-        gap="sm",
-    )
+    parts = list(_state_of_run(sweep.progress))
+    if plotted := _plotted_run(sweep.progress):
+        parts.append(
+            dmc.SimpleGrid(_tiles(plotted, plotted.moments[-1]), cols={"base": 2, "sm": 4})
+        )
+        parts += _recent_events(plotted)
+    return dmc.Stack(parts, gap="xs")
 
 
-def _current_run_details(progress: Progress) -> Iterator[Any]:
-    """Yield the name of the current run and, if it has any, its latest metrics and events."""
+def _state_of_run(progress: Progress) -> Iterator[Any]:
+    """Yield the name of the current run, why it is repeated, and whose metrics follow."""
     run = progress.run
-    if run is None:
-        return
-    more_runs = f" and {progress.other_running} more" if progress.other_running else ""
-    yield dmc.Text([dmc.Text("Now: ", span=True, c="dimmed"), run.name + more_runs])
-    if not run.is_live:
-        yield note("A simulated run shows its results when it has ended.")
-    elif not run.moments:
-        yield note("Its actors are starting.")
-    else:
-        yield dmc.SimpleGrid(_tiles(run, run.moments[-1]), cols={"base": 2, "sm": 4})
-        yield from _recent_events(run)
+    name = run.name if run else "between two runs"
+    if progress.other_running:
+        name += f" and {progress.other_running} more"
+    yield dmc.Text([dmc.Text("Now: ", span=True, c="dimmed"), name])
+    if run and run.repeat_reason:
+        badge = dmc.Badge("Repeated", color="yellow", variant="light")
+        yield dmc.Group([badge, dmc.Text(run.repeat_reason, size="sm")], gap="xs")
+    sentences = []
+    if run and not run.is_live:
+        sentences.append("A simulated run shows its results when it has ended.")
+    elif run and run.has_lines:
+        sentences.append("The plots below grow while it runs.")
+    elif run:
+        sentences.append("Its actors are starting.")
+    plotted = _plotted_run(progress)
+    if plotted and plotted is not run:
+        sentences.append(f"Below is the previous run: {plotted.name}.")
+    yield note(" ".join(sentences))
 
 
 def _tiles(run: CurrentRun, last: ProgressSample) -> Sequence[Any]:

@@ -25,6 +25,12 @@ TIMEOUT_S = 120.0
 PERIOD_MS = 100
 """How often the pages look for changes."""
 
+TITLES_OVER_PANELS = """{
+    const boxes = (selector) => [...it.querySelectorAll(selector)].map(each => each.getBoundingClientRect());
+    const overlap = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
+    return boxes(".infolayer [class^=g-y]").filter(title => boxes(".nsewdrag").some(panel => overlap(title, panel))).length;
+}"""  # noqa: E501 - JavaScript.
+
 
 @pytest.fixture(autouse=True)
 def _short_periods(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -89,7 +95,7 @@ def test_the_first_run_of_a_sweep_is_shown_before_there_are_results(
 ) -> None:
     expect(page.get_by_text("paxoscope run demo")).to_be_visible()
     progress_file.write(folder, progress())
-    expect(page.get_by_text("demo is running: 1 of 4 runs, about 3 min 20 s left")).to_be_visible()
+    expect(page.get_by_text("1 of 4 runs, about 3 min 20 s left")).to_be_visible()
     expect(page.get_by_text("1.00 k requests/s")).to_be_visible()
     expect(page.locator(TRACES)).to_have_count(12)
     wait_until(page, "it.data?.every(line => line.x.length == 3)")
@@ -114,7 +120,7 @@ def test_a_running_sweep_is_the_first_row_and_opens_its_current_run(
         first, others = page.locator(".ag-floating-top"), page.locator(".ag-center-cols-container")
         expect(first.locator("[col-id=clients]")).to_have_text("1,000")
         first.get_by_text("S-Paxos").click()
-        expect(page.get_by_role("dialog").get_by_text("demo is running")).to_be_visible()
+        expect(page.get_by_role("dialog").get_by_text(RUN.name)).to_be_visible()
         wait_until(page, "it.data?.length == 12")
         runs.to_parquet(folder / "runs.parquet")
         (folder / PROGRESS_FILE).unlink()
@@ -136,13 +142,33 @@ def test_runs_appear_although_the_page_never_saw_their_sweep(
         expect(page.locator(POINTS)).to_have_count(2)
 
 
-def test_the_figure_starts_again_with_the_next_run(page: Page, folder: Path) -> None:
+def test_the_plots_of_a_run_stay_until_the_next_has_some(page: Page, folder: Path) -> None:
+    starting = msgspec.structs.replace(RUN, run_id="ba9876543210", name="the next")
+    progress_file.write(folder, progress(run=starting))
+    expect(page.get_by_text("the next")).to_be_visible()
+    expect(page.locator("#current-run")).to_be_hidden()
+    progress_file.write(folder, progress(ended=2, run=starting, previous_run=RUN_WITH_SAMPLES))
+    expect(page.get_by_text(f"previous run: {RUN.name}")).to_be_visible()
+    wait_until(page, "it.data?.[0]?.y.at(-1) == 1000")
+    moments = tuple(moment(time_s, throughput_rps=2e3) for time_s in (0.5, 1.0))
+    progress_file.write(folder, progress(run=msgspec.structs.replace(starting, moments=moments)))
+    wait_until(page, "it.data?.[0]?.y.join() == ',2000,2000'")
+    expect(page.get_by_text("previous run")).to_have_count(0)
+
+
+@pytest.mark.parametrize("width", [1280, 390])
+def test_the_live_page_has_the_comparison_first_and_the_progress_once(
+    browser: Browser, tmp_path: Path, folder: Path, width: int
+) -> None:
+    runs_of(clients=(10, 100), repeats=1).to_parquet(folder / "runs.parquet")
     progress_file.write(folder, progress())
-    wait_until(page, "it.data?.length == 12")
-    other = msgspec.structs.replace(RUN_WITH_SAMPLES, run_id="ba9876543210", moments=())
-    progress_file.write(folder, progress(ended=2, run=other))
-    expect(page.get_by_text("running: 2 of 4 runs")).to_be_visible()
-    wait_until(page, "it.data?.every(line => line.x.length == 1)")
+    with open_site(browser, tmp_path) as site:
+        site.page.set_viewport_size({"width": width, "height": 800})
+        page = site.open("/live", folder="sweep")
+        expect(page.locator(f"#current-run {TRACES}")).to_have_count(12)
+        expect(page.locator(f"#live-finished {POINTS}").first).to_be_in_viewport()
+        expect(page.get_by_text("1 of 4 runs")).to_have_count(1)
+        assert evaluate_on_figure(page, TITLES_OVER_PANELS) == 0
 
 
 @pytest.mark.long
@@ -198,11 +224,11 @@ def test_pages_continue_when_the_server_answers_again(
         with site.unreachable():  # While the page waits for the first sweep.
             expect(warning).to_be_visible()
             progress_file.write(folder, progress())
-        expect(page.get_by_text("running: 1 of 4 runs")).to_be_visible()
+        expect(page.get_by_text("1 of 4 runs")).to_be_visible()
         with site.unreachable():  # While it follows a run.
             expect(warning).to_be_visible()
             progress_file.write(folder, progress(ended=2))
-        expect(page.get_by_text("running: 2 of 4 runs")).to_be_visible()
+        expect(page.get_by_text("2 of 4 runs")).to_be_visible()
         runs_of(("jpaxos",), clients=(10,), repeats=1).to_parquet(folder / "runs.parquet")
         row = page.locator(".ag-floating-top")
         expect(row.get_by_text("2 of 4 runs")).to_be_visible()
@@ -230,6 +256,13 @@ def test_a_simulated_run_shows_no_numbers_before_its_end() -> None:
     simulated = msgspec.structs.replace(RUN_WITH_SAMPLES, config=config, moments=())
     text = texts(current_run._head(WatchedSweep(progress(run=simulated), 0.0)))
     assert "shows its results when it has ended" in text
+
+
+def test_a_repeated_run_says_why() -> None:
+    repeated = msgspec.structs.replace(RUN, repeat_reason="this machine was too slow")
+    assert repeated.repeat_reason in texts(
+        current_run._head(WatchedSweep(progress(run=repeated), 0))
+    )
 
 
 def test_a_sweep_that_was_killed_says_how_to_continue() -> None:

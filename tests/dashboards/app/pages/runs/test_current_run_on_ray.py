@@ -42,7 +42,7 @@ def test_a_run_of_another_process_is_shown_until_its_end(
         options = f"--out={tmp_path}/run", "--no-report", f"--address={address}"
         running = Command("run", str(suite), *options)
         try:
-            expect(page.get_by_text("running: 0 of 1 runs")).to_be_visible(**in_time)
+            expect(page.get_by_text("0 of 1 runs")).to_be_visible(**in_time)
             happened = page.get_by_text("Events:")
             expect(happened).to_contain_text("(leader) killed", **in_time)
             expect(happened).to_contain_text("leads view", **in_time)
