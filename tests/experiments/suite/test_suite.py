@@ -415,7 +415,7 @@ RENAMED = {
     ("ethernet_100mbit", "clients=10"): ["n = 3", "n = 5"],
     ("demo", "profile=ethernet-10mbit", "backend=ray"): ["profile = ethernet-10mbit"],
     ("demo", "profile=none", "backend=ray"): ["this machine"],
-    ("demo", "egress_mbit_s=1000"): [
+    ("demo", "egress_mbit_s=1000", "backend=ray"): [
         "this machine",
         "profile = ethernet-100mbit, egress_mbit_s = 1,000",
     ],
