@@ -7,9 +7,10 @@ give the names of the fields.
 
 import os
 import re
+import shutil
 import subprocess
 from functools import cache
-from typing import Any
+from typing import Annotated, Any
 
 import msgspec
 
@@ -40,6 +41,8 @@ class Options(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """Whether a host answers reads from its own state, which may be stale."""
     flags: str = ""
     """Further flags, separated by commas, such as "--snapshot-count=10000"."""
+    sync_delay_ms: Annotated[float, msgspec.Meta(ge=0, le=1000)] = 0.0
+    """Makes the disk slow: strace delays the end of each sync by this time."""
 
 
 def version(options: Options) -> str:
@@ -48,6 +51,8 @@ def version(options: Options) -> str:
     match = re.search(r"etcd Version: ((\d+)\.(\d+)\.(\d+)\S*)", output)
     if not match:
         raise ValueError(f"{options.program} --version does not print a version of etcd")
+    if options.sync_delay_ms and not shutil.which("strace"):
+        raise ValueError("sync_delay_ms needs strace, which was not found")
     installed, *numbers = match.groups()
     if tuple(map(int, numbers)) < VERSION_MIN:
         raise ValueError(f"etcd {installed} is too old: it must be at least 3.4.10")
@@ -76,6 +81,7 @@ def command(deployment: Deployment, host: Host) -> list[str]:
     hidden_variables = [name for name in os.environ if _HIDDEN_VARIABLES.fullmatch(name)]
     return [
         *("env", *(f"-u{name}" for name in hidden_variables)),
+        *_delaying_syncs(options.sync_delay_ms),
         options.program,
         f"--name=host-{host.number}",
         "--data-dir=data",
@@ -92,6 +98,19 @@ def command(deployment: Deployment, host: Host) -> list[str]:
         "--auto-compaction-mode=periodic",
         f"--auto-compaction-retention={RETENTION_S}s",
         *filter(None, options.flags.split(",")),
+    ]
+
+
+def _delaying_syncs(delay_ms: float) -> list[str]:
+    """Return the words before a command that delay each of its syncs."""
+    if not delay_ms:
+        return []
+    syncs = "fdatasync,fsync"
+    return [
+        # With -D, etcd keeps the id of the process. With seccomp, no other call is slowed down.
+        *("strace", "-D", "-f", "-qq", "--seccomp-bpf", "-o", os.devnull),
+        *("-e", f"trace={syncs}"),
+        *("-e", f"inject={syncs}:delay_exit={round(1e3 * delay_ms)}"),
     ]
 
 
