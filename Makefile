@@ -74,15 +74,15 @@ chromium: ## For the tests in a browser: installed where it is missing and may b
 		echo "There is no chromium, and it cannot be installed here: the tests in a browser are skipped."
 
 # Debian would start etcd as a service. So the package is only unpacked, and its program goes into .venv.
-etcd: .venv/ready ## For the tests of real systems: etcd, and nft to cut links
+etcd: .venv/ready ## For the tests of real systems: etcd, nft to cut links, and strace to slow its disk
 	@command -v etcd > /dev/null || [ -x $(BIN)/etcd ] || \
 		{ folder=$$(mktemp -d) && trap 'rm -rf "$$folder"' EXIT && { [ "$$(id -u)" != 0 ] || apt-get update -q; } && \
 		(cd "$$folder" && apt-get download -q etcd-server && dpkg-deb --extract etcd-server_*.deb .) && \
 		mv "$$folder/usr/bin/etcd" $(BIN)/etcd; } > /dev/null 2>&1 || \
 		echo "There is no etcd, and it cannot be installed here: its tests are skipped."
-	@command -v nft > /dev/null || \
-		{ [ "$$(id -u)" = 0 ] && apt-get update -q && apt-get install -yq nftables; } > /dev/null 2>&1 || \
-		echo "There is no nft, and it cannot be installed here: the tests that cut links of etcd are skipped."
+	@{ command -v nft && command -v strace; } > /dev/null || \
+		{ [ "$$(id -u)" = 0 ] && apt-get update -q && apt-get install -yq nftables strace; } > /dev/null 2>&1 || \
+		echo "There is no nft or strace, and it cannot be installed here: the tests of etcd's links or disk are skipped."
 
 # Debian would start sshd as a service. So only what it depends on is installed, and it is unpacked into .venv.
 # The hosts of that test have no network, so pip finds there what it needs to build Paxoscope.

@@ -4,7 +4,8 @@ After the run, a specification checks these steps against the rules of the proto
 sources of steps:
 
 - The journal (the write-ahead log) has the promises and votes. A `StartRecord` among the steps
-  means that a replica has forgotten its promises, and makes none until it rejoins.
+  means that a replica has forgotten its promises, and makes none until it rejoins. On a disk, the
+  vote of a leader is two steps: a `Propose` once the steps before it are synced, and then the vote.
 - Each *drain*, in which the simulator takes the pending effects out of a replica, has the messages
   of elections and of local reads.
 - The log of a replica has its decisions. Each becomes a `LearnRecord`, however it was learned.
@@ -13,8 +14,9 @@ If a protocol orders the ids of batches, as S-Paxos does, the monitor also recor
 store each batch when it is proposed. An incarnation is the life of a replica until it crashes.
 """
 
+from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from itertools import islice
 from typing import cast
@@ -84,6 +86,8 @@ class _Incarnation:
     """Whether some recorded steps may have happened after the messages of the next drain."""
     decided: Instance = 0
     """The first instance whose decision is not recorded yet."""
+    unsynced: deque[Propose | None] = field(default_factory=deque)
+    """For each promise and vote that waits for the disk, the proposal that goes ahead of it."""
 
 
 class PaxosMonitor(Monitor):
@@ -116,7 +120,8 @@ class PaxosMonitor(Monitor):
         self._incarnations[host].append(watched)
         journal = ordering.journal
         if journal.persists_votes:
-            process.disk.observer = lambda record: self._note_step(watched, *decode([record]))
+            journal.observer = partial(self._note_written, watched)
+            process.disk.observer = partial(self._note_synced, watched)
         else:
             journal.observer = partial(self._note_step, watched)
         if ordering.is_recovering:
@@ -135,6 +140,26 @@ class PaxosMonitor(Monitor):
         return self._rules_type(self._config.replicas, self.quorums, lease_length_s(self._config))
 
     # --- Steps ---
+
+    def _note_written(self, watched: _Incarnation, record: AnyRecord) -> None:
+        if isinstance(record, AcceptRecord) and watched.ordering.is_leader:
+            watched.unsynced.append(Propose(record.view, record.instance, record.value, 0))
+            if len(watched.unsynced) == 1:
+                self._note_next_proposal(watched)
+        elif isinstance(record, PromiseRecord | AcceptRecord):
+            watched.unsynced.append(None)
+
+    def _note_synced(self, watched: _Incarnation, encoded: bytes) -> None:
+        (record,) = decode([encoded])
+        self._note_step(watched, record)
+        if isinstance(record, PromiseRecord | AcceptRecord):
+            watched.unsynced.popleft()
+            self._note_next_proposal(watched)
+
+    def _note_next_proposal(self, watched: _Incarnation) -> None:
+        """Record the proposal that no longer waits for the disk, if there is one."""
+        if watched.unsynced and (proposal := watched.unsynced[0]):
+            self.steps.append(LogStep(self._clock(), watched.host, proposal))
 
     def _note_step(self, watched: _Incarnation, record: AnyRecord) -> None:
         if isinstance(record, PayloadRecord):
@@ -212,7 +237,7 @@ class PaxosMonitor(Monitor):
         While a restarted replica recovers, what its former incarnations stored still counts.
 
         With the crash model "full", the batch must also be synced. The leader is exempt, because
-        its proposal leaves only after the sync.
+        its proposal leaves only after the sync of the batch.
         """
         for watched in reversed(self._incarnations[host]):
             if cast(SPaxosReplica, watched.replica).has_payload(batch):

@@ -76,15 +76,10 @@ class RaftSpecification(ReplicatedLogSpecification):
     def _accept(
         self, replica: ReplicaId, instance: Instance, view: View, value: bytes
     ) -> Iterator[str]:
-        """Record that a replica stores an entry of `view`. The first to do so creates it."""
+        """Record that a replica stores an entry of `view`."""
         joined = self._promised[replica]
         entry = instance, view
-        if entry not in self._values:
-            if replica != self._leader_of(view) or joined != view:
-                yield f"appends an entry of view {view} that its leader has not created"
-            yield from self._check_completeness(replica, instance, view)
-            self._values[entry] = value
-            self._previous[entry] = self._logs[replica].get(instance - 1)
+        yield from self._propose(replica, instance, view, value)
         if self._values[entry] != value:
             yield f"appends an entry in instance {instance} that differs from that of view {view}"
         yield from self._append(replica, instance, view)
@@ -93,6 +88,18 @@ class RaftSpecification(ReplicatedLogSpecification):
             self._voters[entry] |= 1 << replica
             if self._has_quorum(entry):
                 self._decide(entry)
+
+    def _propose(
+        self, replica: ReplicaId, instance: Instance, view: View, value: bytes
+    ) -> Iterator[str]:
+        """Create an entry if it is new. Only the leader of its view may do so."""
+        entry = instance, view
+        if entry not in self._values:
+            if replica != self._leader_of(view) or self._promised[replica] != view:
+                yield f"appends an entry of view {view} that its leader has not created"
+            yield from self._check_completeness(replica, instance, view)
+            self._values[entry] = value
+            self._previous[entry] = self._logs[replica].get(instance - 1)
 
     def _has_quorum(self, entry: EntryId) -> bool:
         return self._quorums.can_decide(self._voters[entry])

@@ -26,6 +26,7 @@ from actors.protocols.messages import (
     Message,
     Prepare,
     PrepareOk,
+    Propose,
     ReadIndex,
     Replies,
 )
@@ -103,8 +104,10 @@ class ReplicatedLogSpecification:
         self._promised[replica] = view
 
     def _apply_message(self, replica: ReplicaId, message: Message, at_s: float) -> Iterator[str]:
-        """Check a message of phase 1, or one that reads rely on if they bypass the log."""
+        """Check a proposal, a message of phase 1, or one that reads rely on outside the log."""
         match message:
+            case Propose(view, instance, value):
+                yield from self._propose(replica, instance, view, value)
             case ReadIndex(_, end):
                 if self._promised[replica] == NEVER or end < self._end_of_votes(replica):
                     yield f"reports that its log ends at instance {end}, but has voted beyond it"
@@ -165,13 +168,8 @@ class ReplicatedLogSpecification:
     ) -> Iterator[str]:
         if view < self._promised[replica]:
             yield f"accepts a value in view {view} after promising view {self._promised[replica]}"
-        proposed = self._proposed[instance]
-        if view not in proposed:
-            if replica != self._leader_of(view):
-                yield f"accepts a value in view {view} that its leader has not proposed"
-            yield from self._check_proposal(instance, view, value)
-            proposed[view] = value
-        if proposed[view] != value:
+        yield from self._propose(replica, instance, view, value)
+        if self._proposed[instance][view] != value:
             yield f"accepts a value in instance {instance} that view {view} has not proposed"
             return
         self._last_votes[replica][instance] = view
@@ -179,6 +177,17 @@ class ReplicatedLogSpecification:
         if self._quorums.can_decide(self._voters[instance, view]):
             self.decided.setdefault(instance, value)  # The other rules prevent a second value.
             self._decided_in[instance] = min(view, self._decided_in.get(instance, view))
+
+    def _propose(
+        self, replica: ReplicaId, instance: Instance, view: View, value: bytes
+    ) -> Iterator[str]:
+        """Record the first value of a view in an instance, which must come from its leader."""
+        proposed = self._proposed[instance]
+        if view not in proposed:
+            if replica != self._leader_of(view):
+                yield f"accepts a value in view {view} that its leader has not proposed"
+            yield from self._check_proposal(instance, view, value)
+            proposed[view] = value
 
     def _check_proposal(self, instance: Instance, view: View, value: bytes) -> Iterator[str]:
         """Check a proposal. No lower view may have decided another value, or still be able to."""

@@ -81,6 +81,8 @@ def order(round_: Round, config: WorkloadConfig, value: bytes) -> None:
     round_.send(LEADER, Propose(0, NUMBER, value, NUMBER))
     for follower in range(1, config.replicas):
         round_.send(follower, Accept(0, NUMBER), None if config.accept_to == "all" else LEADER)
+    if config.crash_model == "full" and config.accept_to == "all":
+        round_.send(LEADER, Accept(0, NUMBER))  # Its Propose has left before its sync.
 
 
 class Formula(NamedTuple):
@@ -187,6 +189,8 @@ class Protocol(NamedTuple):
     """
     disseminates: bool | None = None
     """Whether hosts disseminate batches and the log orders their ids, as in S-Paxos."""
+    syncs: int = 1
+    """For how many syncs in turn a lone request waits with `crash_model = "full"`."""
 
     @property
     def clients_go_to(self) -> Clients:

@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from actors.plugins.spelling import format_number
 from actors.protocols.clients import regions
+from actors.protocols.registry import PROTOCOLS
 from experiments.advice.question import Settings
 from experiments.results.capacity import read_share
 from experiments.suite.run_config import RunConfig
@@ -57,8 +58,10 @@ def delays_and_syncs_ms(config: RunConfig) -> float:
 
 
 def _syncs_ms(config: RunConfig) -> float:
-    """Return how long a request waits for disks: for its proposer's, and then a follower's."""
-    return 2 * config.disk_sync_ms if config.disk_sync_ms and not bypasses_log(config) else 0.0
+    """Return how long a lone request waits for disks."""
+    if not config.disk_sync_ms or bypasses_log(config):
+        return 0.0
+    return PROTOCOLS.find(config.protocol).syncs * config.disk_sync_ms
 
 
 class Layout(NamedTuple):

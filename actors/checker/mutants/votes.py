@@ -71,6 +71,14 @@ def accept_in_lower_view(self: Paxos, sender: ReplicaId, message: Propose, now: 
         self._out.broadcast(self._others, Accept(message.view, message.instance))
 
 
+@mutant(Paxos.on_propose, "full", replicas=(3,))
+def unsynced_vote_counted(self: Paxos, sender: ReplicaId, message: Propose, now: float) -> None:
+    """A follower counts a proposal as the leader's vote, although that may not be synced."""
+    unsynced_vote_counted.original(self, sender, message, now)
+    if message.view == self.view:
+        self._record_votes(message.instance, message.view, (sender,), now)
+
+
 @mutant(Paxos.on_accept, "plots", replicas=(5,))
 def accepted_erased(self: Paxos, sender: ReplicaId, message: Accept, now: float) -> None:
     """An Accept that overtakes its Propose erases the accepted value."""

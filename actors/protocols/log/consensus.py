@@ -3,8 +3,11 @@
 - A view is a ballot of Paxos, or a term of Raft. It has at most one leader. Replica 0 leads view 0
   without an election, because nothing was accepted before it.
 - A replica joins a view on any message of that view, and ignores messages of lower views.
-- A proposal includes the leader's vote. With `accept_to = "all"`, each replica counts the votes.
-  With `"leader"`, the leader counts them and announces its first undecided instance.
+- With `accept_to = "all"`, each replica counts the votes. With `"leader"`, the leader counts them
+  and announces its first undecided instance.
+- A leader sends a proposal before it stores its own vote, so that all disks sync at the same time.
+  Every later message waits for that sync, so none reveals a decision that rests on a volatile vote.
+  If the vote is lost, the leader has crashed, and it never proposes in that view again.
 - Safety does not depend on time. Timers only retransmit messages that may have been lost.
 """
 

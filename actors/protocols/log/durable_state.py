@@ -142,7 +142,7 @@ class DurableState:
         self.epoch = max(starts, default=0) + 1
         """The incarnation number, from 1."""
         self.observer: Callable[[AnyRecord], None] | None = None
-        """Gets the records that the crash model does not require."""
+        """Gets each record of the log at once, whether or not the crash model stores it."""
         self._keeps_epoch = config.crash_model != "crash_stop"
         self._out = out
         self._bytes = sum(map(len, records))
@@ -207,7 +207,7 @@ class DurableState:
         """Store a record of the log if the crash model requires it."""
         if self.persists_votes:
             self._store(record, lazy=lazy)
-        elif self.observer is not None:
+        if self.observer is not None:
             self.observer(record)
 
     def _store(self, record: AnyRecord, *, lazy: bool = False) -> None:

@@ -167,6 +167,7 @@ PROTOCOL = Protocol(
     clients="nearest",
     specification="mencius",
     cost=cost,
+    syncs=2,
     formulas={
         "all": Formula("n² + n + 2", lambda n: n**2 + n + 2),
         "leader": Formula("n² + 4", lambda n: n**2 + 4),

@@ -6,7 +6,8 @@
   promised and it knows every decision that these replicas knew.
 - In phase 2, a new leader first proposes again the values accepted in the highest view, and fills
   gaps with no-ops. Only then does it open new instances.
-- A value is decided once a quorum has accepted it in one view.
+- A value is decided once a quorum has accepted it in one view. A proposal is also the vote of the
+  leader, unless votes must be synced first. Then the leader sends `Accept` like any other replica.
 - A replica accepts the proposals of a view in any order, but only so far ahead that everything it
   has accepted fits one promise. It keeps later ones until it has caught up (`log.postponed`).
 """
@@ -40,11 +41,15 @@ PHASE_1: Instance = -1
 class Paxos(Consensus):
     """One replica's acceptor and learner and, in its own views, proposer."""
 
+    _syncs_before_proposing = False
+    """For a protocol that counts each proposal as the leader's vote. It costs a sync of latency."""
+
     def __init__(
         self, context: Context, log: Log, epochs: IncarnationVector, *, announce_at_once: bool
     ) -> None:
         super().__init__(context, log, announce_at_once=announce_at_once)
         self._epochs = epochs
+        self._is_proposal_a_vote = self._syncs_before_proposing or not self._journal.persists_votes
         self._promises: dict[ReplicaId, PrepareOk] | None = None  # Only candidates collect them.
         self._last_decide = Decide(-1, 0)
         self._postponed = Postponed[Propose](context.config)  # Only those of the current view.
@@ -161,11 +166,17 @@ class Paxos(Consensus):
     # --- Ordering ---
 
     def _propose(self, instance: Instance, value: bytes, now: float) -> None:
-        self._accept(instance, self.view, value)
         self._next = instance + 1
         self.retransmitter.record_sent(instance, self._numbers, now)
         proposal = Propose(self.view, instance, value, self._log.first_undecided)
-        self._out.broadcast(self._others, proposal)
+        if self._is_proposal_a_vote:
+            self._accept(instance, self.view, value)
+            self._out.broadcast(self._others, proposal)
+        else:
+            self._out.broadcast(self._others, proposal)
+            self._accept(instance, self.view, value)
+            if self._config.accept_to == "all":
+                self._out.broadcast(self._others, Accept(self.view, instance))
         self._record_votes(instance, self.view, (self._me,), now)
 
     def on_propose(self, sender: ReplicaId, message: Propose, now: float) -> None:
@@ -183,7 +194,8 @@ class Paxos(Consensus):
             self._out.broadcast(self._others, accept)
         else:
             self._out.send(NodeId("replica", sender), accept)
-        self._record_votes(message.instance, message.view, (sender, self._me), now)
+        voters = (sender, self._me) if self._is_proposal_a_vote else (self._me,)
+        self._record_votes(message.instance, message.view, voters, now)
         decide = self._last_decide
         if decide.view == message.view and message.instance < decide.undecided:
             # The decision has overtaken this proposal, which came through a relay.

@@ -13,13 +13,14 @@
 
 The log that all protocols share calls a term a *view*, and the index of an entry an *instance*.
 
-Three things go beyond the figure:
+Four things go beyond the figure:
 
 - Replica 0 leads term 0 without an election, as if all had voted for it. That is safe, because
   there is no earlier term. After a restart it is a follower like any other.
 - The leader pipelines. It advances `next_index` when it sends, and backs up on a rejection. Until
   the follower accepts again, it *probes*: it has only one message in flight, as in etcd. Then the
   repair goes on with one `burst` of messages after the other.
+- The leader stores an entry while it replicates it (section 10.2.1 of Ongaro's dissertation).
 - The periodic heartbeat is `Alive`, which all replicas send and groups share. An empty
   `AppendEntries` goes only to a follower whose heartbeats show that it is stuck.
 """
@@ -218,7 +219,7 @@ class Raft(Consensus):
     def _propose(self, instance: Instance, value: bytes, now: float) -> None:
         """If a command is received from a client: append an entry, and send it to the followers."""
         entry = encode_entry(self.current_term, value)
-        self.append(instance, entry)
+        self._log.accept(instance, self.current_term, entry)
         self._next = instance + 1
         self.retransmitter.record_sent(instance, self._numbers, now)
         up_to_date = []
@@ -232,6 +233,7 @@ class Raft(Consensus):
             else:  # As much as the others get, or its repair would never catch up.
                 self._send_entries(follower.number, len(entry))
         self._out.broadcast(up_to_date, self._append_entries(instance, [entry]))
+        self._journal.vote(instance, self.current_term, entry)
         self._advance_commit_index(self._me, instance, now)
 
     def _append_entries(self, first: Instance, entries: list[bytes]) -> AppendEntries:

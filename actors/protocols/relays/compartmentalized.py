@@ -36,6 +36,7 @@ from actors.protocols.jpaxos.routes import RoutedPropose
 from actors.protocols.log.failure_detector import HEARTBEAT
 from actors.protocols.messages import Accept, Message, Propose, Votes
 from actors.protocols.node import EffectBuffer
+from actors.protocols.paxos.paxos import Paxos
 from actors.protocols.paxos.replicated_log import ReplicatedLog
 from actors.protocols.presentation import Paper
 from actors.protocols.quorums import Grid, bits
@@ -78,6 +79,16 @@ class ProxyGrid(Grid):
 
 def _grid(config: Config) -> Grid:
     return ProxyGrid.in_regions(config) if config.regions else ProxyGrid(config.replicas)
+
+
+class _ProxiedPaxos(Paxos):
+    """Paxos for proxies. They decide without asking the leader, so its proposal is its vote."""
+
+    _syncs_before_proposing = True
+
+
+class _ProxiedLog(ReplicatedLog):
+    _consensus_type = _ProxiedPaxos
 
 
 class ProxyRoutes(RelayRoutes):
@@ -189,6 +200,7 @@ class ProxyRoutes(RelayRoutes):
 class CompartmentalizedReplica(JPaxosReplica):
     """A replica of JPaxos with grid quorums and proxies, which also reply."""
 
+    _log_type = _ProxiedLog
     _routes_type = ProxyRoutes
     _routes: ProxyRoutes
 
@@ -274,6 +286,7 @@ PROTOCOL = Protocol(
     reads_from=("log", "any_replica"),
     quorums=ProxyGrid,
     cost=_cost,
+    syncs=2,
     clients="leader",
     specification="paxos",
     label="Compartmentalized",

@@ -250,7 +250,7 @@ class RelayRoutes(IndirectRoutes):
             self.report(vote, collection, now)
 
     def _decides(self, vote: Accept | Votes, voters: Sequence[ReplicaId]) -> bool:
-        """Return whether these votes decide. The leader has voted by its proposal."""
+        """Return whether these votes decide, together with that of the leader."""
         leader = self._log.leader_of(vote.view)
         return leader is not None and self._log.quorums.can_decide(bits({leader, *voters}))
 

@@ -28,9 +28,9 @@ def test_a_disk_writes_no_more_than_its_bandwidth(protocol: str) -> None:
     )
 
 
-def test_a_single_request_waits_for_the_syncs_of_the_leader_and_of_a_follower() -> None:
+def test_a_single_request_waits_for_the_leader_and_a_follower_to_sync_at_the_same_time() -> None:
     found = measure(**DURABLE, protocol="raft", clients=1, disk_sync_ms=5)
-    assert found["latency_ms_mean"] == pytest.approx(4 * 1 + 2 * 5)
+    assert found["latency_ms_mean"] == pytest.approx(4 * 1 + 5)
 
 
 def test_only_the_batches_of_one_window_can_share_a_sync() -> None:

@@ -1,6 +1,8 @@
 """The file of etcd against one real server."""
 
 import asyncio
+import shutil
+import time
 from contextlib import nullcontext, suppress
 from pathlib import Path
 
@@ -52,6 +54,36 @@ def test_the_election_timeout_must_be_from_five_heartbeats_to_50_s() -> None:
     assert [bool(etcd.refusal(each)) for each in configs] == [True, False, False, True]
 
 
+async def connect_to_leader(deployment: Deployment, host: Host) -> etcd.Client:
+    term = None
+    async with asyncio.timeout(TIMEOUT_S):
+        while term is None:
+            await asyncio.sleep(0.05)  # A server sends no event when it is up.
+            with suppress(ConnectionError):
+                term = await etcd.leads(deployment, host)
+    return await etcd.connect(deployment, host)
+
+
+@needs_etcd
+@pytest.mark.skipif(not shutil.which("strace"), reason="needs strace")
+@pytest.mark.slow
+@in_event_loop
+async def test_a_put_waits_for_the_delayed_sync() -> None:
+    process = HostProcess(0, "127.0.0.1")
+    config = WorkloadConfig(crash_model="full", heartbeat_interval_ms=10, suspect_timeout_ms=100)
+    deployment = Deployment([process.host], config, etcd.Options(sync_delay_ms=50))
+    try:
+        process.start(etcd.command(deployment, process.host))
+        client = await connect_to_leader(deployment, process.host)
+        began_s = time.monotonic()
+        for _ in range(5):
+            await client.perform(Operation("put", b"key", b"value"))
+        # A lone member of etcd 3.4 may answer a put before its sync, but not the next one.
+        assert time.monotonic() - began_s >= 4 * 0.05
+    finally:
+        process.remove()
+
+
 @needs_etcd
 @pytest.mark.slow
 @in_event_loop
@@ -72,13 +104,7 @@ async def test_etcd_replies_as_a_dictionary_does(monkeypatch: pytest.MonkeyPatch
         with pytest.raises(ConnectionError):
             await etcd.connect(deployment, host)
         process.start(etcd.command(deployment, host))
-        term = None
-        async with asyncio.timeout(TIMEOUT_S):
-            while term is None:
-                await asyncio.sleep(0.05)  # A server sends no event when it is up.
-                with suppress(ConnectionError):
-                    term = await etcd.leads(deployment, host)
-        client = await etcd.connect(deployment, host)
+        client = await connect_to_leader(deployment, host)
         replies = [kv_reply(each, await client.perform(each)) for each in operations]
         with pytest.raises(Refused):
             await client.perform(Operation("put", b"large", bytes(1_700_000)))

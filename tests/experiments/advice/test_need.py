@@ -136,7 +136,7 @@ def test_writes_wait_for_the_disks_even_if_reads_do_not() -> None:
         advice = computed(workload=workload, disk="cloud-volume", load_rps=1000)
         return named(advice, "reads at the leader").healthy.least_ms
 
-    assert least_ms("ycsb-a") == pytest.approx(2 * 0.2 + 2 * 2)
+    assert least_ms("ycsb-a") == pytest.approx(2 * 0.2 + 2)
     assert least_ms("ycsb-c") == pytest.approx(0.2)
 
 

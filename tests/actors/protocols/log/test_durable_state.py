@@ -202,11 +202,8 @@ def test_a_repeated_payload_is_not_stored_again() -> None:
 
 def test_decisions_are_stored_lazily() -> None:
     node = started("jpaxos", 1)
-    assert exchange(node, R0, Propose(0, 0, requests((1, 1)), 0)) == [
-        "AcceptRecord",
-        "Accept",
-        "CommitRecord*",
-    ]
+    assert exchange(node, R0, Propose(0, 0, requests((1, 1)), 0)) == ["AcceptRecord", "Accept"]
+    assert exchange(node, R0, Accept(0, 0)) == ["CommitRecord*"]
     assert exchange(node, R2, CatchUpResponse(0, 1, [requests((2, 1))])) == [
         "LearnRecord*",
         "CommitRecord*",
