@@ -20,7 +20,7 @@ from experiments.results.estimate import Estimate
 from experiments.results.measures import THROUGHPUT
 from experiments.results.rows import Point, cell, points_in
 
-_ROOM_FOR_LABELS = 1.15
+ROOM_FOR_LABELS = 1.15
 """The axis is this many times as high as the highest error bar."""
 
 _GROUP_NAME_MAX = 36
@@ -98,5 +98,5 @@ def measure_axis(
     bars: pd.DataFrame, measure: str, title: str, ticks: str = theme.SI_TICKS
 ) -> dict[str, Any]:
     """Return the y axis, with space for labels. `title` ends with the unit in parentheses."""
-    top = _ROOM_FOR_LABELS * float(bars[f"{measure}_high"].max())
+    top = ROOM_FOR_LABELS * float(bars[f"{measure}_high"].max())
     return theme.linear_axis(title, ticks) | {"range": [0, top]}

@@ -10,6 +10,7 @@ experiments of the S-Paxos paper, each from a *suite*, a file that describes run
 """
 
 import inspect
+import math
 from collections.abc import Callable, Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -17,15 +18,16 @@ from typing import Any, NamedTuple
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.findings import accepted_p99_ms, find, read_regions
+from dashboards.findings import Findings, accepted_p99_ms, find, read_regions
 from dashboards.findings.usage import read_load
 from dashboards.plots import headline, latency, model_validation, open_loop, throughput, tuning
 from dashboards.plots.curves import busiest
 from dashboards.plots.designs import designs
 from dashboards.plots.distribution import at_highest_load, latency_cdf, latency_distribution
+from dashboards.plots.grid import facts_of, with_printed_values
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.latency_under_load import latency_under_load
-from dashboards.plots.layout import AUTOMATIC, View
+from dashboards.plots.layout import AUTOMATIC, View, offered_values
 from dashboards.plots.relief import relief
 from dashboards.plots.scatter import custom
 from dashboards.plots.time_series.events import has_faults, select_runs
@@ -34,6 +36,7 @@ from dashboards.plots.time_series.partitions import costs_of_broken_links
 from dashboards.plots.time_series.run import run_over_time
 from dashboards.plots.transport_cost import cost_per_curve, transport_costs
 from dashboards.style import theme
+from dashboards.style.setting_labels import phrase
 from experiments.errors import InputError
 from experiments.reproduction.figures import FIGURES as OF_REPRODUCTION
 from experiments.results import store
@@ -115,9 +118,30 @@ class Entry(NamedTuple):
         elif view.x or view.rows or view.columns:
             name = self.plot.__name__
             raise InputError(f"figure {name!r} has fixed axes and panels; choose only with where")
-        if view.where and not (self.takes_view and self.takes_points):
-            runs = runs[view.is_shown(runs)]
-        return self.plot(*self.read(folder, runs), **options)
+        if not view.where or (self.takes_view and self.takes_points):
+            return self.plot(*self.read(folder, runs), **options)
+        shown = runs[view.is_shown(runs)]
+        if not is_valid(shown).any():
+            raise InputError(f"figure {self.plot.__name__!r}: where leaves no valid run")
+        figure = self.plot(*self.read(folder, shown), **options)
+        return _with_filter(figure, view, runs, shown)
+
+
+def _with_filter(
+    figure: go.Figure, view: View, runs: pd.DataFrame, shown: pd.DataFrame
+) -> go.Figure:
+    """Complete a figure that has seen only the `shown` runs: print the filter, or offer others."""
+    facts = facts_of(figure)
+    if "printed" in facts:
+        offers = [
+            each | {"values": offered_values(runs, each["setting"])} for each in facts["printed"]
+        ]
+        return figure.update_layout(meta={**facts, "printed": offers})
+    phrases = (
+        " or ".join(phrase(key, value, runs["service"]) for value in offered_values(shown, key))
+        for key in view.where
+    )
+    return with_printed_values(figure, "; ".join(phrases))
 
 
 def entry_of(plot: theme.Plot[...]) -> Entry:
@@ -204,13 +228,25 @@ def _read_trials(_: Path, runs: pd.DataFrame) -> Sequence[Any]:
     return [_with_faults(runs)]
 
 
-def _read_comparison(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
-    return [find(runs, aggregate_repeats(runs), folder).comparison]
+def read_throughput(
+    folder: Path, runs: pd.DataFrame, found: Findings | None = None
+) -> Sequence[Any]:
+    """Return the arguments of `headline.throughput`. `found` saves a call of `find`."""
+    points = aggregate_repeats(runs)
+    comparison = (found or find(runs, points, folder)).comparison
+    is_tuned = comparison and math.isfinite(accepted_p99_ms(folder))
+    return [comparison, None if is_tuned else points]
 
 
-def _read_host_load(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
-    (comparison,) = _read_comparison(folder, runs)
-    return [read_load(folder, runs, comparison)]
+def read_host_load(
+    folder: Path, runs: pd.DataFrame, found: Findings | None = None
+) -> Sequence[Any]:
+    """Return the arguments of `headline.host_usage`. `found` is as for `read_throughput`."""
+    points = aggregate_repeats(runs)
+    comparison = (found or find(runs, points, folder)).comparison
+    if comparison is None:
+        raise InputError("figure 'host_usage': needs two protocols with equal settings")
+    return [read_load(folder, runs, comparison), headline.compared_settings(comparison, points)]
 
 
 def read_by_region(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
@@ -228,8 +264,8 @@ def _read_transport_costs(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
 
 _ENTRIES = (
     # These two illustrate the headline of a folder. It chooses them, so `suits` is always False.
-    Entry(headline.throughput, read=_read_comparison),
-    Entry(headline.host_usage, read=_read_host_load),
+    Entry(headline.throughput, read=read_throughput),
+    Entry(headline.host_usage, read=read_host_load),
     _reproduction_entry(tuning.throughput_by_batch_and_window),
     _reproduction_entry(tuning.ablation),
     _reproduction_entry(latency.latency_without_load),

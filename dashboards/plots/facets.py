@@ -4,6 +4,7 @@ A figure of several measures repeats its panels for each, in the direction that 
 """
 
 import math
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
@@ -12,7 +13,7 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.bar_groups import bar_labels, measure_axis, measured_bars
+from dashboards.plots.bar_groups import ROOM_FOR_LABELS, bar_labels, measured_bars
 from dashboards.plots.builders import CAPACITY_LABEL, Axis
 from dashboards.plots.curves import Curve, size_name
 from dashboards.plots.grid import Json, Subplot, draw_grid, wrapped
@@ -50,6 +51,8 @@ class Shown(NamedTuple):
     """What the titles of its panels call it, as plain text."""
     further: Sequence[str] = ()
     """Other columns that are drawn on this axis."""
+    layout: Layout | None = None
+    """Its own points, such as those at another load. They have the same panels."""
 
 
 class _Cell(NamedTuple):
@@ -153,22 +156,26 @@ def bars(
     `numbers` names the column with these texts for a measure. By default they are its medians.
     """
     if layout.view.log_y:
-        return lines(title, replace(layout, is_x_numeric=False), measures, measures_in=measures_in)
+        # Bars need a zero, which a logarithmic axis lacks.
+        without_scale = replace(layout, is_x_numeric=False)
+        return lines(title, without_scale, measures, measures_in=measures_in, **options)
     cells = _cells(layout, measures, measures_in)
     ticks = _ticks(layout, cells)
     y_axes = _y_axes(cells, lambda each: _y_values(each, has_capacity=False))
+    tops: defaultdict[str, float] = defaultdict(float)
+    for each, (_, y_scale) in zip(cells, y_axes, strict=True):
+        tops[y_scale] = _y_values(each, has_capacity=False).max(initial=tops[y_scale])
     subplots = []
     for each, (y_axis, y_scale) in zip(cells, y_axes, strict=True):
         y = each.shown.y
         traces = [
             trace
             for curve in each.panel.curves
-            for trace in _curve_bars(curve, y.column, ticks, numbers.get(y.column, ""))
+            for trace in curve_bars(curve, y.column, ticks, numbers.get(y.column, ""))
         ]
-        sharing = [c for c, (_, scale) in zip(cells, y_axes, strict=True) if scale == y_scale]
-        tops = [_y_values(c, has_capacity=False) for c in (sharing if y_scale else [each])]
-        highest = pd.DataFrame({"bar_high": [np.concatenate(tops).max(initial=0.0) or 1.0]})
-        axis = y_axis | {"range": measure_axis(highest, "bar", y.title)["range"]}
+        values = _y_values(each, has_capacity=False)
+        top = tops[y_scale] if y_scale else values.max(initial=0.0)
+        axis = y_axis | {"range": [0, ROOM_FOR_LABELS * (top or 1.0)]}
         place = each.row, each.column, each.labels
         subplots.append(Subplot(*place, traces, _axis_of_names(ticks), axis, "x", y_scale))
     notes = [*options.pop("notes", ()), _scales_note(subplots)]
@@ -201,8 +208,8 @@ def _cells(layout: Layout, measures: Sequence[Shown], direction: Direction) -> l
     """Return each measure of each panel, row by row."""
     count = len(measures)
     cells = []
-    for panel in layout.panels:
-        for index, shown in enumerate(measures):
+    for index, shown in enumerate(measures):
+        for panel in (shown.layout or layout).panels:
             if len(layout.panels) == 1 and count == 4:
                 row, column = divmod(index, 2)
             elif direction == "rows":
@@ -276,7 +283,8 @@ def _ticks(layout: Layout, cells: Sequence[_Cell]) -> dict[str, str]:
     """Return the text below each value of `layout.x`, as HTML, by its label."""
     columns = max(each.column for each in cells) + 1
     length = max(12, _TICK_CHARACTERS // (columns * len(layout.x_labels)))
-    return {label: wrapped(label, length) or " " for label in layout.x_labels}
+    labels = [*layout.x_labels, *(x for each in cells for x in each.panel.points["x_label"])]
+    return {label: wrapped(label, length) or " " for label in labels}
 
 
 def _axis_of_names(ticks: Mapping[str, str]) -> Json:
@@ -344,7 +352,9 @@ def _capacity_mark(layout: Layout) -> tuple[go.Scatter, str]:
     return entry, "Short lines show the computed limit of the modelled hosts."
 
 
-def _curve_bars(curve: Curve, measure: str, ticks: Mapping[str, str], number: str) -> list[Json]:
+def curve_bars(
+    curve: Curve, measure: str, ticks: Mapping[str, str], number: str = ""
+) -> list[Json]:
     """Return the bars of a curve, and the numbers above them from the column `number`, if any."""
     rows = curve.rows.assign(group=curve.rows["x_label"].map(ticks))
     if number:

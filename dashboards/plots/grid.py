@@ -121,8 +121,23 @@ def draw_grid(
     )
 
 
+def with_printed_values(figure: go.Figure, note: str) -> go.Figure:
+    """Print the values of some settings, as plain text, in a figure that is not a grid."""
+    if not note:
+        return figure
+    margin = figure.layout.margin.t or figure.layout.template.layout.margin.t
+    lines = textwrap.wrap(note, _LINE_LENGTH // 2)
+    place = {"x": 0, "y": 1, "xanchor": "left", "yshift": margin - theme.TITLE_PIXELS - 20}
+    figure.add_annotation(_text_above(lines) | place | {"name": NOTES, "align": "left"})
+    added = _LINE * len(lines)
+    facts = {**facts_of(figure), "notes": [note, *facts_of(figure).get("notes", ())]}
+    return figure.update_layout(
+        height=figure.layout.height + added, margin_t=margin + added, meta=facts
+    )
+
+
 def facts_of(figure: go.Figure) -> Mapping[str, Any]:
-    """Return what a figure records about its layout. It is empty if the figure has no `Layout`."""
+    """Return what a figure records about its layout. Only a grid has all keys."""
     return figure.layout.meta or {}
 
 

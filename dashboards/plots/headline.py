@@ -1,10 +1,11 @@
 """Plots the two figures that illustrate the main finding, in the dashboard and in reports.
 
-`throughput` draws a `Comparison` of protocols: a line for each along one varied setting, such as
-the number of clients. `host_usage` draws bars of how busy the leader and the other hosts were.
+`throughput` draws the points of a sweep. `host_usage` draws bars of how busy the leader and the
+other hosts were in one `Comparison` of protocols.
 """
 
-from collections.abc import Collection, Hashable, Mapping
+from collections.abc import Collection, Hashable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -12,16 +13,23 @@ import pandas as pd
 import plotly.graph_objects as go
 from numpy.typing import NDArray
 
-from dashboards.findings import LOADS, VARIED, Comparison, HostLoad, compared_point
-from dashboards.plots.traces import measured_line
-from dashboards.style import theme
+from dashboards.findings import Comparison, HostLoad
+from dashboards.plots.builders import Axis
+from dashboards.plots.curves import KEYS, LOADS, Curve
+from dashboards.plots.facets import Shown, bars, lines
+from dashboards.plots.grid import with_printed_values
+from dashboards.plots.layout import AUTOMATIC, Layout, View, place_settings
+from dashboards.style import setting_labels, theme
+from dashboards.style.markup import plain_text
 from experiments.results.intervals import interval
-from experiments.results.measures import MEASURES, THROUGHPUT
-from experiments.results.rows import as_point
+from experiments.results.measures import THROUGHPUT
+from experiments.results.peaks import AT
+from experiments.results.points import varying_settings
+from experiments.results.rows import as_point, cell
+from experiments.suite import AUTO
 
 _HEIGHT_PIXELS = 330
-_FRAME_PIXELS = 120
-"""Approximate height of the title and of the horizontal axis."""
+_PANEL_PIXELS = 220
 _LINE_PIXELS = 19
 """Height of a line of text beside the end of a line."""
 _CHARACTER_PIXELS = 9
@@ -32,54 +40,69 @@ _ROOM_FOR_RESOURCES = 1.6
 _WITHOUT_SCALE = {"showticklabels": False, "showgrid": False, "showline": False, "ticks": ""}
 
 
-@theme.plot("Throughput", "Each line is a protocol. It flattens when a resource is saturated.")
-def throughput(comparison: Comparison) -> go.Figure:
-    """Plot the throughput of each protocol, with its name at the end of the line."""
-    along = comparison.along
-    values = pd.concat([curve.rows[along] for curve in comparison.curves])
-    title = VARIED[along].capitalize()
-    if along in LOADS:
-        axis = theme.log_axis(title, values)
+@theme.plot("Throughput", "Each colour is a protocol. Higher is better.")
+def throughput(
+    comparison: Comparison | None, points: pd.DataFrame | None = None, view: View = AUTOMATIC
+) -> go.Figure:
+    """Plot the throughput of `points` or, without them, of the curves of a comparison.
+
+    Settings that only have room for a printed value get that of the comparison.
+    """
+    notes = []
+    if points is None:
+        assert comparison, "there must be a comparison or points"
+        layout = _layout_of_curves(comparison, view)
+        notes.append(plain_text(comparison.curves[0].settings))
     else:
-        axis = {"title": {"text": title}, "tickvals": sorted(values.unique())}
-    longest_name = max(len(theme.protocol_name(curve.protocol)) for curve in comparison.curves)
-    figure = theme.figure(
-        throughput.title,
-        showlegend=False,
-        margin={"l": 56, "r": max(130, _CHARACTER_PIXELS * longest_name + 36), "b": 48},
-        xaxis=axis,
-        yaxis=theme.linear_axis(MEASURES[THROUGHPUT].title),
-    )
-    _label_ends(figure, comparison)
-    for curve in comparison.curves:
-        line = {"color": theme.colour(curve.protocol), "width": 3}
-        look = {"name": theme.label(curve.protocol), "line": line, "marker": {"size": 8}}
-        figure.add_trace(measured_line(curve, along, "throughput_rps") | look)
-    return figure
+        layout = place_settings(points, view)
+        if comparison and not view.where and layout.printed:
+            keys = [each.setting for each in layout.printed if AUTO not in each.values]
+            where = {key: cell(comparison.faster, key) for key in keys}
+            layout = place_settings(points, replace(view, x=layout.x, where=where))
+    measures = [Shown(Axis.of(THROUGHPUT))]
+    has_lines = any(len(curve.records) > 1 for panel in layout.panels for curve in panel.curves)
+    is_single = len(layout.panels) == 1
+    if not (layout.is_x_numeric and has_lines):
+        height = _PANEL_PIXELS if is_single else 0
+        return bars(throughput.title, layout, measures, notes=notes, panel_height=height)
+    if not is_single or view.log_y:
+        return lines(throughput.title, layout, measures, notes=notes)
+    return _labelled_lines(layout, measures, notes)
 
 
-def _label_ends(figure: go.Figure, comparison: Comparison) -> None:
-    """Add the name and throughput of each protocol beside its line, and set the height for them."""
-    along = comparison.along
-    curves = sorted(comparison.curves, key=lambda curve: curve.rows["throughput_rps"].iloc[-1])
-    last_rates = np.array([curve.rows["throughput_rps"].iloc[-1] for curve in curves])
-    texts = [
-        theme.measured_in_lines(compared_point(curve, along), "throughput_rps") for curve in curves
-    ]
+def _layout_of_curves(comparison: Comparison, view: View) -> Layout:
+    """Return the layout of compared curves. The best settings of a search change along them."""
+    rows = pd.concat([curve.rows for curve in comparison.curves])
+    keys = [key for key in KEYS if key in rows and key != comparison.along]
+    tuned = {key for curve in comparison.curves for key in varying_settings(curve.rows, keys)}
+    return place_settings(rows, view, x=comparison.along, pooled=sorted(tuned - {"peak_role"}))
+
+
+def _labelled_lines(layout: Layout, measures: Sequence[Shown], notes: Sequence[str]) -> go.Figure:
+    """Plot a single panel with the name and the throughput of each curve beside its line."""
+    curves = sorted(layout.panels[0].curves, key=lambda curve: curve.records[-1][THROUGHPUT])
+    last_rates = np.array([curve.records[-1][THROUGHPUT] for curve in curves])
+    texts = [_end_text(curve, layout.x) for curve in curves]
     lines_per_label = 2 + max(text.count("<br>") for text in texts)  # The name has a line, too.
     label_pixels = _LINE_PIXELS * lines_per_label
-    plot_pixels = max(_HEIGHT_PIXELS - _FRAME_PIXELS, label_pixels * len(curves))
+    plot_pixels = max(_PANEL_PIXELS, label_pixels * len(curves))
+    figure = lines(
+        throughput.title, layout, measures, notes=notes, panel_height=plot_pixels, showlegend=False
+    )
     # With an automatic range, Plotly would change the scale to make room for the labels.
-    top = 1.1 * max(curve.rows["throughput_rps_high"].max() for curve in curves)
-    figure.update_layout(height=plot_pixels + _FRAME_PIXELS, yaxis_range=[0, top])
+    top = 1.1 * layout.points["throughput_rps_high"].max() or 1.0
+    longest_name = max(len(plain_text(curve.name)) for curve in curves)
+    margin = {"l": 56, "r": max(130, _CHARACTER_PIXELS * longest_name + 36)}
+    figure.update_layout(yaxis_range=[0, top], margin=margin)
     ends_pixels = plot_pixels * last_rates / top
     shifts = _spread_labels(ends_pixels, label_pixels, plot_pixels) - ends_pixels
-    for curve, last_rate, rate_text, shift in zip(curves, last_rates, texts, shifts, strict=True):
-        words = f"up to {rate_text}" if along in LOADS else rate_text
+    for curve, last_rate, text, shift in zip(curves, last_rates, texts, shifts, strict=True):
         # Text in the colours of protocols would be hard to read on dark paper.
-        dot = f'<span style="color: {theme.colour(curve.protocol)}">\N{BLACK CIRCLE}</span>'
+        dot = (
+            f'<span style="color: {theme.colour(curve.protocol)}">{theme.glyph(curve.rank)}</span>'
+        )
         figure.add_annotation(
-            text=f"{dot} <b>{theme.label(curve.protocol)}</b><br>{words}",
+            text=f"{dot} <b>{curve.name}</b><br>{text}",
             name=theme.SCREEN_ONLY,
             font={"size": 14},
             x=1.02,
@@ -90,6 +113,16 @@ def _label_ends(figure: go.Figure, comparison: Comparison) -> None:
             align="left",
             showarrow=False,
         )
+    return figure
+
+
+def _end_text(curve: Curve, along: str) -> str:
+    """Return the highest throughput of a curve along the load, or else its last one."""
+    if along not in LOADS:
+        return theme.measured_in_lines(curve.records[-1], THROUGHPUT)
+    # The role `AT` marks the peak that a search has found. Lower loads exceed it only by noise.
+    highest = max(curve.records, key=lambda point: (point["peak_role"] == AT, point[THROUGHPUT]))
+    return f"up to {theme.measured_in_lines(highest, THROUGHPUT)}"
 
 
 def _spread_labels(
@@ -111,8 +144,11 @@ def _spread_labels(
     "Load on each host",
     "Each protocol shows its busiest resource. Equal bars mean that its load is balanced.",
 )
-def host_usage(load: HostLoad) -> go.Figure:
-    """Plot the usage of the leader's host and of the others in the compared runs."""
+def host_usage(load: HostLoad, settings: str = "") -> go.Figure:
+    """Plot the usage of the leader's host and of the others in the compared runs.
+
+    `settings` is printed, and says which runs of the sweep these are: see `compared_settings`.
+    """
     hosts = load.hosts
     rows = hosts.to_dict("records")
     with_leader = {row["protocol"] for row in rows if row["leads"]}
@@ -138,17 +174,36 @@ def host_usage(load: HostLoad) -> go.Figure:
         xaxis={"title": {"text": title}, "range": [0, room * longest_bar], **_WITHOUT_SCALE},
         yaxis={**theme.categories(pd.Series(names)), "autorange": "reversed", "ticksuffix": "  "},
     )
-    return figure.update_yaxes(showline=False).add_bar(
-        x=hosts["used"],
-        y=names,
-        orientation="h",
-        text=texts,
-        textposition="outside",
-        constraintext="none",
-        cliponaxis=False,
-        marker={"color": [theme.colour(protocol) for protocol in hosts["protocol"]]},
-        hoverinfo="skip",
+    return (
+        with_printed_values(figure, settings)
+        .update_yaxes(showline=False)
+        .add_bar(
+            x=hosts["used"],
+            y=names,
+            orientation="h",
+            text=texts,
+            textposition="outside",
+            constraintext="none",
+            cliponaxis=False,
+            marker={"color": [theme.colour(protocol) for protocol in hosts["protocol"]]},
+            hoverinfo="skip",
+        )
     )
+
+
+def compared_settings(comparison: Comparison, points: pd.DataFrame) -> str:
+    """Return the values that the two compared points have of each setting that varies."""
+    layout = place_settings(points, x="", directions=[])
+    pair = comparison.slower, comparison.faster
+    phrases = []
+    for key in (each.setting for each in layout.printed):
+        texts = [setting_labels.phrase(key, cell(p, key), [p["service"]]) for p in pair]
+        if texts[0] == texts[1]:
+            phrases.append(texts[0])
+        else:
+            names = (theme.short_name(point["protocol"]) for point in pair)
+            phrases += [f"{name} with {text}" for name, text in zip(names, texts, strict=True)]
+    return "; ".join(filter(None, [*phrases, layout.tuning]))
 
 
 def _format_percent(row: Mapping[Any, Any]) -> str:

@@ -32,7 +32,7 @@ from dashboards.plots.distribution import (  # Released programs import it from 
     latency_distribution as latency_distribution,  # noqa: PLC0414
 )
 from dashboards.plots.facets import Shown, bars, can_share, lines, title_against
-from dashboards.plots.grid import Subplot, draw_grid
+from dashboards.plots.grid import Subplot, draw_grid, with_printed_values
 from dashboards.plots.guides import halo, legend_entry
 from dashboards.plots.layout import AUTOMATIC, Direction, View, place_settings, usual_load
 from dashboards.plots.open_loop import has_offered_loads
@@ -41,6 +41,7 @@ from dashboards.plots.time_series.partitions import has_partitions
 from dashboards.plots.traces import measured_line, step_line
 from dashboards.style import theme
 from experiments.analysis.fault_words import only_slows
+from experiments.errors import InputError
 from experiments.results.estimate import SAME_SHARE, leading
 from experiments.results.latency_tables import region_names
 from experiments.results.limits import measures_latency
@@ -391,12 +392,17 @@ def with_most_hosts(table: pd.DataFrame) -> pd.DataFrame:
     "mark regions with a host. {numbers}",
     suits=has_map,
 )
-def latency_map(regions: pd.DataFrame) -> go.Figure:
-    """Plot a map for the most hosts. `regions` is as for `latency_by_region`."""
+def latency_map(regions: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
+    """Plot a map, by default for the most hosts. `regions` is as for `latency_by_region`."""
+    if view.rows or view.columns:
+        raise InputError("figure 'latency_map' has one panel; choose only with where")
+    hosts = regions["replicas"][view.is_shown(regions)].max()
+    narrowed = replace(view, where={**view.where, "replicas": hosts})
+    layout = place_settings(regions, narrowed, x="", directions=[])
     labels = {}
     colours = []
     winners = []
-    for region, rows in with_most_hosts(regions).groupby("region"):
+    for region, rows in layout.points.groupby("region"):
         # `leading` returns the best point, and then all that are not clearly behind it.
         best, *tied = leading(points_in(rows), "latency_ms_p50")
         protocols = sorted(point["protocol"] for point in (best, *tied))
@@ -406,7 +412,8 @@ def latency_map(regions: pd.DataFrame) -> go.Figure:
         labels[str(region)] = f"{names}<br>{theme.measured(best, 'latency_ms_p50', 'ms')}"
         colours.append(theme.MUTED if tied else theme.colour(best["protocol"]))
         winners.append(best)
-    return world_map.labelled_map(latency_map.title, labels).add_scatter(
+    figure = with_printed_values(world_map.labelled_map(latency_map.title, labels), layout.note)
+    return figure.add_scatter(
         x=[world_map.PLACES[region].longitude for region in labels],
         y=[world_map.PLACES[region].latitude for region in labels],
         mode="markers",

@@ -20,9 +20,17 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, Literal, NamedTuple
 
+import numpy as np
 import pandas as pd
 
-from dashboards.plots.curves import LOADS, Curve, number_duplicates, records_of
+from dashboards.plots.curves import (
+    LOADS,
+    Curve,
+    at_lowest_load,
+    number_duplicates,
+    records_of,
+    varies,
+)
 from dashboards.plots.dimensions import (
     PROTOCOL,
     Dimension,
@@ -34,13 +42,16 @@ from dashboards.plots.dimensions import (
 from dashboards.plots.view import View as View  # noqa: PLC0414 # Callers need both names.
 from dashboards.style import setting_labels, theme
 from dashboards.style.markup import figure_text, shorten
+from dashboards.style.phrases import READS
 from experiments.errors import InputError
-from experiments.results.peaks import BELOW, CHOSEN, as_asked
+from experiments.results.peaks import BELOW, CHOSEN, as_asked, has_peaks, without_lower_loads
 from experiments.results.variants import with_variants
 from experiments.suite import AUTO
 from experiments.suite.run_config import NAMES
 
 Direction = Literal["columns", "rows"]
+
+Load = Literal["lowest", "highest"]
 
 AUTOMATIC = View()
 """The view of a user who has chosen nothing."""
@@ -57,6 +68,10 @@ _FIRST_IN_PANELS = (*NAMES, "folder", "faults", "request_bytes", "replicas")
 _FIRST_ON_X = (*LOADS, "replicas", "request_bytes", "batch_bytes_max", "window")
 _UNSAID_IN_LEGENDS = ("tuned", "peak_role", "own_files")
 _LABEL_LENGTH_MAX = 72
+
+_AT_PEAKS = "at each peak, with the clients and settings that a search found"
+_AT_LOWEST_LOADS = "at the lowest load below each peak"
+_AT_SOME_LOADS = "with the settings that a search found for each peak"
 
 
 class Printed(NamedTuple):
@@ -130,6 +145,8 @@ def place_settings(
     x: str | None = None,
     directions: Sequence[Direction] = ("columns", "rows"),
     in_legend: Sequence[str] = (),
+    at_load: Load | None = None,
+    pooled: Sequence[str] = (),
 ) -> Layout:
     """Return the layout of some points, or of runs. There must be at least one.
 
@@ -137,6 +154,8 @@ def place_settings(
     else another setting that varies is chosen. With "", the figure has no place for one, as in a
     distribution. `directions` are those that the figure does not need for panels of its own.
     Settings `in_legend` tell the lines of one protocol apart, instead of having panels.
+    With `at_load`, the clients get that value, printed, unless the view gives them a place.
+    Settings that are `pooled` get no place, so the figure must say that its markers differ in them.
 
     Raises InputError if the view does not fit the points.
     """
@@ -148,26 +167,26 @@ def place_settings(
         raise InputError(f"x {view.x!r}: must be left out, as this figure has no axis of a setting")
     is_shown = view.is_shown(table)
     chosen = [key for key in (view.columns, view.rows) if key]
+    if "clients" in (view.x, *chosen):
+        at_load = None
     if view.x or x is None or x in chosen:
-        x = view.x or _usual_x(table[is_shown], chosen)
-
-    # Loads below a peak belong only on a line along the clients, unless nothing else is left.
-    is_below = (table["peak_role"] == BELOW).to_numpy() if "peak_role" in table else ~is_shown
-    has_own_clients = x == "clients" or bool(is_below[is_shown].all())
-    if not has_own_clients:
-        table, is_shown = table[~is_below], is_shown[~is_below]
-    sweep = _Sweep(table, x, chosen, in_legend, has_own_clients=has_own_clients)
+        x = view.x or _usual_x(table[is_shown], [*chosen, *(["clients"] if at_load else [])])
+    table, is_shown, tuning = _loads_of_searches(table, is_shown, x, at_load)
+    has_own_clients = x == "clients" or tuning == _AT_SOME_LOADS
+    asked = _as_asked(table, has_own_clients=has_own_clients)
+    sweep = _Sweep(asked, find_dimensions(asked.drop(columns=list(pooled)), x, chosen, in_legend))
     shown = [position for position, passes in enumerate(is_shown) if passes]
 
     free = [key for key in sweep.dimensions if key not in (PROTOCOL, x, *chosen)]
     free.sort(key=_rank_in_panels)
-    varying = [key for key in free if len(sweep.values(key, shown)) > 1]
+    wish_panels = [key for key in free if not (at_load and key == "clients")]
+    varying = [key for key in wish_panels if len(sweep.values(key, shown)) > 1]
     rows, columns = _choose_panels(sweep, shown, varying, view, directions)
     printed = []
     for key in dict.fromkeys([*free, *view.where]):
         is_narrowed = key in view.where and len(sweep.values(key, shown)) == 1
         if key not in (PROTOCOL, x, rows, columns) and (key in free or is_narrowed):
-            value = _choose_value(sweep, key, shown)
+            value = _choose_value(sweep, key, shown, at_load)
             shown = [position for position in shown if sweep.column(key)[position] == value]
             offered = [_spelled(each) for each in sweep.values(key, range(len(table)))]
             printed.append(Printed(key, _spelled(value), offered, sweep.labels(key)[value]))
@@ -185,7 +204,7 @@ def place_settings(
         points=drawn,
         x_labels=list(dict.fromkeys(x_labels)),
         is_x_numeric=bool(x) and sweep.has_scale(x, shown),
-        tuning=_tuning(drawn, has_own_clients=has_own_clients),
+        tuning=tuning if "tuned" in drawn and drawn["tuned"].all() else "",
         view=view,
     )
 
@@ -193,26 +212,25 @@ def place_settings(
 def usual_load(points: pd.DataFrame) -> str:
     """Return the setting of the load that varies: the offered load, or else the clients."""
     rates = points["arrival_rate_rps"]
-    return "arrival_rate_rps" if rates[rates > 0].nunique() > 1 else "clients"
+    is_fixed_rate = rates.all() and not varies(points["clients"])
+    return "arrival_rate_rps" if rates[rates > 0].nunique() > 1 or is_fixed_rate else "clients"
+
+
+def offered_values(table: pd.DataFrame, key: str) -> list[Any]:
+    """Return the values of a setting in some runs or points, as `View.where` takes them."""
+    values = as_asked(with_variants(table))[key].unique().tolist()
+    return [_spelled(value) for value in sorted(values, key=_in_order)]
 
 
 class _Sweep:
     """The settings of some rows as the user has asked for them. Rows are known by position."""
 
-    def __init__(
-        self,
-        table: pd.DataFrame,
-        x: str,
-        chosen: Sequence[str],
-        in_legend: Sequence[str] = (),
-        *,
-        has_own_clients: bool,
-    ) -> None:
-        self._asked = _as_asked(table, has_own_clients=has_own_clients)
-        self._services = set(table["service"]) if "service" in table else set()
+    def __init__(self, asked: pd.DataFrame, dimensions: Mapping[str, Dimension]) -> None:
+        self.dimensions = dimensions
+        self._asked = asked
+        self._services = set(asked["service"]) if "service" in asked else set()
         self._columns: dict[str, list[Any]] = {}
         self._labels: dict[str, dict[Any, str]] = {}
-        self.dimensions = find_dimensions(self._asked, x, chosen, in_legend)
 
     def column(self, key: str) -> list[Any]:
         if key not in self._columns:
@@ -268,6 +286,24 @@ class _Sweep:
         return ", ".join(shorten(phrase, _LABEL_LENGTH_MAX) for phrase in phrases)
 
 
+def _loads_of_searches(
+    table: pd.DataFrame, is_shown: Any, x: str, at_load: Load | None
+) -> tuple[pd.DataFrame, Any, str]:
+    """Keep the loads of searches for peaks that a figure needs, and say which these are.
+
+    Return the remaining rows, whether each of them is shown, and the words.
+    """
+    if "tuned" not in table or not has_peaks(table) or x == "clients":
+        return table, is_shown, _AT_SOME_LOADS
+    if at_load == "lowest":
+        lowest = at_lowest_load(table[is_shown])
+        return lowest, np.ones(len(lowest), bool), _AT_LOWEST_LOADS
+    is_kept = (table["peak_role"] != BELOW).to_numpy()
+    if not is_kept[is_shown].any():  # The user has chosen only loads below the peaks.
+        return table, is_shown, _AT_SOME_LOADS
+    return table[is_kept], is_shown[is_kept], _AT_PEAKS
+
+
 def _as_asked(table: pd.DataFrame, *, has_own_clients: bool) -> pd.DataFrame:
     """Mask what a search has chosen, unless points differ in nothing else, as its trials do."""
     asked = as_asked(table)
@@ -281,10 +317,10 @@ def _as_asked(table: pd.DataFrame, *, has_own_clients: bool) -> pd.DataFrame:
 
 def _usual_x(table: pd.DataFrame, taken: Sequence[str]) -> str:
     """Return the dimension that suits the x axis best: the load, another number, or a name."""
-    has_lower_loads = "peak_role" in table and (table["peak_role"] == BELOW).any()
-    if has_lower_loads and "clients" not in taken:
-        return "clients"
-    sweep = _Sweep(table, "", taken, has_own_clients=False)
+    if "peak_role" in table and (table["peak_role"] != BELOW).any():
+        table = without_lower_loads(table)
+    asked = _as_asked(table, has_own_clients=False)
+    sweep = _Sweep(asked, find_dimensions(asked, "", taken))
     keys = [key for key in sweep.dimensions if key not in (PROTOCOL, *taken)]
     everywhere = range(len(table))
 
@@ -293,8 +329,8 @@ def _usual_x(table: pd.DataFrame, taken: Sequence[str]) -> str:
         is_load = key == usual_load(table) if key in LOADS else False
         return not sweep.has_scale(key, everywhere), not is_load, usual
 
-    fallback = next((key for key in ("clients", PROTOCOL) if key in table and key not in taken), "")
-    return min(keys, key=rank, default=fallback)
+    fallbacks = [key for key in (usual_load(table), PROTOCOL, "replicas") if key not in taken]
+    return min(keys, key=rank, default=fallbacks[0])
 
 
 def _rank_in_panels(key: str) -> int:
@@ -334,12 +370,14 @@ def _choose_panels(
     return rows, columns
 
 
-def _choose_value(sweep: _Sweep, key: str, shown: Sequence[int]) -> Any:
+def _choose_value(sweep: _Sweep, key: str, shown: Sequence[int], at_load: Load | None) -> Any:
     """Return the value with the most points: of equal ones the first, or the highest load."""
     column = sweep.column(key)
     counts = Counter(column[position] for position in shown)
     values = sweep.values(key, shown)
-    return max(reversed(values) if key in LOADS else values, key=counts.__getitem__)
+    if key in LOADS and at_load != "lowest":
+        values.reverse()
+    return values[0] if key == "clients" and at_load else max(values, key=counts.__getitem__)
 
 
 def _panels(
@@ -394,14 +432,6 @@ def _styles(sweep: _Sweep, shown: Sequence[int]) -> dict[tuple[Any, ...], tuple[
     return dict(zip(contenders, zip(names, ranks, strict=True), strict=True))
 
 
-def _tuning(drawn: pd.DataFrame, *, has_own_clients: bool) -> str:
-    if "tuned" not in drawn or not drawn["tuned"].all():
-        return ""
-    if has_own_clients or not drawn["tuned"].str.startswith("clients").all():
-        return "settings tuned for each peak"
-    return "at the peak, with clients and settings tuned for it"
-
-
 def _spelled(value: Any) -> Any:
     """Return a value as `View.where` takes it."""
     return AUTO if value == CHOSEN else value
@@ -409,6 +439,8 @@ def _spelled(value: Any) -> Any:
 
 def _in_order(value: Any) -> tuple[Any, ...]:
     """Return a sort key by which "5 ms" comes before "10 ms", and a peak after all other loads."""
+    if value in READS:  # From the slowest path to the fastest.
+        return ["", list(READS).index(value)], value
     if isinstance(value, str):
         parts = re.split(r"(\d+(?:\.\d+)?)", re.sub(r"(?<=\d),(?=\d{3})", "", value))
         return [float(part) if index % 2 else part for index, part in enumerate(parts)], value

@@ -18,7 +18,7 @@ import plotly.graph_objects as go
 
 from dashboards.plots.bar_groups import bar_labels, groups_layout, measured_bars
 from dashboards.plots.builders import Axis
-from dashboards.plots.curves import Curve, has_curves_by_clients
+from dashboards.plots.curves import Curve
 from dashboards.plots.guides import guide
 from dashboards.plots.hover import hover_text
 from dashboards.plots.traces import measured_line
@@ -67,18 +67,19 @@ def validation_bars(points: pd.DataFrame) -> pd.DataFrame:
 
 
 def _compares_backends(points: pd.DataFrame) -> bool:
-    """Return whether modelled hosts ran on both backends, without a sweep of clients."""
+    """Return whether modelled hosts ran on both backends, and only these and the hosts vary."""
     has_limits = bool(np.isfinite(points["capacity_rps"]).any())
     has_both = {"ray", "simulation"} <= set(points["backend"])
-    return has_both and has_limits and not has_curves_by_clients(points)
+    has_one_point_per_bar = (
+        not with_variants(points).duplicated(["protocol", "replicas", "backend"]).any()
+    )
+    return has_both and has_limits and has_one_point_per_bar
 
 
 @theme.plot(
     "Computed limit, virtual time and Ray",
     "Each protocol has three bars: the computed limit of the hosts, the throughput in virtual "
-    "time, and that of real processes on Ray. Percentages are relative to the limit. A bar is "
-    "missing if every run on Ray lagged behind the model, which makes it invalid. "
-    f"{theme.ERROR_BARS}",
+    "time, and that of real processes on Ray. Percentages are relative to the limit.",
     caption="Computed capacity of the hosts, and the highest throughput in the simulator and on "
     "Ray.",
     suits=_compares_backends,
@@ -168,8 +169,7 @@ def throughput_by_split(points: pd.DataFrame) -> pd.DataFrame:
     "Effect of the assumed share of execution",
     "The CPU time of a request at the leader is fitted, and the share of execution in it is "
     "assumed. The band shows the throughput of S-Paxos for all tested shares. Dotted lines are "
-    "single shares, and the solid line is that of the host profile. JPaxos hardly depends on it, "
-    "because its leader does both parts.",
+    "single shares, and the solid line is that of the host profile.",
     caption="Throughput against the number of replicas, for several assumed shares of execution "
     "in the CPU time of a request.",
 )

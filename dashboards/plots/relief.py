@@ -9,22 +9,29 @@ The figure has a heat map of gains for each protocol and network, and below them
 """
 
 import math
-from collections.abc import Iterable, Sequence
+from collections import defaultdict
+from collections.abc import Hashable, Iterable, Mapping, Sequence
+from typing import Any
 
 import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots.bar_groups import grouped_bars, groups_layout, measure_axis
-from dashboards.plots.curves import size_name, swept_settings
+from dashboards.plots.curves import size_name, swept_settings, varies
+from dashboards.plots.grid import with_printed_values
 from dashboards.plots.hover import hover_text
+from dashboards.plots.layout import Layout, View, place_settings
 from dashboards.plots.traces import CELLS_AXIS, heat_map
 from dashboards.style import theme
+from dashboards.style.markup import figure_text
 from experiments.results import presentations
 from experiments.results.estimate import format_ratio, marked
-from experiments.results.gains import Gain, gain_over
-from experiments.results.peaks import with_most_clients
-from experiments.results.rows import Point, points_in
+from experiments.results.gains import Gain, Peak, compare_peaks
+from experiments.results.limits import Limit, is_peak
+from experiments.results.measures import THROUGHPUT
+from experiments.results.peaks import has_peaks, with_most_clients
+from experiments.results.rows import Point, cell, points_in
 from experiments.results.variants import has_groups
 
 _SHIPPED = presentations.shipped()
@@ -61,7 +68,8 @@ _MAY_VARY = {
 
 _GAIN_MAX = 8
 """The gain that has the strongest colour. Higher gains look the same."""
-_ROW_PIXELS = 190
+_ROW_PIXELS = 220
+_ROW_GAP_SHARE = 0.4
 _LATENCY = "latency_ms_p50"
 
 
@@ -72,6 +80,8 @@ def has_relief(points: pd.DataFrame) -> bool:
     has_suitable_settings = must_vary <= varying <= _MAY_VARY
     if not has_suitable_settings or has_groups(points):  # Groups are shards, each with a leader.
         return False
+    if points.duplicated(["protocol", *_CELL_SETTINGS, "clients", "peak_role"]).any():
+        return False  # Cases differ in something that the figure has no place for.
     return any(points["protocol"] == baseline_protocol(points)) and not gains(points).empty
 
 
@@ -81,44 +91,57 @@ def baseline_protocol(points: pd.DataFrame) -> str:
 
 
 def gains(points: pd.DataFrame) -> pd.DataFrame:
-    """Return the points with offloading and the most clients, sorted by `_CELL_SETTINGS`.
+    """Return the point with the highest throughput of each cell, sorted by `_CELL_SETTINGS`.
 
     The column `GAIN` compares each with the protocol without offloading, on the same hosts.
     """
-    busy = (
-        with_most_clients(points)
-        .drop_duplicates(["protocol", *_CELL_SETTINGS])
-        .sort_values(_CELL_SETTINGS)
-    )
-    busy = busy.dropna(subset="throughput_rps")
-    is_baseline = busy["protocol"] == baseline_protocol(points)
-    baselines = {_cell_of(point): point for point in points_in(busy[is_baseline])}
-    offloaded = busy[~is_baseline]
+    at_peaks = with_most_clients(points) if has_peaks(points) else points
+    ordered = at_peaks.dropna(subset=THROUGHPUT).sort_values([*_CELL_SETTINGS, "clients"])
+    curves: defaultdict[tuple[Any, ...], dict[Hashable, Point]] = defaultdict(dict)
+    for name, point in zip(ordered.index, points_in(ordered), strict=True):
+        curves[point["protocol"], *(cell(point, key) for key in _CELL_SETTINGS)][name] = point
+    baseline = baseline_protocol(points)
     gain_by_row = {}
-    for name, point in zip(offloaded.index, points_in(offloaded), strict=True):
-        baseline = baselines.get(_cell_of(point))
-        if baseline and baseline["throughput_rps"] > 0:
-            gain_by_row[name] = gain_over(point, baseline)
+    for (protocol, *settings), curve in curves.items():
+        baseline_curve = curves.get((baseline, *settings))
+        if protocol != baseline and baseline_curve:
+            name, peak = _peak(curve)
+            _, baseline_peak = _peak(baseline_curve)
+            if baseline_peak.throughput_rps.value > 0:
+                gain_by_row[name] = compare_peaks(peak, baseline_peak)
     # The index is kept, because a click on a cell finds its point by the label of its row.
-    with_gains: pd.DataFrame = offloaded.loc[list(gain_by_row)].assign(
+    with_gains: pd.DataFrame = points.loc[list(gain_by_row)].assign(
         **{GAIN: pd.Series(gain_by_row, dtype=object)}
     )
     return with_gains
 
 
-def _cell_of(point: Point) -> tuple[float, int, int]:
-    """Return the settings that a point shares with its baseline."""
-    return point["egress_mbit_s"], point["request_bytes"], point["replicas"]
+def _peak(curve: Mapping[Hashable, Point]) -> tuple[Hashable, Peak]:
+    """Return the row with the highest throughput, and its peak. The load of the points ascends."""
+    name = max(curve, key=lambda each: curve[each][THROUGHPUT])
+    # If that point saturates no resource, a limit shows best under the highest load.
+    limiting = curve[name] if is_peak(curve[name]) else list(curve.values())[-1]
+    return name, Peak.of(curve[name])._replace(limit=Limit.of(limiting))
+
+
+def low_load_layout(points: pd.DataFrame) -> Layout:
+    """Return the layout of the bars of the latency, which have only one panel."""
+    fewest_clients = points[points["clients"] == points["clients"].min()]
+    first = fewest_clients.sort_values(_CELL_SETTINGS).iloc[0]
+    where = {
+        key: first[key] for key in ("clients", "request_bytes", _NETWORK) if varies(points[key])
+    }
+    return place_settings(
+        fewest_clients.assign(peak_role="", tuned=""),
+        View(where=where),
+        x="replicas",
+        directions=[],
+    )
 
 
 def low_load_points(points: pd.DataFrame) -> pd.DataFrame:
-    """Return a point with the fewest clients for each protocol and number of hosts, in order.
-
-    It is the one with the slowest network and the smallest requests.
-    """
-    idle = points[points["clients"] == points["clients"].min()].sort_values(_CELL_SETTINGS)
-    chosen: pd.DataFrame = idle.drop_duplicates(["protocol", "replicas"]).sort_values("replicas")
-    return chosen
+    """Return the points of the bars: with the fewest clients, and the smallest other settings."""
+    return low_load_layout(points).points
 
 
 def network_name(mbit_s: float) -> str:
@@ -156,9 +179,9 @@ def in_order(protocols: Iterable[str]) -> list[str]:
     "Each cell divides the peak throughput with offloading by that of a leader that sends every "
     "request to all followers, on equal hosts. A bold number means that offloading helps. A "
     "number is a lower bound (\u2265) if the first peak was not reached, an upper bound (\u2264) "
-    "if the second was not, and in parentheses if neither was. The bars show the cost: the latency "
-    "at low load.",
-    caption="Throughput relative to {baseline} {high_load} (cells), and median latency with "
+    "if the second was not, and in parentheses if neither was. "
+    "The bars show the latency at low load.",
+    caption="Highest throughput relative to {baseline} (cells), and median latency with "
     "{low_load} (bars).",
     suits=has_relief,
 )
@@ -168,7 +191,8 @@ def relief(points: pd.DataFrame) -> go.Figure:
     protocols = in_order(all_gains["protocol"])
     networks = sorted(all_gains[_NETWORK].unique())
     latency_row = len(protocols) + 1
-    figure = _empty_grid(relief.title, protocols, networks)
+    idle = low_load_layout(points)
+    figure = _empty_grid(relief.title, protocols, networks, idle.note)
     for row, protocol in enumerate(protocols, 1):
         for column, network in enumerate(networks, 1):
             is_in_map = (all_gains["protocol"] == protocol) & (all_gains[_NETWORK] == network)
@@ -180,17 +204,17 @@ def relief(points: pd.DataFrame) -> go.Figure:
     figure.update_xaxes(categoryarray=hosts, range=[-0.5, len(hosts) - 0.5])
     for column in range(2, len(networks) + 1):
         figure.update_yaxes(showticklabels=False, col=column)
-    _add_latencies(
-        figure, low_load_points(points), [baseline_protocol(points), *protocols], latency_row
-    )
+    _add_latencies(figure, idle.points, [baseline_protocol(points), *protocols], latency_row)
     latency_top = figure.get_subplot(latency_row, 1).yaxis.domain[1]
     height = _ROW_PIXELS * latency_row + theme.TITLE_PIXELS
-    return figure.update_layout(
-        height=height, margin_t=48 + theme.TITLE_PIXELS, legend_y=latency_top
-    )
+    figure.update_layout(height=height, margin_t=48 + theme.TITLE_PIXELS, legend_y=latency_top)
+    baseline = theme.short_name(baseline_protocol(points))
+    return with_printed_values(figure, f"Cells: highest throughput relative to {baseline}.")
 
 
-def _empty_grid(title: str, protocols: Sequence[str], networks: Sequence[float]) -> go.Figure:
+def _empty_grid(
+    title: str, protocols: Sequence[str], networks: Sequence[float], idle_settings: str
+) -> go.Figure:
     """Return a row of panels for each protocol, one for each network, above one wide panel."""
     heat_map_rows: list[list[dict[str, int]]] = [[{}] * len(networks) for _ in protocols]
     # Plotly expects None for the cells of the grid that a wide panel covers.
@@ -206,10 +230,10 @@ def _empty_grid(title: str, protocols: Sequence[str], networks: Sequence[float])
         rows=len(protocols) + 1,
         cols=len(networks),
         specs=[*heat_map_rows, full_width_row],
-        subplot_titles=[*heat_map_titles, "Latency at low load"],
+        subplot_titles=[*heat_map_titles, f"Latency with {figure_text(idle_settings)}"],
         horizontal_spacing=0.02,
-        vertical_spacing=0.12,
-    )
+        vertical_spacing=_ROW_GAP_SHARE / (len(protocols) + 1),
+    ).update_annotations(font_size=13)
 
 
 def _format_hosts(replicas: object) -> str:

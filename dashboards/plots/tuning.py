@@ -9,30 +9,41 @@ the number of instances that a leader keeps open at once, which is the depth of 
 """
 
 import math
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
+import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.bar_groups import group_names, in_groups
-from dashboards.plots.builders import Axis, Panel, bars
-from dashboards.plots.curves import Curve, at_lowest_load, has_few_settings, swept_settings
+from dashboards.plots.builders import Axis
+from dashboards.plots.curves import LOADS, Curve, at_lowest_load, has_few_settings, swept_settings
+from dashboards.plots.facets import Shown, bars, can_share
+from dashboards.plots.grid import Json, Subplot, draw_grid
 from dashboards.plots.guides import guide, halo, legend_entry
 from dashboards.plots.hover import hover_text
+from dashboards.plots.layout import AUTOMATIC, Layout, Panel, View, place_settings
 from dashboards.plots.traces import CELLS_AXIS, heat_map, measured_line
-from dashboards.style import theme
-from dashboards.style.phrases import READS
+from dashboards.style import setting_labels, theme
+from dashboards.style.markup import plain_text
 from experiments.results.estimate import is_at_most
-from experiments.results.intervals import ENDS
 from experiments.results.measures import MEASURES, THROUGHPUT, has_own_latencies
-from experiments.results.peaks import with_most_clients
+from experiments.results.points import varying_settings
 from experiments.results.rows import cell, points_in
-from experiments.results.variants import with_variants
-from experiments.results.window_latency import PERCENTILES
+from experiments.suite.run_config import DECLARED
 
 # --- Many settings ------------------------------------------------------------------------------
 
 
 _LATENCY = "latency_ms_p99"
+
+_TUNABLE = (
+    *LOADS,
+    *("window", "batch_bytes_max", "batch_delay_ms", "ack_delay_ms", "pending_requests_max"),
+    *(key for key in DECLARED if key.startswith("dissemination_")),
+    "requests_per_frame_max",
+)
+"""The settings among which the figure looks for the best. Others are conditions, with panels."""
 
 
 def has_many_settings(points: pd.DataFrame) -> bool:
@@ -51,60 +62,92 @@ def within_bound(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
     "Highest throughput within a latency bound",
     "Each marker is one combination of settings: point at it to see them. The line is the Pareto "
     "frontier: no other settings of the protocol reach more throughput at this latency or a lower "
-    "one. If there is a latency bound, a dashed line shows it, and a pale disc marks the best "
-    "settings within it.",
+    "one.",
     caption="Throughput against the 99th percentile of the latency, with a marker for each "
     "combination of settings. Solid lines show the Pareto frontier of each protocol.",
     suits=has_many_settings,
 )
-def best_settings(points: pd.DataFrame, p99_ms_max: float = math.inf) -> go.Figure:
+def best_settings(
+    points: pd.DataFrame, p99_ms_max: float = math.inf, view: View = AUTOMATIC
+) -> go.Figure:
     """Plot throughput against latency, and connect the best points of each protocol.
 
-    Mark the best ones up to the latency `p99_ms_max`, if it is finite.
+    Only the load and the settings that can be tuned differ within a panel. The best ones up to the
+    latency `p99_ms_max` are printed, and also marked if it is finite.
     """
-    figure = theme.figure(
-        best_settings.title,
-        xaxis=theme.padded_log_axis(
-            MEASURES[_LATENCY].title, [*points[_LATENCY], p99_ms_max], theme.PLAIN_TICKS
-        ),
-        yaxis=Axis.of(THROUGHPUT).layout(points),
-    )
+    tunable = [key for key in _TUNABLE if key not in (view.rows, view.columns)]
+    layout = place_settings(points.assign(peak_role=""), view, x="", pooled=tunable)
+    tuned = varying_settings(layout.points, tunable)
+    x = Axis(_LATENCY, MEASURES[_LATENCY].title, theme.PLAIN_TICKS, view.log_x is not False)
+    y = Axis.of(THROUGHPUT, is_log=bool(view.log_y))
+    latencies = np.append(layout.points[_LATENCY].to_numpy(float), p99_ms_max)
+    x_axis = x.fitted(latencies[np.isfinite(latencies)])
+    rates = [panel.points[THROUGHPUT].to_numpy(float) for panel in layout.panels]
+    is_shared = can_share(rates, is_log=y.is_log)
+    subplots = []
+    for panel, own in zip(layout.panels, rates, strict=True):
+        y_axis = y.fitted(np.concatenate(rates) if is_shared else own)
+        place = panel.row, panel.column, panel.labels
+        traces = _search_traces(panel, p99_ms_max)
+        subplots.append(Subplot(*place, traces, x_axis, y_axis, "x", "y" if is_shared else ""))
+    legend, marks = [legend_entry("Pareto frontier", line={})], []
+    if math.isfinite(p99_ms_max):
+        legend.append(halo(None, None, theme.MUTED, "best"))
+        marks.append("A dashed line shows the latency bound, and a pale disc the best within it.")
+    notes = list(_search_notes(layout, tuned, p99_ms_max))
+    return draw_grid(best_settings.title, layout, subplots, legend=legend, notes=notes, marks=marks)
+
+
+def _search_traces(panel: Panel, p99_ms_max: float) -> list[Json]:
+    """Return the markers and the frontier of each protocol, and the marks of a finite bound."""
     has_bound = math.isfinite(p99_ms_max)
     traces = []
-    for protocol, rows in with_variants(points).groupby("protocol"):
-        ordered = rows.sort_values([_LATENCY, THROUGHPUT], ascending=[True, False])
-        traces.append(_pareto_frontier(str(protocol), ordered))
-        marks = measured_line(Curve.of(str(protocol), ordered), _LATENCY, THROUGHPUT)
-        traces.append(marks | {"mode": "markers", "error_y": None})
+    for curve in panel.curves:
+        ordered = curve.rows.sort_values([_LATENCY, THROUGHPUT], ascending=[True, False])
+        traces.append(_pareto_frontier(curve, ordered).to_plotly_json())
+        markers = measured_line(curve, _LATENCY, THROUGHPUT)
+        traces.append(markers | {"mode": "markers", "error_y": None})
         accepted = within_bound(ordered, p99_ms_max)
         if has_bound and len(accepted):
             # The first trace is drawn lowest, so the disc covers no marker.
-            traces.insert(0, _mark_best(str(protocol), accepted))
-    traces.append(legend_entry("Pareto frontier", line={}))
-    if has_bound:
-        traces.append(halo(None, None, theme.MUTED, "best"))
-        x = [p99_ms_max, p99_ms_max]
-        y = [0, points[THROUGHPUT].max()]
-        traces.append(guide(x, y, f"bound: {p99_ms_max:g} ms", line={"dash": "dash"}))
-    return figure.add_traces(traces)
+            traces.insert(0, _mark_best(curve, accepted).to_plotly_json())
+    if has_bound and panel.curves:
+        ends = [p99_ms_max] * 2, [0, panel.points[THROUGHPUT].max()]
+        bound = guide(*ends, f"bound: {p99_ms_max:g} ms", line={"dash": "dash"})
+        traces.append(bound.to_plotly_json())
+    return traces
 
 
-def _pareto_frontier(protocol: str, by_latency: pd.DataFrame) -> go.Scatter:
+def _search_notes(layout: Layout, tuned: Sequence[str], p99_ms_max: float) -> Iterator[str]:
+    """Yield in what the markers differ and, if there is one panel, the best settings."""
+    if not tuned:
+        return
+    yield f"Markers differ in: {', '.join(map(setting_labels.noun, tuned))}."
+    for curve in layout.panels[0].curves if len(layout.panels) == 1 else ():
+        for best in points_in(within_bound(curve.rows, p99_ms_max).nlargest(1, THROUGHPUT)):
+            phrases = (setting_labels.phrase(key, cell(best, key)) for key in tuned)
+            yield f"Best of {plain_text(curve.name)}: {', '.join(phrases)}."
+
+
+def _pareto_frontier(curve: Curve, by_latency: pd.DataFrame) -> go.Scatter:
     """Return a line through the points that have more throughput than all with a lower latency."""
     highest_so_far = by_latency[THROUGHPUT].cummax()
     is_new_highest = highest_so_far > highest_so_far.shift(fill_value=0)
     best = by_latency[is_new_highest]
-    name = theme.label(protocol)
-    steps = {**theme.line(protocol), "shape": "hv"}  # A staircase: across, then up.
+    name = curve.name
+    steps = {
+        **theme.line(curve.protocol, theme.dash(curve.rank)),
+        "shape": "hv",
+    }  # A staircase: across, then up.
     frontier = guide(best[_LATENCY], best[THROUGHPUT], name, line=steps)
     return frontier.update(legendgroup=name, showlegend=False)
 
 
-def _mark_best(protocol: str, points: pd.DataFrame) -> go.Scatter:
+def _mark_best(curve: Curve, points: pd.DataFrame) -> go.Scatter:
     """Return a pale disc at the point with the highest throughput."""
     best = points.nlargest(1, THROUGHPUT).iloc[0]
-    disc = halo(best[_LATENCY], best[THROUGHPUT], theme.colour(protocol))
-    return disc.update(legendgroup=theme.label(protocol), showlegend=False)
+    disc = halo(best[_LATENCY], best[THROUGHPUT], theme.colour(curve.protocol))
+    return disc.update(legendgroup=curve.name, showlegend=False)
 
 
 # --- Batch size and window ----------------------------------------------------------------------
@@ -169,6 +212,7 @@ def _heat_map(protocol: str, rows: pd.DataFrame, right: float) -> go.Heatmap:
 # --- Ablation -----------------------------------------------------------------------------------
 
 
+_MEDIAN = "latency_ms_p50"
 _SWITCHED_SETTINGS = ["batch_bytes_max", "window", "ack_delay_ms"]
 """The settings for batching, pipelining and piggybacked acknowledgements. They order the cases."""
 
@@ -176,30 +220,16 @@ _SWITCHED_SETTINGS = ["batch_bytes_max", "window", "ack_delay_ms"]
 @theme.plot(
     "Effect of batching, pipelining and piggybacking",
     "The groups enable these optimisations, from none to all. The largest step in the upper panel "
-    "shows the most important one. The lower panel shows the latency with the same clients. "
-    f"{theme.ERROR_BARS}",
+    "shows the most important one. The lower panel shows the latency with the same clients.",
     caption="Throughput (top) and median latency (bottom) with and without batching, pipelining "
     "and piggybacking.",
 )
-def ablation(points: pd.DataFrame) -> go.Figure:
+def ablation(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the throughput and median latency of each case. Each protocol has one point per case."""
-    ordered = points.sort_values(_SWITCHED_SETTINGS, kind="stable")
-    bar_points = ordered.assign(group=group_names(ordered["case"]))
-    return _throughput_above_latency(ablation.title, bar_points, bar_points)
-
-
-def _throughput_above_latency(
-    title: str, throughput_points: pd.DataFrame, latency_points: pd.DataFrame
-) -> go.Figure:
-    """Plot bars of the throughput of some points, above bars of the median latency of others.
-
-    In both tables, the column `group` has the name below each group of bars.
-    """
-    panels = [
-        Panel(throughput_points, Axis.of(THROUGHPUT)),
-        Panel(latency_points, Axis.of("latency_ms_p50")),
-    ]
-    return bars(title, panels).update_layout(height=640)
+    layout = place_settings(points, view, x="case", directions=["columns"])
+    ordered = layout.points.sort_values(_SWITCHED_SETTINGS, kind="stable")
+    layout = replace(layout, x_labels=list(ordered["x_label"].unique()))
+    return bars(ablation.title, layout, [Shown(Axis.of(THROUGHPUT)), Shown(Axis.of(_MEDIAN))])
 
 
 # --- Reads --------------------------------------------------------------------------------------
@@ -213,55 +243,44 @@ def has_readers(points: pd.DataFrame) -> bool:
 
 @theme.plot(
     "Throughput and latency by read path",
-    "The upper panel shows the throughput at the peak, or with the most clients. It is highest if "
-    "all hosts serve reads. The lower panel shows the latency with the fewest clients. It is "
-    f"lowest if a read waits for no other host. {theme.ERROR_BARS}",
+    "The upper panel shows the throughput at the peak, or with the most clients. The lower panel "
+    "shows the latency with the fewest clients.",
     caption="Throughput {high_load} (top) and median latency with {fewest_clients} (bottom), with "
     "reads served {reads}.",
     suits=has_readers,
 )
-def readers(points: pd.DataFrame) -> go.Figure:
+def readers(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the throughput with the most clients and the median latency with the fewest."""
-    bar_points = points.assign(group=points["reads_from"].map(READS))
-    # The bars are in the order of `READS`: through the log, at the leader, at any replica.
-    position = {reads_from: index for index, reads_from in enumerate(READS)}
-    bar_points = bar_points.sort_values("reads_from", key=lambda column: column.map(position))
-    idle = at_lowest_load(bar_points)
-    return _throughput_above_latency(readers.title, with_most_clients(bar_points), idle)
+    busy = place_settings(points, view, x="reads_from", directions=["columns"], at_load="highest")
+    idle = place_settings(points, view, x="reads_from", directions=["columns"], at_load="lowest")
+    measures = [
+        Shown(Axis.of(THROUGHPUT), busy.note),
+        Shown(Axis.of(_MEDIAN), idle.note, layout=idle),
+    ]
+    # The printed values differ between the panels, so they stand in their titles.
+    return bars(readers.title, replace(busy, printed=[], tuning=""), measures)
 
 
 @theme.plot(
     "Latency of reads and writes",
-    f"Bars show the median latency with the fewest clients. {theme.ERROR_BARS}",
+    "Bars show the median latency with the fewest clients.",
     caption="Median latency of reads and writes. Reads were served {reads}.",
     suits=has_own_latencies,
 )
-def reads_and_writes(points: pd.DataFrame) -> go.Figure:
+def reads_and_writes(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the median latency of reads and of writes, side by side."""
-    rows = in_groups(with_fewest_clients(points))
-    if has_readers(points):
-        rows = rows.assign(group=rows["reads_from"].map(READS))
-    panels = [
-        Panel(_with_latency_of(kind, rows), Axis.of("latency_ms_p50"), f"{kind.title()}s")
+    layout = place_settings(_with_reads(points), view, directions=["rows"], at_load="lowest")
+    measures = [
+        Shown(Axis.of(f"{kind}_ms_p50", MEASURES[_MEDIAN].title), f"{kind}s")
         for kind in ("read", "write")
     ]
-    return bars(reads_and_writes.title, panels, columns=2)
+    return bars(reads_and_writes.title, layout, measures, measures_in="columns")
 
 
 def with_fewest_clients(points: pd.DataFrame) -> pd.DataFrame:
     """Return the points or runs with the fewest clients, of those that measure reads and writes."""
-    known = points[points["read_ms_p50"].notna() | points["write_ms_p50"].notna()]
-    return at_lowest_load(known)
+    return at_lowest_load(_with_reads(points))
 
 
-def _with_latency_of(operation: str, rows: pd.DataFrame) -> pd.DataFrame:
-    """Return rows whose latencies are those of one `operation`, "read" or "write".
-
-    For example, the column `latency_ms_p50` gets the values of `read_ms_p50`.
-    """
-    replaced = {}
-    for column in PERCENTILES:
-        source = operation + column.removeprefix("latency")
-        for suffix in ENDS:  # The median, and the ends of its interval.
-            replaced[column + suffix] = rows[source + suffix]
-    return rows.assign(**replaced)
+def _with_reads(points: pd.DataFrame) -> pd.DataFrame:
+    return points[points["read_ms_p50"].notna() | points["write_ms_p50"].notna()]

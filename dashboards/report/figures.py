@@ -17,9 +17,15 @@ import plotly.graph_objects as go
 
 from dashboards.findings import Findings, accepted_p99_ms, find
 from dashboards.findings.questions import of_report
-from dashboards.findings.usage import read_load
 from dashboards.plots import headline
-from dashboards.plots.catalogue import CATALOGUE, current_name, entry_of, read_by_region
+from dashboards.plots.catalogue import (
+    CATALOGUE,
+    current_name,
+    entry_of,
+    read_by_region,
+    read_host_load,
+    read_throughput,
+)
 from dashboards.plots.layout import AUTOMATIC, View
 from dashboards.report.failures import Failure, attempt
 from dashboards.style import theme
@@ -111,22 +117,29 @@ def _plots_of_finding(findings: Findings) -> list[theme.Plot[...]]:
         return [findings.plot]
     if findings.comparison:
         return [headline.throughput, headline.host_usage]
-    return []
+    return [headline.throughput]
 
 
 def draw_headline(
     folder: Path, runs: pd.DataFrame, found: Findings
 ) -> Iterator[tuple[theme.Plot[...], go.Figure | Failure]]:
     """Yield each plot of the main finding, with its figure or the reason why that has failed."""
-    comparison = found.comparison
-    if found.plot:
-        compared = runs if found.runs is None else found.runs
-        yield found.plot, attempt(found.plot, partial(draw, found.plot, folder, compared))
-    elif comparison:
-        throughput = headline.throughput
-        usage = headline.host_usage
-        yield throughput, attempt(throughput, lambda: throughput(comparison))
-        yield usage, attempt(usage, lambda: usage(read_load(folder, runs, comparison)))
+    if not is_valid(runs).any():
+        return
+    compared = runs if found.runs is None else found.runs
+    for plot in _plots_of_finding(found):
+        yield plot, attempt(plot, partial(_draw_finding, plot, folder, compared, found))
+
+
+def _draw_finding(
+    plot: theme.Plot[...], folder: Path, runs: pd.DataFrame, found: Findings
+) -> go.Figure:
+    """Draw a figure without finding the headline again."""
+    if plot is headline.throughput:
+        return plot(*read_throughput(folder, runs, found))
+    if plot is headline.host_usage:
+        return plot(*read_host_load(folder, runs, found))
+    return draw(plot, folder, runs)
 
 
 def draw(

@@ -13,7 +13,7 @@ import msgspec
 
 from dashboards.style import theme
 from dashboards.style.markup import figure_text, shorten
-from dashboards.style.phrases import count
+from dashboards.style.phrases import READS, count
 from experiments.results.peaks import CHOSEN
 from experiments.results.rows import RunOrPoint, cell
 from experiments.results.store import CONFIGURATION_COLUMNS
@@ -30,6 +30,7 @@ _UNITS = {"request_bytes": "bytes", "batch_bytes_max": "bytes"}
 _PHRASES = {
     **dict.fromkeys(("case", "folder", "protocol", "protocol_options", "workload"), "{text}"),
     "arrival_rate_rps": "{text} requests/s offered",
+    "reads_from": "reads {text}",
     "request_bytes": "{text}-byte {item}s",
 }
 """The values of these settings are clear without their names."""
@@ -94,6 +95,8 @@ def phrase(key: str, value: Any, services: Iterable[str] = ()) -> str:
     text = " ".join(value.split()) or "none" if isinstance(value, str) else format_value(value)
     if key == "protocol":
         text = theme.short_name(value)
+    elif key == "reads_from":
+        text = READS[value]
     name, unit = _name_and_unit(key)
     template = _PHRASES.get(key, "{name} = {text} {unit}")
     return template.format(name=name, text=text, unit=unit, item=sized_item(services)).strip()

@@ -119,6 +119,8 @@ COLOURS = (*(shade for _, shade in PROTOCOLS.values() if shade), *_SPARE_COLOURS
 """All colours that a protocol can have, unless a user chooses another."""
 
 _SYMBOLS = ("circle", "square", "diamond", "triangle-up", "cross", "x", "star", "pentagon")
+_GLYPHS = "\u25cf\u25a0\u25c6\u25b2\u271a\u2716\u2605\u2b1f"
+"""The characters that look like the `_SYMBOLS`."""
 _DASHES = ("solid", "dash", "dot", "dashdot", "longdash", "longdashdot")
 
 _SPAN_OF_CLOSE_TICKS = 2000
@@ -393,6 +395,11 @@ def host_line(host: int) -> dict[str, Any]:
 def marker(protocol: str, rank: int) -> dict[str, Any]:
     """Return the marker of a protocol with the `rank`-th combination of settings."""
     return {"color": colour(protocol), "symbol": _SYMBOLS[rank % len(_SYMBOLS)], "size": 8}
+
+
+def glyph(rank: int) -> str:
+    """Return the character that looks like the `marker` of this rank."""
+    return _GLYPHS[rank % len(_GLYPHS)]
 
 
 def hatching(are_hatched: Iterable[bool]) -> dict[str, Any]:

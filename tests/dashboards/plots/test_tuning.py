@@ -14,6 +14,7 @@ from dashboards.plots.tuning import (
     throughput_by_batch_and_window,
 )
 from dashboards.style import theme
+from dashboards.style.markup import plain_text
 from dashboards.style.phrases import READS
 from experiments.results.peaks import AT, BELOW
 from experiments.results.points import aggregate_repeats
@@ -132,7 +133,8 @@ def test_reads_are_shown_with_the_most_and_with_the_fewest_clients() -> None:
     assert not has_readers(points[points["reads_from"] == "log"])
     assert not has_readers(points.assign(window=range(len(points))))
     above, below = (trace for trace in readers(points).data if trace.type == "bar")
-    assert list(above.x) == list(below.x) == list(READS.values())
+    assert list(above.x) == list(below.x)
+    assert [plain_text(name) for name in above.x] == [f"reads {path}" for path in READS.values()]
     assert {points.loc[name, "clients"] for name in above.customdata} == {1000}
     assert {points.loc[name, "clients"] for name in below.customdata} == {10}
 

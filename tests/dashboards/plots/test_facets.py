@@ -1,0 +1,49 @@
+import numpy as np
+import pandas as pd
+import pytest
+
+from dashboards.plots.grid import facts_of
+from dashboards.plots.latency import latency_by_throughput
+from dashboards.plots.layout import View
+from dashboards.plots.throughput import throughput_by_clients
+from dashboards.style import theme
+from experiments.results.intervals import ENDS
+from experiments.results.points import aggregate_repeats
+from tests.dashboards.result_set import runs_of
+
+pytestmark = pytest.mark.slow
+
+
+def two_cases(factor: float) -> pd.DataFrame:
+    points = aggregate_repeats(runs_of(clients=(10, 100), repeats=1))
+    scaled = {f"throughput_rps{end}": factor * points["throughput_rps"] for end in ENDS}
+    return pd.concat([points.assign(case="a"), points.assign(case="b", **scaled)])
+
+
+def test_panels_share_an_axis_only_if_all_stay_readable() -> None:
+    alike = throughput_by_clients(two_cases(0.5)).layout.yaxis2
+    assert (alike.matches, alike.showticklabels) == ("y", False)
+    unlike = throughput_by_clients(two_cases(0.05))
+    assert (unlike.layout.yaxis2.matches, unlike.layout.yaxis2.showticklabels) == (None, None)
+    assert facts_of(unlike)["notes"]
+
+
+def test_a_view_chooses_the_scales() -> None:
+    layout = throughput_by_clients(two_cases(1), View(log_x=False, log_y=True)).layout
+    assert (layout.xaxis.type, layout.yaxis.type) == (None, "log")
+
+
+def test_a_description_names_only_the_marks_that_were_drawn() -> None:
+    plot = throughput_by_clients
+    plain = two_cases(1)
+    assert plot.describe(plot(plain)) == plot.description
+    assert "limit" in plot.describe(plot(plain.assign(capacity_rps=1e6, bottleneck="CPU")))
+    assert theme.ERROR_BARS not in plot.description
+    assert theme.ERROR_BARS in plot.describe(plot(aggregate_repeats(runs_of(repeats=3))))
+
+
+def test_points_without_a_marker_are_counted_in_the_picture() -> None:
+    points = aggregate_repeats(runs_of(clients=(10, 100), repeats=1))
+    points.loc[0, ["latency_ms_p50", "overloaded"]] = np.nan, 1
+    notes = facts_of(latency_by_throughput(points))["notes"]
+    assert any("1 of 4" in note and "overloaded" in note for note in notes)
