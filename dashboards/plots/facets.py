@@ -32,9 +32,8 @@ Draw = Callable[[Curve, str, str], Sequence[Json]]
 
 _CAPACITY_STYLE = {"dash": "dot", "width": 1.2}
 _CAPACITY_MARK = {"symbol": "line-ew-open", "size": 18}
-_OWN_SCALES = "The panels have different scales."
 
-_READABLE_SHARE = 0.25
+_READABLE_SHARE = 1 / 3
 """Panels share an axis if the values of each reach over at least this much of it."""
 _READABLE_DECADES = 2
 """They also share a logarithmic axis that spans no more powers of ten than this."""
@@ -104,9 +103,12 @@ def lines(
     y_axes = _y_axes(cells, lambda each: _y_values(each, has_capacity=has_capacity))
     if has_names:
         x_axes = [(_axis_of_names(ticks), "x")] * len(cells)
+    elif is_against_setting:
+        x_axes = [(x.fitted(_numbers(layout.points, [x.column]), is_setting=True), "x")] * len(
+            cells
+        )
     else:
-        x_values = [_numbers(each.panel.points, [x.column]) for each in cells]
-        x_axes = _scales(x, x_values, is_always_shared=is_against_setting)
+        x_axes = _scales(x, cells, [_numbers(each.panel.points, [x.column]) for each in cells])
 
     subplots = []
     for each, (x_axis, x_scale), (y_axis, y_scale) in zip(cells, x_axes, y_axes, strict=True):
@@ -130,7 +132,7 @@ def lines(
     kinds = {trace.get("meta") for subplot in subplots for trace in subplot.traces}
     known = {CAPACITY_LABEL: _capacity_mark(layout), **marks}
     explained = [mark for kind, mark in known.items() if kind in kinds]
-    notes = [*notes, *_gaps(layout, x, measures), _scales_note(subplots)]
+    notes = [*notes, *_gaps(layout, x, measures)]
     if not is_against_setting:
         notes.insert(0, labels_note(layout))
     if has_names:
@@ -171,16 +173,13 @@ def bars(
         traces = [
             trace
             for curve in each.panel.curves
-            for trace in curve_bars(curve, y.column, ticks, numbers.get(y.column, ""))
+            for trace in _curve_bars(curve, y.column, ticks, numbers.get(y.column, ""))
         ]
-        values = _y_values(each, has_capacity=False)
-        top = tops[y_scale] if y_scale else values.max(initial=0.0)
-        axis = y_axis | {"range": [0, ROOM_FOR_LABELS * (top or 1.0)]}
+        axis = y_axis | {"range": [0, ROOM_FOR_LABELS * (tops[y_scale] or 1.0)]}
         place = each.row, each.column, each.labels
         subplots.append(Subplot(*place, traces, _axis_of_names(ticks), axis, "x", y_scale))
-    notes = [*options.pop("notes", ()), _scales_note(subplots)]
     options |= {"barmode": "group", "scattermode": "group"}
-    return draw_grid(title, layout, subplots, notes=notes, **options)
+    return draw_grid(title, layout, subplots, **options)
 
 
 def setting_axis(layout: Layout) -> Axis:
@@ -245,21 +244,37 @@ def _y_axes(cells: Sequence[_Cell], values_of: Callable[[_Cell], Any]) -> list[t
     for y in {each.shown.y.title: each.shown.y for each in cells}.values():
         indices = [index for index, each in enumerate(cells) if each.shown.y.title == y.title]
         values = [values_of(cells[index]) for index in indices]
-        axes |= dict(zip(indices, _scales(y.in_two_lines if is_low else y, values), strict=True))
+        axes |= dict(
+            zip(
+                indices,
+                _scales(
+                    y.in_two_lines if is_low else y, [cells[index] for index in indices], values
+                ),
+                strict=True,
+            )
+        )
     return [axes[index] for index in range(len(cells))]
 
 
-def _scales(
-    axis: Axis, values: Sequence[Any], *, is_always_shared: bool = False
-) -> list[tuple[Json, str]]:
-    """Return an axis for the values of each panel: the same one if all stay readable on it."""
+def _scales(axis: Axis, cells: Sequence[_Cell], values: Sequence[Any]) -> list[tuple[Json, str]]:
+    """Return an axis for the values of each cell, and the name of its scale.
 
-    def fitted(numbers: Any) -> Json:
-        return axis.fitted(numbers, is_setting=is_always_shared)
-
-    if is_always_shared or can_share(values, is_log=axis.is_log):
-        return [(fitted(np.concatenate(values)), axis.title)] * len(values)
-    return [(fitted(numbers), "") for numbers in values]
+    All cells share it if they stay readable, or else those of a column, or of a row, or none.
+    """
+    groupings = (
+        [""] * len(cells),
+        [f", column {each.column}" for each in cells],
+        [f", row {each.row}" for each in cells],
+        [f", panel {index}" for index in range(len(cells))],
+    )
+    for names in groupings:
+        groups = defaultdict(list)
+        for name, numbers in zip(names, values, strict=True):
+            groups[name].append(numbers)
+        if all(can_share(group, is_log=axis.is_log) for group in groups.values()):
+            break
+    fitted = {name: axis.fitted(np.concatenate(group)) for name, group in groups.items()}
+    return [(fitted[name], axis.title + name) for name in names]
 
 
 def can_share(values: Sequence[Any], *, is_log: bool = False) -> bool:
@@ -273,10 +288,6 @@ def can_share(values: Sequence[Any], *, is_log: bool = False) -> bool:
     decades = math.log10(highest / min(numbers.min() for numbers in positive))
     narrowest = min(math.log10(numbers.max() / numbers.min()) for numbers in positive)
     return decades <= _READABLE_DECADES or narrowest >= _READABLE_SHARE * decades
-
-
-def _scales_note(subplots: Sequence[Subplot]) -> str:
-    return "" if all(each.x_scale and each.y_scale for each in subplots) else _OWN_SCALES
 
 
 def _ticks(layout: Layout, cells: Sequence[_Cell]) -> dict[str, str]:
@@ -352,9 +363,7 @@ def _capacity_mark(layout: Layout) -> tuple[go.Scatter, str]:
     return entry, "Short lines show the computed limit of the modelled hosts."
 
 
-def curve_bars(
-    curve: Curve, measure: str, ticks: Mapping[str, str], number: str = ""
-) -> list[Json]:
+def _curve_bars(curve: Curve, measure: str, ticks: Mapping[str, str], number: str) -> list[Json]:
     """Return the bars of a curve, and the numbers above them from the column `number`, if any."""
     rows = curve.rows.assign(group=curve.rows["x_label"].map(ticks))
     if number:

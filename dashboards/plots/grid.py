@@ -12,6 +12,7 @@ The figure is built from dicts in one step, because Plotly validates all of it a
 """
 
 import textwrap
+from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
@@ -77,7 +78,7 @@ def draw_grid(
     headings = [_heading(subplot.labels, _LINE_LENGTH // columns) for subplot in subplots]
     heading_height = _LINE * max(map(len, headings))
     axes = _axes(subplots)
-    lines = [line for line in (layout.note, *notes) if line]
+    lines = [line for line in (layout.note, *notes, _scales_note(subplots)) if line]
     note_lines = [part for line in lines for part in textwrap.wrap(line, _LINE_LENGTH)]
 
     panel_height = panel_height or _PANEL_HEIGHTS.get(rows, _LOW_PANEL_HEIGHT)
@@ -186,6 +187,16 @@ def _axes(subplots: Sequence[Subplot]) -> list[tuple[Json, Json]]:
                 y["showticklabels"] = False
         axes.append((x, y))
     return axes
+
+
+def _scales_note(subplots: Sequence[Subplot]) -> str:
+    """Return a warning if axes with the same title differ in their ranges, or else ""."""
+    scales: defaultdict[tuple[str, str], set[object]] = defaultdict(set)
+    for index, each in enumerate(subplots):
+        scales["x", _title_of(each.x)].add(each.x_scale or index)
+        scales["y", _title_of(each.y)].add(each.y_scale or index)
+    differs = any(title and len(names) > 1 for (_, title), names in scales.items())
+    return "The panels have different scales." if differs else ""
 
 
 def _title_of(axis: Json) -> str:

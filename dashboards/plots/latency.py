@@ -27,6 +27,7 @@ from dashboards.plots.curves import (
     PERCENTILES,
     Curve,
     has_closed_loads,
+    varies,
 )
 from dashboards.plots.distribution import (  # Released programs import it from here.
     latency_distribution as latency_distribution,  # noqa: PLC0414
@@ -396,9 +397,10 @@ def latency_map(regions: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot a map, by default for the most hosts. `regions` is as for `latency_by_region`."""
     if view.rows or view.columns:
         raise InputError("figure 'latency_map' has one panel; choose only with where")
-    hosts = regions["replicas"][view.is_shown(regions)].max()
-    narrowed = replace(view, where={**view.where, "replicas": hosts})
-    layout = place_settings(regions, narrowed, x="", directions=[])
+    if varies(regions["replicas"]):
+        hosts = regions["replicas"][view.is_shown(regions)].max()
+        view = replace(view, where={**view.where, "replicas": hosts})
+    layout = place_settings(regions, view, x="", directions=[])
     labels = {}
     colours = []
     winners = []

@@ -15,7 +15,12 @@ from experiments.suite.run_config import format_value
 _CHARACTER_WIDTH, _LINE_HEIGHT = 0.016, 0.06
 """The size of a label as shares of a panel that fills the figure, if that is small."""
 
-_SIDES = {"top left": (-1, 1), "bottom right": (1, -1), "top right": (1, 1)}
+_SIDES = {
+    "top left": (-1, 1),
+    "bottom right": (1, -1),
+    "top right": (1, 1),
+    "bottom left": (-1, -1),
+}
 """Where a label may stand, by preference, with its direction from the marker."""
 
 _Box = tuple[float, float, float, float]
@@ -63,12 +68,12 @@ def label_markers(
         boxes = {
             side: (x + right * width / 2, y + above * height / 2, width, height)
             for side, (right, above) in _SIDES.items()
-            if x + right * width >= 0 and y + above * height >= 0
+            if x + right * width >= 0 and 0 <= y + above * height <= 1
         }
         free = [side for side, box in boxes.items() if not any(_overlap(box, b) for b in taken)]
-        if free or not layout.is_x_numeric:
-            side = (free or list(boxes))[0]
-            taken.append(boxes[side])
+        if free or not layout.is_x_numeric or len(curves[number].records) == 1:
+            side = next(iter(free or boxes), "top right")
+            taken.append(boxes.get(side, (x, y, width, height)))
             traces[number]["text"][index] = figure_text(text)
             traces[number]["textposition"][index] = side
 

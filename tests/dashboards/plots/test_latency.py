@@ -271,6 +271,7 @@ def test_the_legend_explains_the_dots_above_the_bars() -> None:
 def test_a_map_names_each_region_and_its_fastest_protocol_with_the_most_hosts() -> None:
     figure = latency_map(REGIONS)
     assert sorted(note.text.split("<br>") for note in figure.layout.annotations) == [
+        ["3 hosts"],
         ["<b>Oregon</b>", "S-Paxos", "75.2 ms (71.2\N{EN DASH}77.2)"],
         ["<b>Tokyo</b>", "JPaxos", "152 ms (148\N{EN DASH}154)"],
     ]

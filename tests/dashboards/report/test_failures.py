@@ -22,7 +22,7 @@ REASON = "No objects to concatenate"
 
 @pytest.fixture(autouse=True)
 def _bugs(monkeypatch: pytest.MonkeyPatch) -> None:
-    def fail(*_: object) -> None:
+    def fail(*_: object, **_options: object) -> None:
         raise ValueError(REASON)
 
     for plot in (headline.throughput, throughput_by_clients, latency_distribution):
