@@ -15,9 +15,9 @@ from actors.protocols.registry import PROTOCOLS
 from actors.services.registry import SERVICES
 from actors.systems.registry import SYSTEMS
 from experiments.runner.time_estimate import expected_s, format_duration
-from experiments.suite import expand, load_suite, shipped_suites
-from experiments.suite.definition import split_description
+from experiments.suite import expand, load_suite
 from experiments.suite.run_config import DECLARED, KINDS, RunConfig, describe_type, format_value
+from experiments.suite.subjects import SUBJECTS, suites_by_subject
 from experiments.terminal import Terminal, titled_table
 
 _FIRST_STEPS = {
@@ -29,19 +29,6 @@ _FIRST_STEPS = {
     "playground": "Step through the protocols message by message",
     "check": "Test the protocols by deterministic simulation",
 }
-
-_SUITES = {
-    "first": ("demo",),
-    "offloading": ("designs", "regions", "ycsb", "reads"),
-    "faults": (
-        "failover", "leader_crash", "follower_crash", "coordinator_crash", "false_suspicion",
-        "partition", "partial_partitions", "rolling_restart", "node_loss",
-    ),
-    "real systems": ("etcd", "etcd_peaks", "java_paxos"),
-    "this machine": ("bench", "throughput", "transport"),
-    "settings": ("tuning", "ethernet_100mbit"),
-}  # fmt: skip
-"""The suites by their purpose. The others are parts of `paxoscope reproduce`, or variants."""
 
 _EXTENSIONS: dict[str, Extensions[Any]] = {
     "Protocols": PROTOCOLS,
@@ -94,13 +81,15 @@ def _overview() -> _Tables:
     for extensions in _EXTENSIONS.values():
         in_this_folder |= _describe_users_extensions(extensions)
     first_commands = {f"paxoscope {step}": text for step, text in _FIRST_STEPS.items()}
-    suites_by_purpose = {purpose: ", ".join(names) for purpose, names in _SUITES.items()}
+    first_suites = {
+        subject.title.lower(): ", ".join(subject.names) for subject in SUBJECTS if subject.names
+    }
     shipped_by_kind = {
         kind.lower(): ", ".join(extensions.shipped()) for kind, extensions in _EXTENSIONS.items()
     }
     return {
         "Start here": first_commands,
-        "Suites, for paxoscope run": suites_by_purpose,
+        "Suites, for paxoscope run": first_suites,
         "For --set protocol= and service=": shipped_by_kind,
         "In this folder": in_this_folder,
         "More": {
@@ -111,7 +100,12 @@ def _overview() -> _Tables:
 
 
 def _all_descriptions() -> _Tables:
-    tables = {"Suites": {name: _describe_suite(name) for name in shipped_suites()}}
+    tables = {
+        f"Suites: {subject}": {
+            name: f"{summary} ({_size(name)})" for name, summary in suites.items()
+        }
+        for subject, suites in suites_by_subject().items()
+    }
     for kind, extensions in _EXTENSIONS.items():
         tables[kind] = _describe_users_extensions(extensions) | _describe_shipped_extensions(
             extensions
@@ -124,15 +118,12 @@ def _print_definition(console: Terminal, term: str, meaning: str) -> None:
     console.print(Padding.indent(meaning, 4))
 
 
-def _describe_suite(name: str) -> str:
+def _size(name: str) -> str:
     suite = load_suite(name)
     runs = expand(suite)
     if suite.peak:  # To estimate the time of its searches for peak throughputs would take too long.
-        size = f"{len(runs) // suite.runs_per_point} peaks"
-    else:
-        size = f"{len(runs)} runs, about {format_duration(expected_s(runs))}"
-    summary, _ = split_description(suite.description)
-    return f"{summary} ({size})"
+        return f"{len(runs) // suite.runs_per_point} peaks"
+    return f"{len(runs)} runs, about {format_duration(expected_s(runs))}"
 
 
 def _describe_users_extensions(extensions: Extensions[Any]) -> dict[str, str]:

@@ -15,7 +15,7 @@ import typer
 from typer.testing import CliRunner, Result
 
 from experiments import __version__
-from experiments.cli import listing, run
+from experiments.cli import run
 from experiments.cli.app import app
 from experiments.errors import ConnectionFailed, RunFailed
 from experiments.results import environment, store
@@ -457,7 +457,6 @@ def test_the_list_shows_suites_protocols_and_services() -> None:
     short, listed = _invoke("list"), _invoke("list", "--all")
     assert listed.exit_code == short.exit_code == 0
     assert len(short.stdout.splitlines()) < 30
-    assert {name for names in listing._SUITES.values() for name in names} <= {*shipped_suites()}
     assert all(f" {name} " in listed.stdout for name in shipped_suites())
     assert "demo" in listed.stdout
     assert re.search(r"\bspaxos +S-Paxos", listed.stdout)

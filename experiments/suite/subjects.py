@@ -1,0 +1,59 @@
+"""Groups the shipped suites by their subject, for `paxoscope list` and the dashboard."""
+
+import tomllib
+from functools import cache
+from pathlib import Path
+from typing import NamedTuple
+
+from experiments.suite.definition import split_description
+from experiments.suite.parsing import shipped_suites
+
+
+class Subject(NamedTuple):
+    """What some shipped suites are about."""
+
+    title: str
+    names: tuple[str, ...] = ()
+    """The suites to try first, in this order. The short list of suites has only these."""
+    folder: str = ""
+    """The folder of its further suites, below experiments/suites."""
+
+    def has(self, path: Path) -> bool:
+        """Return whether the suite in this file belongs to the subject."""
+        return path.stem in self.names or path.parent.name == self.folder
+
+
+SUBJECTS = (
+    Subject("First steps", ("demo",)),
+    Subject("Offloading the leader", ("designs",), "protocol_family"),
+    Subject("Workloads and regions", ("regions", "ycsb", "reads"), "key_value"),
+    Subject(
+        "Faults",
+        (
+            "failover", "leader_crash", "follower_crash", "coordinator_crash", "false_suspicion",
+            "partition", "partial_partitions", "rolling_restart", "node_loss",
+        ),
+        "faults",
+    ),
+    Subject("Real systems", ("etcd", "etcd_peaks", "java_paxos")),
+    Subject("This machine", ("bench", "throughput", "transport")),
+    Subject("Settings", ("tuning", "ethernet_100mbit")),
+    Subject("The S-Paxos paper", folder="srds12"),
+    Subject("Validation of the model", folder="validation"),
+)  # fmt: skip
+
+_OTHERS = Subject("Other suites")
+
+
+@cache
+def suites_by_subject() -> dict[str, dict[str, str]]:
+    """Return, by the title of each subject, the first line of each suite's description by name."""
+    shipped = shipped_suites()
+    first_names = [name for subject in SUBJECTS for name in subject.names]
+    grouped: dict[str, dict[str, str]] = {subject.title: {} for subject in SUBJECTS}
+    for name in dict.fromkeys([*first_names, *shipped]):
+        path = shipped[name]
+        subject = next((subject for subject in SUBJECTS if subject.has(path)), _OTHERS)
+        summary, _ = split_description(tomllib.loads(path.read_text("utf-8"))["description"])
+        grouped.setdefault(subject.title, {})[name] = summary
+    return grouped
