@@ -13,7 +13,7 @@ import pandas as pd
 
 from experiments.analysis import wording
 from experiments.analysis.affected_points import PointNames
-from experiments.analysis.rule import Rule, Severity
+from experiments.analysis.rule import Change, Rule, Severity
 from experiments.analysis.rules import MIXED_FRAMES, RULES, TOO_SHORT
 from experiments.analysis.run_facts import ROUNDING, facts_by_scope, frame_limits
 from experiments.results.offered_load import KEPT_UP_SHARE, NOISE_SIGMAS, sustained_load
@@ -45,6 +45,8 @@ class RuleSummary(NamedTuple):
     """The warning about these runs together, without its last full stop."""
     points: str = ""
     """The names of the points of these runs; empty if they are unknown or need no name."""
+    changes: tuple[Change, ...] = ()
+    """The advice of the rule, as far as it is to change settings."""
 
     @property
     def affected(self) -> str:
@@ -58,24 +60,28 @@ class RuleSummary(NamedTuple):
 
 
 def check_results(runs: pd.DataFrame) -> pd.DataFrame:
-    """Return the warnings about runs: a row for each run, rule and percentile, with `COLUMNS`."""
+    """Return the warnings about runs: a row for each run, rule and percentile, with `COLUMNS`.
+
+    If the runs have a `folder`, so do the warnings.
+    """
     tables = facts_by_scope(runs)
+    folder = ["folder"] if "folder" in runs else []
     rows = []
     for name, rule in RULES.items():
         table = tables[rule.scope]
-        matching_rows = table.loc[rule.finds(table).astype(bool), _needed_columns(rule)]
+        matching_rows = table.loc[rule.finds(table).astype(bool), [*_needed_columns(rule), *folder]]
         for facts in matching_rows.to_dict("records"):
             words = wording.of_run(rule.words, facts)
-            rows.append((facts["run_id"], name, rule.severity, words, facts["percentile"]))
+            row = (facts["run_id"], name, rule.severity, words, facts["percentile"])
+            rows.append((*row, *(facts[column] for column in folder)))
     # The dtype `str` would turn `Words` into plain text.
-    warnings = pd.DataFrame(rows, columns=list(COLUMNS), dtype=object)
-    return warnings.astype({column: str for column in COLUMNS if column != "words"})
+    warnings = pd.DataFrame(rows, columns=[*COLUMNS, *folder], dtype=object)
+    return warnings.astype({column: str for column in [*COLUMNS, *folder] if column != "words"})
 
 
 def _needed_columns(rule: Rule) -> list[str]:
     """Return the columns that the warning and the advice of a rule depend on."""
-    advised = [setting.name for setting in rule.settings]
-    return sorted({"run_id", "percentile", *wording.columns(rule.words), *advised})
+    return sorted({"run_id", "percentile", *wording.columns(rule.words), *rule.advice_columns})
 
 
 def at_percentile(warnings: pd.DataFrame, percentile: str = PERCENTILE) -> pd.DataFrame:
@@ -120,10 +126,11 @@ def _summarise(name: str, warnings: Sequence[str]) -> RuleSummary:
     rule = RULES[name]
     runs = [warning.facts for warning in warnings if isinstance(warning, wording.Words)]
     if len(runs) < len(warnings):  # Warnings that were read from a file have only their text.
-        return RuleSummary(name, rule, len(warnings), warnings[0])
+        return RuleSummary(name, rule, len(warnings), warnings[0], changes=rule.changes([]))
     count = len(runs)
     if rule.counts_points:
         # Each run counts as its share of a point.
         count = math.ceil(sum(1 / run["repeats"] for run in runs) - ROUNDING)
     words = wording.of_group(rule.words, runs, count)
-    return RuleSummary(name, rule.without_settings_in_force(runs), len(runs), words)
+    rule = rule.without_settings_in_force(runs)
+    return RuleSummary(name, rule, len(runs), words, changes=rule.changes(runs))

@@ -3,12 +3,15 @@
 The module `rules` lists all rules, and `result_checks` applies them to a table of runs.
 """
 
-from collections.abc import Callable, Sequence
+import math
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Literal, NamedTuple
 
 import pandas as pd
 
 from experiments.analysis.wording import Facts
+from experiments.results.limits import Cause
+from experiments.suite.run_config import Value
 
 Severity = Literal["error", "warning", "note"]
 """error: the numbers do not count. warning: they may mislead. note: they may be incomplete."""
@@ -21,6 +24,26 @@ Scope = Literal["invalid runs", "valid runs", "latencies", "percentiles"]
 - latencies: the valid runs whose latencies are shown. Those of an overloaded run are not.
 - percentiles: a row for each percentile of those latencies, in runs without faults.
 """
+
+
+Change = Mapping[str, Value | None]
+"""New values for some settings, as `--set` takes them. The user chooses those that are None."""
+
+LIMITING_SETTING = "NAME"
+"""In a remedy: the setting that has limited a run."""
+
+_BATCH_SIZES = ("batch_bytes_max", "dissemination_batch_bytes_max")
+
+
+class Highest(NamedTuple):
+    """In place of a value: the highest one in this column, among the runs with the warning."""
+
+    column: str
+
+    def among(self, runs: Sequence[Facts]) -> float | None:
+        """Return that value, or None if it is unknown."""
+        values = (float(run[self.column]) for run in runs)
+        return max(filter(math.isfinite, values), default=None)
 
 
 class AdvisedSetting(NamedTuple):
@@ -54,6 +77,8 @@ class Rule(NamedTuple):
     """What was observed, and what that means for the result, as a template of `wording`."""
     remedy: str = ""
     """What to do in any case."""
+    remedy_sets: Mapping[str, Value | Highest | None] = {}
+    """The settings that the remedy changes, as in a `Change`."""
     settings: tuple[AdvisedSetting, ...] = ()
     """What to do unless it has been done already."""
     concerns: tuple[str, ...] = ()
@@ -68,6 +93,26 @@ class Rule(NamedTuple):
         """All that the rule advises, as sentences."""
         sentences = [self.remedy, *(setting.sentence for setting in self.settings)]
         return " ".join(sentences).strip()
+
+    @property
+    def advice_columns(self) -> list[str]:
+        """The columns that its advice depends on."""
+        columns = [setting.name for setting in self.settings]
+        columns += [each.column for each in self.remedy_sets.values() if isinstance(each, Highest)]
+        if LIMITING_SETTING in self.remedy_sets:
+            columns.append("limited_by")
+        return columns
+
+    def changes(self, runs: Sequence[Facts]) -> tuple[Change, ...]:
+        """Return the changes of settings that the rule advises for these runs, in its order."""
+        of_remedy = dict(self._remedy_values(runs))
+        of_settings = ({setting.name: setting.value} for setting in self.settings)
+        return (of_remedy, *of_settings) if of_remedy else tuple(of_settings)
+
+    def _remedy_values(self, runs: Sequence[Facts]) -> Iterator[tuple[str, Value | None]]:
+        for key, value in self.remedy_sets.items():
+            for name in _limiting_settings(runs) if key == LIMITING_SETTING else [key]:
+                yield name, value.among(runs) if isinstance(value, Highest) else value
 
     @property
     def is_specific(self) -> bool:
@@ -86,3 +131,9 @@ class Rule(NamedTuple):
             if not all(setting.is_in_force(run) for run in runs)
         )
         return self._replace(settings=new_settings)
+
+
+def _limiting_settings(runs: Sequence[Facts]) -> Iterator[str]:
+    """Yield the settings that have limited these runs. The other causes are named after theirs."""
+    for cause in sorted({str(run["limited_by"]) for run in runs}):
+        yield from _BATCH_SIZES if cause == Cause.BATCH_SIZE else [cause]

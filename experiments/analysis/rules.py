@@ -11,7 +11,7 @@ manual's page of warnings is generated from it. The fields of a `Rule` are:
 - `words`: the template of the warning. `{column:format}` is a value of the selected runs,
   `{column.first}` that of the first one, `{runs}` is "the run" or "3 runs", and `{column:one|many}`
   picks the singular or the plural. The module `wording` has the details.
-- `remedy` and `settings`: the advice.
+- `remedy` and `settings`: the advice. `remedy_sets` has the settings that the remedy names.
 - `concerns`: the prefixes of the columns that may mislead.
 
 A *point* is one combination of settings, and its runs are *repeats*. The *peak* is the throughput
@@ -21,12 +21,13 @@ at which a link, a CPU or a disk is saturated. The column `limited_by` names wha
 from collections.abc import Mapping
 
 from actors.services.kv_filling import FILLING_SHARE_MAX
-from experiments.analysis.rule import AdvisedSetting, Rule
+from experiments.analysis.rule import LIMITING_SETTING, AdvisedSetting, Change, Highest, Rule
 from experiments.analysis.run_facts import SAMPLES_MIN
 from experiments.results import limits, offered_load
 from experiments.results.limit_detection import REAL_SATURATED_SHARE, WINDOW_FULL_SHARE_MAX
 from experiments.results.limits import Cause
 from experiments.results.peaks import AT
+from experiments.suite import AUTO
 
 TOO_SHORT = "too-short"
 """The name of the only rule that is checked for each percentile."""
@@ -35,6 +36,8 @@ MIXED_FRAMES = "mixed-frames"
 """The name of the only rule that also applies between several result folders."""
 
 _OFFER_LESS = "To measure latency, lower the offered rate with --set arrival_rate_rps=NUMBER."
+_SEARCH_THE_CLIENTS: Change = {"peak": True, "clients": AUTO}
+_SEARCH_THE_LIMIT: Change = {"peak": True, LIMITING_SETTING: AUTO}
 
 _ABOUT_INVALID_RUNS = {
     "invalid-run": Rule(
@@ -87,6 +90,7 @@ _ABOUT_FAULTS = {
         "stalled it",
         remedy="End the fault earlier, reduce the load, or measure longer with --set "
         "duration_s=SECONDS.",
+        remedy_sets={"duration_s": None},
         concerns=("catch_up",),
     ),
     "costly-catch-up": Rule(
@@ -100,6 +104,7 @@ _ABOUT_FAULTS = {
         "catch-up competed with the clients. So the waits and latencies include the cost of the "
         "repair, and not only that of the fault",
         remedy="To see the cost of the fault alone, leave the repair out of the schedule.",
+        remedy_sets={"faults": None},
         concerns=("recovery", "unavailability"),
     ),
     "late-retry": Rule(
@@ -114,6 +119,7 @@ _ABOUT_FAULTS = {
         "been elected. So the longest wait of {unavailability_s:.2f} s depends on the clients' "
         "timeout of {client_timeout_ms:,g} ms, and not only on the protocol",
         remedy="To compare protocols, lower that timeout with --set client_timeout_ms=NUMBER.",
+        remedy_sets={"client_timeout_ms": None},
         concerns=("unavailability",),
     ),
     "short-timeout": Rule(
@@ -122,6 +128,7 @@ _ABOUT_FAULTS = {
         finds=lambda runs: runs["timeout_conflict"] != "",
         words="Hosts may suspect each other although none has failed: {timeout_conflict.first}",
         remedy="Raise the timeout with --set suspect_timeout_ms=NUMBER.",
+        remedy_sets={"suspect_timeout_ms": None},
     ),
     "skipped-fault": Rule(
         condition="A fault was aimed at the leader while there was no leader.",
@@ -129,6 +136,7 @@ _ABOUT_FAULTS = {
         words="There was no leader when a fault was due to hit it, so {skipped_faults:.0f} "
         "{skipped_faults:event|events} of the schedule {skipped_faults:was|were} skipped",
         remedy="Inject the fault later, or name a host by its number.",
+        remedy_sets={"faults": None},
     ),
 }
 
@@ -140,6 +148,7 @@ _ABOUT_THE_MEASUREMENT = {
         words="A follower received {follower_lag_share:.0%} less data than it needed, so it fell "
         "ever further behind. This throughput cannot be sustained, so it does not count as a peak",
         remedy="Use fewer clients.",
+        remedy_sets={"clients": None},
         concerns=("throughput",),
     ),
     "lag": Rule(
@@ -168,6 +177,7 @@ _ABOUT_THE_MEASUREMENT = {
         words="The warm-up of {warmup_s:g} s may have ended before the system reached a steady "
         "state, so the results may include its start-up",
         remedy="Warm up longer with --set warmup_s=SECONDS.",
+        remedy_sets={"warmup_s": None},
     ),
     TOO_SHORT: Rule(
         condition="Fewer than 10 requests were slower than a percentile, or the measurement window "
@@ -178,6 +188,7 @@ _ABOUT_THE_MEASUREMENT = {
         "{percentile_name} latency, so its value may be noise. Collecting 10 takes a measurement "
         "of at least {needed_s.max:,.0f} s",
         remedy="Measure longer with --set duration_s=SECONDS, or use a lower percentile.",
+        remedy_sets={"duration_s": Highest("needed_s")},
         concerns=("latency",),
         scope="percentiles",
     ),
@@ -187,6 +198,7 @@ _ABOUT_THE_MEASUREMENT = {
         words="A single batch holds up to {batch_share.max:.0%} of the measured requests, so the "
         "throughput may be off by as much",
         remedy="Measure longer with --set duration_s=SECONDS.",
+        remedy_sets={"duration_s": None},
         concerns=("throughput", "cpu"),
     ),
     "few-repeats": Rule(
@@ -208,6 +220,7 @@ _ABOUT_THE_MEASUREMENT = {
         "the results may show the limit of the clients, and not that of the protocol",
         remedy="Spread the clients over more cores with --set client_actors=NUMBER, or use fewer "
         "clients.",
+        remedy_sets={"client_actors": None},
         concerns=("throughput", "latency"),
     ),
     "saturated-client-link": Rule(
@@ -217,6 +230,7 @@ _ABOUT_THE_MEASUREMENT = {
         "results show the limit of the clients, and not that of the protocol",
         remedy="Add nodes for clients, and spread the clients over them with --set "
         "client_actors=NUMBER.",
+        remedy_sets={"client_actors": None},
         concerns=("throughput", "latency"),
     ),
     "busy-machine": Rule(
@@ -258,6 +272,7 @@ _ABOUT_THE_LOAD = {
         "or at least {filling_s:,.1f} s",
         remedy="Use fewer keys with --set kv_keys=NUMBER, or warm up longer with --set "
         "warmup_s=SECONDS.",
+        remedy_sets={"kv_keys": None, "warmup_s": None},
         settings=(AdvisedSetting("kv_writes", "put", "Or load the store first with {option}."),),
         concerns=("throughput", "latency"),
     ),
@@ -269,6 +284,7 @@ _ABOUT_THE_LOAD = {
         "unanswered, so p{lower_bound_percentile.min:g} and all higher percentiles of the latency "
         "are only lower bounds",
         remedy="End the fault earlier, or measure longer with --set duration_s=SECONDS.",
+        remedy_sets={"duration_s": None},
         concerns=("latency",),
         scope="latencies",
     ),
@@ -282,6 +298,7 @@ _ABOUT_THE_LOAD = {
         words="The throughput was only {answered_share:.1%} of the offered {arrival_rate_rps:,.0f} "
         "requests/s. The system is overloaded, so its latency grows with the length of the run",
         remedy=_OFFER_LESS,
+        remedy_sets={"arrival_rate_rps": None},
         concerns=("latency",),
     ),
     offered_load.GROWING_QUEUE: Rule(
@@ -295,6 +312,7 @@ _ABOUT_THE_LOAD = {
         "{in_flight_last_third.max:,.0f} during the measurement, so the latency has no steady "
         "state",
         remedy="Lower the offered rate with --set arrival_rate_rps=NUMBER, or warm up longer.",
+        remedy_sets={"arrival_rate_rps": None},
         concerns=("latency",),
     ),
     offered_load.ABOVE_CAPACITY: Rule(
@@ -305,6 +323,7 @@ _ABOUT_THE_LOAD = {
         "{capacity_rps:,.0f} requests/s. The system is overloaded, so its latency grows with the "
         "length of the run",
         remedy=_OFFER_LESS,
+        remedy_sets={"arrival_rate_rps": None},
         concerns=("latency",),
     ),
 }
@@ -323,6 +342,7 @@ _ABOUT_INCIDENTS = {
         "{retried:request|requests}. The tail latency therefore includes timeouts",
         remedy="Allow longer queues with --set queue_bytes_max=BYTES, or longer timeouts with "
         "--set client_timeout_ms=NUMBER.",
+        remedy_sets={"queue_bytes_max": None, "client_timeout_ms": None},
         concerns=("latency_ms_p9",),  # The prefix of p95, p99 and p999.
         scope="latencies",
     ),
@@ -334,6 +354,7 @@ _ABOUT_INCIDENTS = {
         "includes retries. The most frequent error was {frequent_error.first}",
         remedy="Fix the cause of the errors. If they are timeouts, use fewer clients, or raise the "
         "timeout with --set client_timeout_ms=NUMBER.",
+        remedy_sets={"client_timeout_ms": None},
         concerns=("throughput", "latency"),
     ),
     "weak-verdict": Rule(
@@ -394,6 +415,7 @@ _ABOUT_LIMITS = {
         "throughput, and not the protocol. The busiest link, CPU or disk was only "
         "{busiest_share:.0%} used",
         remedy="Use --peak to tune this setting. If the suite sets it, also add --set NAME=auto.",
+        remedy_sets=_SEARCH_THE_LIMIT,
         concerns=("throughput", "latency"),
     ),
     "window-between-regions": Rule(
@@ -426,6 +448,7 @@ _ABOUT_LIMITS = {
         "{batch_loss_share:.0%} of its capacity, so the throughput is below the peak",
         remedy="Use --peak to tune the batches. If the suite sets their size or delay, also add "
         "--set NAME=auto.",
+        remedy_sets=_SEARCH_THE_LIMIT,
         concerns=("throughput",),
     ),
     "small-real-batches": Rule(
@@ -443,6 +466,7 @@ _ABOUT_LIMITS = {
         "bytes. Larger batches take less CPU time for each request, so more clients may raise the "
         "throughput",
         remedy="Use --peak. If the suite sets the number of clients, also add --set clients=auto.",
+        remedy_sets=_SEARCH_THE_CLIENTS,
         concerns=("throughput",),
         severity="note",
     ),
@@ -462,6 +486,7 @@ _ABOUT_LIMITS = {
         words="The throughput with {clients:,} clients is below the peak, and more clients may "
         "raise it. The busiest link, CPU or disk was {busiest_share:.0%} used",
         remedy="Use --peak. If the suite sets the number of clients, also add --set clients=auto.",
+        remedy_sets=_SEARCH_THE_CLIENTS,
         concerns=("throughput",),
         severity="note",
     ),
@@ -476,6 +501,7 @@ _ABOUT_LIMITS = {
         "{doubt.first}. The throughput may be below the peak",
         remedy="Use --peak to see whether more clients raise it. If the suite sets their number, "
         "also add --set clients=auto.",
+        remedy_sets=_SEARCH_THE_CLIENTS,
         concerns=("throughput",),
         severity="note",
     ),
@@ -492,6 +518,7 @@ _ABOUT_LIMITS = {
         "throughput is only a lower bound of the peak",
         remedy="If the suite sets this limit or the duration, let the search choose it with --set "
         "NAME=auto. Otherwise raise the limit.",
+        remedy_sets=_SEARCH_THE_LIMIT,
         concerns=("throughput",),
     ),
     "unmodelled-disk": Rule(
@@ -521,6 +548,7 @@ _ABOUT_COMPARABILITY = {
         words="The runs have different limits on the requests that clients send in one message "
         "({frame_limits}), so the results of {runs} are not comparable with each other",
         remedy="Run all of them with the same --set requests_per_frame_max=NUMBER.",
+        remedy_sets={"requests_per_frame_max": None},
     ),
     "mixed-code": Rule(
         condition="The latest run in the folder used another commit of Paxoscope.",

@@ -110,7 +110,7 @@ def parse(document: dict[str, Any], overrides: Overrides | Sequence[str] = ()) -
     overridden_keys = set()
     for key, value in overrides.items():
         if key in top_level:
-            top_level[key] = _check_top_level_value(key, value)
+            top_level[key] = check_top_level_value(key, value)
         elif key != "case":  # The override `case` selects cases by name, see below.
             settings[key] = value
             overridden_keys.add(key)
@@ -228,7 +228,7 @@ def _read_top_level(document: dict[str, Any]) -> dict[str, Any]:
     # override replaces it.
     defaults = asdict(Suite(name="any")) | {"name": ""}
     given = defaults | document
-    top_level = {key: _check_top_level_value(key, given[key]) for key in _TOP_LEVEL_KEYS}
+    top_level = {key: check_top_level_value(key, given[key]) for key in _TOP_LEVEL_KEYS}
     for settings in (top_level["base"], top_level["axes"], *top_level["cases"].values()):
         if misplaced := settings.keys() & _TOP_LEVEL_KEYS.keys():
             raise InputError(f"{min(misplaced)}: belongs at the top of the file, above [base]")
@@ -239,7 +239,7 @@ def _read_top_level(document: dict[str, Any]) -> dict[str, Any]:
     return top_level
 
 
-def _check_top_level_value(key: str, value: Any) -> Any:
+def check_top_level_value(key: str, value: Any) -> Any:
     """Return the value of a top-level key in its type, even from text. Raise InputError."""
     accepted = _TOP_LEVEL_KEYS[key]
     try:

@@ -68,12 +68,17 @@ class Profile(NamedTuple):
 
 def is_own(setting: str) -> bool:
     """Return whether a value of `profile` is a file, or the content of one."""
-    return ":" in setting or setting.lower().endswith(SUFFIX)
+    return ":" in setting or names_file(setting)
+
+
+def names_file(setting: str) -> bool:
+    """Return whether a value of `profile` is the path of a file."""
+    return setting.lower().endswith(SUFFIX)
 
 
 def expand(setting: str) -> str:
     """Return the value of `profile` for a file, or for the content of one. Raise ValueError."""
-    if not setting.lower().endswith(SUFFIX):
+    if not names_file(setting):
         return Profile.of(setting).as_setting()
     path = expand_home(setting)
     try:

@@ -40,6 +40,11 @@ _FILE_AND_SELECTION = re.compile(r"(.+\.(?:csv|tsv|txt))\s*(?::(.*))?", re.IGNOR
 _HOW_TO_CHOOSE = "choose regions after the name of the file, as in FILE.csv: paris, tokyo, ohio"
 
 
+def names_file(setting: str) -> bool:
+    """Return whether a value of `regions` names a file."""
+    return bool(_FILE_AND_SELECTION.fullmatch(setting.strip()))
+
+
 def expand(setting: str) -> str:
     """Return the table of round trips if a value of `regions` names a file, or else the value.
 

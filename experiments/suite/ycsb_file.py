@@ -71,6 +71,11 @@ def is_own(setting: str) -> bool:
     return is_path and setting not in WORKLOADS
 
 
+def is_expanded(setting: str) -> bool:
+    """Return whether a value of `workload` is the content of a file."""
+    return ": service=kv " in setting
+
+
 def settings_of(setting: str) -> Settings:
     """Return the settings that a stored value of `workload` means; KeyError if there are none."""
     _, colon, pairs = setting.partition(":")
@@ -85,8 +90,7 @@ def settings_of(setting: str) -> Settings:
 
 def expand(setting: str) -> str:
     """Return the value of `workload` for a file, or for the content of one. Raise ValueError."""
-    is_expanded = ": service=kv " in setting
-    if is_expanded:
+    if is_expanded(setting):
         return setting
     path = expand_home(setting)
     try:

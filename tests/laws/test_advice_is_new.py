@@ -7,6 +7,8 @@ import pytest
 
 from experiments.analysis import result_checks
 from experiments.analysis.result_checks import RULES, check_results, group_by_rule
+from experiments.analysis.rule import LIMITING_SETTING
+from experiments.form.fields import FIELDS
 from experiments.suite.run_config import RunConfig
 from tests.experiments.analysis.test_result_checks import FAULTLESS
 from tests.laws.drawn import Draw, brief, row
@@ -46,3 +48,10 @@ def test_a_rule_declares_every_value_that_it_advises(name: str) -> None:
     """Placeholders are in capitals, and `auto` leaves the value to a search."""
     for value in re.findall(r"--set \w+=([\w-]+)", RULES[name].remedy):
         assert value.isupper() or value == "auto"
+
+
+@pytest.mark.parametrize("name", RULES)
+def test_a_rule_declares_every_setting_that_its_remedy_names(name: str) -> None:
+    rule = RULES[name]
+    named = set(re.findall(r"--set (\w+)=", rule.remedy)) | set(re.findall("--(peak)", rule.remedy))
+    assert named <= rule.remedy_sets.keys() <= {*FIELDS, LIMITING_SETTING}

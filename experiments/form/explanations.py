@@ -1,0 +1,150 @@
+"""Puts the review of a form into words: how each field was read, and how large the sweep is."""
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+import msgspec
+
+from actors.plugins.spelling import counted
+from experiments.form import size
+from experiments.form.destination import Destination
+from experiments.form.fields import CASES, FIELDS, PEAK, SUITE_FIELDS, with_unit
+from experiments.form.origins import Origin
+from experiments.form.review import Review
+from experiments.results.precision import is_random
+from experiments.results.word_lists import listed
+from experiments.runner.time_estimate import format_duration
+from experiments.suite import Suite
+from experiments.suite.run_config import DECLARED, RunConfig, Trait, Value, implied, settings_with
+
+_DEFAULTS = Suite(name="defaults")
+
+
+class Reading(NamedTuple):
+    """How the entry of a field was understood."""
+
+    values: list[str]
+    """Each typed value, with its unit."""
+    remark: str = ""
+    """What applies if the field is empty, or where its values do not apply."""
+
+
+def reading(result: Review, key: str) -> Reading:
+    """Return how the valid entry of a field was understood."""
+    if key == PEAK:
+        return Reading([], _kept_by_search(result))
+    values = result.values.get(key, [])
+    typed = [] if FIELDS[key].choices else [with_unit(key, value) for value in values]
+    if key == "profile":
+        typed = [_profile_in_words(value) for value in values]
+    if key in SUITE_FIELDS:
+        return Reading(
+            typed, "" if values else f"Default: {with_unit(key, getattr(_DEFAULTS, key))}."
+        )
+    if result.suite is None:
+        return Reading(typed)
+    cases = result.suite.cases
+    setting_cases = [name for name, case in cases.items() if key in case]
+    if setting_cases and len(setting_cases) == len(cases):
+        remark = "Not used: every chosen case" if values else "Every chosen case"
+        return Reading(typed, f"{remark} has its own value.")
+    remarks = [] if values else [_default(result, key)]
+    if setting_cases:
+        remarks.append(f"{len(setting_cases)} of the {len(cases)} cases set their own value.")
+    return Reading(typed, " ".join(remarks).strip())
+
+
+def _profile_in_words(name: Value) -> str:
+    """Return the main limits of a profile, whose name may say little."""
+    config = msgspec.convert(implied({"profile": name}), RunConfig)
+    if not config.is_limited:
+        return "no modelled limits"
+    links = (
+        with_unit("egress_mbit_s", config.egress_mbit_s) if config.egress_mbit_s else "unlimited"
+    )
+    return f"{links} links, {'modelled' if config.models_cpu else 'unlimited'} CPU"
+
+
+def _kept_by_search(result: Review) -> str:
+    """Return which settings a search for the peak must not choose, if there is one."""
+    if not any(result.values.get(PEAK, [])):
+        return ""
+    kept = [FIELDS[key].label for key in settings_with(Trait.TUNED) if key in result.values]
+    if not kept:
+        return ""
+    return f"The search keeps your values of {listed(kept)}. Empty a field to let it choose."
+
+
+def _default(result: Review, key: str) -> str:
+    """Return what an empty setting is. That may follow from a profile, a workload or a disk."""
+    assert result.suite is not None
+    cases = result.suite.cases
+    points = [point for point in result.points if key not in cases.get(point.case, {})]
+    is_searched = result.suite.peak and any(not point.faults for point in points)
+    if is_searched and DECLARED[key].traits & Trait.TUNED:
+        return "The search for the peak may choose it."
+    defaults = dict.fromkeys(with_unit(key, getattr(point, key)) for point in points)
+    return f"Default: {listed(defaults, 'or')}." if defaults else ""
+
+
+def runs_in_words(suite: Suite) -> str:
+    """Return the number of runs of a suite, such as "12 runs"."""
+    if suite.peak:
+        return f"Up to {counted(size.count_runs(suite), 'run')}, after the searches"
+    if suite.precision and suite.runs_per_point > suite.repeats:
+        return f"{size.count_points(suite) * suite.repeats:,} to {size.count_runs(suite):,} runs"
+    return counted(size.count_runs(suite), "run")
+
+
+def factors_in_words(suite: Suite) -> str:
+    """Return what multiplies to the runs of a suite, or "" if it has only one."""
+    times = " \N{MULTIPLICATION SIGN} "
+    if any(key in case for case in suite.cases.values() for key in suite.axes):
+        factors = [
+            f"{counted(size.count_points(suite), 'point')} in {counted(len(suite.cases), CASES)}"
+        ]
+    else:
+        factors = [f"{len(suite.cases)} cases"] if len(suite.cases) > 1 else []
+        factors += [_axis_in_words(key, len(axis)) for key, axis in suite.axes.items() if axis[1:]]
+    if suite.peak and suite.loads_below_peak:
+        factors.append(f"{1 + suite.loads_below_peak} loads")
+    if suite.runs_per_point > suite.repeats:
+        factors.append(f"{suite.repeats} to {suite.runs_per_point} repeats")
+    elif suite.repeats > 1:
+        factors.append(f"{suite.repeats} repeats")
+    return times.join(factors)
+
+
+def _axis_in_words(key: str, count: int) -> str:
+    if key == "protocol":
+        return f"{count} protocols"
+    return f"{count} values of {FIELDS[key].label.lower()}"
+
+
+def time_in_words(suite: Suite, destination: Destination, time_s: float) -> str:
+    """Return the expected time, given the result of `size.checked_time_s`."""
+    duration = f"About {format_duration(time_s)} on this machine"
+    if not destination.finished_ids:
+        return duration
+    if size.is_open_ended(suite):
+        return f"{duration}, less its finished runs"
+    missing = len(size.missing_runs(suite, destination.finished_ids))
+    if not missing:
+        return "All of these runs are finished"
+    return f"{duration}, for the {counted(missing, 'run')} that the folder lacks"
+
+
+def notes(origin: Origin, result: Review) -> Iterator[str]:
+    """Yield what the suite of a form has or lacks, although no field shows it."""
+    suite = result.suite
+    if suite is None:
+        return
+    for key, value in origin.kept.items():
+        yield f"The sweep keeps {key} = {value} from {origin.name}."
+    if origin.suite.description and not suite.description:
+        yield f"The description of {origin.name} is left out, because the settings differ."
+    if suite.repeats > 1 and result.points and not any(map(is_random, result.points)):
+        yield (
+            "These simulated runs draw no random arrivals, delays or keys, so their repeats may be "
+            "equal. For repeats that differ, add jitter_ms."
+        )

@@ -1,0 +1,124 @@
+"""Reads the values of settings that name no file, no program and no code of a user.
+
+Such a value is *self-contained*. Reading any other value may open a file, import a module or start
+a program, so values that come from a browser are read only by `read_self_contained`.
+
+What a value may name follows from the declared type of its setting. Numbers and fixed choices name
+nothing. A free text may name anything, so it is refused unless this module knows its language. A
+new setting of that type is therefore refused until it is added here.
+"""
+
+from collections.abc import Callable, Collection, Mapping
+
+from msgspec.inspect import BoolType, FloatType, IntType, LiteralType, Metadata, StrType, type_info
+from msgspec.structs import fields
+
+from actors.plugins.spelling import did_you_mean, find_name, plain
+from actors.protocols.registry import PROTOCOLS
+from actors.services.registry import SERVICES
+from actors.systems.registry import SYSTEMS
+from experiments.errors import InputError
+from experiments.suite import profile_file, region_file, ycsb_file
+from experiments.suite.run_config import IMPLIED, KINDS, Value, read_setting
+
+_ONLY_IN_A_TERMINAL = "may name a file, a program or code, which only a terminal accepts"
+
+_CLOSED_TYPES = (BoolType, FloatType, IntType, LiteralType)
+
+
+def read_self_contained(key: str, value: Value) -> Value:
+    """Return the normal form of a value as `read_setting` does, if it is self-contained.
+
+    Raise ValueError, which says what would be right without naming the setting or the value.
+    """
+    if not isinstance(KINDS[key], StrType):
+        return read_setting(key, value)
+    text = find_name(str(value), shipped_names(key))
+    _check_text(key, text)
+    normal_form = read_setting(key, text)
+    # The normal form is stored and read again, and it may have other characters than the text.
+    _check_text(key, str(normal_form))
+    return normal_form
+
+
+def check_settings(settings: Mapping[str, Value]) -> None:
+    """Raise InputError, which names the setting, unless all are valid and self-contained."""
+    for key, value in settings.items():
+        if key not in KINDS:
+            raise InputError(f"{key!r}: no such setting")
+        try:
+            read_self_contained(key, value)
+        except ValueError as error:
+            raise InputError(f"{key} = {value!r}: {error}") from error
+
+
+def is_settable(key: str) -> bool:
+    """Return whether a setting has self-contained values beside its default."""
+    return not isinstance(KINDS[key], StrType) or key in _LANGUAGES or bool(shipped_names(key))
+
+
+def shipped_names(key: str) -> Collection[str]:
+    """Return the names of what ships with Paxoscope and a setting can select, if anything."""
+    if key == "protocol":
+        protocols = sorted(PROTOCOLS.shipped().values(), key=lambda protocol: protocol.rank)
+        return [*(protocol.name for protocol in protocols), *SYSTEMS.shipped()]
+    if key == "service":
+        return SERVICES.shipped()
+    return IMPLIED.get(key, ())
+
+
+def _check_text(key: str, text: str) -> None:
+    names = shipped_names(key)
+    is_empty = not names and text in ("", "none")
+    if text in names or is_empty or (key in _LANGUAGES and _LANGUAGES[key](text)):
+        return
+    if names:
+        hint = did_you_mean(text, names)
+        raise ValueError(
+            f"must be one of {', '.join(names)}; any other value {_ONLY_IN_A_TERMINAL}{hint}"
+        )
+    raise ValueError(_ONLY_IN_A_TERMINAL)
+
+
+def _is_content_of_profile(text: str) -> bool:
+    return profile_file.is_own(text) and not profile_file.names_file(text)
+
+
+def _is_content_of_workload(text: str) -> bool:
+    if not ycsb_file.is_expanded(text):
+        return False
+    check_settings(ycsb_file.settings_of(text))
+    return True
+
+
+def _has_only_closed_options(text: str) -> bool:
+    """Return whether options avoid those of real systems, and those that are free texts.
+
+    The options of a real system all configure its program.
+    """
+    open_options = {
+        option
+        for system in SYSTEMS.shipped().values()
+        for option in system.options.__struct_fields__
+    }
+    for protocol in PROTOCOLS.shipped().values():
+        for option in fields(protocol.options):
+            if not _is_closed(option.type):
+                open_options.add(option.name)
+    return open_options.isdisjoint(plain(text).replace("=", " ").split())
+
+
+def _is_closed(annotation: object) -> bool:
+    kind = type_info(annotation)
+    return isinstance(kind.type if isinstance(kind, Metadata) else kind, _CLOSED_TYPES)
+
+
+_LANGUAGES: Mapping[str, Callable[[str], bool]] = {
+    # Their parsers only read the text.
+    **dict.fromkeys(("faults", "hosts_down", "host_labels", "client_labels"), lambda _: True),
+    "profile": _is_content_of_profile,
+    "workload": _is_content_of_workload,
+    "regions": lambda text: not region_file.names_file(text),
+    "protocol_options": _has_only_closed_options,
+}
+"""For each setting whose language is known: whether a text is self-contained."""
