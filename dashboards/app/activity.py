@@ -13,6 +13,7 @@ import time
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import PurePosixPath
+from threading import Lock
 from typing import NamedTuple
 
 from dashboards.app import tasks
@@ -20,11 +21,20 @@ from dashboards.app.background import Task
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import SEARCH_S
 from experiments.errors import InputError
-from experiments.results.progress_file import STALE_AFTER_S, UNFINISHED_FILE, Progress
+from experiments.results.progress_file import (
+    STALE_AFTER_S,
+    UNFINISHED_FILE,
+    Progress,
+    mark_unfinished,
+)
 from experiments.results.reproduction_files import OPTIONS_FILE
-from experiments.results.store import RUNS_FILE, SUITE_FILE
+from experiments.results.store import RUNS_FILE, SUITE_FILE, ResultsWriter
+from experiments.suite import Suite
 
 _NS_PER_S = 1e9
+
+_storing = Lock()
+"""Keeps a second request from replacing a suite that is about to be run."""
 
 
 class RunningCommand(NamedTuple):
@@ -104,8 +114,7 @@ def start(results: ResultIndex, task: Task) -> None:
     running = running_commands(results)
     if any(command.is_ours and command.folder == task.folder for command in running):
         return
-    if running:
-        raise InputError(f"{running[0].title} is running; stop it, or wait for its end")
+    _refuse_if_any(running)
     if task.is_resumable:  # Such a task always uses the same folder, which may hold other results.
         conflict = tasks.conflict(task, results.root)
         if conflict:
@@ -113,12 +122,32 @@ def start(results: ResultIndex, task: Task) -> None:
     results.background.start(task)
 
 
+def start_suite(results: ResultIndex, suite: Suite, folder: str) -> None:
+    """Store a checked suite in a folder below the root, and run it. Raise InputError."""
+    if not can_start_suites(results):
+        raise InputError("this dashboard starts no suites")
+    with _storing:
+        _refuse_if_any(running_commands(results))
+        path = results.root / folder
+        try:
+            with ResultsWriter(path, suite):
+                mark_unfinished(path)  # So it can be resumed if it is stopped before its first run.
+        except OSError as error:
+            raise InputError(f"{path}: cannot be written: {error.strerror}") from error
+        results.background.start(tasks.stored_task(folder, results.root))
+
+
+def _refuse_if_any(running: Sequence[RunningCommand]) -> None:
+    if running:
+        raise InputError(f"{running[0].title} is running; stop it, or wait for its end")
+
+
 def resume(results: ResultIndex) -> Task | None:
     """Start the task that was running when the last server ended, unless a command is running.
 
     Return that task, or None if nothing was started. The call may block for some seconds.
     """
-    interrupted = [name for name in tasks.all_tasks() if results.background.shall_resume(name)]
+    interrupted = results.background.interrupted_folder()
     if not interrupted or not can_start_suites(results):
         return None
     if results.watcher.sweeps():
@@ -127,8 +156,8 @@ def resume(results: ResultIndex) -> Task | None:
         time.sleep(STALE_AFTER_S + SEARCH_S)
     if running_commands(results):
         return None
-    task = tasks.task_named(interrupted[0])
     with suppress(InputError):  # Another command has started, or has used the folder meanwhile.
+        task = tasks.task_of_folder(interrupted, results.root)
         start(results, task)
         return task
     return None

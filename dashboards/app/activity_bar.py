@@ -43,7 +43,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
 
     def start() -> tuple[dict[str, str], int]:
         try:
-            task = tasks.task_named(_requested_name())
+            task = tasks.task_of_folder(_requested_name(), results.root)
             if not activity.can_start_suites(results):
                 raise InputError(f"{results.root} holds results itself; serve the folder above it")
             activity.start(results, task)

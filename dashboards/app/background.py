@@ -142,15 +142,15 @@ class BackgroundCommand:
         if started := self._started:
             self._terminate(started)
 
-    def shall_resume(self, folder: str) -> bool:
-        """Return whether the command of a folder was running when an earlier server ended."""
+    def interrupted_folder(self) -> str | None:
+        """Return the folder of the command that was running when an earlier server ended."""
         path = self._root / RESUME_FILE
-        try:
-            if not path.is_file() or not (self._root / folder).is_dir():
-                return False
-            return path.read_bytes() == self._resume_file_content(folder)
-        except OSError:
-            return False
+        with suppress(OSError):
+            content = path.read_bytes() if path.is_file() else b""
+            for folder in self._root.iterdir():
+                if content == self._resume_file_content(folder.name) and folder.is_dir():
+                    return folder.name
+        return None
 
     def _resume_file_content(self, folder: str) -> bytes:
         """Return what `RESUME_FILE` holds: an absolute path, so a copied root resumes nothing."""

@@ -13,6 +13,7 @@ from dash import dcc
 from dashboards.app import activity, tasks
 from dashboards.app.activity import RunningCommand
 from dashboards.app.result_index import ResultIndex
+from experiments.errors import InputError
 
 
 def start_button(
@@ -23,9 +24,12 @@ def start_button(
     It is empty if there is no such task, if pages may not start it, or if its folder holds other
     results. The button is disabled while any command is `running`.
     """
-    if name not in tasks.all_tasks() or not activity.can_start_suites(results):
+    if not activity.can_start_suites(results):
         return []
-    if tasks.conflict(tasks.task_named(name), results.root):
+    try:
+        if tasks.conflict(tasks.task_of_folder(name, results.root), results.root):
+            return []
+    except InputError:
         return []
     return [dmc.Button(text, disabled=bool(running), **props, **{"data-start": name})]
 

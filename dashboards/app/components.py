@@ -15,7 +15,7 @@ import pandas as pd
 import plotly.graph_objects as go
 from dash import Dash, Input, Output, dcc, html
 
-from dashboards.app import export
+from dashboards.app import export, form_links
 from dashboards.report.failures import Failure
 from dashboards.report.html import PLOTLY_CONFIG
 from dashboards.style import theme
@@ -205,7 +205,8 @@ def empty_state(title: str, text: str, command: str) -> Any:
 def warnings_alert(warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> Any | None:
     """Return an alert that lists the warnings by rule, or None if there are none.
 
-    If `runs` are given, each item also names the affected points (combinations of settings).
+    If `runs` are given, each item also names the affected points (combinations of settings). Advice
+    to change a setting has a link to the form, if the runs are of one known folder.
     """
     if warnings.empty:
         return None
@@ -214,6 +215,7 @@ def warnings_alert(warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> 
             [
                 f"{summary.words}. {summary.affected}".strip(),
                 dmc.Text(summary.rule.advice, inherit=True, fw=600),
+                *form_links.advice_links(summary, warnings),
             ]
         )
         for summary in group_by_rule(warnings, runs)

@@ -27,6 +27,7 @@ from dashboards.app import (
     activity_bar,
     export,
     following,
+    form_links,
     index_page,
     layout,
     manual,
@@ -60,7 +61,7 @@ PAGES = {
     "/runs": Page("Runs", runs.layout),
     "/run": Page("Run", run.layout, in_navigation=False),
     "/paper": Page("S-Paxos paper", so_far.paper_layout, follows=Change.SCORECARDS),
-    start.PATH: Page("Start", start.layout, follows=Change.COMMANDS),
+    start.PATH: Page("Start", start.layout),
     activity_bar.LIVE_PATH: Page("Live", live.layout, in_navigation=False, follows=Change.COMMANDS),
 }
 """All pages, by address."""
@@ -117,6 +118,7 @@ def create(results: ResultIndex, hosts: Sequence[str] | None = security.LOOPBACK
     for page in (findings, design, playground, runs, current_run, paper, reports, start, live):
         page.connect(app, results)
     activity_bar.connect(app, results)
+    form_links.connect(app, results)
     security.protect(app, hosts, [index_page.FIRST_SCRIPT])
     return app
 

@@ -3,6 +3,9 @@
 There is one task for each suite (a set of runs) that ships with Paxoscope, and one for the quick
 reproduction of the S-Paxos paper. The name of a task is also its title, and the name of its result
 folder below the `root`, the folder that the dashboard serves.
+
+The task of any other sweep runs the suite that is stored in its folder. It exists only if the form
+on the page "Start" would accept that suite.
 """
 
 import json
@@ -16,6 +19,9 @@ from msgspec.structs import replace
 
 from dashboards.app.background import Task
 from experiments.errors import InputError
+from experiments.form import destination, origins, size
+from experiments.form.fields import NAME
+from experiments.form.review import ready_to_start, review
 from experiments.reproduction import figures
 from experiments.results import store
 from experiments.results.reproduction_files import OPTIONS_FILE
@@ -44,12 +50,31 @@ def task_named(name: object) -> Task:
     return all_tasks()[name]
 
 
+def task_of_folder(name: object, root: Path) -> Task:
+    """Return the task that starts or resumes the sweep of a folder. Raise InputError."""
+    if not isinstance(name, str) or not destination.is_plain_name(name):
+        return task_named(name)
+    if name in all_tasks() and not _has_other_repeats(root / name):
+        return all_tasks()[name]
+    origin = origins.stored(root / name, name)
+    ready_to_start(review(origin, origin.entries | {NAME: name}, root, [REPRODUCTION]))
+    return stored_task(name, root)
+
+
+def stored_task(folder: str, root: Path) -> Task:
+    """Return the task that runs the suite in a folder, which the caller has checked."""
+    suite_file = root.absolute() / folder / store.SUITE_FILE
+    return Task(folder, folder, ("run", str(suite_file)), is_resumable=True)
+
+
 def conflict(task: Task, root: Path) -> str:
     """Return why a task must not run into its folder below `root`, or "" if it may.
 
     The folder may hold results of a command with other settings. The task would overwrite the file
     that records those settings, and mix its runs with theirs.
     """
+    if task not in all_tasks().values():  # It runs whatever its folder holds.
+        return ""
     folder = root / task.folder
     has_suite = os.path.isfile(folder / store.SUITE_FILE)
     has_options = os.path.isfile(folder / OPTIONS_FILE)  # Only a reproduction writes this file.
@@ -79,6 +104,16 @@ def _has_shipped_suite(folder: Path) -> bool:
     return replace(stored, description=shipped.description) == shipped
 
 
+def _has_other_repeats(folder: Path) -> bool:
+    """Return whether a folder has the points of the shipped suite of its name, but other runs."""
+    try:
+        stored = origins.stored(folder, folder.name).suite
+        shipped = origins.shipped(folder.name).suite
+    except InputError:
+        return False
+    return destination.has_same_points(stored, shipped) and not _has_shipped_suite(folder)
+
+
 def command_line(task: Task, root: Path) -> str:
     """Return the command that does the same in a terminal, from the server's working directory."""
     words = ["paxoscope", *task.arguments]
@@ -87,11 +122,16 @@ def command_line(task: Task, root: Path) -> str:
     return shlex.join(words)
 
 
-@cache
 def expected_s(task: Task) -> float:
     """Return how long a task takes on this machine if none of its runs has finished."""
-    if task.folder != REPRODUCTION:
-        return expected_total_s([load_suite(task.folder)])
+    if task.folder == REPRODUCTION:
+        return _reproduction_s()
+    _, name_or_path = task.arguments
+    return size.expected_time_s(load_suite(name_or_path))
+
+
+@cache
+def _reproduction_s() -> float:
     evaluation = figures.EVALUATIONS[figures.DEFAULT]
     names = figures.suites_of(evaluation.figures_for(quick=True))
     return expected_total_s(load_suite(name, figures.SUITES[name]) for name in names)

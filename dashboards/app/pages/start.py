@@ -1,27 +1,31 @@
 """Two pages from which a reader starts measurements: the welcome, and the page "Start".
 
 `welcome` is the first page of a dashboard without results. `layout` is the page "Start", which also
-offers every suite (a set of runs) that ships with Paxoscope. Both consist of cards. The card of a
-*task*, a command that the dashboard can run, has its duration, a button and its command line.
+has the form of `start_form` and lists the shipped suites. Both have cards. The card of a *task*, a
+command that the dashboard can run, has its duration, a button and its command line.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from typing import Any
 
 import dash_mantine_components as dmc
 from dash import Dash, Input, Output, dcc, html
 
-from dashboards.app import activity, manual, tasks
+from dashboards.app import activity, following, form_links, manual, tasks
 from dashboards.app.activity import RunningCommand
 from dashboards.app.command_controls import copyable_command, running_notice, start_button
-from dashboards.app.components import error_alert, link, note, select
+from dashboards.app.components import link, note
+from dashboards.app.following import Change
+from dashboards.app.form_links import FormQuery
+from dashboards.app.pages import start_form
 from dashboards.app.result_index import ResultIndex
+from dashboards.style.phrases import count
 from experiments.errors import InputError
 from experiments.runner.time_estimate import format_duration
-from experiments.suite import load_suite, shipped_suites
-from experiments.suite.definition import split_description
+from experiments.suite.subjects import suites_by_subject
 
-PATH = "/start"
+PATH = form_links.PATH
 
 _ABOUT = (
     "Paxoscope runs consensus protocols such as Multi-Paxos, S-Paxos and Raft, on Ray or in a "
@@ -29,11 +33,9 @@ _ABOUT = (
     "system gains by offloading its leader."
 )
 
-_FIRST_CHOICE = "failover"
-"""The suite that is chosen when the page opens."""
-
 _COLUMNS: Any = {"base": 1, "sm": 2}
 _WIDTH_MAX_PIXELS = 980
+_FORM_WIDTH_MAX_PIXELS = 1120
 
 
 def welcome(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
@@ -56,63 +58,57 @@ def welcome(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
         dmc.Title("A laboratory for consensus", order=1, fz={"base": 24, "sm": 32}),
         dmc.Text(_ABOUT, size="lg"),
         dmc.SimpleGrid(cards, cols=_COLUMNS),
-        dmc.Group([link("Run another suite", PATH), to_manual]),
+        dmc.Group([link("Set up your own sweep", PATH), to_manual]),
     ]
     return dmc.Stack(parts, maw=_WIDTH_MAX_PIXELS, mx="auto")
 
 
-def layout(results: ResultIndex, _query: str) -> Any:
-    """Return the page that starts any task."""
-    names = {name: name for name in shipped_suites()}
-    choice = select(
-        "start-suite",
-        "Any shipped suite",
-        names,
-        _FIRST_CHOICE,
-        searchable=True,
-        persistence=True,
-        persistence_type="session",
-        maw=360,
-    )
-    running = activity.running_commands(results)
-    cards = [_demo_card(results, running), reproduction_card(results, running)]
+def layout(results: ResultIndex, query: str) -> Any:
+    """Return the page with the form, the two ready-made tasks, and the shipped suites."""
+    has_form = activity.can_start_suites(results)
     parts = [
         dmc.Title("Start a sweep", order=1, fz={"base": 24, "sm": 32}),
-        *map(running_notice, running),
-        *_why_no_buttons(results),
-        dmc.SimpleGrid(cards, cols=_COLUMNS),
-        choice,
-        html.Div(note("Estimating its duration…"), id="start-estimating", hidden=True),
-        html.Div(id="start-chosen"),
+        start_form.layout(results, query) if has_form else _why_no_form(results),
+        # Only these cards follow the commands. Laying out the page again would disturb typing.
+        html.Div(_task_cards(results), id="start-tasks"),
+        following.trigger("start-commands", Change.COMMANDS),
+        dmc.Title("Shipped suites", order=2, fz="xl", mt="sm"),
+        html.Div(list(_subjects(has_form=has_form))),
     ]
-    return dmc.Stack(parts, maw=_WIDTH_MAX_PIXELS, mx="auto")
+    return dmc.Stack(parts, maw=_FORM_WIDTH_MAX_PIXELS, mx="auto")
 
 
 def connect(app: Dash, results: ResultIndex) -> None:
-    """Describe the chosen suite. A callback does so, because its estimate may take seconds."""
+    """Keep the cards up to date. Connect the form only if pages may start suites."""
 
     @app.callback(
-        Output("start-chosen", "children"),
-        Input("start-suite", "value"),
-        running=[
-            (Output("start-estimating", "hidden"), False, True),
-            (Output("start-chosen", "hidden"), True, False),
-        ],
+        Output("start-tasks", "children"),
+        Input("start-commands", "n_clicks"),
+        running=following.one_at_a_time("start-commands"),
+        prevent_initial_call=True,
     )
-    def describe(name: object) -> Any:
-        try:
-            task = tasks.task_named(name)
-            summary, _ = split_description(load_suite(task.folder).description)
-            return _task_card(
-                results,
-                activity.running_commands(results),
-                task.folder,
-                title=task.title,
-                text=summary,
-                action=f"Run {task.title}",
-            )
-        except InputError as error:
-            return error_alert("This suite cannot be started", str(error))
+    def show_tasks(_changes: int) -> Any:
+        return _task_cards(results)
+
+    if results.background.accepts_suites:
+        start_form.connect(app, results)
+
+
+def _task_cards(results: ResultIndex) -> Any:
+    running = activity.running_commands(results)
+    cards = [_demo_card(results, running), reproduction_card(results, running)]
+    return dmc.Stack([*map(running_notice, running), dmc.SimpleGrid(cards, cols=_COLUMNS)])
+
+
+def _subjects(*, has_form: bool) -> Iterator[Any]:
+    """Yield a folded list of suites for each subject. Their descriptions open the form."""
+    for subject, suites in suites_by_subject().items():
+        items = []
+        for name, summary in suites.items():
+            text = link(summary, FormQuery(suite=name).address) if has_form else summary
+            items.append(html.Li([text, html.Small(f"paxoscope run {name}")]))
+        heading = html.Summary([subject, html.Small(count([len(suites)], "suite"))])
+        yield html.Details([heading, html.Ul(items)], className="subject")
 
 
 def reproduction_card(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
@@ -149,6 +145,8 @@ def _task_card(
 ) -> Any:
     """Return a card with the duration of a task, its button and its command."""
     task = tasks.task_named(name)
+    with suppress(InputError):  # Its folder may have got more repeats.
+        task = tasks.task_of_folder(name, results.root)
     if conflict := tasks.conflict(task, results.root):
         # The task's folder holds other results, so offer neither the button nor the command line.
         return _card(title, text, note(f"{conflict}."))
@@ -177,10 +175,8 @@ def _card(title: str, text: str, *controls: Any) -> Any:
     return dmc.Paper(dmc.Stack(parts, gap="xs", h="100%"), withBorder=True, p="md")
 
 
-def _why_no_buttons(results: ResultIndex) -> list[Any]:
-    """Return a list with a note on why this dashboard cannot start suites; empty if it can."""
-    if activity.can_start_suites(results):
-        return []
+def _why_no_form(results: ResultIndex) -> Any:
+    """Return a note on why this dashboard cannot start suites."""
     if results.background.accepts_suites:
-        return [note(f"{results.root} holds results itself. To start more, serve its parent.")]
-    return [note("Other machines can reach this dashboard, so run these commands in a terminal.")]
+        return note(f"{results.root} holds results itself. To start more, serve its parent.")
+    return note("Other machines can reach this dashboard, so run these commands in a terminal.")

@@ -192,7 +192,7 @@ input()
         has_ended = command.status() == psutil.STATUS_ZOMBIE
         command.kill()
         assert has_ended
-    assert results.background.shall_resume("family")
+    assert results.background.interrupted_folder() == "family"
 
 
 def test_a_command_that_crashed_can_be_resumed(
@@ -255,7 +255,7 @@ def test_nothing_is_resumed_in_a_copy_or_while_another_sweep_runs(
     activity.start(results, tasks.task_named("designs"))
     results.background.close()
     copy = ResultIndex(shutil.copytree(results.root, tmp_path / "copy"))
-    assert not copy.background.shall_resume("designs")
+    assert copy.background.interrupted_folder() is None
     write_progress(results, "mine")
     assert activity.resume(results) is None
 

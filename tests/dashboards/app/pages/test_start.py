@@ -34,11 +34,11 @@ def test_a_sweep_is_started_watched_stopped_and_resumed(
     with open_site(browser, tmp_path) as site:
         page = site.open("/")
         bar = page.get_by_role("region", name="Running commands")
-        page.get_by_role("link", name="Run another suite").click()
-        page.get_by_role("combobox").or_(page.get_by_role("textbox")).fill(SUITE)
-        page.get_by_role("option", name=SUITE, exact=True).click()
-        expect(page.locator("#start-chosen")).to_contain_text(f"paxoscope run {SUITE}")
-        page.get_by_role("button", name=f"Run {SUITE}").click()
+        page.get_by_role("link", name="Set up your own sweep").click()
+        page.locator("#form-start-from").fill(SUITE)
+        page.get_by_role("option", name=f"({SUITE})").click()
+        expect(page.locator("#form-size")).to_contain_text(f"{count} runs")
+        page.get_by_role("button", name="Start the sweep").click()
         files = [tmp_path / SUITE / name for name in (store.RUNS_FILE, PROGRESS_FILE)]
         wait_until(lambda: all(file.exists() for file in files))
         started = site.results.background._started

@@ -1,0 +1,50 @@
+// The browser's side of the form on the page "Start". See pages/start_form.py.
+
+(() => {
+    const TYPING_PAUSE_MS = 250;
+    let timer;
+    let edits = 0;
+    let wantedKey = null; // The field that gets the focus as soon as it is there.
+
+    function focusWanted() {
+        const input = document.getElementById(JSON.stringify({ entry: wantedKey }));
+        if (input) {
+            wantedKey = null;
+            input.focus();
+        }
+    }
+
+    const clientside = (globalThis.dash_clientside ??= {});
+    clientside.sweepForm = {
+        // Ask for a review after a pause. The inputs themselves report each change at once, so that
+        // a click on a button never acts on older values.
+        edited() {
+            clearTimeout(timer);
+            timer = setTimeout(() => {
+                focusWanted();
+                if (document.querySelector(".sweep-form")) {
+                    clientside.set_props("form-edited", { data: ++edits });
+                }
+            }, TYPING_PAUSE_MS);
+        },
+
+        // Go to the field that was chosen in the search. The server may still have to add it.
+        focus(key) {
+            if (key) {
+                wantedKey = key;
+                focusWanted();
+            }
+        },
+
+        // Open the form with another origin. Dash also calls this when the form appears.
+        open(address) {
+            const origin = (query) => {
+                const parameters = new URLSearchParams(query);
+                return JSON.stringify([parameters.get("suite"), parameters.get("folder")]);
+            };
+            const isChosen = clientside.callback_context.triggered_id === "form-start-from";
+            const isOther = origin(address.slice(address.indexOf("?"))) !== origin(location.search);
+            return isChosen && isOther ? address : clientside.no_update;
+        },
+    };
+})();

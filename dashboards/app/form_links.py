@@ -1,0 +1,177 @@
+"""Links that open the form on the page "Start" with a finished sweep, and the query of that page.
+
+A page shows `sweep_buttons` beside the results of a folder. `components.warnings_alert` adds the
+`advice_links` to its warnings. Neither starts anything: the form first shows what it will cost.
+"""
+
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple
+from urllib.parse import parse_qs, urlencode
+
+import dash_mantine_components as dmc
+import pandas as pd
+from dash import Dash, dcc
+from flask import current_app, has_app_context
+
+from dashboards.app import activity
+from dashboards.app.result_index import ResultIndex
+from experiments.analysis.result_checks import RuleSummary
+from experiments.analysis.rule import Change
+from experiments.errors import InputError
+from experiments.form import destination, origins
+from experiments.form.fields import CASES, DESCRIPTION, FIELDS, NAME, PEAK, Entry, with_unit
+from experiments.form.origins import Origin
+from experiments.suite import AUTO
+
+PATH = "/start"
+
+REPEATS_MIN = 3
+"""The fewest repeats that "More repeats" proposes. With fewer, differences may be noise."""
+
+_RESULTS = "paxoscope.results"
+"""The key of the `ResultIndex` among the extensions of the Flask application."""
+
+
+class FormQuery(NamedTuple):
+    """What the address of the form holds."""
+
+    suite: str = ""
+    """The shipped suite to start from."""
+    folder: str = ""
+    """The result folder to start from."""
+    changes: Mapping[str, str] = {}
+    """Entries that replace settings of that origin, also in its cases."""
+    to_choose: Sequence[str] = ()
+    """The fields to point out, for the user to choose their values."""
+    entries: Mapping[str, Entry] = {}
+    """The entries that the user has made since."""
+
+    @classmethod
+    def parse(cls, query: str) -> "FormQuery":
+        """Return what a query holds. Its values are not checked."""
+        given = parse_qs(query.removeprefix("?"), keep_blank_values=True)
+        changes = (change.partition("=") for change in given.get("set", []))
+        entries: dict[str, Entry] = {}
+        for key in given:
+            if key == CASES or (key in FIELDS and FIELDS[key].choices):
+                entries[key] = [choice for choice in given[key] if choice]
+            elif key in (*FIELDS, NAME, DESCRIPTION):
+                entries[key] = given[key][-1]
+        return cls(
+            suite=given.get("suite", [""])[-1],
+            folder=given.get("folder", [""])[-1],
+            changes={key: entry for key, _, entry in changes},
+            to_choose=[key for key in given.get("choose", []) if key in FIELDS],
+            entries=entries,
+        )
+
+    @property
+    def text(self) -> str:
+        """The query, with its question mark."""
+        of_origin = {
+            "suite": self.suite,
+            "folder": self.folder,
+            "set": [f"{key}={entry}" for key, entry in self.changes.items()],
+            "choose": self.to_choose,
+        }
+        parameters = {key: value for key, value in of_origin.items() if value}
+        parameters |= {key: entry or "" for key, entry in self.entries.items()}
+        return f"?{urlencode(parameters, doseq=True)}"
+
+    @property
+    def address(self) -> str:
+        """The address of the form."""
+        return PATH + self.text
+
+    def unchanged_origin(self, results: ResultIndex) -> Origin:
+        """Return the suite to start from, without the `changes`. Raise InputError."""
+        if self.folder:
+            return origins.stored(results.path(self.folder), self.folder)
+        return origins.shipped(self.suite) if self.suite else origins.EXAMPLE
+
+    def origin(self, results: ResultIndex) -> Origin:
+        """Return the suite to start from. Raise InputError."""
+        return self.unchanged_origin(results).with_changes(self.changes)
+
+
+def connect(app: Dash, results: ResultIndex) -> None:
+    """Let `advice_links` find the results, which the pages do not pass to their warnings."""
+    app.server.extensions[_RESULTS] = results
+
+
+def sweep_buttons(results: ResultIndex, folder: str) -> list[Any]:
+    """Return the buttons "Run again" and "More repeats" for a finished result folder.
+
+    The list is empty while its sweep is running or unfinished, and if the form cannot be opened.
+    """
+    origin = _origin(results, folder)
+    running = activity.running_commands(results)
+    incomplete = [
+        *(each.folder for each in running),
+        *activity.unfinished_folders(results, running),
+    ]
+    if origin is None or any(activity.is_within(folder, other) for other in incomplete):
+        return []
+    repeats = max(REPEATS_MIN, 2 * origin.suite.repeats)
+    return [
+        _button("Run again", FormQuery(folder=folder)),
+        _button("More repeats", _query(folder, {"repeats": repeats})),
+    ]
+
+
+def advice_links(summary: RuleSummary, warnings: pd.DataFrame) -> list[Any]:
+    """Return a list with the links that open the form with what a warning advises, if any.
+
+    `warnings` are those of which it is a summary, with their `folder`.
+    """
+    results = current_app.extensions.get(_RESULTS) if has_app_context() else None
+    if results is None or "folder" not in warnings or not summary.changes:
+        return []
+    folders = warnings.loc[warnings["rule"] == summary.name, "folder"].unique()
+    links = []
+    for folder in folders:
+        if _origin(results, folder) is None:
+            continue
+        of_folder = f" ({folder})" if len(folders) > 1 else ""
+        for change in summary.changes:
+            text = _change_in_words(change) + of_folder
+            links.append(dcc.Link(text, href=_query(folder, change).address, className="link"))
+    return [dmc.Group(links, gap="2px 20px", className="advice-links")] if links else []
+
+
+def _origin(results: ResultIndex, folder: str) -> Origin | None:
+    """Return the suite of a folder, or None if the form cannot be opened with it."""
+    if not activity.can_start_suites(results):
+        return None
+    try:
+        return FormQuery(folder=folder).origin(results)
+    except InputError:
+        return None
+
+
+def _query(folder: str, change: Change) -> FormQuery:
+    """Return the query for a change. Repeats go into the same folder, if it can be named."""
+    stays_in_folder = change.keys() == {"repeats"} and destination.is_plain_name(folder)
+    return FormQuery(
+        folder=folder,
+        changes={key: str(value) for key, value in change.items() if value is not None},
+        to_choose=[key for key, value in change.items() if value is None],
+        entries={NAME: folder} if stays_in_folder else {},
+    )
+
+
+def _change_in_words(change: Change) -> str:
+    parts = []
+    for key, value in change.items():
+        if key == PEAK:
+            parts.append("a search for the peak")
+        elif value is None:
+            parts.append(f"another {key}")
+        elif value != AUTO:
+            parts.append(f"{key} = {with_unit(key, value)}")
+    return f"Open the form with {' or '.join(parts)}"
+
+
+def _button(text: str, query: FormQuery) -> Any:
+    # The keyboard stops only at the link.
+    return dcc.Link(dmc.Button(text, variant="default", tabIndex=-1), href=query.address)

@@ -1,0 +1,177 @@
+"""The inputs of the form on the page "Start". `start_form` reacts to them.
+
+Each input has the id {"entry": key}. Below it, {"reading": key} shows how it was read.
+"""
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
+
+import dash_mantine_components as dmc
+from dash import html
+
+from dashboards.app.components import help_button, note
+from dashboards.style import theme
+from experiments.form.explanations import Reading
+from experiments.form.fields import (
+    CASES,
+    COMMON,
+    COMMON_KEYS,
+    DESCRIPTION,
+    FIELDS,
+    FURTHER_KEYS,
+    NAME,
+    PEAK,
+    SUITE_FIELDS,
+    Entry,
+    is_number_field,
+)
+from experiments.form.origins import Origin
+from experiments.form.value_lists import TEXT_SEPARATOR
+from experiments.suite.run_config import format_value
+
+FURTHER = "form-further"
+"""The id of the box with the further fields."""
+
+SEARCH = "form-search"
+"""The id of the choice that adds a further field."""
+
+_ABOUT_LISTS = (
+    "A field takes one value or several, and the sweep runs every combination. An empty field "
+    "keeps its default.",
+    'Separate numbers by a comma and a space, as in "64, 128". They may have units, as in "512 B, '
+    f'2 kB". Separate texts, such as fault schedules, by "{TEXT_SEPARATOR}".',
+    "Below each field, you see how its values were read.",
+)
+
+_SHORT_DESCRIPTIONS = {
+    "protocol": "What to compare",
+    "replicas": "Number of replicas, such as 3, 5, 7",
+    "profile": "Modelled links and CPU, by name",
+    "backend": "Simulate the hosts, or run them as Ray actors",
+    "request_bytes": "Payload of a request, such as 100 B, 4 kB",
+    "arrival_rate_rps": "Rate of open-loop clients; 0 = closed loop",
+}
+"""Descriptions in place of those that are long, or name values that the form refuses."""
+
+
+def sections(origin: Origin, entries: Mapping[str, Entry], marked: Collection[str]) -> list[Any]:
+    """Return the sections of the form with these entries. The `marked` fields stand out."""
+
+    def fields(keys: Sequence[str], **props: Any) -> Any:
+        inputs = [field(key, entries.get(key, ""), is_marked=key in marked) for key in keys]
+        return html.Div(inputs, className="form-fields", **props)
+
+    parts = [_section(title, fields(keys)) for title, keys in COMMON.items()]
+    further = [key for key in dict.fromkeys([*marked, *entries]) if key in FIELDS]
+    further = [key for key in further if key not in COMMON_KEYS]
+    parts.append(_section("Further settings", _search(), fields(further, id=FURTHER)))
+    if origin.suite.cases:
+        parts.append(_section("Cases", _cases(origin, entries[CASES])))
+    parts.append(_section("Results", _name_and_description(entries)))
+    return parts
+
+
+def lists_help() -> Any:
+    """Return the sentence on lists of values, with a button that tells more."""
+    text = note("Give a setting several values to sweep it, as in 3, 5, 7.")
+    return dmc.Group([text, help_button("lists of values", *_ABOUT_LISTS)], gap="xs", wrap="nowrap")
+
+
+def field(key: str, entry: Entry, *, is_marked: bool = False) -> Any:
+    """Return the input for a key of `FIELDS`, with the place for its reading."""
+    declared = FIELDS[key]
+    description = _SHORT_DESCRIPTIONS.get(key, declared.description)
+    props: Any = {
+        "id": {"entry": key},
+        "label": declared.label,
+        "description": description[0].upper() + description[1:],
+    }
+    if key == PEAK:
+        control = dmc.CheckboxGroup(
+            dmc.Checkbox(value="true", label=props["label"], description=props["description"]),
+            id=props["id"],
+            value=["true"] if entry else [],
+        )
+    elif declared.choices:
+        # A value that is no choice stays, so that its error is shown and the user removes it.
+        values = dict.fromkeys([*declared.choices, *entry])
+        data = [{"value": value, "label": _choice_label(key, value)} for value in values]
+        control = dmc.MultiSelect(
+            value=list(entry), data=data, hidePickedOptions=True, searchable=True, **props
+        )
+    else:
+        control = _text_input(value=entry, placeholder=_placeholder(key), **props)
+    return _with_reading(key, control, is_marked=is_marked)
+
+
+def reading_parts(reading: Reading) -> list[Any]:
+    """Return the content of the place below a field."""
+    parts: list[Any] = []
+    if reading.values:
+        parts = ["Read as", *(html.Span(value, className="value") for value in reading.values)]
+    if reading.remark:
+        parts.append(html.Span(reading.remark))
+    return parts
+
+
+def _text_input(**props: Any) -> Any:
+    return dmc.TextInput(autoComplete="off", spellCheck=False, **props)
+
+
+def _placeholder(key: str) -> str:
+    if key in SUITE_FIELDS or is_number_field(key):
+        return ""
+    return f"Separate several values by {TEXT_SEPARATOR}"
+
+
+def _choice_label(key: str, value: str) -> str:
+    return theme.protocol_name(value) if key == "protocol" else value
+
+
+def _with_reading(key: str, control: Any, *, is_marked: bool = False) -> Any:
+    reading = html.Div(id={"reading": key}, className="reading")
+    return html.Div(
+        [control, reading], className="form-field marked" if is_marked else "form-field"
+    )
+
+
+def _section(title: str, *content: Any) -> Any:
+    return html.Section([dmc.Title(title, order=2, fz="lg"), *content], className="form-section")
+
+
+def _search() -> Any:
+    keys = (*FURTHER_KEYS, *COMMON_KEYS)  # Choosing a field that is there already leads to it.
+    data = [{"value": key, "label": f"{key}: {FIELDS[key].description}"} for key in keys]
+    return dmc.Select(
+        id=SEARCH,
+        data=data,
+        searchable=True,
+        placeholder="Add a setting: search for batch, disk, faults, regions…",
+        nothingFoundMessage="No setting has these words",
+        maxDropdownHeight=320,
+        **{"aria-label": "Add a setting"},
+    )
+
+
+def _cases(origin: Origin, chosen: Entry) -> Any:
+    boxes = []
+    for name, case in origin.suite.cases.items():
+        settings = ", ".join(f"{key} = {format_value(value)}" for key, value in case.items())
+        boxes.append(dmc.Checkbox(value=name, label=name, description=settings))
+    group = dmc.CheckboxGroup(
+        dmc.Stack(boxes, gap="xs", my="xs"),
+        id={"entry": CASES},
+        value=list(chosen),
+        description="Each chosen case is combined with the fields above, and its own settings take "
+        "precedence. To edit a case, download the suite.",
+    )
+    return _with_reading(CASES, group)
+
+
+def _name_and_description(entries: Mapping[str, Entry]) -> Any:
+    name = _text_input(id={"entry": NAME}, label="Name of the folder", value=entries.get(NAME, ""))
+    description = _text_input(
+        id={"entry": DESCRIPTION}, label="Description", value=entries.get(DESCRIPTION, "")
+    )
+    inputs = [_with_reading(NAME, name), _with_reading(DESCRIPTION, description)]
+    return html.Div(inputs, className="form-fields")

@@ -1,0 +1,327 @@
+"""The form on the page "Start": its origin, its fields, and the summary that starts the sweep.
+
+`experiments.form` decides what the entries mean. Every callback reviews them anew, because a
+request may hold anything. The callbacks exist only on a server that may start suites.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+import dash_mantine_components as dmc
+from dash import ALL, ClientsideFunction, Dash, Input, Output, Patch, State, dcc, html, no_update
+
+from dashboards.app import activity, activity_bar, following, tasks
+from dashboards.app.command_controls import running_notice
+from dashboards.app.components import error_alert, note, select, sync_url
+from dashboards.app.following import Change
+from dashboards.app.form_links import PATH, FormQuery
+from dashboards.app.pages import start_fields
+from dashboards.app.result_index import ResultIndex
+from experiments.errors import InputError
+from experiments.form import explanations, size
+from experiments.form.fields import (
+    CASES,
+    DESCRIPTION,
+    FIELDS,
+    FURTHER_KEYS,
+    NAME,
+    PEAK,
+    Entry,
+    with_unit,
+)
+from experiments.form.origins import Origin
+from experiments.form.review import WHOLE_SWEEP, Review, ready_to_start, review
+from experiments.suite import AUTO
+from experiments.suite.definition import split_description
+from experiments.suite.subjects import suites_by_subject
+
+_ENTRIES = {"entry": ALL}
+_FORM = (State("form-origin", "data"), State(_ENTRIES, "id"), State(_ENTRIES, "value"))
+"""All that the server needs to know of a form."""
+
+_OTHER_LABELS = {NAME: "Name of the folder", CASES: "Cases"}
+
+
+class _Form:
+    """The form that a request describes by the values of `_FORM`. Raises InputError."""
+
+    def __init__(
+        self, results: ResultIndex, query: object, ids: Sequence[Any], values: Sequence[object]
+    ) -> None:
+        self.query = FormQuery.parse(str(query))
+        self.origin = self.query.origin(results)
+        self.entries = {
+            str(each["entry"]): _as_entry(value) for each, value in zip(ids, values, strict=True)
+        }
+        self.review = review(self.origin, self.entries, results.root, [tasks.REPRODUCTION])
+
+    @property
+    def edited_query(self) -> FormQuery:
+        """The query that opens the form again as it is now."""
+        of_origin = self.origin.entries
+        entries = self.entries | {PEAK: "".join(self.entries.get(PEAK, ""))}
+        edits = {
+            key: entry
+            for key, entry in entries.items()
+            if (entry or "") != (of_origin.get(key) or "")
+        }
+        return self.query._replace(entries=edits)
+
+
+def _as_entry(value: object) -> Entry:
+    if isinstance(value, list):
+        return [str(item) for item in value]
+    return "" if value is None else str(value)
+
+
+def layout(results: ResultIndex, query_text: str) -> Any:
+    """Return the form, filled in as the query of a link says."""
+    query = FormQuery.parse(query_text)
+    try:
+        origin = query.origin(results)
+    except InputError as error:
+        alert = error_alert("The form cannot be filled in as the link says", str(error))
+        return dmc.Stack([alert, layout(results, "")])
+    marked = [*query.changes, *query.to_choose]
+    head = [
+        _origin_choice(results, query),
+        *_changes_alert(query, query.unchanged_origin(results), origin),
+        start_fields.lists_help(),
+    ]
+    sections = start_fields.sections(origin, origin.entries | dict(query.entries), marked)
+    return html.Div(
+        [
+            dmc.Paper([dmc.Stack(head, gap="xs"), *sections], withBorder=True, p="md", miw=0),
+            _summary(),
+            dcc.Store(id="form-origin", data=query._replace(entries={}).text),
+            dcc.Store(id="form-edited"),
+            dcc.Store(id="form-query"),
+            dcc.Download(id="form-file"),
+            following.trigger("form-commands", Change.COMMANDS),
+        ],
+        className="sweep-form",
+    )
+
+
+def _origin_choice(results: ResultIndex, query: FormQuery) -> Any:
+    """Return the choice of what to start from. The value of each option is its address."""
+    chosen = FormQuery(suite=query.suite, folder=query.folder).address
+    groups = {"New": {FormQuery().address: "A new comparison"}}
+    groups["Your sweeps"] = {FormQuery(folder=name).address: name for name in results.readable()}
+    for subject, suites in suites_by_subject().items():
+        groups[subject] = {
+            FormQuery(suite=name).address: f"{summary} ({name})" for name, summary in suites.items()
+        }
+    choice = select("form-start-from", "Start from", {}, chosen, searchable=True)
+    choice.maxDropdownHeight = 400
+    choice.data = [
+        {"group": group, "items": [{"value": key, "label": text} for key, text in items.items()]}
+        for group, items in groups.items()
+        if items
+    ]
+    return choice
+
+
+def _changes_alert(query: FormQuery, before: Origin, after: Origin) -> Iterator[Any]:
+    """Yield an alert that lists what a link has changed, or asks the user to change."""
+
+    def values(origin: Origin, key: str) -> str:
+        return ", ".join(with_unit(key, value) for value in origin.values_of(key))
+
+    lines = []
+    for key in query.changes:
+        label = FIELDS[key].label
+        if key == PEAK:
+            lines.append(f"{label}: {'on' if after.suite.peak else 'off'}.")
+            continue
+        former = f"{values(before, key)}" or "its default"
+        if any(key in case for case in before.suite.cases.values()):
+            former += " and the values in the cases"
+        if values(after, key) or former != "its default":
+            lines.append(f"{label}: {values(after, key) or AUTO}, in place of {former}.")
+    if query.to_choose:
+        labels = " or ".join(FIELDS[key].label for key in query.to_choose)
+        lines.append(f"Choose a new value for {labels}.")
+    if lines:
+        texts = [dmc.Text(line, size="sm") for line in lines]
+        yield dmc.Alert(texts, title=f"Changes to {before.name}", color="blue", py="xs")
+
+
+def _summary() -> Any:
+    live: Any = {"aria-live": "polite"}
+    buttons = [
+        dmc.Button("Start the sweep", id="form-start", disabled=True),
+        dmc.Button("Download the suite", id="form-download", variant="default", disabled=True),
+    ]
+    limits = (
+        f"This page starts up to {size.RUNS_MAX:,} runs that take up to {size.HOURS_MAX} hours."
+    )
+    parts = [
+        html.Div(id="form-size", **live),
+        html.Div(id="form-time", **live),
+        html.Div(id="form-refusal"),
+        dmc.Stack(buttons, gap="xs"),
+        note(limits, fz="xs"),
+        html.Details([html.Summary("The suite as TOML"), html.Pre(id="form-toml")]),
+    ]
+    label: Any = {"aria-label": "Summary"}
+    card = dmc.Paper(dmc.Stack(parts, gap="xs"), withBorder=True, p="md")
+    return html.Aside(card, className="form-summary", **label)
+
+
+def connect(app: Dash, results: ResultIndex) -> None:
+    """Review the form after each pause in typing, and react to its buttons."""
+    sync_url(app, "form-query", PATH)
+    app.clientside_callback(ClientsideFunction("sweepForm", "edited"), Input(_ENTRIES, "value"))
+    app.clientside_callback(
+        ClientsideFunction("sweepForm", "focus"), Input(start_fields.SEARCH, "value")
+    )
+    app.clientside_callback(
+        ClientsideFunction("sweepForm", "open"),
+        Output("address", "href", allow_duplicate=True),
+        Input("form-start-from", "value"),
+        prevent_initial_call=True,
+    )
+    _connect_review(app, results)
+    _connect_buttons(app, results)
+
+
+def _connect_review(app: Dash, results: ResultIndex) -> None:
+    @app.callback(
+        Output(_ENTRIES, "error"),
+        Output({"reading": ALL}, "children"),
+        Output("form-size", "children"),
+        Output("form-toml", "children"),
+        Output("form-download", "disabled"),
+        Output("form-query", "data"),
+        Input("form-edited", "data"),
+        *_FORM,
+    )
+    def show_review(_edited: object, *state: Any) -> tuple[Any, ...]:
+        try:
+            form = _Form(results, *state)
+        except InputError as error:  # Its folder has vanished.
+            unchanged = [no_update] * len(state[1])
+            alert = error_alert("The form cannot be read", str(error))
+            return unchanged, unchanged, alert, "", True, no_update
+        suite = form.review.suite
+        return (
+            [form.review.errors.get(key) for key in form.entries],
+            [_reading(results, form, key) for key in form.entries],
+            list(_size_and_errors(form)),
+            suite.to_toml() if suite else "",
+            suite is None,
+            form.edited_query.text,
+        )
+
+    # The estimate may take seconds, so the review does not wait for it.
+    @app.callback(
+        Output("form-time", "children"),
+        Output("form-start", "disabled"),
+        Input("form-edited", "data"),
+        Input("form-commands", "n_clicks"),
+        *_FORM,
+        running=following.one_at_a_time("form-commands"),
+    )
+    def show_time(_edited: object, _commands: object, *state: Any) -> tuple[list[Any], bool]:
+        running = activity.running_commands(results)
+        notices = list(map(running_notice, running))
+        try:
+            result = _Form(results, *state).review
+            if result.suite is None or result.destination is None:
+                return notices, True
+            time_s = size.checked_time_s(result.suite, result.destination.finished_ids)
+        except InputError as error:
+            return [dmc.Text(str(error), size="sm", className="form-error"), *notices], True
+        text = explanations.time_in_words(result.suite, result.destination, time_s)
+        return [dmc.Text(text, fw=600), *notices], bool(running) or not time_s
+
+
+def _connect_buttons(app: Dash, results: ResultIndex) -> None:
+    @app.callback(
+        Output(start_fields.FURTHER, "children"),
+        Output(start_fields.SEARCH, "value"),
+        Output(start_fields.SEARCH, "searchValue"),
+        Input(start_fields.SEARCH, "value"),
+        State(_ENTRIES, "id"),
+        prevent_initial_call=True,
+    )
+    def add_field(key: object, ids: list[Any]) -> tuple[Any, None, str]:
+        if key not in FURTHER_KEYS or {"entry": key} in ids:
+            return no_update, None, ""
+        fields = Patch()
+        fields.prepend(start_fields.field(str(key), "", is_marked=True))
+        return fields, None, ""
+
+    @app.callback(
+        Output("form-file", "data"),
+        Input("form-download", "n_clicks"),
+        *_FORM,
+        prevent_initial_call=True,
+    )
+    def download(_clicks: int, *state: Any) -> Any:
+        try:
+            suite = _Form(results, *state).review.suite
+        except InputError:
+            return no_update
+        return (
+            {"content": suite.to_toml(), "filename": f"{suite.name}.toml"} if suite else no_update
+        )
+
+    @app.callback(
+        Output("address", "href", allow_duplicate=True),
+        Output("form-refusal", "children"),
+        Input("form-start", "n_clicks"),
+        *_FORM,
+        running=[(Output("form-start", "loading"), True, False)],
+        prevent_initial_call=True,
+    )
+    def start(clicks: int | None, *state: Any) -> tuple[Any, Any]:
+        if not clicks:  # Dash also calls this when the form appears, as its output is elsewhere.
+            return no_update, no_update
+        try:
+            suite, destination = ready_to_start(_Form(results, *state).review)
+            activity.start_suite(results, suite, destination.folder)
+        except InputError as error:
+            return no_update, error_alert("The sweep was not started", str(error))
+        return activity_bar.live_link(destination.folder), None
+
+
+def _reading(results: ResultIndex, form: _Form, key: str) -> list[Any]:
+    """Return what stands below a field."""
+    result = form.review
+    if key in result.errors:
+        return []
+    if key in FIELDS:
+        return start_fields.reading_parts(explanations.reading(result, key))
+    if key == NAME and result.destination:
+        verb = "are added to" if result.destination.finished_ids else "go to"
+        return [f"The results {verb} {results.root / result.destination.folder}."]
+    if key == DESCRIPTION and result.suite and not form.entries[key]:
+        summary, _ = split_description(result.suite.description)
+        return [f"Default: {summary}"] if summary else []
+    return []
+
+
+def _size_and_errors(form: _Form) -> Iterator[Any]:
+    """Yield the number of runs, what keeps the sweep from starting, and further notes."""
+    result = form.review
+    if result.suite is None:
+        yield dmc.Text("Not ready yet", fz="xl", fw=700)
+    else:
+        yield dmc.Text(explanations.runs_in_words(result.suite), fz="xl", fw=700)
+        yield note(explanations.factors_in_words(result.suite))
+    for key in result.errors:
+        yield dmc.Text(_error_in_words(result, key, form), size="sm", className="form-error")
+    for text in explanations.notes(form.origin, result):
+        yield note(text, mt=6)
+
+
+def _error_in_words(result: Review, key: str, form: _Form) -> str:
+    error = result.errors[key]
+    if key == WHOLE_SWEEP:
+        return error
+    label = _OTHER_LABELS.get(key) or FIELDS[key].label
+    if key in form.entries:
+        return f"{label}: {error}"
+    return f"{label}: {error}. Add it under Further settings."

@@ -1,0 +1,176 @@
+"""What the server does with the requests of the form, and with the links that open it."""
+
+import json
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlsplit
+
+import pytest
+from flask.testing import FlaskClient
+
+from dashboards.app import activity, form_links, server, server_pipe, tasks
+from dashboards.app.components import warnings_alert
+from dashboards.app.form_links import FormQuery
+from dashboards.app.result_index import ResultIndex
+from experiments.form import size
+from experiments.form.fields import Entry
+from experiments.form.origins import EXAMPLE
+from experiments.form.review import ready_to_start, review
+from experiments.results import progress_file
+from experiments.results.store import SUITE_FILE
+from experiments.suite import load_suite, shipped_suites
+from tests.support.page_content import links, texts
+
+
+@pytest.fixture
+def results(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[ResultIndex]:
+    """Return an empty root whose commands only wait until they are stopped."""
+    monkeypatch.setattr(server_pipe, "PROGRAM", "input()")
+    results = ResultIndex(tmp_path / "results")
+    results.background.accepts_suites = True
+    yield results
+    results.background.close()
+
+
+@pytest.fixture
+def finished(results: ResultIndex, root: Path) -> Path:
+    return shutil.copytree(root / "before", results.root / "mine")
+
+
+def start_request(client: FlaskClient, query: str = "", **changes: Entry) -> dict[str, Any]:
+    """Return what a browser posts when the button that starts the sweep is clicked."""
+    callbacks = client.get("/_dash-dependencies").get_json()
+    output = next(each["output"] for each in callbacks if "form-refusal" in each["output"])
+    entries = EXAMPLE.entries | changes
+    ids = [{"entry": key} for key in entries]
+    return {
+        "output": output,
+        "outputs": [
+            dict(zip(("id", "property"), each.split("."), strict=True))
+            for each in output.strip(".").split("...")
+        ],
+        "inputs": [{"id": "form-start", "property": "n_clicks", "value": 1}],
+        "changedPropIds": ["form-start.n_clicks"],
+        "state": [
+            {"id": "form-origin", "property": "data", "value": query},
+            [{"id": each, "property": "id", "value": each} for each in ids],
+            [{"id": each, "property": "value", "value": entries[each["entry"]]} for each in ids],
+        ],
+    }
+
+
+def post(client: FlaskClient, request: dict[str, Any], **options: Any) -> Any:
+    return client.post("/_dash-update-component", json=request, **options)
+
+
+def opened(results: ResultIndex, address: str) -> Any:
+    """Return the review of the form that a link opens."""
+    query = FormQuery.parse(urlsplit(address).query)
+    origin = query.origin(results)
+    return review(origin, origin.entries | dict(query.entries), results.root)
+
+
+def test_a_sweep_of_the_form_is_stored_in_its_folder_and_can_be_resumed(
+    results: ResultIndex,
+) -> None:
+    client = server.create(results).server.test_client()
+    answer = post(client, start_request(client, name="my thesis", replicas="3, 5"))
+    assert answer.get_json()["response"]["address"]["href"] == "/live?folder=my+thesis"
+    suite_file = results.root / "my thesis" / SUITE_FILE
+    assert load_suite(str(suite_file)).axes["replicas"] == [3, 5]
+    task = results.background.running
+    assert task is not None
+    assert task.arguments == ("run", str(suite_file))
+
+    post(client, start_request(client, name="second"))
+    assert not (results.root / "second").exists(), "one sweep runs at a time"
+    results.background.close()
+    assert activity.resume(results) == task
+    results.background.stop(task.folder)
+    assert "Resume" in texts(server.PAGES["/live"].layout(results, "folder=my+thesis"))
+    assert client.post("/activity/start", json={"name": task.folder}).status_code == 200
+
+
+def test_the_server_starts_nothing_that_the_form_would_refuse(results: ResultIndex) -> None:
+    client = server.create(results).server.test_client()
+    refused: list[dict[str, Entry]] = [
+        {"name": "../outside"},
+        {"name": tasks.REPRODUCTION},
+        {"protocol": ["os:PROTOCOL"]},
+        {"protocol": ["etcd"], "protocol_options": "program=/bin/true"},
+        {"kv_trace": "trace.csv"},
+        {"repeats": "1000"},
+        {"backend": ["ray"], "duration_s": "1 h"},
+    ]
+    for changes in refused:
+        assert "was not started" in post(client, start_request(client, **changes)).text, changes
+    for query in (f"suite={shipped_suites()['demo']}", "folder=..", "set=service=os:SERVICE"):
+        assert "was not started" in post(client, start_request(client, query)).text, query
+    assert results.background.running is None
+    assert not list(results.root.parent.iterdir())
+
+
+def test_a_stored_suite_that_names_code_is_not_resumed(results: ResultIndex) -> None:
+    (results.root / "theirs").mkdir(parents=True)
+    suite = 'name = "theirs"\n[base]\nprotocol = "os:PROTOCOL"\n'
+    (results.root / "theirs" / SUITE_FILE).write_text(suite)
+    client = server.create(results).server.test_client()
+    assert client.post("/activity/start", json={"name": "theirs"}).status_code == 400
+
+
+def test_the_form_exists_only_on_loopback(results: ResultIndex, finished: Path) -> None:
+    local = server.create(results).server.test_client()
+    request = start_request(local)
+    assert post(local, request, headers={"Host": "example.invalid"}).status_code == 400
+    as_form = {"data": json.dumps(request), "content_type": "text/plain"}
+    assert local.post("/_dash-update-component", **as_form).status_code >= 400
+
+    public = server.create(results, None).server
+    assert "form-" not in public.test_client().get("/_dash-dependencies").text
+    assert post(public.test_client(), request).status_code >= 400
+    assert "Start the sweep" not in texts(server.PAGES["/start"].layout(results, ""))
+    assert form_links.sweep_buttons(results, finished.name) == []
+    with public.app_context():
+        assert links(warnings_alert(results.warnings([finished.name]))) == {}
+    assert results.background.running is None
+
+
+def test_a_finished_sweep_is_run_again_in_a_new_folder_or_repeated_in_its_own(
+    results: ResultIndex, finished: Path
+) -> None:
+    buttons = links(form_links.sweep_buttons(results, finished.name))
+    before = load_suite(str(finished / SUITE_FILE))
+    again, new_folder = ready_to_start(opened(results, *buttons["Run again"]))
+    assert list(again.points()) == list(before.points())
+    assert not (results.root / new_folder.folder).exists()
+    more, same_folder = ready_to_start(opened(results, *buttons["More repeats"]))
+    assert same_folder.folder == finished.name
+    missing = size.missing_runs(more, same_folder.finished_ids)
+    assert {run.repeat for run in missing} == {1, 2}
+    progress_file.mark_unfinished(finished)
+    assert form_links.sweep_buttons(results, finished.name) == []
+
+
+def test_the_advice_of_a_warning_opens_the_form_with_it(
+    results: ResultIndex, finished: Path
+) -> None:
+    warnings = results.warnings([finished.name])
+    too_short = warnings[warnings["rule"] == "too-short"]
+    with server.create(results).server.app_context():
+        ((address,),) = links(warnings_alert(too_short)).values()
+        others = [each for found in links(warnings_alert(warnings)).values() for each in found]
+    suite, _ = ready_to_start(opened(results, address))
+    assert suite.base["duration_s"] == max(words.facts["needed_s"] for words in too_short["words"])
+    for other in others:
+        assert opened(results, other).errors == {}
+        assert "Changes to mine" in texts(
+            server.PAGES["/start"].layout(results, urlsplit(other).query)
+        )
+
+
+def test_the_page_lists_every_shipped_suite_by_its_description(results: ResultIndex) -> None:
+    found = links(server.PAGES["/start"].layout(results, ""))
+    for name in shipped_suites():
+        assert FormQuery(suite=name).address in found[load_suite(name).description.split("\n")[0]]
