@@ -23,14 +23,25 @@ _ITEMS = {
     "code": "Python code",
 }
 
+PAPER_DIALOG = "paper-dialog"
+"""The id of the dialog of the page "Runs", whose images are drawn for a paper by the server."""
+
+_ITEMS_OF_RUNS = {
+    "link": _ITEMS["link"],
+    PAPER_DIALOG: "For a paper (PDF, SVG, PNG)",
+    "csv": _ITEMS["csv"],
+    "code": _ITEMS["code"],
+}
+
 
 def menu(name: str, *, has_code: bool) -> Any:
     """Return the menu "Share" of the graph with the id {"graph": name}."""
     label = {"aria-label": f"Share the figure {name}"}
     button = dmc.Button("Share", id={"share": name}, size="compact-xs", variant="default", **label)
+    offered = _ITEMS_OF_RUNS if name == "runs" else _ITEMS
     items = [
         dmc.MenuItem(text, id={"graph": name, "take": kind})
-        for kind, text in _ITEMS.items()
+        for kind, text in offered.items()
         if has_code or kind != "code"
     ]
     return dmc.Menu([dmc.MenuTarget(button), dmc.MenuDropdown(items)], position="bottom-end")

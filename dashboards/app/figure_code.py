@@ -5,20 +5,30 @@ from pathlib import Path
 
 
 def figure_code(
-    folders: Mapping[Path, str], name: str, run_ids: Sequence[str] = (), **options: object
+    folders: Mapping[Path, str],
+    name: str,
+    run_ids: Sequence[str] | Mapping[Path, Sequence[str]] = (),
+    **options: object,
 ) -> str:
     """Return a program that draws the figure `name` with `options`, using only the public API.
 
     `folders` maps each result folder to a label that tells its curves from those of the other
-    folders, or to "". If `run_ids` are given, the program draws only those runs.
+    folders, or to "". If `run_ids` are given, for all folders or each, it draws only those runs.
     """
-    labels = {str(folder.absolute()): label for folder, label in folders.items()}
-    first_path = next(iter(labels))
-    lines = ["import paxoscope", "", f"results = paxoscope.load({first_path!r})"]
-    if len(labels) > 1:
-        lines = ["import pandas as pd", "", *lines, *_code_to_combine(labels)]
-    if run_ids:
-        lines.append(f'runs = results.runs[results.runs["run_id"].isin({list(run_ids)!r})]')
+    if not isinstance(run_ids, Mapping):
+        run_ids = dict.fromkeys(folders, run_ids) if run_ids else {}
+    first, *others = folders
+    lines = ["import paxoscope", "", f"results = paxoscope.load({str(first.absolute())!r})"]
+    if others:
+        lines = ["import pandas as pd", "", *lines, "parts = []"]
+        for folder, label in folders.items():
+            lines.append(f"runs = paxoscope.runs({str(folder.absolute())!r})")
+            lines += _code_to_select(run_ids.get(folder))
+            lines.append(f"parts.append({_labelled_runs(label)})")
+        runs = "pd.concat(parts, ignore_index=True)"
+        lines.append(f"results = paxoscope.Results(results.folder, {runs})")
+    elif run_ids:
+        lines += ["runs = results.runs", *_code_to_select(run_ids[first])]
         lines.append("results = paxoscope.Results(results.folder, runs)")
     arguments = [repr(name), *(f"{key}={value!r}" for key, value in options.items())]
     lines.append(f"figure = results.figure({', '.join(arguments)})")
@@ -26,18 +36,16 @@ def figure_code(
     return "\n".join(lines) + "\n"
 
 
-def _code_to_combine(labels: Mapping[str, str]) -> list[str]:
-    """Return lines of Python that combine the runs of several folders in one table.
+def _code_to_select(run_ids: Sequence[str] | None) -> list[str]:
+    return [] if run_ids is None else [f'runs = runs[runs["run_id"].isin({list(run_ids)!r})]']
 
-    `labels` has the label of each folder by its path. Legends show the column `case`, so the lines
-    prefix it with the label: "fast" becomes "label, fast", and an empty case becomes "label".
+
+def _labelled_runs(label: str) -> str:
+    """Return an expression for `runs` with a folder's label in the column `case`.
+
+    The case "fast" becomes "label, fast", and an empty case becomes "label".
     """
-    lines = ["parts = []"]
-    for path, label in labels.items():
-        runs = f"paxoscope.runs({path!r})"
-        if label:
-            prefix = f"{label}, "
-            runs += f'.assign(case=lambda r: ({prefix!r} + r["case"]).str.removesuffix(", "))'
-        lines.append(f"parts.append({runs})")
-    lines.append("results = paxoscope.Results(results.folder, pd.concat(parts, ignore_index=True))")
-    return lines
+    if not label:
+        return "runs"
+    prefix = f"{label}, "
+    return f'runs.assign(case=({prefix!r} + runs["case"]).str.removesuffix(", "))'

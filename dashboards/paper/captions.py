@@ -22,17 +22,18 @@ from dashboards.findings.measured_conditions import hosts_of
 from dashboards.paper.about_hosts import have_single_leader, target_of_leader_faults
 from dashboards.paper.about_workload import read_paths_in_words, workload_name
 from dashboards.paper.wording import protocol_names, sentence
-from dashboards.plots.builders import CAPACITY_LABEL
 from dashboards.plots.catalogue import entry_of
-from dashboards.plots.curves import at_lowest_load, size_name
+from dashboards.plots.curves import KEYS, at_lowest_load, size_name
+from dashboards.plots.grid import facts_of
 from dashboards.plots.relief import baseline_protocol, low_load_points
 from dashboards.plots.time_series.events import select_runs
 from dashboards.plots.time_series.faults import FAULT_LABEL
+from dashboards.plots.view import View
 from dashboards.style import theme
 from dashboards.style.phrases import count, either, kind_of_intervals, span, values
+from dashboards.style.setting_labels import noun
 from experiments.analysis.fault_words import describe_faults
 from experiments.analysis.placement import placement
-from experiments.analysis.result_checks import KEPT_UP_SHARE
 from experiments.results.estimate import Estimate
 from experiments.results.measures import in_tables
 from experiments.results.peaks import has_peaks
@@ -63,19 +64,48 @@ def of_table(runs: pd.DataFrame) -> str:
     return text
 
 
-def of_figure(plot: theme.Plot[...], figure: go.Figure, runs: pd.DataFrame) -> str:
-    """Return the caption of a figure that `plot` has drawn from these runs."""
-    shown_runs = entry_of(plot).shown(runs[is_valid(runs)])
+def of_figure(
+    plot: theme.Plot[...], figure: go.Figure, runs: pd.DataFrame, *, has_own_axes: bool = False
+) -> str:
+    """Return the caption of a figure that `plot` has drawn from these runs.
+
+    If the user has chosen its axes, they replace the first sentence of the plot's caption.
+    """
+    shown_runs = with_printed_values(figure, entry_of(plot).shown(runs[is_valid(runs)]))
 
     def fill(placeholder: re.Match[str]) -> str:
         return _PHRASES[placeholder["name"]](shown_runs)
 
     filled_caption = re.sub(r"\{(?P<name>\w+)\}", fill, plot.caption)
+    if has_own_axes and "panels" in facts_of(figure):
+        _, _, further_sentences = filled_caption.partition(". ")
+        filled_caption = f"{_axes_sentence(figure)} {further_sentences}"
     words = filled_caption.split()  # This drops the extra space that an empty phrase leaves.
     return " ".join([*words, *_explain_marks(figure, shown_runs), _setup_sentence(shown_runs)])
 
 
+def with_printed_values(figure: go.Figure, table: pd.DataFrame) -> pd.DataFrame:
+    """Return the runs or points that have the values which a figure prints."""
+    printed = facts_of(figure).get("printed", ())
+    where = {each["setting"]: each["value"] for each in printed if each["setting"] in KEYS}
+    return table[View(where=where).is_shown(table)]
+
+
 # --- What a figure shows ------------------------------------------------------------------------
+
+
+def _axes_sentence(figure: go.Figure) -> str:
+    """Name the axes of a figure with a layout, as in "Latency (p50) against request size"."""
+    facts = facts_of(figure)
+
+    def names(key: str) -> str:
+        titles = dict.fromkeys(panel[key].partition(" (")[0] for panel in facts["panels"])
+        nouns = [re.sub(r", (.*)", r" (\1)", title) for title in titles if title]
+        return " and ".join(re.sub(r"^[A-Z](?![A-Z])", lambda m: m[0].lower(), n) for n in nouns)
+
+    x = names("x_title")
+    relation = f"against {x}" if x else f"by {noun(facts['x'])}"
+    return sentence(f"{names('y_title')} {relation}")
 
 
 def _high_load_phrase(runs: pd.DataFrame) -> str:
@@ -148,27 +178,20 @@ _PHRASES: Mapping[str, Callable[[pd.DataFrame], str]] = {
 """For each placeholder of a caption, what makes its text from the runs that the figure shows."""
 
 _MARKS = {
-    CAPACITY_LABEL: "Thin dotted lines show the computed capacity of the hosts.",
     FAULT_LABEL: "The background is grey while a fault lasts.",
-    "knee": "Pale discs mark the knee, where throughput divided by median latency is highest.",
-    "overloaded": (
-        f"At hollow points, less than {KEPT_UP_SHARE:.0%} of the offered load was served."
-    ),
     "bound: ": "The dashed line is the latency bound. Pale discs mark the best settings within it.",
 }
-"""The meaning of marks, by how the name of their line in the legend begins."""
+"""The meaning of marks that a figure does not explain, by how their name in the legend begins."""
 
 
 def _explain_marks(figure: go.Figure, runs: pd.DataFrame) -> Iterator[str]:
-    """Yield a sentence for each of the `_MARKS` that a figure has, and one for its error bars."""
+    """Yield a sentence for each kind of mark that a figure has, and one for its error bars."""
     names = [trace.name or "" for trace in figure.select_traces({"type": "scatter"})]
+    yield from facts_of(figure).get("marks", ())
     for prefix, explanation in _MARKS.items():
         if any(name.startswith(prefix) for name in names):
             yield explanation
-    error_bars = (
-        getattr(trace, axis, None) for trace in figure.data for axis in ("error_x", "error_y")
-    )
-    if any(bars is not None and bars.visible for bars in error_bars):
+    if theme.has_error_bars(figure):
         intervals = kind_of_intervals(aggregate_repeats(runs))
         yield f"We plot the median of the repeats, and error bars show {intervals}."
 

@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 import pandas as pd
+import plotly.graph_objects as go
 
 from dashboards.findings import accepted_p99_ms
 from dashboards.findings.questions import of_paper
@@ -18,6 +19,7 @@ from dashboards.paper.methods import cited, methods
 from dashboards.paper.references import LATEX, MARKDOWN
 from dashboards.paper.tables import result_table, to_latex, to_markdown
 from dashboards.report import figures
+from dashboards.style import theme
 from dashboards.style.markup import latex_text, markdown_text
 from experiments.errors import InputError
 from experiments.results import store
@@ -27,6 +29,8 @@ from experiments.results.points import aggregate_repeats
 from experiments.results.table_files import digest
 
 LATEX_FILE, MARKDOWN_FILE, REFERENCES_FILE = "results.tex", "results.md", "references.bib"
+
+_TEXT_WIDTH_MAX_CM = 19
 
 _PACKAGES = "% Needs \\usepackage{booktabs,graphicx,siunitx}, and references.bib.\n"
 
@@ -60,24 +64,49 @@ def write(folder: Path, out: Path, width_cm: float) -> None:
         raise InputError(f"{folder}: no run is valid, so there is nothing to write")
     make_folder(out)
     figure_by_plot = {plot: figures.draw(plot, folder, runs) for plot in plots}
-    images.save({out / f"{plot.__name__}.pdf": figure_by_plot[plot] for plot in plots}, width_cm)
+    float_by_name = _save_images(figure_by_plot, out, width_cm)
     caption_by_name = {
         plot.__name__: captions.of_figure(plot, figure_by_plot[plot], runs) for plot in plots
     }
     head = f"{_PACKAGES}% Made for columns of {width_cm:g}cm, {_results_stamp(folder)}.\n"
     texts = {
-        LATEX_FILE: f"{head}\n{_latex_document(folder, runs, caption_by_name)}",
+        LATEX_FILE: f"{head}\n{_latex_document(folder, runs, caption_by_name, float_by_name)}",
         MARKDOWN_FILE: _markdown_document(folder, runs, caption_by_name),
         REFERENCES_FILE: references.bibtex(cited(runs)),
     }
     replace_files({out / name: text.encode() for name, text in texts.items()}, out)
 
 
-def _latex_document(folder: Path, runs: pd.DataFrame, caption_by_name: Mapping[str, str]) -> str:
+def _save_images(
+    figure_by_plot: Mapping[theme.Plot[...], go.Figure], out: Path, width_cm: float
+) -> dict[str, str]:
+    """Write each figure as a PDF, and return its environment of LaTeX by its name.
+
+    A figure that would be higher than a page spans two columns, if the page has two.
+    """
+    has_two_columns = 2 * width_cm <= _TEXT_WIDTH_MAX_CM
+    floats = {}
+    files: dict[float, dict[Path, go.Figure]] = {}
+    for plot, figure in figure_by_plot.items():
+        is_wide = has_two_columns and images.height_problem(images.for_paper(figure, width_cm))
+        floats[plot.__name__] = "figure*" if is_wide else "figure"
+        own_width_cm = 2 * width_cm if is_wide else width_cm
+        files.setdefault(own_width_cm, {})[out / f"{plot.__name__}.pdf"] = figure
+    for own_width_cm, figure_by_path in files.items():
+        images.save(figure_by_path, own_width_cm)
+    return floats
+
+
+def _latex_document(
+    folder: Path,
+    runs: pd.DataFrame,
+    caption_by_name: Mapping[str, str],
+    float_by_name: Mapping[str, str],
+) -> str:
     """Return the methods, the table and the figures as LaTeX."""
     table = _latex_float("table*", to_latex(result_table(runs)), captions.of_table(runs))
     figure_blocks = (
-        _latex_float("figure", f"\\includegraphics{{{name}}}\n", caption_by_name[name])
+        _latex_float(float_by_name[name], f"\\includegraphics{{{name}}}\n", caption_by_name[name])
         for name in caption_by_name
     )
     return "\n".join([f"{methods(runs, LATEX, folder)}\n", table, *figure_blocks])

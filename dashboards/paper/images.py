@@ -15,7 +15,7 @@ import kaleido
 import plotly.graph_objects as go
 from choreographer.browsers.chromium import Chromium
 
-from dashboards.paper.page_layout import arrange
+from dashboards.paper import grid_layout, page_layout
 from dashboards.paper.print_style import SMALL_TEXT, TEXT, style
 from dashboards.style import theme
 from experiments.errors import InputError
@@ -23,7 +23,8 @@ from experiments.results.atomic_files import replace_file
 
 COLUMN_CM = 8.4
 """Width of a column in most papers with two columns."""
-_FORMATS = (".pdf", ".svg", ".png")
+_PAGE_HEIGHT_CM = 23
+FORMATS = (".pdf", ".svg", ".png")
 _PRINT_DPI = 600
 _SCREEN_DPI = 96
 """The dots per inch in which Plotly measures a figure."""
@@ -67,7 +68,7 @@ def save(figures: Mapping[Path, go.Figure], width_cm: float, dpi: int = _PRINT_D
     Raises InputError if there is no browser, or if a file has another ending than .pdf, .svg, .png.
     """
     for path in figures:
-        if path.suffix.lower() not in _FORMATS:
+        if path.suffix.lower() not in FORMATS:
             raise InputError(f"{path}: must end with .pdf, .svg or .png")
     page = kaleido.PageGenerator(mathjax=False)  # MathJax would come from the network.
     page.header += STYLE
@@ -95,8 +96,20 @@ def for_paper(figure: go.Figure, width_cm: float) -> go.Figure:
     axis = {"automargin": False, "title": title, "tickfont": {"size": SMALL_TEXT}, "ticklen": 3}
     drawn.update_xaxes(axis, tickangle=0).update_yaxes(axis)
     style(drawn)
+    arrange = grid_layout.arrange if grid_layout.has_grid(drawn) else page_layout.arrange
     arrange(drawn, width_cm * _PIXELS_PER_CM)
     return drawn
+
+
+def height_problem(printed: go.Figure) -> str:
+    """Return a sentence if a result of `for_paper` is higher than a page, or else ""."""
+    height_cm = printed.layout.height / _PIXELS_PER_CM
+    if height_cm <= _PAGE_HEIGHT_CM:
+        return ""
+    return (
+        f"At this width the figure is {height_cm:.0f} cm high, which may not fit on a page. "
+        "Make it wider, or choose fewer panels."
+    )
 
 
 def _replace_labels_by_legend(figure: go.Figure) -> None:

@@ -1,5 +1,7 @@
 """Arranges the panels of a Plotly figure on a narrow page, so that no text overlaps or is cut.
 
+This is for figures to which `grid_layout` does not apply.
+
 On a screen, Plotly shrinks the panels until the texts fit. Here the texts get their space first,
 and the height of the figure follows. `arrange` has the steps. A *panel* is a subplot with its two
 axes, and a *note* is one of Plotly's annotations, such as the heading of a panel.
@@ -17,6 +19,7 @@ from typing import Any, NamedTuple
 import numpy as np
 import plotly.graph_objects as go
 
+from dashboards.paper.head import Head
 from dashboards.paper.print_style import SMALL_TEXT, TEXT
 from dashboards.paper.text_size import height_of, width_of, wrap
 from dashboards.style import theme
@@ -34,20 +37,16 @@ _PANEL_HEIGHTS = {1: 190, 2: 130}
 _LOW_PANEL_HEIGHT = 100.0
 """The largest height of a panel in a figure of three or more rows."""
 _PANEL_HEIGHT_MIN = 95
-_PAGE_HEIGHT, _HEADING_HEIGHT = 780, 28
+PAGE_HEIGHT, _HEADING_HEIGHT = 780, 28
 """A grid with many rows must fit about 21 cm, even if its panels get lower than the minimum."""
 _BARS_HEIGHT_MIN = 108
 """The least height of a panel of horizontal bars, whose numbers may take two lines."""
 _BAR_HEIGHT, _CELL_HEIGHT = 12, 22
 """Height of a horizontal bar and its gap, and of a cell of a heat map."""
-_LEGEND_ROW, _LEGEND_SYMBOL = 13, 43
-"""Height of a row of the legend, and the width of an entry without its name."""
-_LEGEND_PADDING = 8
-"""What Plotly leaves above the first row of a legend."""
 _HEADING_LIFT = 3
 """How far a heading is raised, so that it passes above the highest label of the next panel."""
 _TICK_DISTANCE_MIN = 18
-_UPRIGHT_LABEL_LENGTH = 80
+_UPRIGHT_LABEL_LENGTH = 90
 """Length of a line of a label that is turned because it is wider than its bars."""
 
 _ASPECT_RATIO = 0.62
@@ -101,6 +100,7 @@ class _Widths(NamedTuple):
 
 def arrange(figure: go.Figure, width: float) -> None:
     """Set the width and height of a figure, and the places of its panels, labels and legend."""
+    head = Head(figure, width)
     panels = _find_panels(figure)
     _attach_headings(figure, panels)
     heat_map_width = _prepare_heat_maps(figure)
@@ -119,7 +119,7 @@ def arrange(figure: go.Figure, width: float) -> None:
     # A note that is anchored at its left end is the heading of a whole row.
     for row_heading in figure.select_annotations({"xanchor": "left"}):
         row_heading.text = wrap(row_heading.text, widths.full_row, SMALL_TEXT)
-    _place_panels(figure, panels, widths, height_max)
+    _place_panels(figure, head, panels, widths, height_max)
 
 
 def _row_count(panels: Sequence[_Panel]) -> int:
@@ -135,7 +135,7 @@ def _panel_height_max(panels: Sequence[_Panel]) -> float:
     height_max = _PANEL_HEIGHTS.get(rows, _LOW_PANEL_HEIGHT)
     if _column_count(panels) == 1:
         return height_max  # Stacked panels have different titles, so each needs room for its own.
-    return min(height_max, _PAGE_HEIGHT / rows - _HEADING_HEIGHT)
+    return min(height_max, PAGE_HEIGHT / rows - _HEADING_HEIGHT)
 
 
 def _divide_width(panels: Sequence[_Panel], width: float) -> _Widths:
@@ -154,7 +154,7 @@ def _divide_width(panels: Sequence[_Panel], width: float) -> _Widths:
 
 
 def _place_panels(
-    figure: go.Figure, panels: Sequence[_Panel], widths: _Widths, height_max: float
+    figure: go.Figure, head: Head, panels: Sequence[_Panel], widths: _Widths, height_max: float
 ) -> None:
     """Stack the legend and the rows of panels with their texts, and size the figure to fit."""
     rows = _row_count(panels)
@@ -164,20 +164,18 @@ def _place_panels(
         space_above.append(max(_height_of_notes(figure, panel, "bottom") for panel in in_row))
         space_below.append(max(_space_below(figure, panel) for panel in in_row))
     panel_height = _panel_height(panels[0], widths.column, height_max)
-    legend_height = _place_legend(figure, widths.figure)
-    height = legend_height + sum(space_above) + sum(space_below) + rows * panel_height
+    height = head.height + sum(space_above) + sum(space_below) + rows * panel_height
 
     # Plotly takes places as shares of the figure, and counts y from the bottom.
-    for legend_row, name in enumerate(_legend_names(figure)):
-        figure.layout[name].y = 1 - legend_row * _LEGEND_ROW / height
     for panel in panels:
         panel.y.nticks = int(panel_height / _TICK_DISTANCE_MIN) + 1
         left = sum(widths.margins[: panel.column + 1]) + panel.column * widths.column
         right = left + widths.of_panel(panel, panels)
-        top = legend_height + sum(space_above[: panel.row + 1]) + sum(space_below[: panel.row])
+        top = head.height + sum(space_above[: panel.row + 1]) + sum(space_below[: panel.row])
         top += panel.row * panel_height
         panel.x.domain = [left / widths.figure, right / widths.figure]
         panel.y.domain = [1 - (top + panel_height) / height, 1 - top / height]
+    head.place(height)
     # The panels and their texts fill the figure, so it needs no margin on any side.
     figure.update_layout(width=widths.figure, height=height, margin=dict.fromkeys("lrtb", 0))
 
@@ -185,7 +183,7 @@ def _place_panels(
 def _find_panels(figure: go.Figure) -> list[_Panel]:
     """Return the panels of a figure. Their edges tell their rows and columns."""
     # The `anchor` of a horizontal axis names the vertical axis of the same panel.
-    axis_pairs = [(x, _axis_named(figure, x.anchor or "y")) for x in figure.select_xaxes()]
+    axis_pairs = [(x, axis_named(figure, x.anchor or "y")) for x in figure.select_xaxes()]
     columns = sorted({_start_of(x) for x, _ in axis_pairs})
     rows = sorted({_end_of(y) for _, y in axis_pairs}, reverse=True)
     return [
@@ -193,7 +191,7 @@ def _find_panels(figure: go.Figure) -> list[_Panel]:
     ]
 
 
-def _axis_named(figure: go.Figure, short_name: str) -> Any:
+def axis_named(figure: go.Figure, short_name: str) -> Any:
     """Return the axis that traces call by a name such as "x" or "y2"."""
     letter, number = short_name[0], short_name[1:]
     return figure.layout[f"{letter}axis{number}"]
@@ -231,8 +229,8 @@ def _prepare_heat_maps(figure: go.Figure) -> float:
     width_needed = 0.0
     for cells in figure.select_traces({"type": "heatmap"}):
         x, y = plain_values(cells.x), plain_values(cells.y)
-        _axis_named(figure, cells.xaxis or "x").categoryarray = x
-        _axis_named(figure, cells.yaxis or "y").categoryarray = y
+        axis_named(figure, cells.xaxis or "x").categoryarray = x
+        axis_named(figure, cells.yaxis or "y").categoryarray = y
         texts = plain_values(cells.text).ravel()
         cell_width = _GAP / 2 + max(width_of(text, SMALL_TEXT) for text in texts)
         width_needed = max(width_needed, len(x) * cell_width)
@@ -329,39 +327,6 @@ def _space_below(figure: go.Figure, panel: _Panel) -> float:
     return labels_height + height_of(axis.title.text or "", TEXT) + _GAP
 
 
-def _place_legend(figure: go.Figure, width: float) -> float:
-    """Fill rows above the panels with the entries of the legend. Return their height.
-
-    Each row is a legend of its own. In one legend, Plotly would give every entry the width of the
-    longest, and every row twice the height of its text.
-    """
-    entries = [trace for trace in figure.data if trace.showlegend is not False and trace.name]
-    if figure.layout.showlegend is False or not entries:
-        figure.layout.showlegend = False  # Or Plotly shows entries without a name.
-        return 0
-    figure.update_traces(legendgroup=None, showlegend=False)
-    rows, free_width = 0, 0.0
-    for trace in entries:
-        entry_width = _LEGEND_SYMBOL + width_of(trace.name, SMALL_TEXT)
-        if entry_width > free_width:
-            rows, free_width = rows + 1, width - _GAP
-        free_width -= entry_width
-        trace.update(showlegend=True, legend=f"legend{rows}" if rows > 1 else "legend")
-    figure.layout.legend = None
-    look = {
-        "orientation": "h", "traceorder": "normal", "font": {"size": SMALL_TEXT},
-        "x": 0.5, "xanchor": "center", "yanchor": "top", "bgcolor": theme.CLEAR,
-    }  # fmt: skip
-    figure.update_layout(dict.fromkeys(_legend_names(figure), look))
-    return _LEGEND_PADDING + _LEGEND_ROW * rows
-
-
-def _legend_names(figure: go.Figure) -> list[str]:
-    """Return the names of the rows of the legend, from the top."""
-    names = [trace.legend for trace in figure.data if trace.showlegend and trace.legend]
-    return list(dict.fromkeys(names))
-
-
 # --- Labels along an axis -----------------------------------------------------------------------
 
 
@@ -371,7 +336,7 @@ def _fit_labels(figure: go.Figure, panel: _Panel, width: float) -> None:
     axis.title.text = wrap(axis.title.text or "", width, TEXT)
     _fit_notes(figure, panel, width)
     if axis.type == "category":
-        _fit_category_names(figure, axis, width)
+        fit_category_names(figure, axis, width)
     elif axis.tickvals is not None:
         _thin_labels(axis, width)
     elif axis.type == "log":
@@ -381,15 +346,25 @@ def _fit_labels(figure: go.Figure, panel: _Panel, width: float) -> None:
         axis.dtick = _tick_step(end, width, has_prefixes=axis.tickformat == theme.SI_TICKS)
 
 
-def _fit_category_names(figure: go.Figure, axis: Any, width: float) -> None:
+def fit_category_names(figure: go.Figure, axis: Any, width: float) -> None:
     """Wrap the names below bars or cells, and turn them upright if they are still too wide."""
     names = axis.categoryarray
     space = width / len(names) - _GAP / 2
     axis.update(tickvals=names, ticktext=[wrap(name, space, SMALL_TEXT) for name in names])
     if max(width_of(text, SMALL_TEXT) for text in axis.ticktext) > space + _GAP / 2:
-        upright = [wrap(name, _UPRIGHT_LABEL_LENGTH, SMALL_TEXT) for name in names]
-        axis.update(ticktext=upright, tickangle=-90)
+        axis.update(ticktext=[*map(_upright, names)], tickangle=-90)
     _drop_crowded_numbers(figure, space)
+
+
+def width_for_names(names: Sequence[str]) -> float:
+    """Return the least width of an axis on which `fit_category_names` keeps these names apart."""
+    wrapped = max((width_of(wrap(name, 0, SMALL_TEXT), SMALL_TEXT) for name in names), default=0)
+    upright = max((height_of(_upright(name), SMALL_TEXT) for name in names), default=0)
+    return len(names) * (min(wrapped, upright) + _GAP / 2)
+
+
+def _upright(name: str) -> str:
+    return wrap(name.replace("<br>", " "), _UPRIGHT_LABEL_LENGTH, SMALL_TEXT)
 
 
 def _fit_notes(figure: go.Figure, panel: _Panel, width: float) -> None:
@@ -406,7 +381,7 @@ def _values_on(figure: go.Figure, axis: Any) -> list[float]:
 
     def range_source(short_name: str) -> str:
         """Return the short name of the axis from which an axis takes its range."""
-        return str(_axis_named(figure, short_name).matches or short_name)
+        return str(axis_named(figure, short_name).matches or short_name)
 
     source = range_source(axis.plotly_name.replace("axis", ""))
     values: list[float] = []

@@ -37,7 +37,7 @@ def wrap(text: str, width: float, font: float) -> str:
     # The best place to break a title such as "Latency (ms)" is before its unit.
     name, _, unit = text.rpartition(" (")
     has_unit = bool(name) and unit.endswith(")")
-    if has_unit and width_of(name, font) <= width < width_of(text, font):
+    if has_unit and "<br>" not in text and width_of(name, font) <= width < width_of(text, font):
         text = f"{name}<br>({unit}"
     lines = [""]
     for given_line in text.split("<br>"):

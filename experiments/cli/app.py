@@ -526,15 +526,53 @@ def figure(
     out: Annotated[
         Path | None, option("FILE", "PDF, SVG or PNG file to write. Default: NAME.pdf.")
     ] = None,
+    x: Annotated[
+        str | None, option("KEY", "Setting along the lines. For the figure custom, also a measure.")
+    ] = None,
+    y: Annotated[str | None, option("KEY", "Measure on the y axis of the figure custom.")] = None,
+    rows: Annotated[str | None, option("KEY", "Setting with a row of panels per value.")] = None,
+    columns: Annotated[
+        str | None, option("KEY", "Setting with a column of panels per value.")
+    ] = None,
+    where: Annotated[
+        list[str] | None,
+        option("KEY=VALUE", "Draw only this value, or these: 'replicas=[3, 5]'. Repeatable."),
+    ] = None,
+    percentile: Annotated[
+        str | None, option("NAME", "Percentile of the latency: p50, p95, p99, p99.9 or mean.")
+    ] = None,
+    log_x: Annotated[
+        bool | None, typer.Option("--log-x/--linear-x", help="Scale of the x axis.")
+    ] = None,
+    log_y: Annotated[
+        bool | None, typer.Option("--log-y/--linear-y", help="Scale of the y axis.")
+    ] = None,
+    others: Annotated[
+        list[Path] | None, option("DIR", "Also draw this result folder. Repeatable.", "--with")
+    ] = None,
+    runs: Annotated[
+        str | None, option("ID,...", "Draw only these runs. 2:ID is a run of the second folder.")
+    ] = None,
 ) -> None:
-    """Draw one figure at the column width of a paper."""
+    """Draw one figure at the column width of a paper, and print its caption."""
     from dashboards.paper import images
-    from dashboards.report import figures
+    from dashboards.paper.recipe import Recipe, parse_runs, parse_where
 
     width_cm = images.parse_width(width) if width else images.COLUMN_CM
     path = out or Path(f"{name}.pdf")
-    images.save({path: figures.figure(folder, name)}, width_cm)
+    folders = list(dict.fromkeys([folder, *(others or ())]))
+    choices = {
+        "x": x, "y": y, "rows": rows, "columns": columns, "where": parse_where(where or ()) or None,
+        "percentile": percentile, "log_x": log_x, "log_y": log_y,
+    }  # fmt: skip
+    given = {key: value for key, value in choices.items() if value is not None}
+    recipe = Recipe(folders, name, given, parse_runs(runs or "", folders))
+    drawn = recipe.draw()
+    images.save({path: drawn}, width_cm)
     print(visible(f"figure: {path}"))
+    print(visible(f"caption: {recipe.caption(drawn)}"))
+    if problem := images.height_problem(images.for_paper(drawn, width_cm)):
+        print(f"warning: {problem}")
 
 
 @app.command(rich_help_panel=_PAPER)

@@ -122,7 +122,7 @@ def make(root: Path, runs: int) -> None:
         with ResultsWriter(folder, SUITE) as writer, SimulatedBackend() as backend:
             run_all(SUITE, suite_runs, backend=backend, results=writer)
         shutil.copytree(folder, root / FOLDER, ignore=shutil.ignore_patterns("*.parquet"))
-        rows = list(itertools.islice(_rows(store.runs(folder)), runs))
+        rows = list(itertools.islice(rows_like(store.runs(folder)), runs))
         for name in TABLES:
             seed_tables = {
                 run_id: pq.ParquetFile(folder / name / f"{run_id}.parquet").read()
@@ -137,7 +137,7 @@ def make(root: Path, runs: int) -> None:
     table.to_parquet(root / FOLDER / "runs.parquet", index=False)
 
 
-def _rows(seeds: pd.DataFrame) -> Iterator[dict[str, Any]]:
+def rows_like(seeds: pd.DataFrame) -> Iterator[dict[str, Any]]:
     """Yield rows of runs without end. Their numbers follow a closed-loop formula with noise."""
     random = np.random.default_rng(1)
     seed_runs: dict[str, Any] = {row["protocol"]: row for row in seeds.to_dict("records")}
@@ -208,7 +208,7 @@ def measure(root: Path, visits: int, changes: int) -> None:
         try:
             assert process.stdout is not None
             address = process.stdout.readline().strip()
-            _wait_for(address)
+            wait_for(address)
             _measure_visits(address, process.stdout, visits)
             with chromium() as browser:
                 page = browser.new_page(viewport=VIEWPORT)
@@ -263,7 +263,7 @@ def _print_times(what: str, took_ms: Sequence[float]) -> None:
     )
 
 
-def _wait_for(address: str) -> None:
+def wait_for(address: str) -> None:
     for _ in range(100):
         try:
             urlopen(address).close()  # noqa: S310 # It is our own.

@@ -75,6 +75,10 @@
                 );
                 return nothing;
             }
+            if (item.take === "paper-dialog") {
+                clientside.set_props(item.take, { opened: true });
+                return nothing;
+            }
             const [figures, codes] = states_list;
             const figure = figures.find((each) => each.id.graph === item.graph).value;
             const name = fileName(item.graph, figure.layout);

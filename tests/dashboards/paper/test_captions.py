@@ -17,6 +17,7 @@ from dashboards.plots.tuning import readers, reads_and_writes
 from dashboards.report import figures
 from dashboards.style import theme
 from experiments.results.points import aggregate_repeats
+from tests.dashboards.paper.test_grid_layout import grid_runs
 from tests.dashboards.result_set import results_with_faults, runs_of
 
 
@@ -40,10 +41,10 @@ def test_the_captions_of_the_catalogue_use_exactly_the_known_phrases() -> None:
 
 def test_only_the_marks_that_a_figure_has_are_explained() -> None:
     plain = caption(throughput_by_clients, runs_of(repeats=1))
-    assert "capacity" not in plain
+    assert "limit" not in plain.partition("Setup")[0]
     assert "error bars" not in plain
     full = caption(throughput_by_clients, runs_of().assign(capacity_rps=2e6))
-    assert "capacity" in full
+    assert "computed limit" in full
     assert "error bars show their range" in full
     assert "knee" in caption(latency_by_throughput, runs_of())
     assert "knee" not in caption(latency_by_throughput, runs_of(clients=(1, 10)))
@@ -73,6 +74,11 @@ def test_the_setup_is_that_of_the_runs_that_are_shown() -> None:
     text = caption(reads_and_writes, runs.assign(client_actors=5, replicas=5))
     assert "; 10 closed-loop clients" in text
     assert "21.1 to 204.4 ms" in text
+
+
+def test_the_setup_has_only_the_value_that_a_figure_prints() -> None:
+    runs = grid_runs(case=("a", "b"), request_bytes=(20, 200))
+    assert "Setup: 3 hosts" in caption(throughput_by_clients, runs)
 
 
 def test_a_caption_over_time_names_the_fault_and_no_repeats_that_are_missing() -> None:

@@ -71,6 +71,15 @@ def test_files_are_written_again_with_their_width_once_there_are_new_results(
     assert drawn == [17.0, 17.0]
 
 
+def test_a_figure_that_is_too_high_for_one_column_spans_two(
+    folder: Path, drawn: list[float], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(images, "height_problem", lambda figure: "too high")
+    document.write(folder, folder / "paper", 8.4)
+    assert drawn == [16.8]
+    assert r"\begin{figure}" not in (folder / "paper" / "results.tex").read_text()
+
+
 def test_a_paper_about_ycsb_has_a_figure_of_throughput_and_no_lease(tmp_path: Path) -> None:
     """Reads of whole records are slower than small updates, which is no reason to show no more."""
     runs = runs_of().assign(**WORKLOADS["ycsb-a"], workload="ycsb-a", **READS_ARE_SLOWER)

@@ -25,6 +25,7 @@ from dashboards.plots.tuning import ablation
 from dashboards.report import figures as of_folder
 from experiments.errors import InputError
 from experiments.results.points import aggregate_repeats
+from tests.dashboards.paper.test_grid_layout import grids
 from tests.dashboards.plots.test_latency import REGIONS
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import (
@@ -117,6 +118,14 @@ def test_no_text_is_cut_on_a_machine_without_a_font_like_helvetica(
     monkeypatch.setattr(images, "_FONT", images._FONT.partition("'Liberation Sans', ")[2])
     for figure in figures():
         assert_is_legible(page, images.for_paper(figure, 8.4))
+
+
+@pytest.mark.parametrize("width_cm", [8.4, pytest.param(17, marks=pytest.mark.long)])
+def test_no_text_of_a_grid_overlaps_another_or_is_cut(page: Page, width_cm: float) -> None:
+    for figure in grids():
+        drawn = images.for_paper(figure, width_cm)
+        assert_is_legible(page, drawn)
+        assert not images.height_problem(drawn)
 
 
 def assert_is_legible(page: Page, drawn: go.Figure) -> None:

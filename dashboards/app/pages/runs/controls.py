@@ -1,65 +1,163 @@
-"""The drop-down lists above the figure of the page "Runs": which figure, percentile and axes.
+"""The controls above the figure of the page "Runs": which figure, and the view of it.
 
-Each list sets one field of `RunsState`, the reader's choices. What it offers depends on the
-*points* of the chosen result folders, which have one row for each combination of settings. The
-lists of axes are visible only for the figure `CUSTOM`.
+Each control sets one field of `RunsState`. The function `choose` of `assets/view.js` collects them
+in the store `runs-choices`. A setting of which the figure prints one value has a further selector,
+which changes the filter.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from dataclasses import asdict
 from typing import Any
 
 import dash_mantine_components as dmc
+import plotly.graph_objects as go
+from dash import ALL, ClientsideFunction, Dash, Input, Output, State, dcc
 
 from dashboards.app.components import report_link, select
+from dashboards.app.pages.runs.filters import filter_text
 from dashboards.app.pages.runs.metrics import METRICS, SETTINGS
-from dashboards.app.pages.runs.plot_catalog import CUSTOM, can_draw, select_plot
-from dashboards.app.pages.runs.url_state import RunsState
+from dashboards.app.pages.runs.plot_catalog import (
+    CUSTOM,
+    Selection,
+    can_draw,
+    select_plot,
+    swept_points,
+    takes_percentile,
+)
+from dashboards.app.pages.runs.url_state import LINEAR, LOGARITHMIC, RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.plots.catalogue import CATALOGUE
-from dashboards.plots.curves import KEYS, LATENCIES, varying_settings
-from dashboards.plots.scatter import usual_x
+from dashboards.plots.curves import LATENCIES
+from dashboards.plots.grid import facts_of
+from experiments.suite.run_config import DECLARED
 
-CHOICES = ("figure", "percentile", "y", "x", "facet")
+_LABELS = {
+    "figure": "Figure",
+    "y": "Vertical axis",
+    "x_axis": "Horizontal axis",
+    "columns": "Columns of panels",
+    "rows": "Rows of panels",
+    "percentile": "Latency percentile",
+    "x_scale": "Horizontal scale",
+    "y_scale": "Vertical scale",
+    "where": "Filter",
+}
+
+CHOICES = tuple(_LABELS)
 """The fields of `RunsState` that have a control with the id {"choice": field}."""
+
+_OF_LAYOUT = ("x_axis", "columns", "rows", "x_scale", "y_scale")
+"""The choices that apply only to a figure with a layout."""
+
+ADAPTED = {
+    "y": ("display",),
+    "x_axis": ("data", "label", "disabled"),
+    **dict.fromkeys((*_OF_LAYOUT[1:], "percentile"), ("disabled",)),
+}
+"""The properties of each control that depend on the figure. `adapted` has their values."""
+
+_AUTOMATIC = {"": "automatic"}
+_SCALES = {**_AUTOMATIC, LINEAR: "linear", LOGARITHMIC: "logarithmic"}
+_MENU = {"width": "min(340px, 92vw)", "position": "bottom-start"}
 
 
 def layout(results: ResultIndex, state: RunsState) -> list[Any]:
     """Return the controls for the folders of a state, set to its choices."""
     points = results.points(state.folders)
-    if points.empty:  # The callbacks need the controls even if these have nothing to offer.
-        return [*(_select(key, "", {}, "") for key in CHOICES), dmc.Box(id="runs-axes")]
     offered = options(results, state)
-    shown_figure = select_plot(state, points)
-    axes = [
-        _select("y", "Vertical axis", offered["y"], state.y),
-        _select("x", "Horizontal axis", offered["x"], state.x or usual_x(points)),
-        _select("facet", "Split by", offered["facet"], state.facet),
-    ]
+    name = select_plot(state, points) if len(points) else ""
+    values = asdict(state) | {"figure": name}
+    properties = adapted(results, state, name)
+    controls = []
+    for key in CHOICES[:-1]:
+        value = values[key] if values[key] in offered[key] else ""
+        control = _select({"choice": key}, _LABELS[key], offered[key], value)
+        for attribute, setting in properties.get(key, {}).items():
+            setattr(control, attribute, setting)
+        controls.append(control)
+    figure, *of_view = controls
+    report = [report_link(name) for name in state.folders[:1]]
     return [
-        _select("figure", "Figure", offered["figure"], shown_figure, width=340),
-        _select("percentile", "Latency percentile", offered["percentile"], state.percentile),
-        dmc.Group(axes, id="runs-axes", align="end", style=axes_style(shown_figure)),
-        dmc.Box(report_link(state.folders[0]), pb=6),
+        dmc.Group([figure, _filter(results, state), *report], className="choice-of-figure"),
+        dmc.Group(of_view, className="choice-of-view"),
+        dcc.Store(id="runs-offered", data=offered),
     ]
+
+
+def connect(app: Dash) -> None:
+    """Keep the store `runs-choices` up to date."""
+    app.clientside_callback(
+        ClientsideFunction("view", "choose"),
+        Output("runs-choices", "data"),
+        Input({"choice": ALL}, "value"),
+        Input({"printed": ALL, "drawn": ALL}, "value"),
+        State("runs-choices", "data"),
+        prevent_initial_call=True,
+    )
+
+
+def choices_of(state: RunsState) -> dict[str, Any]:
+    """Return the content of the store `runs-choices` for a state."""
+    return {key: getattr(state, key) for key in CHOICES}
 
 
 def options(results: ResultIndex, state: RunsState) -> dict[str, dict[str, str]]:
     """Return what each of the `CHOICES` offers: the text of each value."""
-    points = results.points(state.folders)
-    if points.empty:
+    points, swept = swept_points(results, state.folders)
+    if swept is None:
         return {key: {} for key in CHOICES}
-    figures = {name: CATALOGUE[name].plot.title for name in CATALOGUE if can_draw(name, points)}
-    varied = varying_settings(points, KEYS)
-    x = state.x or usual_x(points)
-    settings = {key: axis.title for key, axis in SETTINGS.items() if key in varied or key == x}
-    axes = {key: metric.title for key, metric in METRICS.items()} | settings
+    settings = {key: _name(key) for key in swept.settings}
+    measures = {key: metric.title for key, metric in METRICS.items()}
+    numbers = {key: axis.title for key, axis in SETTINGS.items() if key in (*settings, state.y)}
+
+    def places(chosen: str) -> dict[str, str]:
+        """Return the settings for a place. A link may name one that does not vary."""
+        return _AUTOMATIC | settings | ({chosen: _name(chosen)} if chosen in DECLARED else {})
+
     return {
-        "figure": figures,
-        "percentile": {name: name for name in LATENCIES},
-        "y": axes,
-        "x": axes,
-        "facet": {"": "(nothing)"} | {key: key for key in varied},
+        "figure": {key: CATALOGUE[key].plot.title for key in CATALOGUE if can_draw(key, points)},
+        "y": measures | numbers,
+        "x_axis": places(state.x_axis) | measures,
+        "columns": places(state.columns),
+        "rows": places(state.rows),
+        "percentile": _AUTOMATIC | {name: name for name in LATENCIES},
+        "x_scale": _SCALES,
+        "y_scale": _SCALES,
+        "where": {text: words for key in settings for text, words in swept.options(key).items()},
     }
+
+
+def adapted(results: ResultIndex, state: RunsState, name: str) -> dict[str, dict[str, Any]]:
+    """Return the `ADAPTED` properties for the figure of this name, or for none if it is ""."""
+    _, swept = swept_points(results, state.folders)
+    keys = [*(swept.settings if swept else ()), state.x_axis]
+    x_options = _AUTOMATIC | {key: _name(key) for key in keys if key in DECLARED}
+    if name == CUSTOM:
+        x_options |= {key: metric.title for key, metric in METRICS.items()}
+    has_layout = bool(name) and CATALOGUE[name].takes_view
+    properties: dict[str, dict[str, Any]] = {
+        key: {"disabled": not has_layout} for key in _OF_LAYOUT
+    }
+    # The horizontal axis of this figure is a measure, whatever setting its lines follow.
+    label = "Along each line" if name == "latency_by_throughput" else _LABELS["x_axis"]
+    data = [{"value": value, "label": text} for value, text in x_options.items()]
+    properties["x_axis"] |= {"data": data, "label": label}
+    properties["percentile"] = {"disabled": not (name and takes_percentile(name, state))}
+    properties["y"] = {"display": "block" if name == CUSTOM else "none"}
+    return properties
+
+
+def selectors(chosen: Selection, figure: go.Figure) -> Iterator[Any]:
+    """Yield a selector for each setting of which the figure prints one of several values."""
+    assert chosen.swept is not None
+    for printed in facts_of(figure).get("printed", ()):
+        key = printed["setting"]
+        names = (
+            chosen.swept.options(key, chosen.is_in_table) if key in chosen.swept.settings else {}
+        )
+        drawn = filter_text(key, printed["value"])
+        if len(names) > 1 and drawn in names:
+            yield _select({"printed": key, "drawn": drawn}, f"{_name(key)} shown", names, drawn)
 
 
 def folder_options(results: ResultIndex) -> list[dict[str, str]]:
@@ -68,13 +166,32 @@ def folder_options(results: ResultIndex) -> list[dict[str, str]]:
     return [{"value": name, "label": root if name == "." else name} for name in results.readable()]
 
 
-def axes_style(figure: str) -> dict[str, str]:
-    """Return the style of the axis controls. They are hidden unless the axes are custom."""
-    return {} if figure == CUSTOM else {"display": "none"}
-
-
-def _select(key: str, label: str, names: Mapping[str, str], value: str, width: int = 170) -> Any:
-    menu = {"width": 340, "position": "bottom-start"}
-    return select(
-        {"choice": key}, label, names, value, searchable=True, w=width, comboboxProps=menu
+def _filter(results: ResultIndex, state: RunsState) -> Any:
+    _, swept = swept_points(results, state.folders)
+    by_setting = {key: swept.options(key) for key in swept.settings} if swept else {}
+    groups: Any = [
+        {"group": _name(key), "items": [{"value": v, "label": text} for v, text in names.items()]}
+        for key, names in by_setting.items()
+    ]
+    known = {value for names in by_setting.values() for value in names}
+    return dmc.MultiSelect(
+        id={"choice": "where"},
+        label=_LABELS["where"],
+        data=groups,
+        value=[text for text in state.where if text in known],
+        placeholder="values to draw",
+        searchable=True,
+        clearable=True,
+        clearButtonProps={"aria-label": "Remove the filter"},
+        size="xs",
+        comboboxProps=_MENU,
     )
+
+
+def _name(key: str) -> str:
+    """Return the title of a setting without its unit."""
+    return DECLARED[key].title.partition(" (")[0] if key in DECLARED else key
+
+
+def _select(control_id: Mapping[str, str], label: str, names: Mapping[str, str], value: str) -> Any:
+    return select(control_id, label, names, value, size="xs", comboboxProps=_MENU)

@@ -4,9 +4,9 @@ The table has a row for each *point* of the chosen result folders: one combinati
 all runs that repeat it. The figure shows the ticked rows or, if none is ticked, all rows that pass
 the table's filters. A click on a row or a marker opens a run in a drawer.
 
-The browser keeps the ids of those rows in the store `runs-shown`. When that store or a control
-changes, a callback redraws the figure, and writes the reader's choices, a `RunsState`, into the
-address of the page.
+The browser keeps the ids of those rows in the store `runs-shown`, and the values of the controls in
+`runs-choices`. When either changes, a callback redraws the figure, and writes the reader's choices,
+a `RunsState`, into the address of the page.
 
 A *store* is a hidden Dash component that holds a value in the browser. A `ClientsideFunction` names
 a callback in the dashboard's JavaScript. A *sweep* is a set of runs that is being executed.
@@ -14,6 +14,7 @@ a callback in the dashboard's JavaScript. A *sweep* is a set of runs that is bei
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 import dash_mantine_components as dmc
@@ -41,14 +42,30 @@ from dashboards.app.components import (
     link,
     missing_folders,
     no_results,
+    note,
     sync_url,
 )
 from dashboards.app.pages import live, run
-from dashboards.app.pages.runs import controls, current_run, selection_view, table, updates
-from dashboards.app.pages.runs.plot_catalog import Selection
+from dashboards.app.pages.runs import (
+    controls,
+    current_run,
+    for_paper,
+    selection_view,
+    table,
+    updates,
+)
+from dashboards.app.pages.runs.plot_catalog import Selection, plot_of
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import Folder, ResultIndex
+from dashboards.style.phrases import count
 from experiments.results.points import is_valid
+
+_VIEW = {
+    "shown": State("runs-shown", "data"),
+    "choices": State("runs-choices", "data"),
+    "folders": State("runs-folders", "value"),
+}
+"""All that determines the figure."""
 
 
 def layout(results: ResultIndex, query: str) -> Any:
@@ -74,8 +91,6 @@ def layout(results: ResultIndex, query: str) -> Any:
 
 def _content(results: ResultIndex, state: RunsState, update_triggers: list[Any]) -> list[Any]:
     """Return the hidden components, the controls, the figure, the table and the drawer."""
-    folder_choice = _folder_choice(results, state)
-    figure_choices = dmc.Group(controls.layout(results, state), id="runs-controls", align="end")
     rows = table.table_rows(results, state.folders)
     # What the table shows. Later on, the browser keeps the store `runs-shown` up to date.
     shown = {
@@ -87,21 +102,29 @@ def _content(results: ResultIndex, state: RunsState, update_triggers: list[Any])
     # are any, `runs-shown` starts empty. The table then fills it with the rows that pass the
     # filters, which redraws the figure.
     initially_shown = None if state.filters else shown
-    view = selection_view.parts(Selection.of(results, state, state.ticked or shown["rows"]))
+    chosen = Selection.of(results, state, state.ticked or shown["rows"])
+    if len(chosen.points):  # The list of figures must name the one that is drawn.
+        state = replace(state, figure=plot_of(chosen))
+        chosen = replace(chosen, state=state)
+    view = selection_view.parts(chosen)
     description = dmc.Text(view["description"], id="runs-see", size="sm")
+    choices = html.Div(controls.layout(results, state), id="runs-controls")
     return [
         dcc.Store(id="runs-link"),  # The query for the address of the page.
         dcc.Store(id="runs-shown", data=initially_shown),
+        dcc.Store(id="runs-choices", data=controls.choices_of(state)),
         *update_triggers,
         dcc.Store(id="runs-clicked"),  # The id of the row or marker that the drawer shows.
         html.Div(preliminary(results, *state.folders), id="runs-preliminary"),
-        dmc.Group([folder_choice, figure_choices], align="end"),
+        html.Div([_folder_choice(results, state), choices], className="choices"),
+        html.Div(view["selectors"], id="runs-printed"),
         dmc.Text(view["notice"], id="runs-notice", fw=600, size="sm"),
         graph("runs", view["figure"], view["code"], tools=[help_button("the figure", description)]),
-        _toolbar(view["conditions"], view["command"]),
+        _toolbar(view["conditions"], view["command"], len(rows)),
         html.Div(view["comparison"], id="runs-comparison"),
         html.Div(table.grid(results, state, rows), id="runs-rows"),
         html.Div(view["warnings"], id="runs-warnings"),
+        for_paper.dialog(),
         dmc.Drawer(
             id="runs-beside",
             position="right",
@@ -147,6 +170,14 @@ def connect(app: Dash, results: ResultIndex) -> None:
         State("runs-table", "filterModel"),
         State("runs-shown", "data"),
     )
+    app.clientside_callback(
+        ClientsideFunction("view", "countRows"),
+        Output("runs-count", "children"),
+        Input("runs-shown", "data"),
+        Input("runs-table", "rowData"),
+    )
+    controls.connect(app)
+    for_paper.connect(app, partial(_selection, results), _VIEW)
     updates.connect(app, results)
     _connect_folders(app, results)
     _connect_figure(app, results)
@@ -169,8 +200,26 @@ def _connect_folders(app: Dash, results: ResultIndex) -> None:
         return controls.layout(results, state), table.grid(results, state, rows)
 
 
+def _selection(
+    results: ResultIndex,
+    shown: Mapping[str, Any] | None,
+    choices: Mapping[str, Any],
+    folders: list[str],
+) -> Selection:
+    """Return what the reader has selected, given the values of `_VIEW`."""
+    if shown is None:  # The table has not loaded yet.
+        raise PreventUpdate
+    of_table = {"filters": shown["filters"], "ticked": shown["ticked"]}
+    state = RunsState.of({**choices, **of_table, "folders": folders})
+    return Selection.of(results, state, state.ticked or shown["rows"])
+
+
 def _connect_figure(app: Dash, results: ResultIndex) -> None:
     """Draw the figure again when the selected rows, the controls or the results change."""
+    adapted = {
+        key: {name: Output({"choice": key}, name) for name in names}
+        for key, names in controls.ADAPTED.items()
+    }
 
     @app.callback(
         output={
@@ -179,7 +228,8 @@ def _connect_figure(app: Dash, results: ResultIndex) -> None:
             "notice": Output("runs-notice", "children"),
             "description": Output("runs-see", "children"),
             "conditions": Output("conditions", "children"),
-            "axes": Output("runs-axes", "style"),
+            "controls": adapted,
+            "selectors": Output("runs-printed", "children"),
             "comparison": Output("runs-comparison", "children"),
             "command": Output("runs-command", "value"),
             "warnings": Output("runs-warnings", "children"),
@@ -187,26 +237,16 @@ def _connect_figure(app: Dash, results: ResultIndex) -> None:
         },
         inputs={
             "shown": Input("runs-shown", "data"),
-            "choices": {key: Input({"choice": key}, "value") for key in controls.CHOICES},
+            "choices": Input("runs-choices", "data"),
             # This store changes when a chosen folder has new runs. Its value is not needed.
             "_stamps": Input(updates.CHOSEN_STAMPS, "data"),
-            "folders": State("runs-folders", "value"),
+            "folders": _VIEW["folders"],
         },
         prevent_initial_call=True,
     )
-    def redraw(
-        shown: Mapping[str, Any] | None,
-        choices: Mapping[str, str | None],
-        _stamps: object,
-        folders: list[str],
-    ) -> dict[str, Any]:
-        if shown is None:  # The table has not loaded yet.
-            raise PreventUpdate
-        chosen: dict[str, Any] = {key: value for key, value in choices.items() if value}
-        ticked = tuple(shown["ticked"])
-        state = RunsState(tuple(folders), filters=shown["filters"], ticked=ticked, **chosen)
-        selection = Selection.of(results, state, ticked or shown["rows"])
-        return {**selection_view.parts(selection), "link": state.to_query()}
+    def redraw(_stamps: object, **view: Any) -> dict[str, Any]:
+        chosen = _selection(results, **view)
+        return {**selection_view.parts(chosen), "link": chosen.state.to_query()}
 
 
 def _connect_drawer(app: Dash, results: ResultIndex) -> None:
@@ -302,13 +342,13 @@ def _folder_choice(results: ResultIndex, state: RunsState) -> Any:
         data=controls.folder_options(results),
         value=list(state.folders),
         searchable=True,
-        w="min(100vw - 40px, 400px)",
+        size="xs",
         styles={"inputField": {"minWidth": 20}},
     )
 
 
-def _toolbar(conditions_text: str, command: str) -> Any:
-    """Return the line between the figure and the table: the conditions, and the table's buttons."""
+def _toolbar(conditions_text: str, command: str, row_count: int) -> Any:
+    """Return the line below the figure: the conditions, and the table's count and buttons."""
     explanations = (
         "Click a row to open its run. Tick rows to plot only those, or two to compare them. "
         "Filter with the menu of a column.",
@@ -316,6 +356,7 @@ def _toolbar(conditions_text: str, command: str) -> Any:
     )
     button_style: dict[str, Any] = {"variant": "default", "size": "compact-xs"}
     buttons = [
+        note(count([row_count], "row"), id="runs-count", fz=13),
         dmc.CopyButton(
             "Copy the command",
             id="runs-command",
@@ -328,7 +369,7 @@ def _toolbar(conditions_text: str, command: str) -> Any:
         dcc.Download(id="runs-file"),
         help_button("the table", *explanations),
     ]
-    tools = dmc.Group(buttons, gap="xs", wrap="nowrap")
+    tools = dmc.Group(buttons, gap="xs")
     return html.Div([conditions_line(conditions_text), tools], className="toolbar")
 
 

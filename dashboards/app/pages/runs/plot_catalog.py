@@ -1,27 +1,33 @@
-"""Chooses and draws the figure of the page "Runs", and writes Python code that draws the same.
+"""Chooses and draws the figure of the page "Runs", and gives the `Recipe` that draws the same.
 
-`CATALOGUE` has all figures by name. They are drawn from a `Selection` of *points*, each of which is
-one combination of settings with all runs that repeat it. The page calls `select_plot` to choose a
-figure, `limit_lines` to keep it readable, and then `draw` and `code`.
+The page makes a `Selection` of points, calls `select_plot` to choose a figure of the `CATALOGUE`,
+and then `draw` and `code`. The settings get their places from `dashboards.plots.layout`.
 """
 
-import math
 from collections.abc import Collection
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass
+from functools import cached_property, partial
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
+from numpy.typing import NDArray
 
 from dashboards.app.figure_code import figure_code
-from dashboards.app.pages.runs.url_state import PROTOCOL, RunsState
+from dashboards.app.pages.runs.filters import SweptValues, Where
+from dashboards.app.pages.runs.metrics import METRICS
+from dashboards.app.pages.runs.url_state import LOGARITHMIC, RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.findings import accepted_p99_ms
 from dashboards.findings.questions import QUESTIONS
+from dashboards.paper.recipe import Recipe, folder_names
 from dashboards.plots.catalogue import CATALOGUE, current_name
-from dashboards.plots.curves import KEYS, rows_of, varies, varying_settings
-from dashboards.plots.scatter import NUMBERS, axis_of, label_by_folder, short_names, usual_x
+from dashboards.plots.curves import varies
+from dashboards.plots.latency import latency_by_clients
+from dashboards.plots.scatter import LATENCY, label_by_folder, short_names
+from dashboards.plots.view import View
 
 CUSTOM = "custom"
 """The name of the figure with custom axes."""
@@ -33,57 +39,71 @@ class Selection:
 
     results: ResultIndex
     state: RunsState
-    points: pd.DataFrame
-    """Labelled with their folders if there are several. See `scatter.label_by_folder`."""
+    all_points: pd.DataFrame
+    """Those of the chosen folders, with whose names their cases begin if there are several."""
+    swept: SweptValues | None
+    """Their settings, or None if there are no points."""
+    is_in_table: NDArray[np.bool_]
+    """Whether the filters and ticks of the table select each of them."""
 
     @classmethod
     def of(cls, results: ResultIndex, state: RunsState, shown: Collection[str]) -> "Selection":
-        """Return the points of the chosen folders whose ids are in `shown`."""
-        points = results.points(state.folders)
-        points = points[points.index.isin(shown)]
-        return cls(results, state, label_by_folder(points) if len(points) else points)
+        """Return the points of the chosen folders that pass the filter and are in `shown` by id."""
+        points, swept = swept_points(results, state.folders)
+        return cls(results, state, points, swept, points.index.isin(shown))
 
-    @property
-    def runs(self) -> pd.DataFrame:
-        """The runs of these points in the first of their folders. The index is `folder/run_id`."""
-        runs = self.results.runs(self.points["folder"].unique()[:1])
-        runs = runs[runs["point"].isin(self.points.index)]
-        names = runs["folder"] + "/" + runs["run_id"]
-        return runs.set_axis(names).drop(columns=["folder", "point"])
+    @cached_property
+    def points(self) -> pd.DataFrame:
+        """The selected points."""
+        return self.all_points[self._is_selected]
+
+    @cached_property
+    def where(self) -> Where:
+        """The selection by settings, so that a figure prints each one that has only one value."""
+        assert self.swept is not None
+        return self.swept.narrowest(self._is_selected, self.swept.where(self.state.where))
+
+    @cached_property
+    def is_by_settings(self) -> bool:
+        """Whether `where` lets no other points pass."""
+        return bool((View(where=self.where).is_shown(self.all_points) == self._is_selected).all())
+
+    @cached_property
+    def folders(self) -> dict[str, Path]:
+        """The path of each chosen folder that has points, by its name."""
+        return {name: self.results.path(name) for name in self.all_points["folder"].unique()}
 
     @property
     def path(self) -> Path:
-        """The folder of `runs`."""
-        return self.results.path(self.points["folder"].iloc[0])
+        """The first of the `folders`."""
+        return next(iter(self.folders.values()))
+
+    @cached_property
+    def _is_selected(self) -> NDArray[np.bool_]:
+        if self.swept is None:
+            return self.is_in_table
+        return self.is_in_table & self.swept.passes(self.swept.where(self.state.where))
 
 
-LINES_MAX = 6
-"""Maximum number of lines in a figure. More are slow to draw and hard to read."""
+def swept_points(
+    results: ResultIndex, folders: Collection[str]
+) -> tuple[pd.DataFrame, SweptValues | None]:
+    """Return `Selection.all_points` and `Selection.swept` of some folders."""
+    points = results.points(folders)
+    if points.empty:
+        return points, None
+    names = points["folder"].unique().tolist()
+    return results.cached("swept points", names, partial(_label, results, points, names))
 
 
-def limit_lines(chosen: Selection, figure: str) -> tuple[Selection, str]:
-    """Return the points of the first `LINES_MAX` lines of a figure, and a hint if there are more.
-
-    A combination of settings keeps either all its protocols or none.
-    """
-    points = chosen.points
-    along = CATALOGUE[figure].along  # The setting that varies along each line.
-    if figure == CUSTOM:
-        along = chosen.state.x if chosen.state.x in NUMBERS else usual_x(points)
-    if not along:  # The figure has no lines.
-        return chosen, ""
-    # There is a line for each protocol and each combination of the other settings that vary.
-    keys = [key for key in varying_settings(points, KEYS) if key not in {PROTOCOL, along}]
-    combinations = rows_of(points, keys)
-    lines = set(zip(points[PROTOCOL], combinations, strict=True))
-    if len(lines) <= LINES_MAX:
-        return chosen, ""
-    combinations_max = max(1, LINES_MAX // points[PROTOCOL].nunique())
-    drawn_combinations = list(dict.fromkeys(combinations))[:combinations_max]
-    drawn_count = sum(combination in drawn_combinations for _protocol, combination in lines)
-    hint = f"{drawn_count} of {len(lines)} lines are drawn. Filter or tick rows to choose which."
-    is_drawn = [combination in drawn_combinations for combination in combinations]
-    return replace(chosen, points=points[is_drawn]), hint
+def _label(
+    results: ResultIndex, points: pd.DataFrame, names: list[str]
+) -> tuple[pd.DataFrame, SweptValues]:
+    # The command knows folders by their paths, and must arrive at the same labels.
+    as_in_command = dict(zip(names, folder_names([*map(results.path, names)]), strict=True))
+    cases = label_by_folder(points.assign(folder=points["folder"].map(as_in_command)))["case"]
+    labelled = points.assign(case=cases)
+    return labelled, SweptValues(labelled)
 
 
 def can_draw(name: str, points: pd.DataFrame) -> bool:
@@ -105,6 +125,21 @@ def select_plot(state: RunsState, points: pd.DataFrame) -> str:
     return next(name for name in CATALOGUE if _is_overview(name) and can_draw(name, points))
 
 
+def plot_of(chosen: Selection) -> str:
+    """Return the name of the figure for a selection, which must have points.
+
+    A figure with a layout stays when a filter leaves one value of its setting, since the reader may
+    put another on its axis.
+    """
+    name = select_plot(chosen.state, chosen.all_points)
+    entry = CATALOGUE[name]
+    is_chosen = name == current_name(chosen.state.figure, [CUSTOM])
+    if is_chosen and entry.takes_view and entry.takes_points and chosen.is_by_settings:
+        return name
+    name = select_plot(chosen.state, chosen.points)
+    return name if CATALOGUE[name].takes_points or len(chosen.folders) == 1 else CUSTOM
+
+
 def _is_overview(name: str) -> bool:
     """Return whether a figure is general enough to be shown when the reader has chosen none.
 
@@ -118,44 +153,86 @@ def _is_overview(name: str) -> bool:
     return entry.takes_points and not is_aside
 
 
+def limit_lines(chosen: Selection, _figure: str) -> tuple[Selection, str]:
+    """Return the selection as it is, since the layout of a figure decides which lines it has."""
+    return chosen, ""
+
+
+def takes_percentile(name: str, state: RunsState) -> bool:
+    """Return whether the percentile makes a difference to a figure."""
+    if name == CUSTOM:
+        return LATENCY in (state.x_axis, state.y)
+    entry = CATALOGUE[name]
+    return "percentile" in entry.options or entry.plot is latency_by_clients
+
+
 def draw(chosen: Selection, name: str) -> go.Figure:
-    """Draw a figure of the chosen points. Raises ResultsError."""
+    """Draw the figure of `recipe` from cached tables. Its markers have the ids of their rows.
+
+    Raises ResultsError, or InputError if the reader's choices do not fit the figure.
+    """
     entry = CATALOGUE[name]
     options = _options(chosen, name)
-    if entry.takes_points:  # This saves computing them from the runs again.
-        return entry.plot(chosen.points, **options)
-    return entry.draw(chosen.path, chosen.runs, **options)
+    measure = {"x": options.pop("x")} if options.get("x") in METRICS else {}
+    view = View.taken_from(options)
+    options |= measure
+    points = chosen.points if _needs_run_ids(chosen, name) else chosen.all_points
+    if not entry.takes_points:
+        runs = _runs_of(chosen, points)
+        named = runs.set_axis(runs["folder"] + "/" + runs["run_id"])
+        return entry.draw(chosen.path, named.drop(columns=["folder", "point"]), view, **options)
+    if "p99_ms_max" in entry.options:
+        options["p99_ms_max"] = accepted_p99_ms(chosen.path)
+    if entry.takes_view:
+        return entry.plot(points, view=view, **options)
+    return entry.plot(chosen.points, **options)
+
+
+def recipe(chosen: Selection, name: str) -> Recipe:
+    """Return what draws the same figure from the files."""
+    run_ids = {}
+    if _needs_run_ids(chosen, name):
+        runs = _runs_of(chosen, chosen.points)
+        for folder, path in chosen.folders.items():
+            run_ids[path] = runs.loc[runs["folder"] == folder, "run_id"].tolist()
+    return Recipe(list(chosen.folders.values()), name, _options(chosen, name), run_ids)
 
 
 def code(chosen: Selection, name: str) -> str:
     """Return a complete Python program that draws the same figure from the files."""
-    results = chosen.results
-    names = chosen.points["folder"].unique().tolist()
-    labels = short_names(names) if len(names) > 1 else {names[0]: ""}
-    runs = results.runs(names)
-    is_chosen = runs["point"].isin(chosen.points.index)
-    run_ids = () if is_chosen.all() else runs.loc[is_chosen, "run_id"].tolist()
-    folders = {results.path(folder): label for folder, label in labels.items()}
-    return figure_code(folders, name, run_ids, **_options(chosen, name))
+    made = recipe(chosen, name)
+    labels = short_names(folder_names(made.folders)).values() if len(made.folders) > 1 else [""]
+    folders = dict(zip(made.folders, labels, strict=True))
+    return figure_code(folders, name, made.run_ids, **made.options)
 
 
-def missing(chosen: Selection) -> list[str]:
-    """Return what a figure with custom axes cannot show, and why."""
-    state = chosen.state
-    x_axis = axis_of(state.x or usual_x(chosen.points), state.percentile)
-    y_axis = axis_of(state.y, state.percentile)
-    return [*x_axis.missing(chosen.points), *y_axis.missing(chosen.points)]
+def _needs_run_ids(chosen: Selection, name: str) -> bool:
+    """Return whether a figure must be drawn from the selected runs, and not from all by `where`."""
+    return not (chosen.is_by_settings and can_draw(name, chosen.all_points))
+
+
+def _runs_of(chosen: Selection, points: pd.DataFrame) -> pd.DataFrame:
+    """Return the runs of some points. Those of all points include points that always failed."""
+    runs = chosen.results.runs(chosen.folders)
+    return runs if points is chosen.all_points else runs[runs["point"].isin(points.index)]
 
 
 def _options(chosen: Selection, name: str) -> dict[str, Any]:
-    """Return the keyword arguments for a figure: those of its options whose values are known.
-
-    Values come from the reader's choices. If `paxoscope tune` has written the folder, the highest
-    p99 latency that it accepted is known, too.
-    """
-    known = asdict(chosen.state)
-    if not varies(chosen.points["folder"]):
-        bound_ms = accepted_p99_ms(chosen.path)
-        if bound_ms < math.inf:
-            known["p99_ms_max"] = bound_ms
-    return {key: known[key] for key in CATALOGUE[name].options if key in known}
+    """Return those choices of the reader that apply to a figure, as `Results.figure` takes them."""
+    state = chosen.state
+    options: dict[str, Any] = {}
+    if name == CUSTOM:
+        options["y"] = state.y
+    if CATALOGUE[name].takes_view:
+        x = state.x_axis if name == CUSTOM or state.x_axis not in METRICS else ""
+        for place, key in {"x": x, "columns": state.columns, "rows": state.rows}.items():
+            if key and (place == "x" or key not in (x, options.get("columns"))):
+                options[place] = key
+        for option, scale in {"log_x": state.x_scale, "log_y": state.y_scale}.items():
+            if scale:
+                options[option] = scale == LOGARITHMIC
+    if state.percentile and takes_percentile(name, state):
+        options["percentile"] = state.percentile
+    if chosen.where:
+        options["where"] = chosen.where
+    return options

@@ -1,29 +1,32 @@
 """The parts of the page "Runs" that depend on the selected rows: their figure, and texts about it.
 
-Each row is a *point*: one combination of settings, with all runs that repeat it. The *selected*
-points are the rows whose checkboxes are *ticked* or, if none is ticked, all rows that pass the
-table's filters. A `Selection` has these points, the reader's choices (`state`), and the index of
-all `results`.
+The *selected* points are the ticked rows or, if none is ticked, all rows that pass the table's
+filters. They must also pass the control "Filter".
 """
 
 import json
 import shlex
+from dataclasses import replace
 from html import unescape
-from typing import Any
+from typing import Any, NamedTuple
 
 import pandas as pd
+import plotly.graph_objects as go
 
 from dashboards.app import components
 from dashboards.app.pages.runs import controls, plot_catalog, table
-from dashboards.app.pages.runs.plot_catalog import CUSTOM, Selection, select_plot
+from dashboards.app.pages.runs.plot_catalog import Selection
 from dashboards.findings import conditions
+from dashboards.paper.captions import with_printed_values
 from dashboards.plots.catalogue import CATALOGUE
 from dashboards.plots.curves import KEYS, PERCENTILES, distinguishing_settings, varying_settings
 from dashboards.report.failures import Failure, attempt
 from dashboards.style import theme
 from dashboards.style.setting_labels import label
 from experiments.analysis.result_checks import PERCENTILE
+from experiments.errors import InputError
 from experiments.results.rows import cell, points_in
+from experiments.results.store import ResultsError
 
 _NOT_SETTINGS = ("folder", "own_files")
 """Columns that can distinguish points, but that a command cannot set."""
@@ -32,45 +35,81 @@ _COMPACT_HEIGHT_PIXELS = 350
 """Replaces the default height of a figure, so that a laptop also shows some rows of the table."""
 
 
+class Drawing(NamedTuple):
+    """The figure of a selection."""
+
+    name: str
+    figure: go.Figure
+    chosen: Selection
+    """The selection without any choices that did not fit the figure."""
+    notice: str = ""
+    """Why the figure differs from the reader's choices."""
+
+
+def drawing(chosen: Selection) -> Drawing | str:
+    """Draw a selection, or return the reason why there is no figure."""
+    if not chosen.state.folders:
+        return "No results are chosen. Choose some above."
+    if chosen.points.empty:
+        return "No valid run passes these filters. Remove one of them."
+    name = plot_catalog.plot_of(chosen)
+    notices = []
+    wanted = CATALOGUE.get(chosen.state.figure)
+    if wanted and wanted is not CATALOGUE[name]:
+        notices.append(f'The figure "{wanted.plot.title}" does not suit these points.')
+
+    def draw() -> go.Figure:
+        nonlocal chosen
+        try:
+            return plot_catalog.draw(chosen, name)
+        except ResultsError:
+            raise
+        except InputError as error:
+            notices.append(f"The axis and the panels are automatic, because of {error}.")
+            chosen = replace(chosen, state=replace(chosen.state, x_axis="", columns="", rows=""))
+            return plot_catalog.draw(chosen, name)
+
+    figure = attempt(CATALOGUE[name].plot, draw)
+    if isinstance(figure, Failure):
+        return f"{figure.heading}. {figure.reason}"
+    return Drawing(name, figure, chosen, " ".join(notices))
+
+
 def parts(chosen: Selection) -> dict[str, Any]:
     """Return what the page shows for a selection, by the names of its callback's outputs."""
-    if not chosen.state.folders:
-        return _without_figure("No results are chosen. Choose some above.")
-    if chosen.points.empty:
-        return _without_figure("No valid run passes these filters. Remove one of them.")
-    name = select_plot(chosen.state, chosen.points)
-    # Too many lines are unreadable. So only some points may be drawn, and a hint then says so.
-    drawn, omitted_lines_hint = plot_catalog.limit_lines(chosen, name)
-    figure = attempt(CATALOGUE[name].plot, lambda: plot_catalog.draw(drawn, name))
-    if isinstance(figure, Failure):
-        return _without_figure(f"{figure.heading}. {figure.reason}")
+    drawn = drawing(chosen)
+    if isinstance(drawn, str):
+        return _without_figure(chosen, drawn)
+    figure = drawn.figure
     # A figure that has set its own height, as for several rows of panels, keeps it.
-    has_default_height = figure.layout.height == theme.HEIGHT_PIXELS
-    if has_default_height:
+    if figure.layout.height == theme.HEIGHT_PIXELS:
         figure.update_layout(height=_COMPACT_HEIGHT_PIXELS)
-    missing_data_notes = plot_catalog.missing(drawn) if name == CUSTOM else []
+    points = with_printed_values(figure, chosen.points)
     all_runs = chosen.results.runs(chosen.state.folders)
     return {
         "figure": figure,
-        "code": plot_catalog.code(drawn, name),
-        # One text, because components are slow to replace.
-        "notice": " ".join([*missing_data_notes, omitted_lines_hint]),
-        "description": CATALOGUE[name].plot.description,
-        "conditions": conditions(chosen.points),
-        "axes": controls.axes_style(name),
+        "code": plot_catalog.code(drawn.chosen, drawn.name),
+        "notice": drawn.notice,
+        "description": CATALOGUE[drawn.name].plot.describe(figure),
+        "conditions": conditions(points),
+        "controls": controls.adapted(chosen.results, chosen.state, drawn.name),
+        "selectors": list(controls.selectors(chosen, figure)),
         "comparison": _comparison(chosen),
         "command": _command(chosen),
-        "warnings": components.warnings_alert(_warnings(chosen), all_runs),
+        "warnings": components.warnings_alert(_warnings(chosen, points), all_runs),
     }
 
 
-def _without_figure(reason: str) -> dict[str, Any]:
+def _without_figure(chosen: Selection, reason: str) -> dict[str, Any]:
     """Return `parts` that are all empty, but for a notice with the reason."""
-    texts = dict.fromkeys(
-        ("code", "description", "conditions", "comparison", "command", "warnings"), ""
-    )
-    figure = theme.figure("", height=120)
-    return {**texts, "figure": figure, "axes": {}, "notice": reason}
+    texts = ("code", "description", "conditions", "selectors", "comparison", "command", "warnings")
+    name = chosen.state.figure if chosen.state.figure in CATALOGUE else ""
+    return {
+        **dict.fromkeys(texts, ""),
+        "figure": theme.figure("", height=120),
+        "controls": controls.adapted(chosen.results, chosen.state, name),
+        "notice": reason,
+    }
 
 
 def _comparison(chosen: Selection) -> Any:
@@ -90,9 +129,11 @@ def _comparison(chosen: Selection) -> Any:
 def _command(chosen: Selection) -> str:
     """Return the command that repeats the chosen runs: their suite, limited to their settings."""
     all_points = chosen.results.points(chosen.state.folders)
-    command = ["paxoscope", "run", str(chosen.path / "suite.toml"), "--out", "again"]
+    points = all_points.loc[chosen.points.index]  # Their cases are not labelled with folders.
+    folder = chosen.folders[points["folder"].iloc[0]]
+    command = ["paxoscope", "run", str(folder / "suite.toml"), "--out", "again"]
     for key in distinguishing_settings(all_points, KEYS):
-        values = chosen.points[key].unique().tolist()
+        values = points[key].unique().tolist()
         is_filtered = len(values) < all_points[key].nunique()
         if is_filtered and key not in _NOT_SETTINGS:
             value = values[0] if len(values) == 1 else values
@@ -101,8 +142,8 @@ def _command(chosen: Selection) -> str:
     return shlex.join(command)
 
 
-def _warnings(chosen: Selection) -> pd.DataFrame:
-    """Return the warnings about the chosen points, for the chosen percentile."""
+def _warnings(chosen: Selection, points: pd.DataFrame) -> pd.DataFrame:
+    """Return the warnings about the drawn points, for the chosen percentile."""
     column = PERCENTILES.get(chosen.state.percentile, PERCENTILE)
     warnings = chosen.results.warnings(chosen.state.folders, column)
-    return warnings[warnings["point"].isin(chosen.points.index)]
+    return warnings[warnings["point"].isin(points.index)]

@@ -45,7 +45,7 @@ Each also has the fields `<column>_low` and `<column>_high` with the ends of its
 _CAVEATS = ("overloaded", "lower_bound_percentile", "unanswered")
 """Hidden fields of a row, which tell an export whether a measure is only a lower bound."""
 
-_HEIGHT_PIXELS = 420
+_PAGE_SIZES = (20, 50, 100)
 
 
 def grid(results: ResultIndex, state: RunsState, rows: Sequence[Mapping[str, Any]]) -> Any:
@@ -67,6 +67,11 @@ def grid(results: ResultIndex, state: RunsState, rows: Sequence[Mapping[str, Any
         dashGridOptions={
             "rowSelection": {"mode": "multiRow", "enableClickSelection": False},
             "animateRows": False,
+            # No row is hidden behind a scroll bar, and the foot says which of them are shown.
+            "domLayout": "autoHeight",
+            "pagination": True,
+            "paginationPageSize": _PAGE_SIZES[0],
+            "paginationPageSizeSelector": _PAGE_SIZES,
             "rowHeight": 36,
             "headerHeight": 36,
             "pinnedTopRowData": running_rows(results, state.folders),
@@ -75,7 +80,7 @@ def grid(results: ResultIndex, state: RunsState, rows: Sequence[Mapping[str, Any
         getRowId="params.data.id",
         filterModel=state.filter_model,
         selectedRows={"ids": list(state.ticked)},
-        style={"height": _HEIGHT_PIXELS, "--ag-cell-horizontal-padding": "10px"},
+        style={"height": None, "--ag-cell-horizontal-padding": "10px"},
     )
 
 

@@ -8,6 +8,7 @@ The page is not laid out again, because the reader would lose the order and posi
 """
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from dash import Dash, Input, Output, Patch, State, dcc, no_update
@@ -17,7 +18,6 @@ from dashboards.app import following
 from dashboards.app.command_controls import preliminary
 from dashboards.app.following import Change
 from dashboards.app.pages.runs import controls, table
-from dashboards.app.pages.runs.controls import CHOICES
 from dashboards.app.pages.runs.plot_catalog import CUSTOM
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import ResultIndex
@@ -66,8 +66,8 @@ def connect(app: Dash, results: ResultIndex) -> None:
             "_clicks": Input("runs-written", "n_clicks"),
             "known": State("runs-stamps", "data"),
             "folders": State("runs-folders", "value"),
-            "choices": {key: State({"choice": key}, "value") for key in CHOICES},
-            "offered": {key: State({"choice": key}, "data") for key in CHOICES},
+            "choices": State("runs-choices", "data"),
+            "offered": State("runs-offered", "data"),
         },
         running=following.one_at_a_time("runs-written"),
         prevent_initial_call=True,
@@ -87,8 +87,8 @@ def changed_parts(
     results: ResultIndex,
     known: Mapping[str, str],
     folders: Sequence[str],
-    choices: Mapping[str, str | None],
-    offered: Mapping[str, Sequence[Mapping[str, str]]],
+    choices: Mapping[str, Any],
+    offered: Mapping[str, Mapping[str, str]],
 ) -> dict[str, Any]:
     """Return the outputs of the callback `show_new_runs`. Raise PreventUpdate if nothing is new.
 
@@ -108,18 +108,11 @@ def changed_parts(
     outputs["chosen_stamps"] = [stamps.get(name) for name in folders]
     outputs["rows"] = table.table_rows(results, folders)
     outputs["columns"] = table.columns(results, folders)
-    chosen: dict[str, Any] = {key: value for key, value in choices.items() if value}
+    state = RunsState.of({**choices, "folders": list(folders)})
     # The custom figure may have been shown only because there were too few runs for any other.
-    if chosen.get("figure") == CUSTOM:
-        del chosen["figure"]
-    state = RunsState(tuple(folders), **chosen)
-    old_options = {key: _values(offered[key]) for key in CHOICES}
-    new_options = {key: set(values) for key, values in controls.options(results, state).items()}
+    if state.figure == CUSTOM:
+        state = replace(state, figure="")
     # Replace the controls only if necessary, since that undoes what the reader chooses meanwhile.
-    if new_options != old_options:
+    if controls.options(results, state) != offered:
         outputs["controls"] = controls.layout(results, state)
     return outputs
-
-
-def _values(options: Sequence[Mapping[str, str]]) -> set[str]:
-    return {option["value"] for option in options}

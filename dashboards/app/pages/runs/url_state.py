@@ -1,15 +1,20 @@
 """Stores the choices on the page of runs in its address, so that a link shows the same page."""
 
 import json
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import asdict, dataclass
 from typing import Any
 from urllib.parse import parse_qs, urlencode
 
 from dashboards.app.pages.runs.metrics import METRICS, SETTINGS
 from dashboards.plots.curves import KEYS, LATENCIES
+from experiments.suite.overrides import as_list
 
 PROTOCOL = "protocol"
+LINEAR, LOGARITHMIC = "linear", "log"
+
+_OLD_KEYS = {"x": "x_axis", "facet": "columns"}
+"""Links of earlier releases have these keys, which applied only to the figure "custom"."""
 
 
 @dataclass(frozen=True)
@@ -18,11 +23,17 @@ class RunsState:
 
     folders: tuple[str, ...] = ()
     figure: str = ""
-    x: str = ""
+    x_axis: str = ""
+    """A setting or, for the figure with custom axes, also a measure."""
     y: str = "throughput_rps"
-    percentile: str = "p99"
-    facet: str = ""
-    """The setting by which the figure is split, with a panel for each of its values."""
+    columns: str = ""
+    rows: str = ""
+    """The settings of the panels."""
+    percentile: str = ""
+    x_scale: str = ""
+    y_scale: str = ""
+    where: tuple[str, ...] = ()
+    """The values to draw of some settings, each as in "replicas=5"."""
     filters: str = ""
     """The filters of the table's columns, as JSON."""
     ticked: tuple[str, ...] = ()
@@ -41,19 +52,29 @@ class RunsState:
             parameters = parse_qs(query.removeprefix("?"), max_num_fields=1000)
         except ValueError:  # More fields than any state has.
             return cls()
-        allowed = {
-            "x": {*METRICS, *SETTINGS},
+        if parameters.get("figure", ["custom"])[-1] == "custom":
+            old = {_OLD_KEYS[key]: parameters[key] for key in _OLD_KEYS if key in parameters}
+            parameters = old | parameters
+        return cls.of(parameters)
+
+    @classmethod
+    def of(cls, choices: Mapping[str, Any]) -> "RunsState":
+        """Return the state with these fields, each a text or a list. Invalid ones are left out."""
+        allowed: dict[str, Collection[str]] = {
+            "x_axis": {*METRICS, *KEYS},
             "y": {*METRICS, *SETTINGS},
-            "percentile": set(LATENCIES),
-            "facet": set(KEYS),
+            "percentile": LATENCIES,
+            **dict.fromkeys(("columns", "rows"), KEYS),
+            **dict.fromkeys(("x_scale", "y_scale"), (LINEAR, LOGARITHMIC)),
         }
-        choices: dict[str, Any] = {}
-        for key, values in parameters.items():
-            if key in ("folders", "ticked"):
-                choices[key] = tuple(dict.fromkeys(values))
+        valid: dict[str, Any] = {}
+        for key, given in choices.items():
+            values = as_list(given)
+            if key in ("folders", "ticked", "where"):
+                valid[key] = tuple(dict.fromkeys(values))
             elif key in ("figure", "filters") or values[-1] in allowed.get(key, ()):
-                choices[key] = values[-1]
-        return cls(**choices)
+                valid[key] = values[-1]
+        return cls(**valid)
 
     @property
     def filter_model(self) -> dict[str, Any]:

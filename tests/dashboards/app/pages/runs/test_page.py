@@ -16,6 +16,7 @@ from dashboards.app.pages.runs.url_state import RunsState, filter_by
 from dashboards.app.result_index import ResultIndex
 from dashboards.plots.latency import latency_by_clients
 from tests.dashboards.app.browsing import POINTS, Site, click_a_point, open_site
+from tests.dashboards.paper.test_grid_layout import grid_runs
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import failed, runs_of
 from tests.support.page_content import texts, unknown_choices, values
@@ -66,7 +67,40 @@ def test_a_laptop_shows_the_figure_and_rows_and_explanations_only_on_request(sit
 def test_a_filter_in_the_link_limits_table_and_figure(site: Site) -> None:
     page = open_page(site, filters=filter_by({"clients": 10}))
     expect(page.locator(".ag-row")).to_have_count(2)
+    expect(page.locator("#runs-count")).to_have_text("2 of 4 rows")
     expect(page.get_by_text("No valid run passes")).to_have_count(0)
+
+
+def choose(page: Page, control: str, option: str) -> None:
+    page.get_by_role("combobox", name=control, exact=True).click()
+    page.get_by_role("option", name=option, exact=True).click()
+
+
+def test_a_chosen_view_is_kept_in_the_link_and_exported(browser: Browser, tmp_path: Path) -> None:
+    write_results(tmp_path / "before", grid_runs(request_bytes=(20, 200), window=(2, 5)))
+    with open_site(browser, tmp_path) as site:
+        page = open_page(site, figure="throughput_by_clients", rows="replicas")
+        expect(page.locator("#runs-count")).to_have_text("72 rows")
+        choose(page, "Window shown", "window = 5")
+        page.wait_for_url("**where=window%3D5*")
+        choose(page, "Horizontal axis", "Replicas")  # The rows give it up.
+        page.wait_for_url(lambda url: "x_axis=replicas" in url and "rows=" not in url)
+        choose(page, "Vertical scale", "logarithmic")
+        page.wait_for_url("**y_scale=log*")
+        page.reload()
+        expect(page.locator(".annotation-text", has_text="window = 5")).to_be_visible()
+
+        page.get_by_role("button", name="Share the figure runs").click()
+        page.get_by_role("menuitem", name="For a paper").click()
+        command = page.locator("#paper-command")
+        expect(command).to_contain_text("--x replicas --log-y --where window=5 --width 8.4cm")
+        with page.expect_download() as download:
+            page.get_by_role("button", name="SVG", exact=True).click()
+        image = Path(download.value.path()).read_text()
+        assert "window = 5" in image
+        assert re.search(r'<svg[^>]* width="317', image)
+        page.get_by_label("Column width").fill("wide")
+        expect(page.get_by_role("alert").filter(has_text="such as 8.4cm")).to_be_visible()
 
 
 def test_a_row_and_a_point_open_their_run_beside_the_table(

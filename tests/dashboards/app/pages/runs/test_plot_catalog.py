@@ -1,26 +1,34 @@
 """The plots that are available for results, and the Python code that draws them."""
 
-from pathlib import Path
+import shlex
 from typing import Any
 
 import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 import pytest
+from plotly.io import to_json
+from typer.testing import CliRunner
 
+from dashboards.app.pages.runs import selection_view
 from dashboards.app.pages.runs.plot_catalog import (
     CUSTOM,
     Selection,
     can_draw,
     code,
     draw,
-    limit_lines,
+    plot_of,
+    recipe,
     select_plot,
 )
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import ResultIndex
+from dashboards.paper import images
 from dashboards.plots.catalogue import CATALOGUE
+from dashboards.plots.grid import facts_of
 from dashboards.plots.scatter import usual_x
+from experiments.cli.app import app
+from tests.dashboards.paper.test_grid_layout import grid_runs
 from tests.dashboards.plots.test_relief import relieved_runs
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import (
@@ -40,6 +48,7 @@ def results(tmp_path_factory: pytest.TempPathFactory) -> ResultIndex:
     clients = runs_of(clients=(1, 10, 100), repeats=2)
     write_results(root / "clients", clients)
     write_results(root / "again", clients)
+    write_results(root / "grid", grid_runs(request_bytes=(20, 200), window=(2, 5)))
     write_results(root / "replicas", runs_of(replicas=(3, 5), clients=(10,), repeats=1))
     write_results(root / "sizes", sweeping("request_bytes", 20, 200))
     write_results(root / "workloads", sweeping("workload", "ycsb-a", "ycsb-b"))
@@ -122,22 +131,33 @@ def test_an_old_link_shows_the_same_figure(results: ResultIndex) -> None:
         assert select_plot(RunsState.from_query(f"?figure={old}"), points) == name
 
 
-def test_only_figures_with_room_show_all_lines(results: ResultIndex) -> None:
-    for figure, drawn in (("best_settings", 14), ("landscape", 14), (CUSTOM, 3)):
-        chosen, _ = limit_lines(select_all(results, RunsState(folders=("tuned",))), figure)
-        assert chosen.points["window"].nunique() == drawn
+def test_a_setting_without_panels_has_a_printed_value_and_a_selector(results: ResultIndex) -> None:
+    state = RunsState(("grid",), "throughput_by_clients", where=("window=5",))
+    shown = selection_view.parts(select_all(results, state))
+    facts = facts_of(shown["figure"])
+    assert {facts["rows"], facts["columns"]} == {"replicas", "request_bytes"}
+    assert [(each["setting"], each["value"]) for each in facts["printed"]] == [("window", 5)]
+    (selector,) = shown["selectors"]
+    assert selector.value == "window=5"
+    assert [option["value"] for option in selector.data] == ["window=2", "window=5"]
 
 
-def test_a_figure_keeps_all_values_of_its_own_axis(tmp_path: Path) -> None:
-    write_results(tmp_path / "one", runs_of(replicas=(3, 5, 7, 9, 11), clients=(1, 10, 100, 1000)))
-    chosen = select_all(ResultIndex(tmp_path), RunsState(folders=("one",)))
-    for figure, along, others in (
-        ("throughput_by_clients", "clients", 3),
-        ("throughput_by_replicas", "replicas", 3),
-    ):
-        points = limit_lines(chosen, figure)[0].points
-        assert points[along].nunique() == chosen.points[along].nunique()
-        assert len(points) == 2 * others * points[along].nunique()
+def test_what_the_table_has_filtered_is_printed_and_needs_no_ids(results: ResultIndex) -> None:
+    points = results.points(["grid"])
+    rows = points.index[(points["replicas"] == 5) & (points["clients"] > 1)]
+    chosen = Selection.of(results, RunsState(("grid",)), rows)
+    made = recipe(chosen, "throughput_by_clients")
+    assert (made.options["where"], made.run_ids) == ({"clients": [10, 100], "replicas": [5]}, {})
+    printed = facts_of(draw(chosen, made.name))["printed"]
+    assert ("replicas", 5) in [(each["setting"], each["value"]) for each in printed]
+
+
+def test_choices_that_do_not_fit_a_figure_are_left_out_with_a_notice(results: ResultIndex) -> None:
+    state = RunsState(("trials",), "waits_after_faults", x_axis="replicas", where=("gone=1",))
+    drawn = selection_view.drawing(select_all(results, state))
+    assert not isinstance(drawn, str)
+    assert "replicas" in drawn.notice
+    assert recipe(drawn.chosen, drawn.name).options == {}
 
 
 def test_the_swept_setting_is_the_default_x_axis(results: ResultIndex) -> None:
@@ -151,14 +171,25 @@ def test_the_swept_setting_is_the_default_x_axis(results: ResultIndex) -> None:
 
 
 VIEWS = {
-    "custom axes": RunsState(folders=("clients",), figure=CUSTOM, x="clients"),
+    "custom axes": RunsState(folders=("clients",), figure=CUSTOM, x_axis="clients"),
     "panels": RunsState(
         folders=("clients", "again"),
         figure=CUSTOM,
-        x="throughput_rps",
+        x_axis="throughput_rps",
         y="latency",
         percentile="p50",
-        facet="protocol",
+        columns="protocol",
+    ),
+    "every choice": RunsState(
+        ("grid",),
+        "latency_by_clients",
+        x_axis="replicas",
+        columns="window",
+        rows="clients",
+        percentile="p95",
+        x_scale="log",
+        y_scale="linear",
+        where=("clients=1", "clients=100", "request_bytes=200"),
     ),
     "two folders": RunsState(folders=("clients", "again"), figure="throughput_by_clients"),
     **{
@@ -185,23 +216,45 @@ VIEWS = {
 }
 
 
+def assert_is_drawn_again(chosen: Selection, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Assert that the command and the Python code of a selection draw the figure of the page."""
+    name = plot_of(chosen)
+    again: list[go.Figure] = []
+    monkeypatch.setattr(go.Figure, "show", lambda _: None)  # It would open a browser.
+    monkeypatch.setattr(images, "save", lambda figures, _: again.extend(figures.values()))
+    outcome = CliRunner().invoke(app, shlex.split(recipe(chosen, name).command())[1:])
+    assert outcome.exit_code == 0, outcome.output
+    names: dict[str, Any] = {}
+    exec(program := code(chosen, name), names)  # noqa: S102 # Users paste this code.
+    assert "dashboards" not in program
+    # The row names in `customdata` differ, because both load the results themselves.
+    of_page, of_command, of_code = (
+        each.update_traces(customdata=None)
+        for each in (draw(chosen, name), *again, names["figure"])
+    )
+    assert to_json(of_command) == to_json(of_page)
+    assert to_json(of_code) == to_json(of_page)
+
+
 @pytest.mark.parametrize("state", VIEWS.values(), ids=VIEWS)
-@pytest.mark.sampled(every=3, first=1)
-def test_the_python_code_draws_the_same_figure(
+@pytest.mark.sampled(every=4, first=2)
+def test_the_command_and_the_python_code_draw_the_figure_of_the_page(
     results: ResultIndex, state: RunsState, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(go.Figure, "show", lambda _: None)  # It would open a browser.
     chosen = select_all(results, state)
-    assert select_plot(state, chosen.points) == state.figure
-    names: dict[str, Any] = {}
-    exec(program := code(chosen, state.figure), names)  # noqa: S102 # Users paste this code.
-    assert "dashboards" not in program
-    # The row names in `customdata` differ, because the code loads the results itself.
-    pasted, drawn = (
-        each.for_each_trace(lambda trace: trace.update(customdata=None))
-        for each in (names["figure"], draw(chosen, state.figure))
-    )
-    assert pasted.to_json() == drawn.to_json()
+    assert plot_of(chosen) == state.figure
+    assert_is_drawn_again(chosen, monkeypatch)
+
+
+@pytest.mark.parametrize("folders", [("clients",), ("clients", "again")])
+def test_ticked_rows_that_no_filter_describes_are_drawn_again(
+    results: ResultIndex, folders: tuple[str, ...], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Both folders have the same ids of runs."""
+    ticked = results.points(folders).index[[0, 1, -1]]
+    chosen = Selection.of(results, RunsState(folders, "throughput_by_clients"), ticked)
+    assert len(recipe(chosen, "throughput_by_clients").runs) == 2 * len(ticked)
+    assert_is_drawn_again(chosen, monkeypatch)
 
 
 @pytest.mark.parametrize("state", VIEWS.values(), ids=VIEWS)
@@ -221,15 +274,3 @@ def test_every_mark_with_a_hover_label_refers_to_a_point_or_run(
         names = np.ravel(np.array(trace.customdata, object))  # A heat map has rows of them.
         assert {name for name in names if isinstance(name, str)} <= known
         assert known & {*names}
-
-
-def test_the_python_code_selects_only_the_chosen_points(
-    results: ResultIndex, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(go.Figure, "show", lambda _: None)
-    points = results.points(["clients"])
-    state = RunsState(folders=("clients",), figure="throughput_by_clients")
-    chosen = Selection.of(results, state, points.index[points["clients"] > 1])
-    names: dict[str, Any] = {}
-    exec(code(chosen, "throughput_by_clients"), names)  # noqa: S102 # As above.
-    assert set(names["results"].points["clients"]) == {10, 100}

@@ -18,10 +18,7 @@ def test_only_the_parts_that_new_runs_change_are_replaced(tmp_path: Path) -> Non
     write_results(tmp_path / "one", runs_of(clients=(10, 100)))
     results = ResultIndex(tmp_path)
     known = updates.run_stamps(results)
-    offered = {
-        key: [{"value": value} for value in values]
-        for key, values in controls.options(results, RunsState(("one",))).items()
-    }
+    offered = controls.options(results, RunsState(("one",)))
 
     def changed() -> dict[str, Any]:
         parts = updates.changed_parts(results, known, ["one"], {}, offered)
@@ -31,8 +28,8 @@ def test_only_the_parts_that_new_runs_change_are_replaced(tmp_path: Path) -> Non
         changed()
     write_results(tmp_path / "other", runs_of(clients=(10,)))
     assert changed().keys() == {"stamps", "folders"}
-    runs_of(clients=(10, 100, 1000)).to_parquet(tmp_path / "one" / "runs.parquet")
-    assert len(changed()["rows"]) == 6
+    runs_of(clients=(10, 100), repeats=4).to_parquet(tmp_path / "one" / "runs.parquet")
+    assert [row["repeats"] for row in changed()["rows"]] == [4] * 4
     assert "controls" not in changed(), "a click on the percentile would be undone"
     runs_of(("jpaxos",), clients=(10,)).to_parquet(tmp_path / "one" / "runs.parquet")
     assert "controls" in changed()

@@ -15,6 +15,9 @@ STATES = st.builds(
     y=st.sampled_from(list(METRICS)),
     filters=st.sampled_from(["", filter_by({"clients": 10, "case": "a & b"})]),
     ticked=names,
+    where=names,
+    rows=st.sampled_from(["", "replicas"]),
+    x_scale=st.sampled_from(["", "log", "linear"]),
 )
 
 
@@ -26,6 +29,14 @@ def test_a_link_restores_the_state(state: RunsState) -> None:
 @pytest.mark.parametrize("query", ["?x=none&facet=seed&percentile=1", "?" + "&".join("a=1" * 2000)])
 def test_invalid_values_are_replaced_by_defaults(query: str) -> None:
     assert RunsState.from_query(query) == RunsState()
+
+
+def test_the_axes_in_an_old_link_apply_only_to_the_custom_figure() -> None:
+    """Those links had the value of the hidden controls, whatever the figure."""
+    axes = "x=clients&facet=replicas"
+    custom = RunsState(figure="custom", x_axis="clients", columns="replicas")
+    assert RunsState.from_query(f"?figure=custom&{axes}") == custom
+    assert RunsState.from_query(f"?figure=replicas&{axes}") == RunsState(figure="replicas")
 
 
 @pytest.mark.parametrize("filters", ["[1", "[]", "3"])

@@ -1,0 +1,73 @@
+"""Lays out what stands above the panels of a printed figure: its legend, and its printed values.
+
+Sizes are in pixels.
+"""
+
+import plotly.graph_objects as go
+
+from dashboards.paper.print_style import SMALL_TEXT
+from dashboards.paper.text_size import height_of, width_of, wrap
+from dashboards.plots.grid import NOTES, facts_of
+from dashboards.style import theme
+from dashboards.style.markup import figure_text
+
+_LEGEND_ROW, _LEGEND_SYMBOL = 13, 43
+"""Height of a row of the legend, and the width of an entry without its name."""
+_LEGEND_PADDING = 8
+"""What Plotly leaves above the first row of a legend."""
+_SIDE_MARGINS, _GAP_BELOW_NOTES = 6, 3
+
+
+class Head:
+    """The legend and the notes of a figure of some width. `place` adds them to the figure."""
+
+    def __init__(self, figure: go.Figure, width: float) -> None:
+        self._figure = figure
+        figure.layout.annotations = [n for n in figure.layout.annotations if n.name != NOTES]
+        self._legends = _fill_legends(figure, width - _SIDE_MARGINS)
+        notes = map(figure_text, facts_of(figure).get("notes", ()))
+        self._notes = wrap("<br>".join(notes), width - _SIDE_MARGINS, SMALL_TEXT)
+        rows = len(self._legends)
+        self._legend_height = _LEGEND_PADDING + _LEGEND_ROW * rows if rows else 0
+        notes_height = height_of(self._notes, SMALL_TEXT) + _GAP_BELOW_NOTES if self._notes else 0
+        self.height = self._legend_height + notes_height
+
+    def place(self, figure_height: float) -> None:
+        """Put the legend and the notes at the top of a figure of this height."""
+        for row, name in enumerate(self._legends):
+            self._figure.layout[name].y = 1 - row * _LEGEND_ROW / figure_height
+        if self._notes:
+            self._figure.add_annotation(
+                text=self._notes, name=NOTES, font_size=SMALL_TEXT, showarrow=False, borderpad=0,
+                x=0.5, xref="paper", xanchor="center",
+                y=1 - self._legend_height / figure_height, yref="paper", yanchor="top",
+            )  # fmt: skip
+
+
+def _fill_legends(figure: go.Figure, width: float) -> list[str]:
+    """Fill rows with the entries of the legend, and return their names in the layout.
+
+    Each row is a legend of its own. In one legend, Plotly would give every entry the width of the
+    longest, and every row twice the height of its text.
+    """
+    entries = [trace for trace in figure.data if trace.showlegend is not False and trace.name]
+    if figure.layout.showlegend is False or not entries:
+        figure.layout.showlegend = False  # Or Plotly shows entries without a name.
+        return []
+    figure.update_traces(legendgroup=None, showlegend=False)
+    names: list[str] = []
+    free_width = 0.0
+    for trace in entries:
+        entry_width = _LEGEND_SYMBOL + width_of(trace.name, SMALL_TEXT)
+        if entry_width > free_width:
+            names.append(f"legend{len(names) + 1}" if names else "legend")
+            free_width = width
+        free_width -= entry_width
+        trace.update(showlegend=True, legend=names[-1])
+    figure.layout.legend = None
+    look = {
+        "orientation": "h", "traceorder": "normal", "font": {"size": SMALL_TEXT},
+        "x": 0.5, "xanchor": "center", "yanchor": "top", "bgcolor": theme.CLEAR,
+    }  # fmt: skip
+    figure.update_layout(dict.fromkeys(names, look))
+    return names

@@ -1,0 +1,55 @@
+"""`paxoscope figure` reads the choices of a view, and refuses wrong ones in one line."""
+
+import shlex
+from pathlib import Path
+
+import pytest
+
+from dashboards.paper.recipe import Recipe, folder_names, parse_runs, parse_where
+from experiments.errors import InputError
+from tests.dashboards.paper.test_grid_layout import grid_runs
+from tests.dashboards.report.test_suite_report import write_results
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("results")
+    write_results(folder, grid_runs(request_bytes=(20, 200)))
+    return folder
+
+
+@pytest.mark.parametrize(
+    "where",
+    [
+        {"replicas": [3, 500], "network_delay_ms": [0.25], "clients": ["auto"]},
+        {"case": ["a, b"], "faults": ["", "2 kill host 0; +1 restart it"]},
+        {"case": ["[x]"], "faults": [""], "regions": [' "$(a)" ']},
+    ],
+)
+def test_the_command_spells_any_value_so_that_it_is_read_back(where: dict[str, object]) -> None:
+    words = shlex.split(Recipe([Path("one")], "custom", {"where": where}).command())
+    assert parse_where(words[5::2]) == where
+
+
+def test_wrong_choices_are_refused(folder: Path) -> None:
+    with pytest.raises(InputError, match="KEY=VALUE"):
+        parse_where(["replicas"])
+    with pytest.raises(InputError, match="2:a"):
+        parse_runs("2:a", [folder])
+    with pytest.raises(InputError, match="--runs gone"):
+        Recipe([folder], "custom", run_ids={folder: ["gone"]}).draw()
+    with pytest.raises(InputError, match="--with"):
+        Recipe([folder, folder / "other"], "latency_cdf").draw()
+
+
+def test_the_caption_names_the_chosen_axes_and_only_the_drawn_values(folder: Path) -> None:
+    options = {"x": "request_bytes", "where": {"replicas": [5], "clients": [10, 100]}}
+    recipe = Recipe([folder], "throughput_by_clients", options)
+    caption = recipe.caption(recipe.draw())
+    assert caption.startswith("Throughput against request size.")
+    assert "Setup: 5 " in caption
+    assert "; 10 or 100 closed-loop" in caption
+
+
+def test_folders_with_equal_names_are_told_apart_by_their_parents() -> None:
+    assert folder_names([Path("/a/b/c"), Path("/a/d/c")]) == ["b/c", "d/c"]
