@@ -51,6 +51,7 @@ from actors.runtime.metrics import EnoughRule, EventRow, MetricsTable, RunMetric
 from actors.services.registry import SERVICES
 
 SETTLE_TIMEOUT_S = 10.0
+"""How long a replica that is behind after the load may execute nothing."""
 
 
 class Cluster:
@@ -274,19 +275,29 @@ class Cluster:
             await self._group.call_all(clients, "end_load")
 
     async def _settle(self) -> None:
-        """Wait until all replicas have executed the same batches, so that they can be compared."""
-        replicas = self._group.with_role("replica")
-        leading_summaries = most_advanced(await self._execution_summaries())
-        batches_by_group = {group: summary.batches for group, summary in leading_summaries.items()}
+        """Wait until all replicas have executed the same batches, so that they can be compared.
+
+        On a slow link, that may take as long as a fault has lasted. So only a standstill fails.
+        """
+        behind = self._group.with_role("replica")
+        summaries = await self._execution_summaries()
+        goal = {group: summary.batches for group, summary in most_advanced(summaries).items()}
         settle_s = SETTLE_TIMEOUT_S * self._config.dilation
-        settled = await self._group.call_all(
-            replicas, "wait_executed", batches_by_group, settle_s, work_s=settle_s
-        )
-        for replica, in_time in settled.items():
-            if not in_time:
-                deadline = f"within {SETTLE_TIMEOUT_S:g} s of the end of the run"
-                batches = sum(batches_by_group.values())
-                raise ClusterError(f"{replica} did not execute all {batches} batches {deadline}")
+        while True:
+            settled = await self._group.call_all(
+                behind, "wait_executed", goal, settle_s, work_s=settle_s
+            )
+            behind = [replica for replica, in_time in settled.items() if not in_time]
+            if not behind:
+                return
+            earlier, summaries = summaries, await self._execution_summaries()
+            for replica in behind:
+                batches = _executed_batches(replica, summaries)
+                if batches == _executed_batches(replica, earlier):
+                    raise ClusterError(
+                        f"{replica} has executed only {batches} batches after the run, and no "
+                        f"more for {SETTLE_TIMEOUT_S:g} s; the log has {sum(goal.values())}"
+                    )
 
     # --- Measuring ---
 
@@ -327,3 +338,7 @@ class Cluster:
             completed[rows] = self._results[client].completed
             reads[rows] = self._results[client].reads
         return completed, reads
+
+
+def _executed_batches(replica: NodeId, summaries: Iterable[ExecutionSummary]) -> int:
+    return sum(summary.batches for summary in summaries if summary.host == replica.number)
