@@ -5,8 +5,8 @@ method for the fault's verb, such as `_kill`, which returns whether the fault ha
 Meanwhile a task for each replica reports new leaders, because faults may be aimed at "the leader".
 
 A kill is a SIGKILL to a process or to all of a Ray node, and a pause a SIGSTOP. Actors drop and
-delay messages themselves. When the load ends, paused processes continue and links are restored, so
-that the replicas that are up can be compared.
+delay messages themselves, and modelled hosts are told who is paused. When the load ends, paused
+processes continue and links are restored, so that the replicas that are up can be compared.
 """
 
 import asyncio
@@ -46,6 +46,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
         super().__init__(self.config, find_protocol(self.config.protocol), self.events)
         self._group = self.lifecycle.group
         self._delays_ms: dict[Link, float] = {}
+        self._announced_as_paused: frozenset[NodeId] = frozenset()
         self._view = self.lifecycle.view
         self._leader = self.lifecycle.leader
         self._restarts: list[asyncio.Task[None]] = []
@@ -85,6 +86,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
             due.append(self.schedule.pop_next(self._leader, leads=leads))
         for _, same_verb in groupby(due, key=lambda fault: fault.action.verb):
             await asyncio.gather(*map(self._inject, same_verb))
+            await self._announce_pauses()  # A kill also ends a pause.
 
     def _now_s(self) -> float:
         """Return the time since the load began, in seconds of the run, which may be slowed down."""
@@ -100,6 +102,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
         for address in list(self._group.members):
             if await self.lifecycle.set_paused([address], False):
                 self._record_event("resume", str(address), LOAD_HAS_ENDED)
+        await self._announce_pauses()
         was_faulty = bool(self._delays_ms)
         await self._set_delays({})  # First, so that restarted replicas can reach the others.
         await asyncio.gather(*self._restarts)
@@ -152,6 +155,16 @@ class FaultInjector(Injector[Awaitable[bool]]):
             await self.collect(self._nodes(target))
         return await self.lifecycle.set_paused(self._nodes(target), is_paused)
 
+    async def _announce_pauses(self) -> None:
+        """Tell modelled hosts which of their actors are paused, if that has changed."""
+        hosts = self._group.with_role("replica", "coordinator")
+        paused = frozenset(actor for actor in hosts if self._group.members[actor].is_paused)
+        if self.config.egress_mbit_s and paused != self._announced_as_paused:
+            self._announced_as_paused = paused
+            # Not the paused ones, which might handle several such calls in any order later.
+            awake = [actor for actor in hosts if actor not in paused]
+            await self._call_running(awake, "set_paused_peers", paused)
+
     async def _restart(self, fault: ScheduledFault) -> None:
         """Restart the actors of a target that are down. The next event waits until they rejoin."""
         (target,) = fault.action.targets
@@ -163,6 +176,8 @@ class FaultInjector(Injector[Awaitable[bool]]):
         """Restart actors; return whether they have rejoined before the load ends."""
         await self.lifecycle.create(killed)
         await self._call_running(killed, "set_link_delays", self._delays_ms)
+        if self._announced_as_paused:
+            await self._call_running(killed, "set_paused_peers", self._announced_as_paused)
         await self.lifecycle.join_run(killed, self._now_s())
         restarted = self._group.running(killed)
         if not restarted:

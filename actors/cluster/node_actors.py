@@ -355,6 +355,11 @@ class NodeActor(RunActor):
         _log.info("%s has faulty links: %s", self._me, delays_ms or "none")
         self._delay_links(delays_ms)
 
+    async def set_paused_peers(self, paused: frozenset[NodeId]) -> None:
+        """Name the paused actors to the model of this host, if it has one."""
+        if isinstance(self._runner, LimitedNodeRunner):
+            self._runner.set_paused_peers(paused)
+
     def _delay_links(self, faults_ms: Mapping[Link, float]) -> None:
         """Delay messages by the distance between regions, by faults and by noise."""
         regions = parse(self._config.regions)

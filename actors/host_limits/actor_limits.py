@@ -14,26 +14,26 @@ Nothing is sent here. `ActorLimits` reserves time on the host's network interfac
   different client actors (`client_pieces`). They yield to messages between hosts (`client_queue`).
 - Heartbeats are urgent: they overtake all other messages in the network interfaces. Otherwise a
   leader seems to be dead while its proposals leave.
+- Frames for a host that has fallen behind may wait for the uplink in `backlogs`.
 - CPU is used for each client request when it arrives, including its reply, for each message to or
   from another host, for each byte of all these, and for each executed request.
 - Headers and the costs of a real system are added if the host has any (`overheads`).
 """
 
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
+from actors.host_limits.backlogs import Backlogs
 from actors.host_limits.client_pieces import Part, Pieces, finish
 from actors.host_limits.client_queue import ClientQueue, Timer
 from actors.host_limits.overheads import client_bytes, cost_between_hosts
-from actors.host_limits.resource_budget import HostResources
+from actors.host_limits.resource_budget import CHUNK_BYTES, HostResources
 from actors.protocols.config import Config
 from actors.protocols.execution.executor import Executor
+from actors.protocols.types import NodeId
 from actors.transport.framing import FRAME_BYTES_MIN
-
-CHUNK_BYTES = 8192
-"""Messages of hosts are sent and received in chunks of this size, unless a single one is larger."""
 
 REPLY_BYTES = 65_536
 """How many bytes of replies may have reserved the network interface in advance.
@@ -68,11 +68,19 @@ class ActorLimits:
     `executor` is the actor's executor if it is a replica. `send` and `receive` return the times of
     messages between hosts at once. Messages of clients wait in queues, so `to_clients` and
     `from_clients` pass their times to a callback later.
+
+    `own_timer` is one whose calls wait while the actor is paused, if those of `timer` do not.
     """
 
     def __init__(
-        self, config: Config, resources: HostResources, executor: Executor | None, timer: Timer
+        self,
+        config: Config,
+        resources: HostResources,
+        executor: Executor | None,
+        timer: Timer,
+        own_timer: Timer | None = None,
     ) -> None:
+        self.backlogs = Backlogs(config, resources, own_timer or timer, self._reserve_send)
         self.cpu_s = 0.0
         """CPU time used so far."""
         self._bytes_out = self._bytes_in = self._sync_s = self._write_s = 0.0
@@ -99,7 +107,7 @@ class ActorLimits:
         """Takes requests, and calls back with the time at which the node can read them."""
         self._executor = executor
         self._executed_before = 0
-        self._last_processed_at = -math.inf
+        self._last_processed_at = self._last_local_at = -math.inf
         self._cores = config.modelled_cores
         self.delay_s = config.network_delay_ms / 1e3
         """How long messages take between hosts."""
@@ -128,9 +136,12 @@ class ActorLimits:
     def send_locally(self, now: float) -> float:
         """Return when a message to an actor of the same host may leave.
 
-        The message itself costs nothing. It waits for the CPU time of the requests just executed.
+        The message itself costs nothing. It waits for the CPU time of the requests just executed,
+        and for the messages before it.
         """
-        return self._resources.reserve_cpu(now, self._charge_cpu(0.0))
+        ready_at = self._resources.reserve_cpu(now, self._charge_cpu(0.0))
+        self._last_local_at = max(self._last_local_at, ready_at)
+        return self._last_local_at
 
     def send(
         self,
@@ -155,6 +166,27 @@ class ActorLimits:
                 now, self._charge_cpu(cpu_s), wire_bytes, is_urgent=is_urgent
             )
             yield Chunk(positions, left_at, 0.0)
+
+    def send_through_backlog(
+        self,
+        now: float,
+        to: NodeId,
+        sizes: Sequence[int],
+        requests: Sequence[int],
+        on_left: Callable[[slice, float], None],
+    ) -> None:
+        """Like `send`, but pass each chunk's `part` and time to `on_left` when they are known.
+
+        The CPU is paid at once, as a real sender writes its frames before the kernel takes them.
+        """
+        for positions, message_count, framed_bytes in _split_into_chunks(sizes):
+            wire_bytes, ack_bytes, cpu_s = self._frame_cost(
+                framed_bytes, message_count, requests[positions]
+            )
+            if ack_bytes:
+                self._reserve_receive(now, ack_bytes)
+            ready_at = self._resources.reserve_cpu(now, self._charge_cpu(cpu_s))
+            self.backlogs.put(to, ready_at, wire_bytes, partial(on_left, positions))
 
     def receive(
         self,

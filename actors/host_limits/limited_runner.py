@@ -3,7 +3,7 @@
 `ActorLimits` computes when the host could have sent or received a message. `LimitedNodeRunner`
 keeps the message in a `DelayQueue` until then, and only then passes it to the real transport or to
 the node. Heartbeats are *urgent*: they overtake other messages, and are never dropped for lack of
-room.
+room. Messages that the transport would drop at once cost nothing.
 
 A *node* is a state machine without I/O, such as a replica. The base class `NodeRunner` connects it
 to a transport, and calls `send`, `received` and `disconnected`. A *client actor* is a process that
@@ -13,7 +13,7 @@ gives the same latency. Pairs of counters are indexed by a bool: 0 for hosts, an
 
 import asyncio
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from functools import partial
 
 import msgspec
@@ -66,6 +66,7 @@ class LimitedNodeRunner(NodeRunner):
         self.limits = limits
         self._dropped = 0
         self._refused = 0
+        self._paused_peers: Collection[NodeId] = ()
         # Each queue keeps its order, so messages that may overtake others have their own queue.
         # All entries have the size 0, because `_leaving_bytes` and `_arriving_bytes` count instead.
         self._leaving_for_hosts = DelayQueue(clock)
@@ -89,8 +90,13 @@ class LimitedNodeRunner(NodeRunner):
             raise LocalProtocolError(f"message of {max(sizes)} bytes, {allowed} allowed")
         now = self._clock.now()
         send = super().send
+        backlogs = self.limits.backlogs
         if is_host_local(self.me, to):
             self._local.put(self.limits.send_locally(now), 0, partial(send, to, encoded, apart))
+            return
+        if not self.transport.reaches(to):
+            backlogs.on_behind(to)
+            send(to, encoded, apart)  # The transport drops and counts them.
             return
         ordinary = [message for message in encoded if not message.startswith(_HEARTBEAT_PREFIXES)]
         if 0 < len(ordinary) < len(encoded):  # Heartbeats overtake the other messages.
@@ -103,9 +109,13 @@ class LimitedNodeRunner(NodeRunner):
             return
         is_reply = to.role == "client_actor"
         is_urgent = not ordinary
+        if backlogs.applies_to(to, is_urgent=is_urgent):
+            self._send_through_backlog(to, encoded, apart)
+            return
         if not is_urgent and self._leaving_bytes[is_reply] > self.transport.queue_bytes_max:
             self._dropped += len(encoded)
             return
+        backlogs.count(to, sum(sizes))
         self._leaving_bytes[is_reply] += sum(sizes)
 
         def pass_to_transport(part: slice) -> None:
@@ -122,11 +132,46 @@ class LimitedNodeRunner(NodeRunner):
             self.limits.to_clients.add(now, replies, sizes, on_replies_left)
             return
         queue = self._urgent_leaving if is_urgent else self._leaving_for_hosts
-        requests: Sequence[int] = ()
-        if self.limits.has_overheads:
-            requests = [carried_requests(msgspec.msgpack.decode(message)) for message in encoded]
-        for chunk in self.limits.send(now, sizes, requests, is_urgent=is_urgent):
+        for chunk in self.limits.send(now, sizes, self._requests_in(encoded), is_urgent=is_urgent):
             queue.put(chunk.at + self.limits.delay_s, 0, partial(pass_to_transport, chunk.part))
+
+    def _send_through_backlog(self, to: NodeId, encoded: Sequence[bytes], apart: bool) -> None:
+        if self.limits.backlogs.is_full(to):
+            self._dropped += len(encoded)
+            return
+        send = super().send
+        sizes = list(map(len, encoded))
+
+        def pass_to_transport(part: slice) -> None:
+            self._leaving_bytes[False] -= sum(sizes[part])
+            send(to, encoded[part], apart)
+
+        def on_left(part: slice, left_at: float) -> None:
+            self._leaving_bytes[False] += sum(sizes[part])
+            due_at = left_at + self.limits.delay_s
+            self._leaving_for_hosts.put(due_at, 0, partial(pass_to_transport, part))
+
+        requests = self._requests_in(encoded)
+        self.limits.send_through_backlog(self._clock.now(), to, sizes, requests, on_left)
+
+    def _requests_in(self, encoded: Sequence[bytes]) -> Sequence[int]:
+        """Return the number of requests in each message, if the model needs that."""
+        if not self.limits.has_overheads:
+            return ()
+        return [carried_requests(msgspec.msgpack.decode(message)) for message in encoded]
+
+    def set_paused_peers(self, paused: Collection[NodeId]) -> None:
+        """Note which actors of the hosts do not read.
+
+        The real sockets would show that too late, and by the buffers of this machine.
+        """
+        for peer in self._paused_peers:
+            if peer not in paused:
+                self.limits.backlogs.resume(peer)
+        for peer in paused:
+            if not is_host_local(self.me, peer):
+                self.limits.backlogs.pause(peer)
+        self._paused_peers = paused
 
     def received(self, sender: NodeId, messages: list[Message], sizes: list[int]) -> None:
         """Pass the messages of one read to the node when the host could have received them."""
@@ -170,6 +215,7 @@ class LimitedNodeRunner(NodeRunner):
         if is_host_local(self.me, peer):
             super().disconnected(peer)
             return
+        self.limits.backlogs.discard(peer)
         arrives_at = self._clock.now() + self.limits.delay_s
         # The notice must not overtake messages, so it passes the same queues. After the network
         # delay it enters `_arriving`, which passes it to `_inbox`, which notifies the node.
@@ -202,7 +248,8 @@ class LimitedNodeRunner(NodeRunner):
 
     def queued_bytes(self) -> float:
         """Return how many bytes wait for the modelled or for the real network."""
-        return super().queued_bytes() + sum(self._leaving_bytes) + sum(self._arriving_bytes)
+        in_model = sum(self._leaving_bytes) + sum(self._arriving_bytes) + self.limits.backlogs.size
+        return super().queued_bytes() + in_model
 
     def counts(self) -> dict[str, float]:
         """Return the counts of the node, of its transport and of the model.

@@ -29,8 +29,12 @@ BUDGET_SUFFIX = ".budget"
 PACKET_BYTES = 1500
 """What passes an interface at once."""
 
+CHUNK_BYTES = 8192
+"""Messages of hosts are sent and received in chunks of this size, unless a single one is larger."""
+
 # The budget is an array of times at which resources are free again. These are its indexes.
-_EGRESS, _INGRESS, _URGENT_EGRESS, _URGENT_INGRESS, _FIRST_CORE = range(5)
+# Only `_FAIR_SHARE` is no time.
+_EGRESS, _INGRESS, _URGENT_EGRESS, _URGENT_INGRESS, _FAIR_SHARE, _FIRST_CORE = range(6)
 _URGENT_OFFSET = _URGENT_EGRESS - _EGRESS
 """Added to the index of a direction, this gives the index of its urgent messages."""
 
@@ -66,6 +70,7 @@ class HostResources:
         """Reserve CPU, then the time to send `size` bytes; return when the last has left."""
         with self:
             ready_at = self._reserve_core(now, cpu_s)
+            self._leave_uplink_idle(ready_at)
             return self._pass_interface(_EGRESS, ready_at, size, self._egress_s_per_byte, is_urgent)
 
     def reserve_receive(self, starts_at: float, size: float, *, is_urgent: bool = False) -> float:
@@ -77,6 +82,29 @@ class HostResources:
             return self._pass_interface(
                 _INGRESS, starts_at, size, self._ingress_s_per_byte, is_urgent
             )
+
+    @property
+    def uplink_free_at(self) -> float:
+        """When all that is reserved has left."""
+        return self._free_at[_EGRESS]
+
+    def unsent_bytes(self, now: float) -> float:
+        """Return how much a limited uplink could send until `uplink_free_at`."""
+        return max(0.0, self.uplink_free_at - now) / self._egress_s_per_byte
+
+    def fair_share_bytes(self, now: float) -> float:
+        """Return how much of the uplink one connection could have had so far (`backlogs`).
+
+        It grows with what the busiest connection sends, and with the time that the uplink is idle.
+        """
+        with self:
+            self._leave_uplink_idle(now)
+            return self._free_at[_FAIR_SHARE]
+
+    def raise_fair_share(self, share_bytes: float) -> None:
+        """Raise `fair_share_bytes` to at least this."""
+        with self:
+            self._free_at[_FAIR_SHARE] = max(self._free_at[_FAIR_SHARE], share_bytes)
 
     def transmission_s(self, size: float) -> float:
         """Return how long a host needs to send `size` bytes. All hosts are alike."""
@@ -96,6 +124,13 @@ class HostResources:
     def __exit__(self, *_: object) -> None:
         if self._file >= 0:
             fcntl.flock(self._file, fcntl.LOCK_UN)
+
+    def _leave_uplink_idle(self, until: float) -> None:
+        """Add to the fair share what the uplink could have sent until then."""
+        idle_s = until - self._free_at[_EGRESS]
+        if idle_s > 0 and self._egress_s_per_byte:
+            self._free_at[_FAIR_SHARE] += idle_s / self._egress_s_per_byte
+            self._free_at[_EGRESS] = until
 
     def _pass_interface(
         self, direction: int, start: float, size: float, s_per_byte: float, is_urgent: bool

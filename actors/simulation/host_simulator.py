@@ -9,11 +9,13 @@ and writes that the node has produced. This class overrides how the messages tra
 The messages of one drain for one peer form a *bundle*. Each node has a `Port`, whose `ActorLimits`
 computes how long the host's resources delay a bundle. A bundle takes these steps:
 
-1. `_send_bundle`: it waits for the CPU and the network interface of its sender, until `left_at`.
-2. `_cross_link`, after the basic network delay: faults of the link drop or delay it, and the
+1. `_offer_bundle`: if its receiver is down or its link is cut, it is lost, and costs nothing.
+2. `_send_bundle`: it waits for the CPU and the network interface of its sender, until `left_at`.
+   If its receiver has fallen behind, `_send_through_backlog` does that.
+3. `_cross_link`, after the basic network delay: faults of the link drop or delay it, and the
    distance between regions and jitter delay it further.
-3. `_arrive`: it waits for the network interface and the CPU of its receiver.
-4. `_read`: the receiving node handles its messages.
+4. `_arrive`: it waits for the network interface and the CPU of its receiver.
+5. `_read`: the receiving node handles its messages.
 
 A bundle is *local* if it stays on its host. Heartbeats are *urgent*: they overtake the bundles that
 wait in a network interface. A *frame* is what a real transport would send, and is only counted.
@@ -31,6 +33,7 @@ from functools import partial
 from typing import NamedTuple, cast
 
 from actors.host_limits.actor_limits import ActorLimits, Chunk
+from actors.host_limits.backlogs import Backlogs
 from actors.host_limits.overheads import carried_requests
 from actors.host_limits.resource_budget import HostResources
 from actors.protocols.clients.regions import parse
@@ -106,7 +109,8 @@ class Port:
     @property
     def queued_bytes(self) -> float:
         """How many bytes wait for the network or the CPU."""
-        return sum(self.bytes_leaving) + sum(self.bytes_arriving)
+        backlog_bytes = self.limits.backlogs.size if self.limits else 0
+        return sum(self.bytes_leaving) + sum(self.bytes_arriving) + backlog_bytes
 
     def counts(self) -> dict[str, float]:
         """Return the same counts as the real transport reports."""
@@ -137,6 +141,17 @@ class WorldTimer:
         self._world.schedule(at, act)
 
 
+class _ProcessTimer(WorldTimer):
+    """A timer whose calls wait while a node is paused."""
+
+    def __init__(self, world: Simulator, process: Process) -> None:
+        super().__init__(world)
+        self._process = process
+
+    def call_at(self, at: float, act: Callable[[], None]) -> None:
+        self._world.schedule(at, act, self._process)
+
+
 class HostSimulator(Simulator):
     """Runs the actors of one configuration. Its network needs a delay above 0.
 
@@ -155,7 +170,7 @@ class HostSimulator(Simulator):
         self._unconnected = {
             NodeId(role, host) for host in config.down_hosts for role in ("replica", "coordinator")
         }
-        """The nodes of `hosts_down`. Nobody has a connection to them, so sending costs nothing."""
+        """The nodes of `hosts_down`, and those that have crashed and not restarted."""
         self._delay_s = config.network_delay_ms / 1e3
         self._regions = parse(config.regions)
         self._noise = LinkNoise(config, self._random, self._call_later)
@@ -175,6 +190,11 @@ class HostSimulator(Simulator):
         self._store_metrics(address)
         port = Port(self.process(address), self._create_limits(address, node))
         self._ports[address] = port
+        if port.process.incarnation:
+            self._unconnected.discard(address)
+            for peer in self.nodes:
+                if self.process(peer).is_paused:
+                    self._announce_pause(peer)
         super().add(address, node, watch)
         if self.now < self.load_begins_at:  # Nothing is measured before.
             self._plan(self.load_begins_at, port.process, self._sample, port)
@@ -188,6 +208,11 @@ class HostSimulator(Simulator):
         super().crash(address)
         port = self._ports[address]
         port.crashed_at = self.now
+        if port.limits is not None:
+            port.limits.backlogs.clear()
+        self._unconnected.add(address)
+        for backlogs in self._backlogs_of_other_hosts(address):
+            backlogs.discard(address)
         for peer in self.nodes:
             receiver = self.process(peer)
             is_local = is_host_local(address, peer)
@@ -204,6 +229,29 @@ class HostSimulator(Simulator):
             )
             crosses_at = self.now + self._delay_to_s(peer, is_local=is_local)
             self._plan(crosses_at, self._itself, self._cross_link, end_of_connection)
+
+    def pause(self, address: NodeId) -> None:
+        """Defer all events of a node until `resume`. Other hosts soon stop sending to it."""
+        super().pause(address)
+        if self.process(address).is_paused:
+            self._announce_pause(address)
+
+    def resume(self, address: NodeId) -> None:
+        """Let a paused node continue, and other hosts send what has waited for it."""
+        super().resume(address)
+        for backlogs in self._backlogs_of_other_hosts(address):
+            backlogs.resume(address)
+
+    def _announce_pause(self, address: NodeId) -> None:
+        for backlogs in self._backlogs_of_other_hosts(address):
+            backlogs.pause(address)
+
+    def _backlogs_of_other_hosts(self, address: NodeId) -> list[Backlogs]:
+        return [
+            port.limits.backlogs
+            for sender, port in self._ports.items()
+            if port.limits is not None and sender.number != address.number
+        ]
 
     def _delay_to_s(self, receiver: NodeId, *, is_local: bool) -> float:
         """Return the delay of what a host sends, without that of regions."""
@@ -226,7 +274,8 @@ class HostSimulator(Simulator):
         if host not in self._resources:
             self._resources[host] = HostResources(self._config)
         executor = cast(ReplicaNode, node).executor if address.role == "replica" else None
-        return ActorLimits(self._config, self._resources[host], executor, self._timer)
+        own_timer = _ProcessTimer(self, self.process(address))
+        return ActorLimits(self._config, self._resources[host], executor, self._timer, own_timer)
 
     def metrics(self) -> list[tuple[NodeId, MetricsTable]]:
         """Return the samples of each incarnation of each actor. Call this once, at the end."""
@@ -294,20 +343,70 @@ class HostSimulator(Simulator):
                 if late_s == 0.0:
                     bundles.setdefault((to, is_urgent), []).append(message)
                 elif late_s < math.inf:
-                    self._send_bundle(port, to, [message], late_s)
+                    self._offer_bundle(port, to, [message], late_s, False)
         port.outbox.clear()
         for (to, is_urgent), messages in bundles.items():
-            if to not in self._unconnected:
-                self._send_bundle(port, to, messages, is_urgent=is_urgent)
+            self._offer_bundle(port, to, messages, 0.0, is_urgent)
+
+    def _offer_bundle(
+        self,
+        port: Port,
+        to: NodeId,
+        messages: Sequence[MessageRecord],
+        late_s: float,
+        is_urgent: bool,
+    ) -> None:
+        """Send messages, unless they cannot reach their receiver."""
+        me, limits, cut = port.process.address, port.limits, self.network.cut
+        is_cut = bool(cut) and (me, to) in cut
+        # The nodes of a host restart one after the other, so a local receiver may be up in time.
+        if is_cut or (to in self._unconnected and not is_host_local(me, to)):
+            if is_cut:
+                port.messages_cut += len(messages)
+            if limits is not None:
+                limits.backlogs.on_behind(to)
+            for message in messages:
+                message.left_s = message.sent_s
+        elif limits is not None and limits.backlogs.applies_to(to, is_urgent=is_urgent):
+            self._send_through_backlog(port, limits, to, messages, late_s)
+        else:
+            self._send_bundle(port, to, messages, late_s, is_urgent=is_urgent)
+
+    def _send_through_backlog(
+        self,
+        port: Port,
+        limits: ActorLimits,
+        to: NodeId,
+        messages: Sequence[MessageRecord],
+        late_s: float,
+    ) -> None:
+        """Send messages to a host that has fallen behind, unless its backlog is full."""
+        if limits.backlogs.is_full(to):
+            port.frames_dropped += 1
+            return
+        receiver = self.process(to)
+        endpoints = port, receiver, receiver.incarnation
+        sizes = [message.size for message in messages]
+
+        def on_left(part: slice, left_at: float) -> None:
+            sent, size = messages[part], sum(sizes[part])
+            for message in sent:
+                message.left_s = left_at
+            port.bytes_leaving[False] += size
+            bundle = _Bundle(*endpoints, sent, size, 1, False, left_at, False, late_s)
+            self._plan_crossing(left_at + self._delay_s, bundle)
+
+        requests = _requests_in(messages) if limits.has_overheads else ()
+        limits.send_through_backlog(self.now, to, sizes, requests, on_left)
 
     def _send_bundle(
         self,
         port: Port,
         to: NodeId,
         messages: Sequence[MessageRecord],
-        late_s: float = 0.0,
+        late_s: float,
         *,
-        is_urgent: bool = False,
+        is_urgent: bool,
     ) -> None:
         """Pass messages through the sender's CPU and interface, unless its queue is full."""
         me = port.process.address
@@ -324,6 +423,8 @@ class HostSimulator(Simulator):
             port.frames_dropped += len(sizes) if one_frame_each else 1
             return
         port.bytes_leaving[to_clients] += sum(sizes)
+        if limits and not is_local:
+            limits.backlogs.count(to, sum(sizes))
 
         def on_left(part: slice, left_at: float, *_: object) -> None:
             """Send on `messages[part]`, which have passed the sender's host at `left_at`."""

@@ -86,9 +86,11 @@ class Simulator:
 
     # --- Time ---
 
-    def schedule(self, time: float, action: Callable[[], None]) -> None:
-        """Call `action` at a time, for example to inject a fault."""
-        self._plan(time, self._itself, action)
+    def schedule(
+        self, time: float, action: Callable[[], None], process: Process | None = None
+    ) -> None:
+        """Call `action` at a time, for example to inject a fault. A paused `process` defers it."""
+        self._plan(time, process or self._itself, action)
 
     def run(self, seconds: float, until: Callable[[], bool] | None = None) -> bool:
         """Advance by `seconds`, or until `until` returns true. Return whether it did."""

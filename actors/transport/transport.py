@@ -248,6 +248,10 @@ class Transport:
             return self._send_delayed(to, packed, len(encoded))
         return self._write_or_drop(to, packed)
 
+    def reaches(self, peer: NodeId) -> bool:
+        """Return whether a peer is connected, by a link that is not cut."""
+        return peer in self._connected and self._delays_ms.get(peer) != DROP
+
     def _write_or_drop(self, to: NodeId, packed: list[bytes]) -> bool:
         connection = self._connected.get(to)
         if connection is None or connection.queued_bytes > self.queue_bytes_max:

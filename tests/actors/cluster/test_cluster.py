@@ -146,6 +146,19 @@ def test_acknowledged_requests_survive_a_restart_of_all_hosts(live: RayBackend) 
     assert {address for address, count in incarnations.items() if count == 2} == restarted
 
 
+def test_a_modelled_uplink_carries_nothing_for_a_paused_or_a_dead_host(live: RayBackend) -> None:
+    faults = "0.2 pause host 1; +1.5 resume it; +0.5 kill host 2"
+    settings = {"egress_mbit_s": 100.0, "request_bytes": 10_000, "suspect_timeout_ms": 30_000.0}
+    run = _run(faults, 4.0, protocol="jpaxos", **settings)
+    (table,) = (table for actor, table in run.metrics.actor_metrics if str(actor) == "replica-0")
+    leader = dict(zip(table.columns, table.rows.T, strict=True))
+    modelled, proposed = leader["modelled_bytes_out"], leader["network_bytes_out.Propose"]
+    resumed_s = next(row[0] for row in run.metrics.events if row[1] == "resume")
+    until_resume = leader["time_s"] < resumed_s - 2 * BIN_S
+    assert modelled[until_resume].sum() < 0.85 * proposed[until_resume].sum()
+    assert modelled.sum() == pytest.approx(leader["network_bytes_out"].sum(), rel=0.05)
+
+
 @pytest.mark.long
 def test_link_faults_and_restarts_work_with_the_ray_transport(live: RayBackend) -> None:
     run = _run(

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Callable, Collection
 
 import pytest
+from msgspec.structs import replace
 
 from actors.cluster import fault_injector
 from actors.cluster.actor_group import ActorGroup, Member
@@ -107,10 +108,11 @@ class Play:
         protocol: str = "jpaxos",
         begin: Callable[[Lifecycle], None] = lambda _: None,
         window_start_s: float = 0.0,
+        egress_mbit_s: float = 0.0,
     ) -> None:
         self.collected: list[NodeId] = []
         self.events: list[EventRow] = []
-        config = CONFIGS[protocol]
+        config = replace(CONFIGS[protocol], egress_mbit_s=egress_mbit_s)
         schedule = FaultSchedule(parse(words), window_s=LOAD_S, replicas=HOSTS)
 
         async def collect(addresses: Collection[NodeId]) -> None:
@@ -340,6 +342,17 @@ def test_the_injector_does_not_wait_for_paused_actors() -> None:
     play = Play("0 pause replica 0; 0.05 cut host 0; 0.1 resume replica 0", begin=begin)
     assert play.logged[:2] == [("pause", "replica-0"), ("cut", "host-0")]
     assert cuts(play, R0) == {R1, R2}
+
+
+@pytest.mark.parametrize("end", ["; 0.1 resume it", "; 0.1 kill it", ""])
+def test_modelled_hosts_are_told_when_a_pause_begins_and_ends(end: str) -> None:
+    play = Play(f"0 pause host 1{end}", egress_mbit_s=10)
+    assert play.lifecycle.actors[R0].called("set_paused_peers") == [[{R1}], [set()]]
+
+
+def test_a_restarted_modelled_host_is_told_who_is_paused() -> None:
+    play = Play("0 kill host 0; 0.05 pause host 1; 0.1 restart host 0", egress_mbit_s=10)
+    assert play.lifecycle.actors[R0].called("set_paused_peers") == [[{R1}], [set()]]
 
 
 def test_the_end_of_the_load_resumes_actors_and_restores_links() -> None:

@@ -6,9 +6,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from actors.host_limits.actor_limits import CHUNK_BYTES, ActorLimits
+from actors.host_limits.actor_limits import ActorLimits
+from actors.host_limits.backlogs import SOCKET_BUFFER_BYTES
 from actors.host_limits.limited_runner import LimitedNodeRunner
-from actors.host_limits.resource_budget import PACKET_BYTES, HostResources
+from actors.host_limits.resource_budget import CHUNK_BYTES, PACKET_BYTES, HostResources
 from actors.protocols.config import Config
 from actors.protocols.messages import Accept, Alive, Message, Replies, Requests
 from actors.protocols.node import Effect
@@ -37,6 +38,10 @@ class Recorder:
         self.queue_bytes_max = config.queue_bytes_max
         self.sent: list[tuple[NodeId, bytes]] = []
         self.apart: list[bool] = []
+        self.unreached: set[NodeId] = set()
+
+    def reaches(self, peer: NodeId) -> bool:
+        return peer not in self.unreached
 
     def send(self, to: NodeId, encoded: Sequence[bytes], *, apart: bool) -> None:
         self.sent += [(to, each) for each in encoded]
@@ -200,6 +205,30 @@ def test_messages_within_a_host_have_no_delay() -> None:
     rig.receive(LOCAL)
     assert rig.network.sent == [(LOCAL, encode(ACCEPT))]
     assert rig.delivered == [(0.0, LOCAL, [ACCEPT])]
+
+
+@pytest.mark.parametrize("to", [PEER, CLIENT_ACTOR], ids=str)
+def test_messages_that_cannot_reach_their_peer_cost_nothing(to: NodeId) -> None:
+    rig = Rig(cpu_ns_per_byte=5.0)
+    rig.network.unreached.add(to)
+    rig.send(to)
+    counts = rig.limited.counts()
+    assert (counts["modelled_bytes_out"], counts["modelled_cpu_s"]) == (0, 0)
+    assert [peer for peer, _ in rig.network.sent] == [to], "the transport counts its loss"
+
+
+def test_messages_beyond_the_buffer_of_a_paused_peer_wait_in_order_until_it_resumes() -> None:
+    sent = [bytes(SOCKET_BUFFER_BYTES - FRAME_BYTES_MIN), bytes(100), encode(Alive(0, 0, 0))]
+    rig = Rig()
+    rig.limited.set_paused_peers({PEER})
+    for message in sent:
+        rig.send(PEER, message)
+    rig.clock.run(1.0)
+    assert rig.network.sent == [(PEER, sent[0])]
+    assert rig.limited.queued_bytes() == 7 + len(sent[1]) + len(sent[2]) + 2 * FRAME_BYTES_MIN
+    rig.limited.set_paused_peers(())
+    rig.clock.run(2.0)
+    assert [message for _, message in rig.network.sent] == sent
 
 
 # --- CPU ------------------------------------------------------------------------------------------

@@ -1,10 +1,13 @@
 """Tests of links between simulated hosts: when messages, and the ends of connections, arrive."""
 
+from types import SimpleNamespace
+
 import pytest
 
 from actors.faults.schedule import FaultSchedule, parse
+from actors.host_limits.backlogs import SOCKET_BUFFER_BYTES
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.messages import Message, Redirect
+from actors.protocols.messages import Message, Redirect, Requests
 from actors.protocols.node import Effect, EffectBuffer
 from actors.protocols.types import NodeId
 from actors.simulation.host_simulator import HostSimulator
@@ -22,16 +25,20 @@ class Peer:
         self.arrived: list[tuple[int | str, float]] = []
         self._world = world
         self._out = EffectBuffer()
+        self.executor = SimpleNamespace(executed_here=0)
 
     def send(self, to: NodeId, number: int) -> None:
         self._out.send(to, Redirect(number))
+
+    def fill_buffer_of(self, to: NodeId) -> None:
+        self._out.send(to, Requests(bytes(SOCKET_BUFFER_BYTES)))
 
     def start(self, now: float) -> None:
         """Do nothing."""
 
     def on_message(self, sender: NodeId, message: Message, now: float) -> None:
-        assert isinstance(message, Redirect)
-        self.arrived.append((message.leader, self._now_ms))
+        if isinstance(message, Redirect):
+            self.arrived.append((message.leader, self._now_ms))
 
     def on_disconnect(self, peer: NodeId, now: float) -> None:
         self.arrived.append((f"{peer} is gone", self._now_ms))
@@ -112,6 +119,52 @@ def test_messages_do_not_overtake_those_of_a_link_that_was_slow() -> None:
     hosts.send(PARIS, TOKYO, 2)
     hosts.world.run(1.0)
     assert hosts.peers[TOKYO].arrived == [(1, 611.0), (2, 611.0)]
+
+
+def test_messages_within_a_host_keep_their_order() -> None:
+    """The first waits for the CPU time of an executed request, and the second for none."""
+    hosts = Hosts(cpu_us_per_executed_request=5000.0)
+    replica = NodeId("replica", 0)
+    hosts.peers[replica] = Peer(hosts.world)
+    hosts.world.add(replica, hosts.peers[replica])
+    hosts.peers[replica].executor.executed_here = 1
+    hosts.send(replica, PARIS, 1)
+    hosts.send(replica, PARIS, 2)
+    hosts.world.run(1.0)
+    assert hosts.peers[PARIS].arrived == [(1, 5.0), (2, 5.0)]
+
+
+def with_backlog_for_tokyo() -> Hosts:
+    """Return hosts on which message 7 from paris waits behind a full socket buffer."""
+    hosts = Hosts(egress_mbit_s=100.0)
+    hosts.world.pause(TOKYO)
+    hosts.peers[PARIS].fill_buffer_of(TOKYO)
+    hosts.world.perform(PARIS)
+    hosts.send(PARIS, TOKYO, 7)
+    hosts.world.run(1.0)
+    return hosts
+
+
+def test_a_backlog_leaves_only_while_both_ends_run() -> None:
+    hosts = with_backlog_for_tokyo()
+    hosts.world.pause(PARIS)
+    hosts.world.resume(TOKYO)
+    hosts.world.run(1.0)
+    hosts.world.resume(PARIS)
+    hosts.world.run(1.0)
+    assert hosts.peers[TOKYO].arrived == [(7, pytest.approx(2111.0, abs=0.01))]
+
+
+@pytest.mark.parametrize("crashed", [PARIS, TOKYO], ids=["sender", "receiver"])
+def test_a_backlog_is_lost_in_a_crash_of_either_end(crashed: NodeId) -> None:
+    hosts = with_backlog_for_tokyo()
+    hosts.world.crash(crashed)
+    hosts.peers[crashed] = Peer(hosts.world)
+    hosts.world.add(crashed, hosts.peers[crashed])
+    hosts.world.resume(TOKYO)
+    hosts.send(PARIS, TOKYO, 8)
+    hosts.world.run(1.0)
+    assert [what for what, _ in hosts.peers[TOKYO].arrived if isinstance(what, int)] == [8]
 
 
 @pytest.mark.slow

@@ -136,6 +136,7 @@ def packed(*frames_of: list[bytes]) -> list[bytes]:
 def test_messages_on_a_cut_link_are_dropped_and_counted() -> None:
     links = Links()
     links.set_delays({PEER: DROP})
+    assert [links.transport.reaches(peer) for peer in (PEER, OTHER, ME)] == [False, True, False]
     assert not links.transport.send(PEER, [b"1", b"2"])
     assert links.transport.send(OTHER, [b"3"])
     assert (links.sent(PEER), links.sent(OTHER)) == ([], packed([b"3"]))

@@ -1,0 +1,178 @@
+"""Models what TCP does with the connection to a host that has fallen behind.
+
+An uplink is a FIFO queue, which is fair while all connections carry about the same. A host that was
+paused, cut off or down breaks that, so from then on its frames pass through a *backlog*:
+
+- While it is paused, only what fits into its socket buffer leaves.
+- Its connection gets as much of the uplink as the busiest other one, and whatever is left over. So
+  neither its backlog nor its catch-up starves the hosts that form the quorum.
+- Its frames take the uplink piece by piece, so a vote for another host does not wait behind them.
+
+A backlog keeps its order, heartbeats included. Beyond `queue_bytes_max`, it drops frames.
+
+The shares are those of self-clocked fair queueing. Each connection counts its bytes, and one with a
+backlog may send until its count has reached `HostResources.fair_share_bytes`.
+"""
+
+import math
+from collections import defaultdict, deque
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from functools import partial
+
+from actors.host_limits.client_queue import Timer
+from actors.host_limits.resource_budget import CHUNK_BYTES, HostResources
+from actors.protocols.config import Config
+from actors.protocols.types import NodeId
+
+SOCKET_BUFFER_BYTES = 128 * 1024
+"""What a paused process still receives on a connection: the size with which Linux begins."""
+
+
+@dataclass(slots=True)
+class _Chunk:
+    ready_at: float
+    size: float
+    """How many of its bytes have not taken the uplink yet."""
+    on_left: Callable[[float], None]
+
+
+@dataclass(slots=True)
+class _Backlog:
+    chunks: deque[_Chunk] = field(default_factory=deque)
+    size: float = 0.0
+    room_bytes: float = math.inf
+    """What the socket buffer of the peer still takes; infinite unless it is paused."""
+    has_timer: bool = False
+
+
+class Backlogs:
+    """The backlogs of one actor. The calls of `timer` must wait while that actor is paused.
+
+    `reserve(ready_at, size)` reserves the uplink, and returns when those bytes have left.
+    """
+
+    def __init__(
+        self,
+        config: Config,
+        resources: HostResources,
+        timer: Timer,
+        reserve: Callable[[float, float], float],
+    ) -> None:
+        self._has_uplink = bool(config.egress_mbit_s)
+        self._queue_bytes_max = config.queue_bytes_max
+        self._resources = resources
+        self._timer = timer
+        self._reserve = reserve
+        self._by_peer: dict[NodeId, _Backlog] = {}
+        self._counts: defaultdict[NodeId, float] = defaultdict(float)
+        """The bytes of each connection, on the scale of the fair share."""
+
+    @property
+    def size(self) -> float:
+        """How many bytes wait."""
+        return sum(backlog.size for backlog in self._by_peer.values() if backlog.chunks)
+
+    # --- Frames ---
+
+    def applies_to(self, peer: NodeId, *, is_urgent: bool) -> bool:
+        """Return whether a frame must pass through a backlog. A heartbeat skips an empty one."""
+        backlog = self._by_peer.get(peer)
+        return backlog is not None and (bool(backlog.chunks) or not is_urgent)
+
+    def is_full(self, peer: NodeId) -> bool:
+        """Return whether the backlog of a peer drops further frames."""
+        return self._by_peer[peer].size > self._queue_bytes_max
+
+    def put(
+        self, peer: NodeId, ready_at: float, size: float, on_left: Callable[[float], None]
+    ) -> None:
+        """Queue a chunk. Once all of it is reserved, `on_left` gets the time at which it leaves."""
+        backlog = self._by_peer[peer]
+        if not backlog.chunks:
+            self._forget_idle_time(peer)
+        backlog.chunks.append(_Chunk(ready_at, size, on_left))
+        backlog.size += size
+        self._release(peer, backlog)
+
+    def count(self, peer: NodeId, size: float) -> None:
+        """Count bytes that are about to take the uplink without a backlog."""
+        if self._by_peer and peer not in self._by_peer:
+            self._forget_idle_time(peer)
+            self._counts[peer] += size
+            self._resources.raise_fair_share(self._counts[peer])
+
+    # --- Peers ---
+
+    def on_behind(self, peer: NodeId) -> None:
+        """Note that a peer has missed a frame, so that it will catch up."""
+        if self._has_uplink and peer not in self._by_peer and peer.role != "client_actor":
+            self._by_peer[peer] = _Backlog()
+
+    def pause(self, peer: NodeId) -> None:
+        """Note that a peer has stopped reading."""
+        self.on_behind(peer)
+        if backlog := self._by_peer.get(peer):
+            backlog.room_bytes = min(backlog.room_bytes, SOCKET_BUFFER_BYTES)
+
+    def resume(self, peer: NodeId) -> None:
+        """Note that a peer reads again."""
+        backlog = self._by_peer.get(peer)
+        if backlog is not None and backlog.room_bytes < math.inf:
+            backlog.room_bytes = math.inf
+            self._forget_idle_time(peer)
+            self._plan_release(peer, backlog)
+
+    def discard(self, peer: NodeId) -> None:
+        """Lose the backlog of a connection that has ended."""
+        if peer in self._by_peer:
+            self._by_peer[peer] = _Backlog()
+
+    def clear(self) -> None:
+        """Lose all backlogs."""
+        self._by_peer.clear()
+
+    # --- Turns ---
+
+    def _forget_idle_time(self, peer: NodeId) -> None:
+        """Leave a connection only its share of what still waits for the uplink."""
+        now = self._timer.now()
+        least_bytes = self._resources.fair_share_bytes(now) - self._resources.unsent_bytes(now)
+        self._counts[peer] = max(self._counts[peer], least_bytes)
+
+    def _release(self, peer: NodeId, backlog: _Backlog) -> None:
+        """Reserve the uplink for as much of a backlog as may leave now."""
+        while backlog.chunks and (allowed_bytes := self._allowed_bytes(peer, backlog)) >= 1:
+            chunk = backlog.chunks[0]
+            piece = min(chunk.size, allowed_bytes)
+            left_at = self._reserve(max(chunk.ready_at, self._timer.now()), piece)
+            self._counts[peer] += piece
+            backlog.room_bytes -= piece
+            backlog.size -= piece
+            chunk.size -= piece
+            if not chunk.size:
+                backlog.chunks.popleft()
+                chunk.on_left(left_at)
+        self._plan_release(peer, backlog)
+
+    def _allowed_bytes(self, peer: NodeId, backlog: _Backlog) -> float:
+        now = self._timer.now()
+        if self._idle_at <= now:  # Nobody else needs the uplink.
+            self._resources.raise_fair_share(self._counts[peer] + CHUNK_BYTES)
+        return min(backlog.room_bytes, self._resources.fair_share_bytes(now) - self._counts[peer])
+
+    @property
+    def _idle_at(self) -> float:
+        """When the uplink has sent all that is reserved, as exactly as a timer can hit that."""
+        return self._resources.uplink_free_at - self._timer.resolution_s
+
+    def _plan_release(self, peer: NodeId, backlog: _Backlog) -> None:
+        if backlog.chunks and backlog.room_bytes >= 1 and not backlog.has_timer:
+            backlog.has_timer = True
+            due_at = max(self._timer.now(), self._idle_at)
+            self._timer.call_at(due_at, partial(self._on_timer, peer, backlog))
+
+    def _on_timer(self, peer: NodeId, backlog: _Backlog) -> None:
+        backlog.has_timer = False
+        if self._by_peer.get(peer) is backlog:  # Otherwise it is lost.
+            self._release(peer, backlog)

@@ -1,0 +1,42 @@
+"""Once the failover is over, a host that has crashed costs what one in `hosts_down` does."""
+
+import pytest
+
+from experiments.results.measurement_window import in_window
+from experiments.runner.simulated_backend import simulate
+from tests.laws.drawn import PATIENT, Draw, Settings, loaded, rate, steady
+from tests.support.simulated import point
+
+pytestmark = pytest.mark.slow
+
+
+def rate_after(faults: str, settings: Settings) -> float:
+    """Return the throughput of a window that begins a failover and a warm-up after some faults."""
+    # A client doubles its timeout, so three retries take seven of them.
+    timeouts_ms = settings["suspect_timeout_ms"] + 7 * settings["client_timeout_ms"]
+    failover_s = round(timeouts_ms / 1e3 + settings["warmup_s"], 1)
+    length_s = settings["duration_s"]
+    times = {"warmup_s": 0.2, "duration_s": round(failover_s + length_s, 1)}
+    result = simulate(point(**settings | times, faults=faults))
+    assert result.safety == "ok"
+    window = in_window(result.tables["timeline"], times["warmup_s"] + failover_s, length_s)
+    return window["completed"].sum() / length_s
+
+
+def test_the_throughput_after_a_crash_is_that_of_hosts_down(draw: Draw) -> None:
+    settings = steady(loaded(draw))
+    timeout_ms = max(300, round(1000 * settings["warmup_s"]))  # Several latencies.
+    settings |= dict.fromkeys(PATIENT, timeout_ms)
+    # Between regions, the throughput depends on which host wins an election.
+    host = settings["replicas"] - 1 if "regions" in settings else draw.choice((0, 1))
+    expected = rate(settings | {"hosts_down": str(host)})
+    assert rate_after(f"0 kill host {host}", settings) == pytest.approx(expected, rel=0.1), settings
+
+
+@pytest.mark.parametrize("fault", ["kill host 2", "kill host 0", "pause host 2", "cut host 2"])
+def test_a_leader_spends_its_uplink_only_on_the_follower_that_reads(fault: str) -> None:
+    """One copy of 1,000 bytes on 1.6 Mbit/s: 200 requests/s, and half of that for two copies."""
+    hosts = {"protocol": "jpaxos", "egress_mbit_s": 1.6, "network_delay_ms": 1}
+    load = {"clients": 20, "request_bytes": 1000, "warmup_s": 1, "duration_s": 2}
+    timeouts = {"suspect_timeout_ms": 400, "client_timeout_ms": 400}
+    assert rate_after(f"0 {fault}", hosts | load | timeouts) == pytest.approx(200, rel=0.1)
