@@ -21,7 +21,7 @@ class Figure(NamedTuple):
     """The name that selects the figure. It is that of its plot, unless figures share a plot."""
     title: str
     caption: str
-    """What it shows, in a few sentences."""
+    """What was run for it, in a few sentences. It is fixed, so it never states a result."""
     suites: tuple[str, ...]
     """The suites that it is drawn from; none if it needs no runs."""
     plot: str = ""

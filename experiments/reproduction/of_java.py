@@ -34,6 +34,9 @@ _LATENCY_STUDY = "The authors' JPaxos and S-Paxos of 2012"
 _REPLICAS = "java17_replicas"
 _HOSTS = "Hosts (count)"
 
+_NARROW = 0.01
+"""A verdict on the latency is narrow if a change of one percentage point would overturn it."""
+
 
 def study(name: str = STUDY) -> Source:
     """Return stored measurements of the authors' code."""
@@ -93,9 +96,8 @@ def _judge_ratio(points: Points) -> Finding:
         evidence=evidence,
         caveat=sentences(
             finding.caveat,
-            "It gives both protocols the costs of JPaxos. The authors' S-Paxos serves a client "
-            "more cheaply, so the measured ratio also compares two code bases. With the costs "
-            "of that S-Paxos on both sides, the ratio would be lower.",
+            "It gives both protocols the costs of JPaxos, whereas the measured ratio also compares "
+            "two code bases.",
         ),
     )
 
@@ -129,15 +131,20 @@ def _judge_latency(_points: Points) -> Finding:
     increases = _latency_increases(Statistic.MEAN)
     of_medians = _format_increases(_latency_increases(Statistic.MEDIAN))
     percents = {hosts: 100 * increase for hosts, increase in increases.items()}
+    verdict = grade_latency(increases.values())
+    caveat = (
+        "Both systems look for replies to send only every 10 ms, which these latencies include."
+    )
+    nearby = ([increase + step for increase in increases.values()] for step in (-_NARROW, _NARROW))
+    if any(grade_latency(shares) != verdict for shares in nearby):
+        caveat += " One percentage point more or less would change the verdict."
     return Finding(
         ours=_format_increases(increases),
-        verdict=grade_latency(increases.values()),
+        verdict=verdict,
         reason="This is the measured mean latency of the authors' code of 2012 at 100 requests/s. "
         f"For the median latency, it is {of_medians}.",
         evidence=latency_evidence(percents),
-        caveat="Both systems look for replies to send only every 10 ms, and that timer dominates "
-        "their latencies. The result is at the border between reproduced and trend, and single "
-        "runs fall on either side.",
+        caveat=caveat,
     )
 
 

@@ -40,7 +40,7 @@ from experiments.results.claim_evidence import Evidence, Mark, Series
 from experiments.results.rows import cell, points_in
 
 EQUAL_LATENCY_MS = 10.0
-"""The latency at which the throughputs are compared. Both protocols queue requests by then."""
+"""The latency at which the throughputs are compared."""
 
 _MEDIAN = "latency_ms_p50"
 _TAIL = "latency_ms_p99"
@@ -150,7 +150,7 @@ def _judge_different_workloads(points: Points) -> Finding:
         verdict=grade(
             reproduced=spaxos_rps >= 1.5 * jpaxos_rps, trend=spaxos_rps >= 1.1 * jpaxos_rps
         ),
-        reason="Closed-loop clients offer more load to a faster system.",
+        reason="These are the rates at which closed-loop clients sent to JPaxos and to S-Paxos.",
         evidence=evidence,
     )
 
@@ -184,8 +184,7 @@ def _judge_network_load(_: Points) -> Finding:
             reproduced=spaxos_messages >= 1.5 * multipaxos_messages,
             trend=spaxos_messages > multipaxos_messages,
         ),
-        reason="This is without batching. With full batches, the bytes per request are nearly "
-        "equal.",
+        reason="This counts messages without batching, and not their bytes.",
         evidence=evidence,
     )
 

@@ -81,8 +81,8 @@ def _judge_jpaxos_followers(points: Points) -> Finding:
     finding = rules.judge_followers(points, _CLIENTS)
     return finding._replace(
         verdict="assumed" if finding.verdict == "reproduced" else finding.verdict,
-        reason="A follower mostly executes requests, so this repeats the assumed "
-        f"{ASSUMED_SHARE:.0%}.",
+        reason=f"The model gives a follower the assumed {ASSUMED_SHARE:.0%} of a request's CPU "
+        "time, so this is no evidence.",
     )
 
 

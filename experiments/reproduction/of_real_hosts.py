@@ -20,7 +20,7 @@ from experiments.reproduction.claim import (
 from experiments.reproduction.groups import MODEL, REAL_HOSTS
 from experiments.reproduction.readings import COMPARED, NotMeasuredError, Points, fastest, measured
 from experiments.reproduction.real_hosts import prediction
-from experiments.reproduction.real_hosts.hardware import Hardware
+from experiments.reproduction.real_hosts.hardware import PREDICTED_HOSTS, Hardware
 from experiments.reproduction.real_hosts.suites import (
     CLIENTS,
     LINKS,
@@ -66,16 +66,16 @@ def why_not_testable(hardware: Hardware) -> dict[str, str]:
     if len(hardware.host_counts) < 2:
         reason = f"Only {hosts} hosts fit, so their number cannot be varied."
         reasons |= dict.fromkeys(("spaxos-grows", "jpaxos-replicas"), reason)
-    if hosts < prediction.PREDICTED_HOSTS:
-        reasons["model"] = f"It needs {prediction.PREDICTED_HOSTS} hosts, but only {hosts} fit."
+    if hosts < PREDICTED_HOSTS:
+        reasons["model"] = f"It needs {PREDICTED_HOSTS} hosts, but only {hosts} fit."
     if hardware.has_quota:
         reason = (
             f"Absolute numbers depend on the CPU, and a host has {hardware.host_cores:g} cores."
         )
         reasons |= dict.fromkeys(("spaxos-peak", "jpaxos-saturates"), reason)
         reasons["latency"] = (
-            "The hosts share their cores, so they handle the messages of a request one "
-            "after the other. That slows S-Paxos down more, because it has more messages."
+            "The hosts share their cores, so they cannot all handle the messages of a request at "
+            "the same time, as separate hosts would."
         )
     left_out = why_left_out(hardware)
     for claim_id, suite in (("latency", UNLOADED), ("leader-network", LINKS)):
@@ -118,7 +118,7 @@ def _judge_model(points: Points) -> Finding:
     close_percent = 100 * CLOSE_SHARE
     side_by_side = zip(*map(possible_values, percents.values()), strict=True)
     worst_errors = [max(map(abs, errors)) for errors in side_by_side]
-    hosts = prediction.PREDICTED_HOSTS
+    hosts = PREDICTED_HOSTS
     evidence = Evidence(
         x_title="Hosts (count)",
         y_title="Model above the measured peak (%)",

@@ -66,7 +66,7 @@ _CLIENTS = "Clients (count)"
 _PEAK = "Peak (requests/s)"
 _RATIO = "Peak relative to JPaxos (times)"
 
-_NO_DECLINE = "In the source, more clients then lower the throughput. Here they do not."
+_NO_DECLINE = "In the source, more clients then lower the throughput. These runs do not show that."
 
 
 # --- S-Paxos ------------------------------------------------------------------------------------
@@ -125,7 +125,7 @@ def judge_growth(points: Points, suite: str) -> Finding:
     return Finding(
         ours=f"{format_ratio(growth)} from {min(peaks)} to {most_hosts} hosts",
         verdict=verdict,
-        reason="The hosts share the clients, but each one acknowledges and executes all requests.",
+        reason=f"This is the peak with {most_hosts} hosts, divided by that with {min(peaks)}.",
         evidence=Evidence(x_title=_HOSTS, y_title=_PEAK, series=tuple(series), mark=mark),
         caveat=why_bounded("replicas", spaxos),
     )
@@ -170,10 +170,7 @@ def judge_latency(points: Points, suite: str) -> Finding:
     }
     side_by_side = zip(*map(possible_values, percents.values()), strict=True)
     verdict = agreed(grade_latency([value / 100 for value in values]) for values in side_by_side)
-    reason = (
-        "This is the mean latency without load, over one client at each host. A batch must be "
-        "stable before it is ordered, which takes longer with more hosts."
-    )
+    reason = "This is the mean latency without load, over one client at each host."
     by_hosts = [
         f"{format_percent(percent, '+.0f')} with {hosts} hosts"
         for hosts, percent in percents.items()
@@ -323,7 +320,7 @@ def judge_jpaxos_replicas(points: Points, suite: str) -> Finding:
         grade(reproduced=-20 <= percent < -RESOLUTION_PERCENT, trend=-30 <= percent <= 1)
         for percent in possible_values(change)
     )
-    reason = "The leader sends each proposal to more followers, but batching amortizes that cost."
+    reason = f"This compares the peak with {most_hosts} hosts to that with {fewest_hosts}."
     if abs(change.value) <= RESOLUTION_PERCENT:
         reason += f" We cannot tell peaks apart that are within {RESOLUTION_PERCENT}%."
     evidence = Evidence(

@@ -10,8 +10,8 @@ import msgspec
 HOST_COUNTS = (3, 5, 7, 9, 11)
 """The numbers of hosts in the paper."""
 
-HOSTS_FOR_ALL_CLAIMS = 7
-"""With fewer hosts, some claims cannot be tested."""
+PREDICTED_HOSTS = 7
+"""The hosts whose peaks test the model. No other claim needs as many."""
 
 QUOTA_MIN = 0.15
 """The least cores of a host on a test bed. With fewer, idle actors would decide the result."""
@@ -117,7 +117,7 @@ def on_nodes(nodes: Sequence[Node], setup: Setup) -> Hardware | None:
     if not (apart or pinned):
         return None
     hosts_apart_max = max(apart, default=0)
-    are_enough_apart = hosts_apart_max >= HOSTS_FOR_ALL_CLAIMS
+    are_enough_apart = hosts_apart_max >= PREDICTED_HOSTS
     known_links = [node.link_mbit_s for node in for_hosts if node.link_mbit_s > 0]
     return Hardware(
         setup=setup,

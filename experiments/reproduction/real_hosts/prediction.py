@@ -14,6 +14,7 @@ from experiments.reproduction.readings import (
     measured,
     peak_of,
 )
+from experiments.reproduction.real_hosts.hardware import PREDICTED_HOSTS
 from experiments.reproduction.real_hosts.suites import REPLICAS, SMALL_REQUEST_BYTES
 from experiments.reproduction.study_fit import fitted_settings
 from experiments.results.bounds import Bounded
@@ -23,7 +24,6 @@ from experiments.results.limits import Cause, cause_of
 from experiments.results.model_errors import Situation
 
 FITTED_HOSTS = (3, 5)
-PREDICTED_HOSTS = 7
 
 _SITUATIONS = {"jpaxos": Situation.CPU, "spaxos": Situation.DISSEMINATION}
 

@@ -114,7 +114,7 @@ def _hardware_of_this_machine() -> Hardware:
     pinned = None
     if operating_system.is_linux():
         pinned = hardware.on_nodes([machine], Setup.PINNED_CORES)
-    if pinned and pinned.hosts_max >= hardware.HOSTS_FOR_ALL_CLAIMS:
+    if pinned and pinned.hosts_max >= hardware.PREDICTED_HOSTS:
         return pinned
     obstacle = _why_no_test_bed()
     test_bed = None if obstacle else hardware.on_test_bed(machine)
